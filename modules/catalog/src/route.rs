@@ -14,7 +14,7 @@
 //! `GRANT`, `SHOW CATALOGS` and `SHOW CATALOG RECYCLE BIN` name objects of both catalogs, so they
 //! are answered here.
 
-use quorate_guest::{Context, Evaluation, Failure, Reply, Request, WriteStore};
+use quorate_guest::{Context, Evaluation, Failure, Reply, Request, WriteStore, clock};
 
 use crate::iceberg;
 use crate::shared::grants::removal;
@@ -34,6 +34,7 @@ mod names;
 mod recycled;
 pub mod relations;
 mod sql;
+mod times;
 mod views;
 
 pub use check::check;
@@ -79,13 +80,16 @@ pub fn apply(
 /// Of the others, only those of the Iceberg catalog have a payload.
 ///
 /// # Errors
-/// Fails if the job is not one of this module.
+/// Fails if the job is not one of this module, or would delete by age while that is paused.
 pub fn run_job(
     context: &Context,
     store: &mut dyn WriteStore,
     key: &[u8],
     payload: &[u8],
 ) -> Result<(), Failure> {
+    if starrocks::deletes_by_age(key) || iceberg::apply::times::deletes_by_age(key, payload) {
+        clock::check_deletion(store)?;
+    }
     if starrocks::empty_bin(store, context.time_us, key) {
         return Ok(());
     }

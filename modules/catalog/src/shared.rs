@@ -24,4 +24,5 @@ pub mod refusal;
 pub mod sql;
 #[cfg(test)]
 pub mod testing;
+pub(crate) mod times;
 pub(crate) mod zone;

@@ -32,6 +32,7 @@ mod schedule;
 mod sql;
 #[cfg(test)]
 mod tests;
+mod times;
 mod views;
 
 pub use apply::run as apply;
@@ -47,3 +48,4 @@ pub use sql::materialized::columns as materialized_columns;
 pub use sql::recycled::scan as recycled;
 pub use sql::select::{relation, scan};
 pub use sql::view::Definer;
+pub use times::{deletes_by_age, mend};

@@ -81,11 +81,14 @@ pub async fn run(
     let age_ms = task.arguments.get("min_age_ms").and_then(serde_json::Value::as_u64);
     let age_ms = age_ms.context("the task has no minimum age of files")?;
     let age_us = i64::try_from(age_ms.saturating_mul(1000)).unwrap_or(i64::MAX);
-    // The earlier of two clocks, so that one that is ahead makes no file older.
+    // The earliest of three clocks, so that one that is ahead makes no file older.
     let cluster = &worker.parts.cluster;
     let store_us =
         cluster.store_time_us(&warehouse).await.context("cannot ask the store's time")?;
-    let now_us = store_us.min(cluster.wall_clock_us());
+    // The log's time leaps only with a pause, in which no clean begins.
+    let logged_ms = task.arguments.get("now_ms").and_then(serde_json::Value::as_i64);
+    let logged_us = logged_ms.map_or(i64::MAX, |ms| ms.saturating_mul(1000));
+    let now_us = store_us.min(cluster.wall_clock_us()).min(logged_us);
     let before_us = now_us.saturating_sub(age_us);
     let wanted =
         Wanted { warehouse, before_us, unknown_tables: false, other_files: false, delete: true };

@@ -61,6 +61,11 @@ pub struct Task {
 impl Task {
     pub(super) fn parse(rows: &Rows, row: &[Value], kind: Kind) -> anyhow::Result<Self> {
         let get = |name| cell(rows, row, name).with_context(|| format!("a task has no {name}"));
+        let mut arguments: serde_json::Map<_, _> =
+            serde_json::from_str(get("Arguments").as_deref().unwrap_or("{}"))?;
+        if let Some(time_ms) = get("TimeMs").ok().filter(|_| kind == Kind::Clean) {
+            arguments.insert("now_ms".to_owned(), time_ms.parse::<i64>()?.into());
+        }
         Ok(Self {
             id: get("Task")?.parse()?,
             lease: get("Lease")?.parse()?,
@@ -69,7 +74,7 @@ impl Task {
             warehouse: get("Warehouse")?,
             namespace: serde_json::from_str(get("Namespace").as_deref().unwrap_or("[]"))?,
             table: get("Table").ok(),
-            arguments: serde_json::from_str(get("Arguments").as_deref().unwrap_or("{}"))?,
+            arguments,
         })
     }
 }

@@ -45,6 +45,7 @@ pub(crate) mod publication;
 pub(crate) mod restore;
 mod rules;
 mod tenure;
+pub(crate) mod times;
 mod warnings;
 pub(crate) mod webhooks;
 

@@ -26,6 +26,7 @@ pub(crate) mod appends;
 mod branches;
 mod commit;
 mod create;
+mod dates;
 mod documents;
 mod evidence;
 mod expiry;

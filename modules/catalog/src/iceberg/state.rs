@@ -20,13 +20,14 @@ pub(crate) mod merge;
 pub mod model;
 pub mod moments;
 pub mod outcome;
-mod overlay;
+pub(crate) mod overlay;
 pub mod owners;
 pub mod publication;
 pub(crate) mod readable;
 pub mod removal;
 pub mod restore;
 pub mod rules;
+pub(crate) mod times;
 pub(crate) mod webhooks;
 
 /// A namespace with its warehouse.

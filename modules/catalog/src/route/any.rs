@@ -9,6 +9,7 @@ use quorate_guest::{
 use super::batch::{self, Batch};
 use super::command::{Command, converted};
 use super::hints;
+use super::times::{self, Mending};
 use crate::iceberg;
 use crate::iceberg::front::holds;
 use crate::iceberg::front::maintenance::{engines, parts};
@@ -39,6 +40,8 @@ const BRANCH: u8 = 150;
 const BATCH: u8 = 170;
 /// The tag before the count of a refusal by a commit rule.
 const REFUSED: u8 = 180;
+/// The tag before a step of `MEND TIMES`.
+const MENDING: u8 = 190;
 /// The tag before a command for a webhook.
 const WEBHOOK: u8 = 230;
 
@@ -56,6 +59,7 @@ enum Family {
     Batch(Batch),
     Webhook(Box<WebhookCommand>),
     Refused(Refused),
+    Mending(Mending),
 }
 
 impl AnyCommand {
@@ -67,6 +71,7 @@ impl AnyCommand {
             | Family::Merge(_)
             | Family::Branch(_)
             | Family::Refused(_)
+            | Family::Mending(_)
             | Family::Webhook(_) => None,
             Family::Batch(batch) => <[_; 1]>::try_from(batch.commands).ok().map(|[only]| only),
             Family::Care(care) => match *care {
@@ -111,6 +116,10 @@ impl Codec for AnyCommand {
                 out.byte(REFUSED);
                 refused.encode(out);
             }
+            Family::Mending(step) => {
+                out.byte(MENDING);
+                step.encode(out);
+            }
             Family::Restore(step) => {
                 out.byte(RESTORE);
                 step.encode(out);
@@ -127,6 +136,7 @@ impl Codec for AnyCommand {
             Some(&WEBHOOK) => input.byte().and_then(|_| Codec::decode(input)).map(of_webhook),
             Some(&BATCH) => input.byte().and_then(|_| Codec::decode(input)).map(of_batch),
             Some(&REFUSED) => input.byte().and_then(|_| Codec::decode(input)).map(of_refused),
+            Some(&MENDING) => input.byte().and_then(|_| Codec::decode(input)).map(of_mending),
             _ => Command::decode(input).map(Self::from),
         }
     }
@@ -156,6 +166,10 @@ fn of_refused(refused: Refused) -> AnyCommand {
     AnyCommand(Family::Refused(refused))
 }
 
+fn of_mending(step: Mending) -> AnyCommand {
+    AnyCommand(Family::Mending(step))
+}
+
 fn of_restore(step: LargeStep) -> AnyCommand {
     AnyCommand(Family::Restore(Box::new(step)))
 }
@@ -175,6 +189,7 @@ pub fn statements() -> Vec<StatementKind> {
         .chain(webhooks::statements::forms())
         .chain(of_workers)
         .chain(cancel)
+        .chain([StatementKind::writes(times::FORM)])
         .collect()
 }
 
@@ -200,6 +215,9 @@ pub fn evaluate(
         }
         if let Some(evaluation) = webhooks::statements::evaluate(scope, text) {
             return Ok(converted(evaluation?, of_webhook));
+        }
+        if let Some(evaluation) = times::evaluate(scope, text)? {
+            return Ok(converted(evaluation, of_mending));
         }
         if let Some(evaluation) = batch::evaluate(scope, text)? {
             return Ok(converted(evaluation, of_batch));
@@ -296,6 +314,7 @@ pub fn apply(
         Family::Branch(command) => iceberg::apply::branches::apply(context, store, command)
             .map_err(iceberg::apply::conflict),
         Family::Webhook(command) => iceberg::apply::webhooks::apply(context, store, *command),
+        Family::Mending(step) => times::apply(context, store, step),
         Family::Batch(batch) => batch::apply(context, store, batch),
         Family::Refused(refused) => {
             refused.apply(context, store);

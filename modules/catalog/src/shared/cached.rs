@@ -38,6 +38,11 @@ fn slot_of(key: &[u8]) -> usize {
 
 impl ReadStore for Cached<'_> {
     #[cfg(not(target_family = "wasm"))]
+    fn native_clock(&self) -> (Option<u64>, Option<quorate_guest::clock::Reset>) {
+        self.store.native_clock()
+    }
+
+    #[cfg(not(target_family = "wasm"))]
     fn native_judge(
         &self,
         rule: &str,

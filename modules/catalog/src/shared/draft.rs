@@ -62,6 +62,11 @@ impl<'a> Draft<'a> {
 
 impl ReadStore for Draft<'_> {
     #[cfg(not(target_family = "wasm"))]
+    fn native_clock(&self) -> (Option<u64>, Option<quorate_guest::clock::Reset>) {
+        self.base.native_clock()
+    }
+
+    #[cfg(not(target_family = "wasm"))]
     fn native_judge(
         &self,
         rule: &str,

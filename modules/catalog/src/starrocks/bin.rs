@@ -144,7 +144,7 @@ pub fn take(store: &mut dyn WriteStore, parent: Parent, name: &str) -> Option<Ke
     Some(kept)
 }
 
-fn wait_for(store: &mut dyn WriteStore, dropped_us: u64) {
+pub(super) fn wait_for(store: &mut dyn WriteStore, dropped_us: u64) {
     AWAITED.put(store, &0, &dropped_us);
     let due_us = dropped_us + RECOVERABLE_US;
     store.put_job(&Job { key: JOB.to_vec(), due_us, payload: Vec::new() });

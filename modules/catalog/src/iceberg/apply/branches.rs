@@ -98,7 +98,7 @@ fn job(tag: u8, number: u64, due_us: u64) -> Job {
 }
 
 /// Plans the next look at the last use. A command on the branch leaves this job as it is.
-fn plan_expiry(store: &mut dyn WriteStore, branch: &Branch) {
+pub(super) fn plan_expiry(store: &mut dyn WriteStore, branch: &Branch) {
     if let Some(due_us) = branch.expires_us() {
         store.put_job(&job(tag::LAKE_BRANCHES, branch.id, due_us));
     }

@@ -59,6 +59,14 @@ pub fn apply(context: &Context, store: &mut dyn WriteStore, care: Care) -> Resul
     Ok(Reply::done())
 }
 
+/// Plans the end of the hold of a backup, if it has one.
+pub(super) fn plan_release(store: &mut dyn WriteStore, lsn: u64, until_us: Option<u64>) {
+    if let Some(due_us) = until_us {
+        let payload = Care::ReleaseBackups { lsns: vec![lsn] }.pack();
+        store.put_job(&Job { key: BACKUPS.stored_key(&lsn), due_us, payload });
+    }
+}
+
 /// Runs the job that ends the hold of a backup. Returns `None` for any other job.
 pub fn run_job(
     context: &Context,
@@ -101,10 +109,7 @@ impl Change<'_> {
         }
         let until_us = for_us.map(|for_us| at.time_us.saturating_add(for_us));
         BACKUPS.put(self.store, &at.lsn, &BackupHold { time_us: at.time_us, until_us });
-        if let Some(due_us) = until_us {
-            let payload = Care::ReleaseBackups { lsns: vec![at.lsn] }.pack();
-            self.store.put_job(&Job { key: BACKUPS.stored_key(&at.lsn), due_us, payload });
-        }
+        plan_release(self.store, at.lsn, until_us);
         warehouses.into_iter().for_each(|id| self.keep_moment(id, BACKUP_MOMENT, at));
         Ok(Reply::rows(columns, vec![vec![at.lsn.cast_signed().into()]]))
     }

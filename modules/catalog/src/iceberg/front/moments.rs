@@ -2,6 +2,7 @@
 
 use quorate_guest::{
     ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, Value,
+    clock,
 };
 
 use crate::iceberg::front::search::Search;
@@ -60,7 +61,8 @@ fn row(access: &Access<'_>, id: u64, journal: &Journal) -> Option<Row> {
     let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| is_tagged(&key.2));
     let is_shown =
         (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
-    let since = (journal.retention_us > 0).then(|| journal.earliest_us(access.context.time_us));
+    let age_us = clock::age_us(access.store, access.context.time_us);
+    let since = (journal.retention_us > 0).then(|| journal.earliest_us(age_us));
     Some(vec![
         WAREHOUSES.get(store, &id).filter(|_| is_shown)?.name.into(),
         duration::text(journal.retention_us).into(),

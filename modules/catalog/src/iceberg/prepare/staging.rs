@@ -2,6 +2,8 @@
 
 use quorate_guest::documents::delete_after_command;
 
+use quorate_guest::clock;
+
 use super::appends::Company;
 use super::create::{LOGGED_BYTES_MAX, created, staged_document};
 use super::evidence::Cause;
@@ -29,7 +31,8 @@ impl Scope<'_> {
         let existing = keys::object(self.store, place.namespace.id, name);
         if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
             // The creator may lack SELECT, so it gets the answer only for a while.
-            let is_young = self.context.time_us < object.created.time_us + LIFETIME_US;
+            let is_young = clock::age_us(self.store, self.context.time_us)
+                < object.created.time_us + LIFETIME_US;
             let is_recent = self.is_recent(&object, commit);
             return match is_recent || commit.assigns(&object.uuid) {
                 true if is_recent && is_young => Ok(Prepared::Repeated(Box::new(object))),

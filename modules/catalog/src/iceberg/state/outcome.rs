@@ -4,7 +4,7 @@
 //! answer, and nothing is done twice. Answers are kept for [`LIFETIME_US`] by the time of the log.
 //! Each command with a key removes a few older ones.
 
-use quorate_guest::{HttpAnswer, WriteStore, versioned};
+use quorate_guest::{HttpAnswer, WriteStore, clock, versioned};
 
 use super::keys::{OUTCOME_TIMES, OUTCOMES};
 
@@ -33,7 +33,7 @@ versioned!(struct Outcome { 1 = { time_us, caller, answer, object } });
 
 /// Records an answer and removes a few old ones.
 pub fn record(store: &mut dyn WriteStore, key: (u64, u64), outcome: &Outcome) {
-    let oldest = outcome.time_us.saturating_sub(LIFETIME_US);
+    let oldest = clock::age_us(store, outcome.time_us).saturating_sub(LIFETIME_US);
     let expired: Vec<_> = OUTCOME_TIMES.all(store).take(REMOVED_MAX).collect();
     for key in expired {
         if OUTCOMES.get(store, &key).is_some_and(|outcome| outcome.time_us < oldest) {

@@ -13,7 +13,7 @@ pub type Layers = Table<(u64, Tail), Option<Vec<u8>>>;
 type Scan<'a> = &'a dyn Fn(&[u8], &[u8], bool, u32) -> Page;
 
 /// The length of the tag and the number before the key of a row.
-const PREFIX_BYTES: usize = 9;
+pub const PREFIX_BYTES: usize = 9;
 /// The length of a key in a layer.
 pub const LAYERED_BYTES_MAX: usize = KEY_BYTES_MAX - PREFIX_BYTES - 1;
 
@@ -88,6 +88,11 @@ macro_rules! host_of {
             settings: &[(String, String)],
         ) -> quorate_guest::rules::Verdict {
             self.$($field).+.native_judge(rule, change, settings)
+        }
+
+        #[cfg(not(target_family = "wasm"))]
+        fn native_clock(&self) -> (Option<u64>, Option<quorate_guest::clock::Reset>) {
+            self.$($field).+.native_clock()
         }
 
         #[cfg(not(target_family = "wasm"))]

@@ -10,6 +10,7 @@ mod branches;
 mod execute;
 mod expiry;
 mod holds;
+mod leaps;
 mod leases;
 mod parts;
 mod safety;

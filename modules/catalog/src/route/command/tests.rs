@@ -28,6 +28,14 @@ fn a_command_of_the_iceberg_catalog_is_logged_after_its_tag() {
 }
 
 #[test]
+fn a_step_that_mends_times_is_logged_in_these_bytes() {
+    let bytes = b"\xbe\x00\x01\x01\x01\x02\x00\x00";
+    let step = crate::route::any::AnyCommand::unpack(bytes).unwrap();
+    assert!(format!("{step:?}").contains("Rows { low: [1], high: [2]"), "{step:?}");
+    assert_golden(&step, bytes);
+}
+
+#[test]
 fn a_change_of_privileges_is_logged_in_these_bytes() {
     let change = grants::Change {
         revoke: false,

@@ -4,7 +4,7 @@
 //! for each table, which is due when the next partition is to come or go. So nothing is logged in
 //! between. Dropped partitions go to the recycle bin.
 
-use quorate_guest::{Failure, Job, Key, WriteStore, errors, store};
+use quorate_guest::{Failure, Job, Key, WriteStore, clock, errors, store};
 use quorate_sql::{
     AlterAction, DataType, Literal, Partition as Item, PartitionChange, PartitionItem,
     PartitionValue, PartitionValues, Property,
@@ -161,11 +161,14 @@ impl Change<'_> {
         let plan = Plan::of(&table, &state)?;
         let now = plan.zone.local(now_us);
         let created = self.fill(place, &mut table, &plan, &mut state)?;
-        let (dropped, next) = self.expired(place, &table, &plan, now);
+        let (mut dropped, next) = self.expired(place, &table, &plan, now);
+        let is_paused = !dropped.is_empty() && clock::paused_at(self.store).is_some();
+        dropped.retain(|_| !is_paused);
         for name in &dropped {
             self.drop_partition(place, &mut table, false, name, false, Fate::Kept)?;
         }
         let due_us = match dropped.is_empty() {
+            true if is_paused => Some(now_us + GRACE_US),
             true => next.map(|next| plan.zone.time_us(next, now_us)),
             false => Some(now_us),
         };

@@ -13,6 +13,7 @@ use super::table::{FORMAT_VERSION_MAX, Numbered, Table, UNPARTITIONED, UNSORTED,
 use crate::iceberg::format::branches;
 use crate::iceberg::format::random::parse_uuid;
 
+mod dates;
 mod files;
 pub(crate) mod graft;
 mod history;

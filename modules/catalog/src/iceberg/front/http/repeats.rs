@@ -3,7 +3,7 @@
 //! An answer is recorded under two digests: that of the key, and that of the request with its user.
 //! So no other request can find it, and the first digest shows that the key is taken.
 
-use quorate_guest::{Codec, HttpRequest};
+use quorate_guest::{Codec, HttpRequest, clock};
 use serde_json::Value;
 
 use super::batch::SHORT_BYTES_MAX;
@@ -45,7 +45,8 @@ impl Key {
         if let Some(outcome) = OUTCOMES.get(store, &self.stored) {
             return Ok(Some(outcome));
         }
-        let counts = |one: &Outcome| one.time_us.saturating_add(LIFETIME_US) >= context.time_us;
+        let age_us = clock::age_us(store, context.time_us);
+        let counts = |one: &Outcome| one.time_us.saturating_add(LIFETIME_US) >= age_us;
         let mut others = OUTCOMES.scan_prefix(store, &self.stored.0);
         match OUTCOMES.get(store, &self.sent).filter(counts) {
             Some(outcome) if outcome.caller == context.caller.id => Ok(Some(outcome)),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
+use quorate_guest::{ReadStore, Table, WriteStore, clock, codec, versioned};
 
 use super::former::Former;
 use super::{ESTATES, Observed};
@@ -13,6 +13,7 @@ use crate::iceberg::state::maintenance::settings::Settings;
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::moments::{NO_JOURNAL, REFS_TOLD_MAX};
 use crate::shared::keys::tag;
+use crate::shared::times::{Dated, Redating};
 
 /// The ledgers of tables and views. One that has had no commit since an earlier release has none.
 pub const LEDGERS: Table<u64, Ledger> = Table::new(tag::LEDGERS);
@@ -215,8 +216,10 @@ impl Ledger {
                 self.writers[0].pending_us = self.writers[0].pending_us.min(oldest.pending_us);
             }
         }
-        self.writers
-            .retain(|one| now_us <= one.pause_end_us(settings) || one.is_last(store, at.new));
+        self.writers.retain(|one| {
+            let end_us = one.pause_end_us(settings);
+            now_us <= end_us || clock::age_us(store, now_us) <= end_us || one.is_last(store, at.new)
+        });
     }
 
     fn continue_forks(&mut self, at: &Passage<'_>) {
@@ -229,6 +232,18 @@ impl Ledger {
                 let has_commits = *old != fork.base && !fork.registered.contains(old);
                 fork.displaced.extend(has_commits.then(|| old.clone()));
             }
+        }
+    }
+}
+
+impl Dated for Ledger {
+    fn redate(&mut self, to: Redating) {
+        let forks = self.forks.values_mut().map(|fork| &mut fork.time_us);
+        forks.chain([&mut self.since_us, &mut self.refs.1]).for_each(|time_us| time_us.redate(to));
+        for writer in &mut self.writers {
+            writer.last_us.redate(to);
+            writer.resumed_us.redate(to);
+            to.forget(&mut writer.pending_us);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::ReadStore;
+use quorate_guest::{ReadStore, clock};
 
 use super::former::saved;
 use super::ledger::Ledger;
@@ -107,6 +107,7 @@ pub fn of(store: &dyn ReadStore, now_us: u64, id: u64) -> Option<Holding> {
 }
 
 fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Vec<Hold> {
+    let now_us = clock::age_us(store, now_us);
     let mut holds = vec![pause(now_us, &Settings::of_catalog(warehouse))];
     let take_overs = ESTATES.get(store, &warehouse.id).unwrap_or_default().take_overs;
     holds.extend(take_overs.iter().map(|at| Hold::TakeOver { time_us: at.time_us }));
@@ -145,6 +146,7 @@ pub fn of_object(
         (object.id, Ledger::with_forks(store, warehouse.id, object), &object.metadata.location);
     let mut holds: Vec<_> = saved(store, warehouse, id).into_iter().map(Hold::Document).collect();
     let Some(owner) = OWNERS.get(store, &id) else { return holds };
+    let now_us = clock::age_us(store, now_us);
     let namespace = live_namespace(store, object.namespace);
     let around = match &namespace {
         Some(namespace) => Settings::of(store, warehouse, namespace),

@@ -3,7 +3,7 @@
 //! Such a document keeps their files until these have been unused for the minimum age. After that
 //! it proves that they are dead, where a clean deletes no orphans.
 
-use quorate_guest::{ReadStore, Table, WriteStore, versioned};
+use quorate_guest::{ReadStore, Table, WriteStore, clock, versioned};
 
 use super::ledger::{Ledger, Passage};
 use super::sharing::{self, Sharing};
@@ -41,7 +41,9 @@ pub fn record(
     let Some((old, used_us)) = at.old.zip(ledger.last_use_us(store, at)) else { return };
     let before_us = match needs_proof(store, old.id, ledger) {
         true => 0,
-        false => at.new.changed.time_us.saturating_sub(settings.file_age_us()),
+        false => {
+            clock::age_us(store, at.new.changed.time_us).saturating_sub(settings.file_age_us())
+        }
     };
     add(store, old.id, Retired { document: old.metadata.location.clone(), used_us }, before_us);
 }

@@ -3,7 +3,7 @@
 //! The lease of a task has the number of its attempt, and ends by the time of the log. A result
 //! counts until another worker has got the task. A repeated result changes nothing.
 
-use quorate_guest::{ReadStore, Reply, Value, WriteStore};
+use quorate_guest::{ReadStore, Reply, Value, WriteStore, clock};
 use quorate_sql::SystemPrivilege;
 use serde_json::json;
 
@@ -41,6 +41,15 @@ const COMMITS_MAX: usize = 2000;
 /// Returns the refusal for work while maintenance is paused.
 pub fn paused() -> Refusal {
     Refusal::new(Reason::Argument, "Maintenance is paused. RESUME MAINTENANCE lets tasks run again")
+}
+
+/// Checks that a kind of work may run. After a leap of the time, only merges may.
+pub(crate) fn check_running(store: &dyn ReadStore, work: Work) -> Result<(), Refusal> {
+    if control(store).is_paused {
+        return Err(paused());
+    }
+    let checked = if work == Work::Merge { Ok(()) } else { clock::check_deletion(store) };
+    checked.map_err(|why| Refusal::new(Reason::Argument, format!("Not now: {}", why.message)))
 }
 
 /// Pauses maintenance or resumes it.
@@ -103,6 +112,7 @@ pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
         "Arguments",
         "Location",
         "Ordered",
+        "TimeMs",
     ];
     offers::claimed(store, now_us, claim);
     let row = (0..STALE_MAX)
@@ -111,19 +121,18 @@ pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
             Some(take(store, now_us, claim, number, task))
         })
         .find_map(|row| row);
-    let columns = Columns::new(names).integers(&["Task", "Lease", "Ordered"]);
+    let columns = Columns::new(names).integers(&["Task", "Lease", "Ordered", "TimeMs"]);
     Reply::rows(columns.0, row.into_iter().collect())
 }
 
 fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)> {
-    if control(store).is_paused {
-        return None;
-    }
+    let kinds: Vec<_> =
+        claim.kinds.iter().filter(|it| check_running(store, **it).is_ok()).collect();
     let locks = Lock::all(store);
     let is_wanted = |(warehouse, work): &(u64, u8)| {
         locks.iter().all(|lock| lock.warehouse != *warehouse)
             && !claim.skip.contains(warehouse)
-            && claim.kinds.iter().any(|kind| *kind as u8 == *work)
+            && kinds.iter().any(|kind| **kind as u8 == *work)
     };
     let firsts =
         TALLIES.iter(store).filter(|(key, _)| is_wanted(key)).filter_map(|(key, tally)| {
@@ -182,6 +191,7 @@ fn take(
         arguments.into(),
         location.into(),
         i64::from(task.order.is_some()).into(),
+        now_us.div_ceil(1000).cast_signed().into(),
     ])
 }
 
@@ -240,9 +250,7 @@ pub(crate) fn running(store: &dyn ReadStore, lease: Lease) -> Result<(Task, Ware
 /// # Errors
 /// Fails if maintenance is paused or off, or if the table was dropped.
 pub fn going_on(store: &dyn ReadStore, task: &Task) -> Result<Target, Refusal> {
-    if control(store).is_paused {
-        return Err(paused());
-    }
+    check_running(store, task.work)?;
     let message = "The task has ended: its table was dropped, or maintenance was switched off";
     Target::of(store, task).ok_or_else(|| Refusal::new(Reason::Argument, message))
 }
@@ -271,7 +279,7 @@ pub fn settle(
     report: &Report,
 ) {
     // A worker that was told to stop has not failed.
-    let is_stopped = report.ending == Ending::Failed && control(store).is_paused;
+    let is_stopped = report.ending == Ending::Failed && check_running(store, task.work).is_err();
     let ending = if is_stopped && task.order.is_none() { Ending::Yielded } else { report.ending };
     let is_last =
         task.order.is_some() && (ending != Ending::Yielded || task.lease >= ORDER_ATTEMPTS_MAX);
@@ -395,10 +403,8 @@ pub fn order(
     number: u64,
     task: &mut Task,
 ) -> Result<(), Refusal> {
+    check_running(store, task.work)?;
     let mut control = control(store);
-    if control.is_paused {
-        return Err(paused());
-    }
     if TASKS.contains(store, &number) {
         return Err(Refusal::new(Reason::Conflict, "another task has got the number meanwhile"));
     }

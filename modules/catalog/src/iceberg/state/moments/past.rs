@@ -59,6 +59,11 @@ impl<'a> Past<'a> {
 }
 
 impl ReadStore for Past<'_> {
+    #[cfg(not(target_family = "wasm"))]
+    fn native_clock(&self) -> (Option<u64>, Option<quorate_guest::clock::Reset>) {
+        self.present.native_clock()
+    }
+
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
         if !is_recorded(key) {
             return self.present.get(key);

@@ -3,7 +3,7 @@
 //! A job examines each row once, when it leaves the retention, and again after a tag before it was
 //! dropped. A warehouse has a job only while such a row exists, so an idle one has none in the end.
 
-use quorate_guest::{ReadStore, WriteStore};
+use quorate_guest::{ReadStore, WriteStore, clock};
 
 use super::resolve::lsn_at;
 use super::undo::{self, decoded, has_tag, id_in};
@@ -38,7 +38,7 @@ pub fn plan(store: &mut dyn WriteStore, (warehouse, journal): (u64, &mut Journal
 
 /// Gives up the moments that have left the retention.
 pub fn raise_floor(store: &dyn ReadStore, (warehouse, journal): (u64, &mut Journal), now: Stamp) {
-    let time_us = journal.earliest_us(now.time_us);
+    let time_us = journal.earliest_us(clock::age_us(store, now.time_us));
     if journal.retention_us > 0 && time_us > journal.floor.time_us {
         let lsn = lsn_at(store, warehouse, (journal.floor.lsn, now.lsn), time_us);
         journal.floor = Stamp { lsn, time_us };

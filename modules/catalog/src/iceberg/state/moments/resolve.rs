@@ -1,7 +1,7 @@
 //! Finds the moment that a tag, a time or a position names.
 
 use quorate_guest::store::prefix_end;
-use quorate_guest::{Context, Key, ReadStore, requests};
+use quorate_guest::{Context, Key, ReadStore, clock, requests};
 
 use super::undo::{decoded, has_tag};
 use super::{JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, UNDO_ORDER};
@@ -70,11 +70,12 @@ pub(super) fn resolve_by(
         });
     }
     let (now, retained) = (Stamp::of(context), retained(store, *id));
+    let age_us = clock::age_us(store, now.time_us);
     let gone = || {
         missing(match &retained {
             Some(journal) => format!(
                 "it is before the retention, which reaches back to {} UTC",
-                timestamp_text(journal.earliest_us(now.time_us))
+                timestamp_text(journal.earliest_us(age_us))
             ),
             None => format!(
                 "the catalog keeps only the moments of tags. Set '{RETENTION}' to keep all moments \
@@ -90,7 +91,7 @@ pub(super) fn resolve_by(
             false => requests::lsn_of(store, generation, lsn)
                 .ok_or_else(|| missing("it is not in the history of this cluster".to_owned()))?,
         };
-        let time_us = time_of(store, *id, lsn, now.time_us).ok_or_else(gone)?;
+        let time_us = time_of(store, *id, lsn, age_us).ok_or_else(gone)?;
         return Ok(Moment { at: Stamp { lsn, time_us }, tag: None });
     }
     let Some(time_us) = time(text) else {
@@ -103,7 +104,7 @@ pub(super) fn resolve_by(
     if time_us > now.time_us && clock == Clock::Frontend {
         return Err(future());
     }
-    let journal = retained.as_ref().filter(|journal| journal.earliest_us(now.time_us) <= time_us);
+    let journal = retained.as_ref().filter(|journal| journal.earliest_us(age_us) <= time_us);
     let lsn = lsn_at(store, *id, (journal.ok_or_else(gone)?.floor.lsn, now.lsn), time_us);
     Ok(Moment { at: Stamp { lsn, time_us }, tag: None })
 }

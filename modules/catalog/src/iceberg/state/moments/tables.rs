@@ -14,7 +14,7 @@ use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
 
 /// The parts of a document that have undo rows. Never change or reuse a number.
-const HEADS: u8 = 0;
+pub(crate) const HEADS: u8 = 0;
 const REFS: u8 = 1;
 const PROPERTIES: u8 = 2;
 /// The number of commits after which one that removes nothing looks for holds that can end.

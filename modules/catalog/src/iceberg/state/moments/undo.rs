@@ -179,6 +179,11 @@ impl<'a> Recorder<'a> {
 
 impl ReadStore for Recorder<'_> {
     #[cfg(not(target_family = "wasm"))]
+    fn native_clock(&self) -> (Option<u64>, Option<quorate_guest::clock::Reset>) {
+        self.store.native_clock()
+    }
+
+    #[cfg(not(target_family = "wasm"))]
     fn native_judge(
         &self,
         rule: &str,

@@ -17,7 +17,7 @@ const STATEMENT: &str = "COUNT REFUSAL BY";
 const FAILED: &str = "FAILED";
 
 /// The objections of a binding since its creation.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Objections {
     pub refusals: u64,
     pub warnings: u64,

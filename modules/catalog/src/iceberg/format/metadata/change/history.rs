@@ -10,7 +10,7 @@ use crate::iceberg::format::metadata::snapshot::{
 
 /// The time by which clocks may differ. Clients refuse a document whose snapshot log runs backwards
 /// by more, or whose last entry is younger than the document by more.
-const CLOCK_SKEW_MS: i64 = 60_000;
+pub(super) const CLOCK_SKEW_MS: i64 = 60_000;
 
 impl<'a> Change<'a> {
     /// Adds a snapshot. It is not visible before a branch or tag refers to it.

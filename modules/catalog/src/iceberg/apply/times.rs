@@ -1,0 +1,82 @@
+//! The part of the Iceberg catalog in a pause of deletion, and in `MEND TIMES`.
+
+use quorate_guest::{Codec, Context, WriteStore};
+
+use super::{Change, branches, holds, publication};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::command::{Action, Swap};
+use crate::iceberg::state::holds::{BackupHold, Care, Observed};
+use crate::iceberg::state::keys::{DEFINITIONS, Levels, OUTCOMES};
+use crate::iceberg::state::maintenance::model::TASKS;
+use crate::iceberg::state::model::Dropped;
+use crate::iceberg::state::moments::undo::decoded;
+use crate::iceberg::state::moments::{JOURNALS, Recorder, prune};
+use crate::iceberg::state::removal::{self, RECOVERABLE_US, Removal};
+use crate::iceberg::state::restore::ending::Ending;
+use crate::iceberg::state::times::mended;
+use crate::shared::check::decoded_key;
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
+use crate::shared::times::Redating;
+
+/// Returns whether a job deletes something because of its age.
+pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
+    let is_of = |tag: u8| key.len() == 9 && key[0] == tag;
+    if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_LIVES) {
+        return true;
+    }
+    // The payloads of these jobs are cursors, which could be read as anything.
+    if is_of(tag::SAVED_LIVES) || is_of(tag::PUBLICATIONS) {
+        return false;
+    }
+    use Removal::{Dropped, Moments, Staged};
+    matches!(Removal::unpack(payload), Ok(Dropped { .. } | Staged { .. } | Moments { .. }))
+        || matches!(Ending::unpack(payload), Ok(Ending::Undo { .. }))
+        || matches!(Care::unpack(payload), Ok(Care::ReleaseBackups { .. }))
+}
+
+/// Mends a row of the Iceberg catalog, and plans its job anew. Leaves any other row. No moment
+/// records this: its rows are mended too.
+pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redating) {
+    const DECODE: &str = "stored keys decode";
+    let number = || decoded_key::<u64>(&key[1..]).expect(DECODE);
+    let new = mended(key, value, to);
+    match (key[0], &new) {
+        // These two have an index of their times.
+        (tag::TASKS, Some(new)) => TASKS.put(store, &number(), &decoded(new)),
+        (tag::OUTCOMES, Some(new)) => {
+            OUTCOMES.put(store, &decoded_key(&key[1..]).expect(DECODE), &decoded(new));
+        }
+        (_, Some(new)) => store.put(key, new),
+        (_, None) => {}
+    }
+    // The host could only guess when these jobs are due.
+    let value = new.as_deref().unwrap_or(value);
+    match key[0] {
+        tag::LAKE_BRANCHES => branches::plan_expiry(store, &decoded(value)),
+        tag::BACKUPS => holds::plan_release(store, number(), decoded::<BackupHold>(value).until_us),
+        tag::JOURNALS => {
+            let mut journal = JOURNALS.get(store, &number()).expect("the row was just read");
+            if journal.has_job {
+                prune::plan(store, (number(), &mut journal), 0);
+            }
+        }
+        tag::DROPPED => {
+            let (warehouse, Levels(levels), name, id) = decoded_key(&key[1..]).expect(DECODE);
+            if DEFINITIONS.contains(store, &id) {
+                let due_us = decoded::<Dropped>(value).at.time_us + RECOVERABLE_US;
+                removal::begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Commits a document whose dates were mended. No rule judges that, because no content changes.
+pub fn commit(context: &Context, store: &mut dyn WriteStore, swap: Swap) -> Result<(), Refusal> {
+    publication::gate::check(store, &Action::Commit(Box::new(swap.clone())))?;
+    let (store, seen) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
+    let mut change = Change::new(context, store, &seen);
+    change.hearing.get_mut().is_exempt = true;
+    change.commit(swap).map(drop)
+}

@@ -1,0 +1,49 @@
+//! The commits with which `MEND TIMES` replaces documents that are dated in the future.
+
+use quorate_guest::{Evaluation, Then, Writing};
+
+use super::Scope;
+use super::commit::{CommitStop, damaged};
+use super::metadata::Metadata;
+use super::source::Source;
+use crate::iceberg::format::metadata::{Effects, Need, Table};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::command::Swap;
+use crate::iceberg::state::holds::former::pinned;
+use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::moments;
+
+impl Scope<'_> {
+    /// Prepares the commit that mends the dates of a table, unless they are right. The host must
+    /// have read its document. Checks no privilege, and deletes no earlier document.
+    ///
+    /// # Errors
+    /// Fails if the document is gone or damaged.
+    pub(crate) fn redate(
+        &self,
+        warehouse: &Warehouse,
+        object: &Object,
+    ) -> Result<Option<Evaluation<Swap>>, Refusal> {
+        let document = self.metadata(&object.metadata)?.expect("the host has read the document");
+        let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
+        let Some(mended) = old.redated(self.now_ms())? else { return Ok(None) };
+        let mut new = mended.repeated(&object.metadata.location, self.now_ms())?;
+        let earlier = moments::keep(self.store, (warehouse.id, object), &mended, &mut new)?;
+        new.keep_documents(&mended, || pinned(self.store, warehouse, object));
+
+        let (metadata, new) = (&Metadata::Table(old), Metadata::Table(new));
+        let outline = self.outlined(object).map(|(outline, _)| outline);
+        let source = Source { metadata, outline: outline.as_ref(), thin: None };
+        let effects = Effects { needs: vec![Need::Alter], earlier, ..Effects::default() };
+        let (swap, document) =
+            match self.exchange((warehouse, object), &source, &new, &mut self.random()) {
+                Ok(next) => next.finish(effects),
+                Err(CommitStop::Refused(why)) => return Err(why),
+                Err(_) => unreachable!("whole metadata can be written"),
+            };
+        let mut documents = vec![(swap.metadata.location.clone(), document)];
+        self.hand_over(&mut documents);
+        let (claims, owned) = (Vec::new(), Vec::new());
+        Ok(Some(Evaluation::Write(Writing { claims, owned, documents, then: Then::Command(swap) })))
+    }
+}

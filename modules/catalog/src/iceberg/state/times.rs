@@ -1,0 +1,199 @@
+//! The times in the rows of the Iceberg catalog, for `MEND TIMES`.
+//!
+//! Most are those of past events. They become later than the truth, so nothing ends early. A time
+//! before which files may be deleted becomes 0 instead.
+
+use quorate_guest::Codec;
+
+use super::appends::Counts;
+use super::branches::Branch;
+use super::history::notes::Note;
+use super::holds::ledger::Ledger;
+use super::holds::lives::{Ended, Saved};
+use super::holds::retired::Retired;
+use super::holds::{BackupHold, Estate};
+use super::maintenance::model::{NEVER, Order, Plan, Task};
+use super::maintenance::offers::Offer;
+use super::maintenance::reach::Rounds;
+use super::model::{Commit, Dropped, DroppedPlace, Namespace, Object, Recent, Warehouse};
+use super::moments::{HEADS, Held, Journal, Tag, Undo, undo};
+use super::outcome::Outcome;
+use super::overlay::PREFIX_BYTES;
+use super::owners::{Folder, Owner};
+use super::publication::{Lock, Publication};
+use super::restore::model::{Restore, Stored};
+use super::rules::bindings::Binding;
+use super::rules::counts::Objections;
+use super::webhooks::Webhook;
+use crate::iceberg::format::metadata::{Heads, Size};
+use crate::shared::keys::tag;
+use crate::shared::times::{Dated, Redating, dated};
+
+/// Returns the value of a row with its times mended, or `None` if it has none in the future.
+pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
+    let row = match key[0] {
+        tag::WAREHOUSES => Redating::row::<Warehouse>,
+        tag::NAMESPACES => Redating::row::<Namespace>,
+        tag::LAKE_OBJECTS => Redating::row::<Object>,
+        tag::HISTORY => Redating::row::<Commit>,
+        tag::DROPPED => Redating::row::<Dropped>,
+        tag::DROPPED_PLACES => Redating::row::<DroppedPlace>,
+        tag::OUTCOMES => Redating::row::<Outcome>,
+        tag::OWNERS => Redating::row::<Owner>,
+        tag::RECENT => Redating::row::<Recent>,
+        tag::JOURNALS => Redating::row::<Journal>,
+        tag::TAGS => Redating::row::<Tag>,
+        tag::TAG_ORDER | tag::UNDO_ORDER | tag::USED | tag::UNREGISTERED => Redating::row::<u64>,
+        tag::HELD => Redating::row::<Held>,
+        tag::DOCUMENT_PARTS if key.last() == Some(&HEADS) => Redating::row::<Heads>,
+        tag::BINDINGS => Redating::row::<Binding>,
+        tag::OBJECTIONS => Redating::row::<Objections>,
+        tag::RESTORES => Redating::row::<Restore>,
+        tag::RESTORE_DRAFTS => Redating::row::<Stored>,
+        tag::LOCKS => Redating::row::<Vec<Lock>>,
+        tag::PUBLICATIONS => Redating::row::<Publication>,
+        tag::LAKE_BRANCHES => Redating::row::<Branch>,
+        tag::PLANS => Redating::row::<Plan>,
+        tag::TASKS => Redating::row::<Task>,
+        tag::OFFERS => Redating::row::<(u64, Offer)>,
+        tag::ROUNDS => Redating::row::<Rounds>,
+        tag::WEBHOOKS => Redating::row::<Webhook>,
+        tag::APPENDS => Redating::row::<Counts>,
+        tag::BACKUPS => Redating::row::<BackupHold>,
+        tag::ESTATES => Redating::row::<Estate>,
+        tag::LEDGERS => Redating::row::<Ledger>,
+        tag::RETIRED => Redating::row::<Vec<Retired>>,
+        tag::ENDED_LIVES => Redating::row::<Ended>,
+        tag::SAVED_LIVES => Redating::row::<Saved>,
+        tag::SNAPSHOT_NOTES => Redating::row::<Note>,
+        tag::UNDO => return mended_undo(undo::split(key)?.0, undo::decoded(value), to),
+        tag::LAYERS | tag::BRANCH_LAYERS => {
+            let inner = undo::decoded::<Option<Vec<u8>>>(value)?;
+            return Some(Some(mended(&key[PREFIX_BYTES..], &inner, to)?).pack());
+        }
+        _ => return None,
+    };
+    row(to, value)
+}
+
+fn mended_undo(changed: &[u8], old: Undo, to: Redating) -> Option<Vec<u8>> {
+    let mut new = old.clone();
+    new.time_us.redate(to);
+    new.value = new.value.map(|value| mended(changed, &value, to).unwrap_or(value));
+    (new != old).then(|| new.pack())
+}
+
+dated! {
+    Warehouse: created;
+    Namespace: created;
+    Object: created, changed;
+    Commit: at, snapshot.timestamp_ms;
+    Dropped: object, at;
+    DroppedPlace: at;
+    Outcome: time_us;
+    Owner: folders;
+    Folder: chosen_us;
+    Recent: partitioned_us, size;
+    Size: oldest_ms;
+    Journal: floor;
+    Tag: at, created;
+    Held: object;
+    Binding: changed;
+    Objections: last_us;
+    Restore: at;
+    Lock: visible;
+    Publication: began_us;
+    Plan: done_us;
+    Estate: take_overs;
+    Retired: used_us;
+    Ended: time_us;
+}
+
+impl Dated for Heads {
+    fn redate(&mut self, to: Redating) {
+        self.updated_ms.redate(to);
+        self.logged.iter_mut().for_each(|(time_ms, _)| time_ms.redate(to));
+    }
+}
+
+impl Dated for Note {
+    fn redate(&mut self, to: Redating) {
+        self.times.iter_mut().for_each(|(_, time_ms)| time_ms.redate(to));
+    }
+}
+
+impl Dated for (u64, Offer) {
+    fn redate(&mut self, to: Redating) {
+        self.0.redate(to);
+    }
+}
+
+impl Dated for Counts {
+    fn redate(&mut self, to: Redating) {
+        self.second.0 = self.second.0.min(to.now_us / 1_000_000);
+    }
+}
+
+/// A document of unknown age is written again, because a clean may have deleted it.
+impl Dated for Stored {
+    fn redate(&mut self, to: Redating) {
+        to.forget(&mut self.time_us);
+    }
+}
+
+impl Dated for Saved {
+    fn redate(&mut self, to: Redating) {
+        to.forget(&mut self.life.earlier_us);
+    }
+}
+
+impl Dated for Branch {
+    fn redate(&mut self, to: Redating) {
+        if self.began.time_us > to.now_us {
+            // The life has begun at an unknown time, and so may name any file of earlier lives.
+            self.file_age_us = to.now_us;
+        }
+        let stamps = [&mut self.at, &mut self.created, &mut self.began];
+        stamps.into_iter().for_each(|stamp| stamp.redate(to));
+        self.used_us.redate(to);
+    }
+}
+
+impl Dated for BackupHold {
+    fn redate(&mut self, to: Redating) {
+        let before_us = self.time_us;
+        self.time_us.redate(to);
+        self.until_us = self.until_us.map(|until_us| until_us - (before_us - self.time_us));
+    }
+}
+
+/// A pass of unknown age is made again.
+impl Dated for Rounds {
+    fn redate(&mut self, to: Redating) {
+        for pass in [&mut self.visit, &mut self.search] {
+            pass.time_us.take_if(|time_us| *time_us > to.now_us);
+        }
+    }
+}
+
+/// Waiting work is due at once. It only does what its ages allow.
+impl Dated for Task {
+    fn redate(&mut self, to: Redating) {
+        let due = [&mut self.due_us, &mut self.rest_us].into_iter().chain(&mut self.again_us);
+        due.filter(|due_us| **due_us != NEVER).for_each(|due_us| *due_us = to.now_us.min(*due_us));
+        self.lease_us.1 = self.lease_us.1.min(to.now_us.saturating_add(self.lease_us.0));
+        if let Some(Order { before_us: Some(before_us), .. }) = &mut self.order {
+            to.forget(before_us);
+        }
+        self.started_us.redate(to);
+        self.ended_us.redate(to);
+    }
+}
+
+/// A worker whose lease ends here may repeat events, as after any lost lease.
+impl Dated for Webhook {
+    fn redate(&mut self, to: Redating) {
+        self.created_us.redate(to);
+        self.free_us = self.free_us.min(to.now_us);
+    }
+}
