@@ -131,6 +131,11 @@ fn a_merge_publishes_all_commits_of_a_branch_at_once_and_only_unmerged_files_go(
 }
 
 #[test]
+fn a_connected_majority_serves_and_so_does_each_frontend_that_says_ready() {
+    reach(Scenario::Availability);
+}
+
+#[test]
 fn all_invariants_hold_over_many_seeds() {
     // These seeds change modules, roles and addresses more often than most others.
     let tally = batch(Variant::default(), 2).run((140_517..).take(70), |_| false);

@@ -16,6 +16,7 @@
 //! answers that clients got. The entropy of the process must come from the seed too. The command
 //! `proof sim` provides for that, and runs each seed in a process of its own.
 
+mod availability;
 pub mod batch;
 mod beside;
 mod branches;

@@ -8,6 +8,7 @@ use quorate::documents::Location;
 use quorate_cli::{Inventory, State, Table, clean_up};
 use tokio::runtime::Builder;
 
+use super::changes::execute;
 use super::faults::JUMP_MS_MAX;
 use super::tables::{Listed, Listing};
 use super::warehouse::Warehouse;
@@ -22,6 +23,8 @@ pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const FORGETTING_MS: u64 = 10_000;
 /// Time after the last fault within which calls of the warehouse can take effect, in milliseconds.
 const LATE_MS: u64 = 5_000;
+/// Time within which a leader notices a leap of all clocks and runs due jobs, in milliseconds.
+const NOTICED_MS: u64 = 1_800;
 /// Pause between two looks at the tables, in milliseconds.
 const LOOK_MS: u64 = 50;
 
@@ -61,7 +64,17 @@ impl World {
         self.context.say("a day passes");
         // A table may have been dropped by a leader whose clock was ahead, while the clock of the
         // present leader is behind.
+        let dropped = |tables: Listing| tables.values().filter(|it| it.state == "DROPPED").count();
+        let before = dropped(self.listing()?);
         self.context.skip(DAY_MS + 2 * JUMP_MS_MAX);
+        // An older level has no pause.
+        if self.plan.release_rate == 0 {
+            self.await_pause().then_some(())?;
+            if dropped(self.listing()?) < before {
+                self.context.violate("a leap of all clocks has ended a recovery time".to_owned());
+            }
+        }
+        self.confirm_clock().then_some(())?;
         let began = self.context.now_ms();
         loop {
             let tables = self.listing()?;
@@ -78,6 +91,22 @@ impl World {
                 return None;
             }
         }
+    }
+
+    /// Waits until the leader has noticed a leap of all clocks, and would have run what is due.
+    pub(super) fn await_pause(&mut self) -> bool {
+        (0..NOTICED_MS).all(|_| self.step())
+    }
+
+    /// Tells the cluster that the clocks are right. Returns false after a violation.
+    pub(super) fn confirm_clock(&mut self) -> bool {
+        let Some((leader, _)) = self.leader() else { return true };
+        let confirm = |running| execute(&running, "ALTER SYSTEM CONFIRM CLOCK".to_owned());
+        let answer = self.run_on(leader, confirm);
+        if self.plan.release_rate == 0 && !matches!(answer, Some(Ok(Ok(())))) {
+            self.context.violate(format!("the clock cannot be confirmed: {answer:?}"));
+        }
+        self.context.violation().is_none()
     }
 
     /// Cleans the warehouse, first with the faults of the plan and then without, and checks its

@@ -11,6 +11,9 @@ use quorate::documents::MemoryDocuments;
 use super::dice::Dice;
 use super::mutation::Mutation;
 
+/// The time on a correct wall clock at the beginning, in milliseconds. A clock can leap back from it.
+const BEGINNING_MS: u64 = 30 * super::cleaning::DAY_MS;
+
 /// The shared context of a world.
 pub(super) struct Context {
     pub seed: u64,
@@ -47,7 +50,7 @@ impl Context {
             warehouse_fault_rate: AtomicU64::new(0),
             install_crash_rate: AtomicU64::new(0),
             now_ms: AtomicU64::new(0),
-            skipped_ms: AtomicU64::new(0),
+            skipped_ms: AtomicU64::new(BEGINNING_MS),
             moment: AtomicU64::new(0),
             counts: Mutex::default(),
             violation: Mutex::default(),

@@ -133,6 +133,7 @@ impl World {
         self.context.install_crash_rate.store(0, Ordering::Relaxed);
         self.network.set_weather(Weather::default());
         self.network.heal();
+        faults::end_leap(self);
         self.mend_programs();
         self.publisher.is_done = true;
         let now = self.context.now_ms();
@@ -219,6 +220,14 @@ impl World {
             return false;
         }
         self.stop_clients.store(true, Ordering::Relaxed);
+        let is_settled = self.settle();
+        self.context.say(&format!("healed after {} ms", self.context.now_ms() - healed_from));
+        is_settled
+    }
+
+    /// Waits until all clients have ended and all members have applied all entries. Returns false
+    /// after a violation.
+    pub(super) fn settle(&mut self) -> bool {
         let settled = |world: &Self| {
             let last = world.oracle.lock().last_committed();
             let has_applied = |at: &usize| {
@@ -243,8 +252,6 @@ impl World {
             ));
             return false;
         }
-        let took = self.context.now_ms() - healed_from;
-        self.context.say(&format!("healed after {took} ms"));
         true
     }
 

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::changes::execute;
+use super::cleaning::DAY_MS;
 use super::disk::DiskCondition;
 use super::maintenance;
 use super::plan::{Fault, weather};
@@ -12,6 +13,10 @@ use super::world::World;
 const FENCED_ENTRIES: u64 = 60;
 /// Maximum lead or lag of a wall clock after a jump, in milliseconds.
 pub(super) const JUMP_MS_MAX: u64 = 600_000;
+/// Size of the largest message that passes a narrow link.
+pub(super) const PACKET_BYTES: usize = 1_400;
+/// Lead or lag of a wall clock after a leap, in days.
+const LEAP_DAYS: std::ops::RangeInclusive<u64> = 1..=20;
 
 /// Injects a random fault of the plan on a random host.
 pub(super) fn happen(world: &mut World) {
@@ -67,7 +72,15 @@ pub(super) fn happen(world: &mut World) {
                 }
             }
         }
-        Fault::Heal => world.network.heal(),
+        Fault::ClosedPort => close_port(world, host, 700_000),
+        Fault::Narrow => narrow(world, host, dice.chance(500_000)),
+        Fault::Heal => {
+            world.network.heal();
+            end_leap(world);
+        }
+        // If the voters change, this one may soon be the only one, which nobody can contradict.
+        Fault::Leap if world.plan.has_changes() || world.plan.has_initial_members => {}
+        Fault::Leap => leap(world, host),
         Fault::Pause => pause(world, host, dice.within(&(20..=1500))),
         Fault::ClockJump => {
             let most =
@@ -102,6 +115,42 @@ pub(super) fn happen(world: &mut World) {
 fn cut_both(world: &World, one: usize, other: usize) {
     world.network.cut(one, other);
     world.network.cut(other, one);
+}
+
+/// Drops the calls to a host: those of each other host with this probability, in millionths.
+pub(super) fn close_port(world: &World, host: usize, rate: u64) {
+    for other in (0..world.hosts.len()).filter(|other| *other != host) {
+        if world.context.dice.chance(rate) {
+            world.network.close_port(other, host);
+        }
+    }
+}
+
+/// Loses the large packets that a host sends, or those that it receives.
+pub(super) fn narrow(world: &World, host: usize, is_sender: bool) {
+    for other in (0..world.hosts.len()).filter(|other| *other != host) {
+        let (from, to) = if is_sender { (host, other) } else { (other, host) };
+        world.network.narrow(from, to, PACKET_BYTES);
+    }
+}
+
+/// Makes the clock of a host the only one that is wrong by days.
+pub(super) fn leap(world: &World, host: usize) {
+    end_leap(world);
+    let dice = &world.context.dice;
+    let lead_ms = (dice.within(&LEAP_DAYS) * DAY_MS).cast_signed();
+    let skew_ms = if dice.chance(500_000) { lead_ms } else { -lead_ms };
+    world.context.say(&format!("the clock of host {host} leaps by {skew_ms} ms"));
+    world.hosts[host].skew_ms.store(skew_ms, Ordering::Relaxed);
+}
+
+/// Sets the clock right that has leapt.
+pub(super) fn end_leap(world: &World) {
+    for host in &world.hosts {
+        if host.skew_ms.load(Ordering::Relaxed).unsigned_abs() > JUMP_MS_MAX {
+            host.skew_ms.store(0, Ordering::Relaxed);
+        }
+    }
 }
 
 fn condition(world: &World, host: usize, condition: DiskCondition) {

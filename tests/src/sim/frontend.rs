@@ -21,7 +21,7 @@ use quorate::cluster::membership::lobby::Lobby;
 use quorate::cluster::membership::standing::{Expelled, Expulsion};
 use quorate::cluster::{Cluster, Environment, Health, VERSION};
 use quorate::config::{Config, DynamicConfig, Setting};
-use quorate::raft::{ExecutionMode, NodeOptions, Profile};
+use quorate::raft::{ExecutionMode, NodeOptions, Profile, Timing};
 use quorate::server::DiskSpace;
 use quorate::server::assemble::{Assembly, Decorator, Parts, assemble};
 use quorate::session::{Audit, HttpReply, Request, Session, Sessions};
@@ -389,7 +389,8 @@ impl SimulatedHost {
 
     fn node_options(&self, identity: Identity, environment: &Environment) -> NodeOptions {
         let Identity { cluster, generation, node, .. } = identity;
-        let mut options = NodeOptions::new(node, cluster, generation, Profile::Fast);
+        let timing = Timing::from(Profile::Fast).following_distance();
+        let mut options = NodeOptions::new(node, cluster, generation, timing);
         options.client = self.launch.start;
         // Logs are short here, so half of the frontends prefer a snapshot to a few entries.
         if node.0.is_multiple_of(2) {

@@ -105,6 +105,14 @@ impl Backend for Watching {
         .boxed()
     }
 
+    fn execute_clock(
+        &self,
+        context: StatementContext,
+        statement: quorate_sql::ClockStatement,
+    ) -> BoxFuture<'_, Result<Answer, Failure>> {
+        self.inner.execute_clock(context, statement)
+    }
+
     fn describe(
         &self,
         context: StatementContext,

@@ -124,6 +124,9 @@ impl World {
     pub(super) fn pass(&mut self, ms: u64) -> bool {
         self.context.say(&format!("{ms} ms pass"));
         self.context.skip(ms);
+        if ms >= DAY_MS && !(self.await_pause() && self.confirm_clock()) {
+            return false;
+        }
         let end_ms = self.context.now_ms() + WORKING_MS;
         while self.context.now_ms() < end_ms {
             let last = self.oracle.lock().last_committed();

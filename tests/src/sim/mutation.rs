@@ -1,6 +1,6 @@
 //! Defects that can be injected on purpose, to show that the simulation finds them.
 
-use quorate::faults::Defect;
+use quorate::faults::{Defect, Repair, set_defect, take_out};
 
 /// A defect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -69,9 +69,37 @@ pub enum Mutation {
     IgnoredAge,
     /// A worker takes open branches for dropped ones.
     ForgottenBranch,
+    /// A leader stamps the time of its own clock, unchecked.
+    UncheckedClock,
+    /// A leader that a majority cannot call stays.
+    UncalledLeader,
+    /// A reply to a heartbeat counts only within one heartbeat interval.
+    ImpatientHeartbeats,
+    /// A frontend is ready while it hears the leader, even if it cannot call the leader.
+    ReadyByHearing,
+    /// A leader whose entries do not commit stays, and says nothing.
+    StuckLeader,
 }
 
 impl Mutation {
+    /// Gives the frontends on this thread the part of a defect that is in the program.
+    pub(super) fn switch_on(mutation: Option<Self>) {
+        set_defect(mutation.and_then(Self::defect));
+        take_out(mutation.and_then(Self::repair));
+    }
+
+    /// Returns the repair that the program lacks with this defect.
+    pub(super) fn repair(self) -> Option<Repair> {
+        match self {
+            Self::UncheckedClock => Some(Repair::AgreedTime),
+            Self::UncalledLeader => Some(Repair::UncalledLeaderYields),
+            Self::ImpatientHeartbeats => Some(Repair::DistantReplies),
+            Self::ReadyByHearing => Some(Repair::ReadyNeedsCalls),
+            Self::StuckLeader => Some(Repair::StuckLeaderYields),
+            _ => None,
+        }
+    }
+
     /// Returns the defect of the program to switch on, or `None` if the simulation injects the
     /// defect itself.
     pub fn defect(self) -> Option<Defect> {

@@ -1,5 +1,5 @@
 //! The simulated network between frontends. It delays, loses, doubles and reorders messages, and
-//! cuts links.
+//! its [links] have faults.
 //!
 //! It replaces TCP ([`Dial`]). The clients and services above it are the real ones. A unary call is
 //! one message each way. Either can be lost or delayed, and the request can be delivered twice. A
@@ -10,9 +10,10 @@
 mod body;
 mod dial;
 mod feeds;
+mod links;
 mod stream;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
@@ -30,12 +31,11 @@ use super::context::Context;
 use super::oracle::Oracle;
 use body::{Incoming, Piece, collect, next_piece};
 use feeds::{Feed, Known};
+use links::{Faults, GIVEN_UP_MS, Way};
 use stream::{Closer, Stream};
 
 /// Names of the calls that are streams.
 const STREAMS: [&str; 4] = ["Append", "Forward", "InstallSnapshot", "Feed"];
-/// Time after which a connection over a cut link is closed, in milliseconds.
-const GIVEN_UP_MS: std::ops::RangeInclusive<u64> = 200..=2500;
 /// Time after which streams to a machine that went down break, in milliseconds.
 const SILENT_MS: u64 = 2000;
 
@@ -72,8 +72,7 @@ struct State {
     /// By host, the number of times that it has changed its address.
     moved: BTreeMap<usize, u64>,
     hosts: BTreeMap<usize, Host>,
-    /// Sender and receiver of each link that is cut.
-    cut: BTreeSet<(usize, usize)>,
+    faults: Faults,
     /// Messages by the time of their arrival in milliseconds, and then by their number.
     due: BTreeMap<(u64, u64), Message>,
     /// Messages that have arrived at a cut link.
@@ -85,6 +84,13 @@ struct State {
     sent: u64,
 }
 
+impl State {
+    fn schedule(&mut self, at_ms: u64, message: Message) {
+        self.sent += 1;
+        self.due.insert((at_ms, self.sent), message);
+    }
+}
+
 struct Host {
     handle: Handle,
     service: Routes,
@@ -92,8 +98,7 @@ struct Host {
 
 /// A message on its way.
 struct Message {
-    from: usize,
-    to: usize,
+    way: Way,
     stream: Option<Arc<Stream>>,
     arrive: Arrival,
 }
@@ -172,47 +177,6 @@ impl Network {
         self.state.lock().weather = weather;
     }
 
-    /// Cuts a link in one direction.
-    pub fn cut(self: &Arc<Self>, from: usize, to: usize) {
-        self.state.lock().cut.insert((from, to));
-        for stream in self.open_streams() {
-            if stream.ends == (from, to) || stream.ends == (to, from) {
-                self.give_up(&stream, from, to);
-            }
-        }
-    }
-
-    /// Closes a stream over a cut link after a timeout, if the link is still cut then.
-    fn give_up(self: &Arc<Self>, stream: &Arc<Stream>, from: usize, to: usize) {
-        let (network, stream) = (Arc::clone(self), Arc::clone(stream));
-        self.after(self.context.dice.within(&GIVEN_UP_MS), move || {
-            if network.is_cut(from, to) || network.is_cut(to, from) {
-                stream.reset("the connection timed out");
-            }
-        });
-    }
-
-    /// Heals all links. Held messages of streams arrive late; held messages of calls arrive late or
-    /// are lost.
-    pub fn heal(self: &Arc<Self>) {
-        let held = {
-            let mut state = self.state.lock();
-            state.cut.clear();
-            std::mem::take(&mut state.held)
-        };
-        for message in held {
-            if message.stream.is_some() || self.context.dice.chance(500_000) {
-                let Message { from, to, stream, arrive } = message;
-                self.send(from, to, stream, true, arrive);
-            }
-        }
-    }
-
-    /// Returns whether a link is cut.
-    pub fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.state.lock().cut.contains(&(from, to))
-    }
-
     /// Delivers all messages that are due.
     pub fn deliver(self: &Arc<Self>, now_ms: u64) {
         loop {
@@ -223,7 +187,7 @@ impl Network {
                     return;
                 }
                 let message = first.remove();
-                if state.cut.contains(&(message.from, message.to)) {
+                if state.faults.holds_back(message.way) {
                     state.held.push(message);
                     continue;
                 }
@@ -238,12 +202,10 @@ impl Network {
 
     /// Runs `act` after this number of milliseconds.
     fn after(&self, after_ms: u64, act: impl FnOnce() + Send + 'static) {
-        let mut state = self.state.lock();
-        state.sent += 1;
-        let key = (self.context.now_ms() + after_ms, state.sent);
         let arrive = Box::new(move |_: &Arc<Self>| act());
-        // The timer is queued as a message from host 0 to itself, because that link is never cut.
-        state.due.insert(key, Message { from: 0, to: 0, stream: None, arrive });
+        // The timer is queued as a message between hosts that do not exist.
+        let timer = Message { way: Way::up((usize::MAX, usize::MAX)), stream: None, arrive };
+        self.state.lock().schedule(self.context.now_ms() + after_ms, timer);
     }
 
     fn break_later(&self, stream: &Arc<Stream>, after_ms: u64, why: &'static str) {
@@ -251,8 +213,8 @@ impl Network {
         self.after(after_ms, move || stream.reset(why));
     }
 
-    /// Schedules a message. For streams, `up` is the direction from the caller to the service.
-    fn send(&self, from: usize, to: usize, stream: Option<Arc<Stream>>, up: bool, arrive: Arrival) {
+    /// Schedules a message with this many bytes of data.
+    fn send(&self, way: Way, bytes: usize, stream: Option<Arc<Stream>>, arrive: Arrival) {
         let dice = &self.context.dice;
         let mut state = self.state.lock();
         let mut delay = dice.within(&state.weather.delay_ms);
@@ -261,6 +223,7 @@ impl Network {
             delay += dice.within(&(5..=400));
         }
         let lost = dice.chance(state.weather.loss);
+        let is_too_large = state.faults.is_too_large(way, bytes);
         let mut at = self.context.now_ms() + delay;
         match &stream {
             Some(stream) => {
@@ -270,19 +233,25 @@ impl Network {
                     self.break_later(stream, delay, "the connection broke");
                     return;
                 }
-                let last = if up { &stream.last_up } else { &stream.last_down };
+                if is_too_large {
+                    // TCP sends it again and again, and all later messages wait behind it.
+                    let given_up_ms = dice.within(&GIVEN_UP_MS);
+                    at += given_up_ms + 1;
+                    drop(state);
+                    self.break_later(stream, given_up_ms, "the connection timed out");
+                    state = self.state.lock();
+                }
+                let last = if way.is_up { &stream.last_up } else { &stream.last_down };
                 at = at.max(last.load(Ordering::Relaxed));
                 last.store(at, Ordering::Relaxed);
             }
-            None if lost => {
+            None if lost || is_too_large => {
                 self.context.count("messages lost");
                 return;
             }
             None => {}
         }
-        state.sent += 1;
-        let key = (at, state.sent);
-        state.due.insert(key, Message { from, to, stream, arrive });
+        state.schedule(at, Message { way, stream, arrive });
     }
 
     async fn call(
@@ -309,6 +278,7 @@ impl Network {
     ) -> Result<http::Response<Body>, StdError> {
         let (parts, body) = request.into_parts();
         let pieces = collect(body).await?;
+        let bytes = pieces.iter().map(Piece::bytes).sum();
         let (reply, answer) = oneshot::channel();
         let reply = Arc::new(Mutex::new(Some(reply)));
         let doubled = self.context.dice.chance(self.state.lock().weather.double);
@@ -320,7 +290,7 @@ impl Network {
             let arrive = move |network: &Arc<Self>| {
                 network.serve(from, to, http::Request::from_parts(parts, pieces), reply);
             };
-            self.send(from, to, None, true, Box::new(arrive));
+            self.send(Way::up((from, to)), bytes, None, Box::new(arrive));
         }
         drop(reply);
         match answer.await {
@@ -346,7 +316,7 @@ impl Network {
                     let _ = reply.send(Err(unavailable("connection refused")));
                 }
             };
-            self.send(to, from, None, false, Box::new(refuse));
+            self.send(Way::down((from, to)), 0, None, Box::new(refuse));
             return;
         };
         let (mut service, network) = (host.service.clone(), Arc::clone(self));
@@ -356,13 +326,14 @@ impl Network {
             let Ok(response) = Service::call(&mut service, request).await;
             let (parts, body) = response.into_parts();
             let Ok(pieces) = collect(body).await else { return };
+            let bytes = pieces.iter().map(Piece::bytes).sum();
             let arrive = move |_: &Arc<Self>| {
                 if let Some(reply) = reply.lock().take() {
                     let body = Body::new(Incoming::whole(pieces));
                     let _ = reply.send(Ok(http::Response::from_parts(parts, body)));
                 }
             };
-            network.send(to, from, None, false, Box::new(arrive));
+            network.send(Way::down((from, to)), bytes, None, Box::new(arrive));
         });
     }
 
@@ -388,10 +359,8 @@ impl Network {
             let stream = Arc::clone(&stream);
             move |network: &Arc<Self>| network.accept(&stream, parts, arriving, head)
         };
-        self.send(from, to, Some(Arc::clone(&stream)), true, Box::new(opening));
-        if self.is_cut(from, to) || self.is_cut(to, from) {
-            self.give_up(&stream, from, to);
-        }
+        self.send(Way::up((from, to)), 0, Some(Arc::clone(&stream)), Box::new(opening));
+        self.give_up(&stream);
 
         let pump = tokio::spawn(Arc::clone(&self).pump(Arc::clone(&stream), body, true));
         // Dropping the call or the response closes the stream.
@@ -432,7 +401,7 @@ impl Network {
             let arrive = move |_: &Arc<Self>| {
                 let _ = head.send(Ok(parts));
             };
-            network.send(to, from, Some(Arc::clone(&stream)), false, Box::new(arrive));
+            network.send(Way::down((from, to)), 0, Some(Arc::clone(&stream)), Box::new(arrive));
             network.pump(stream, body, false).await;
         });
     }
@@ -451,7 +420,7 @@ impl Network {
 
     /// Sends the pieces of a body through a stream.
     async fn pump(self: Arc<Self>, stream: Arc<Stream>, mut body: Body, up: bool) {
-        let (from, to) = if up { stream.ends } else { (stream.ends.1, stream.ends.0) };
+        let way = if up { Way::up(stream.ends) } else { Way::down(stream.ends) };
         loop {
             let piece = next_piece(&mut body).await;
             if stream.broken.load(Ordering::Relaxed) {
@@ -461,6 +430,7 @@ impl Network {
                 self.overhear(feed, stream.ends, up, data);
             }
             let ended = piece.is_none();
+            let bytes = piece.iter().flatten().map(Piece::bytes).sum();
             let at = Arc::clone(&stream);
             let arrive = move |_: &Arc<Self>| {
                 let mut end = if up { at.up.lock() } else { at.down.lock() };
@@ -473,7 +443,7 @@ impl Network {
                     None => drop(end.take()),
                 }
             };
-            self.send(from, to, Some(Arc::clone(&stream)), up, Box::new(arrive));
+            self.send(way, bytes, Some(Arc::clone(&stream)), Box::new(arrive));
             if ended {
                 return;
             }

@@ -11,6 +11,7 @@
 //! | a leader has all entries committed before its term, and the votes of a majority | its first step as leader |
 //! | voters change by legal steps and on request; a dropped frontend stays out | each membership |
 //! | an id is assigned once and never moves to a second disk | registry, start |
+//! | the time of an entry is one that a majority's clocks allow | the first application of an LSN |
 //! | all states at one LSN have the same module, migration progress and level | each application, each start |
 //!
 //! Majorities are counted by the membership in the log of the frontend that is checked. A joint
@@ -376,6 +377,9 @@ impl Oracle {
         }
         let expected = match &entry.payload {
             EntryPayload::Normal(batch) => {
+                if let Ok((header, _)) = batch.unpack() {
+                    self.check_time(index, header.time_us);
+                }
                 let voters = self.electorate();
                 let attempt = || {
                     let mut all = view.history().ok()?.into_iter();
@@ -401,6 +405,15 @@ impl Oracle {
         let (id, outcomes) = (entry.log_id, reply.outcomes.clone());
         let committed = Committed { id, record, expected, outcomes, digest: None };
         self.committed.insert(index, committed);
+    }
+
+    /// Checks that no entry has the time of a clock that has leapt ahead. Readings of other clocks
+    /// are wrong by the delay of a message.
+    fn check_time(&self, index: u64, time_us: u64) {
+        let lead_ms = (time_us / 1000).saturating_sub(self.context.wall_ms());
+        if lead_ms > 2 * super::faults::JUMP_MS_MAX {
+            self.context.violate(format!("the time of LSN {index} is {lead_ms} ms ahead"));
+        }
     }
 
     /// Checks a new leader: a majority must have voted for it, and its log must not lack a

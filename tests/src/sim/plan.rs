@@ -26,12 +26,18 @@ pub(super) enum Fault {
     Bridge,
     /// Random links fail in one direction.
     Partial,
-    /// All links work again.
+    /// Some hosts cannot call one host, whose own calls work.
+    ClosedPort,
+    /// The large packets from or to one host are lost.
+    Narrow,
+    /// All links work again, and no clock is wrong by days.
     Heal,
     /// The process of a host does not run for a while.
     Pause,
     /// The wall clock of a host jumps.
     ClockJump,
+    /// The wall clock of one host is wrong by days.
+    Leap,
     SlowDisk,
     /// Each write to a disk takes up to three seconds.
     HungDisk,
@@ -50,7 +56,7 @@ pub(super) enum Fault {
 }
 
 /// All faults with their weights and their names in the report.
-const FAULTS: [(Fault, u64, &str); 19] = [
+const FAULTS: [(Fault, u64, &str); 22] = [
     (Fault::Crash, 12, "fault: crash"),
     (Fault::Storm, 1, "fault: restart storm"),
     (Fault::Isolate, 6, "fault: partition, one isolated"),
@@ -58,9 +64,12 @@ const FAULTS: [(Fault, u64, &str); 19] = [
     (Fault::OneWay, 5, "fault: partition, one way"),
     (Fault::Bridge, 4, "fault: partition, bridge"),
     (Fault::Partial, 4, "fault: partition, partial"),
-    (Fault::Heal, 22, "links healed"),
+    (Fault::ClosedPort, 3, "fault: closed port"),
+    (Fault::Narrow, 2, "fault: large packets lost"),
+    (Fault::Heal, 25, "links healed"),
     (Fault::Pause, 6, "fault: pause"),
     (Fault::ClockJump, 3, "fault: clock jump"),
+    (Fault::Leap, 2, "fault: clock leap"),
     (Fault::SlowDisk, 5, "fault: slow fsync"),
     (Fault::HungDisk, 3, "fault: hung fsync"),
     (Fault::FailedSync, 2, "fault: failed fsync"),
@@ -149,6 +158,8 @@ const SWAPPING_RATE: u64 = 350_000;
 /// which hosts switch to another release of the program, in millionths.
 const LOSING_RATE: u64 = 600_000;
 const RELEASING_RATE: u64 = 400_000;
+/// Share of the weathers with long delays, in millionths.
+const DISTANT_RATE: u64 = 80_000;
 
 impl Plan {
     /// Creates the plan of a seed. With a defect, the plan contains what the defect needs to take
@@ -307,7 +318,7 @@ pub(super) fn weather(dice: &Dice) -> Weather {
     if dice.chance(300_000) {
         return Weather::default();
     }
-    let slowest = dice.within(&(1..=12));
+    let slowest = dice.within(&if dice.chance(DISTANT_RATE) { 13..=200 } else { 1..=12 });
     Weather {
         loss: dice.below(15_000),
         double: dice.below(60_000),

@@ -42,6 +42,8 @@ pub enum Scenario {
     Checks,
     /// Branches are created, written, merged and dropped beside maintenance.
     Branches,
+    /// The cluster must serve with closed ports, a wrong MTU, a long distance or a wrong clock.
+    Availability,
 }
 
 impl Scenario {
@@ -59,6 +61,7 @@ impl Scenario {
             Self::ChainedObservers => {
                 &["observers that reach only another observer", "feeds from another observer"]
             }
+            Self::Availability => &super::availability::EVENTS,
             Self::Beside => &super::beside::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
             Self::Branches => &super::branches::EVENTS,
@@ -143,6 +146,7 @@ impl Scenario {
                 think_ms: 0..=100,
                 ..plan
             },
+            Self::Availability => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
             Self::Moves => Plan { moves: true, ..changes(plan) },
         }
     }

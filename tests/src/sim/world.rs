@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use quorate::faults::set_defect;
 use quorate::wasm::{Runtime, RuntimeOptions};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 use tokio::time::Instant;
@@ -104,7 +103,7 @@ impl World {
     /// kind, and the first violated invariant.
     pub fn run(seed: u64, variant: Variant) -> (BTreeMap<&'static str, u64>, Option<String>) {
         let Variant { mutate: mutation, scenario } = variant;
-        set_defect(mutation.and_then(Mutation::defect));
+        Mutation::switch_on(mutation);
         let context = Context::new(seed, mutation);
         let mut plan = Plan::of(seed, &context.dice, mutation);
         if let Some(scenario) = scenario {
@@ -206,7 +205,7 @@ impl World {
         if self.plan.has_changes() && !self.hand_over_to_nobody() {
             return;
         }
-        if self.heal() && self.finish_maintenance() {
+        if self.heal() && self.endure() && self.finish_maintenance() {
             self.check_at_the_end();
             self.check_maintenance();
             self.clean_the_warehouse();

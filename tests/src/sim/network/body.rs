@@ -20,6 +20,16 @@ pub(super) enum Piece {
     Trailers(HeaderMap),
 }
 
+impl Piece {
+    /// Returns the size of its data.
+    pub fn bytes(&self) -> usize {
+        match self {
+            Self::Data(data) => data.len(),
+            Self::Trailers(_) => 0,
+        }
+    }
+}
+
 /// Returns the next frame of a body, or `None` at its end.
 pub(super) async fn next_piece(body: &mut Body) -> Option<Result<Piece, Status>> {
     let frame = match body.frame().await? {

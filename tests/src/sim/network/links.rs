@@ -1,0 +1,127 @@
+//! Faults of links: a cut in one direction, a closed port, and the loss of large packets.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::stream::Stream;
+use super::{Message, Network};
+
+/// Time after which a connection that makes no progress is closed, in milliseconds.
+pub(super) const GIVEN_UP_MS: std::ops::RangeInclusive<u64> = 200..=2500;
+
+/// The way of a message.
+#[derive(Clone, Copy)]
+pub(super) struct Way {
+    pub caller: usize,
+    pub callee: usize,
+    /// True from the caller to the callee.
+    pub is_up: bool,
+}
+
+impl Way {
+    /// Returns the way from a caller to a callee.
+    pub fn up((caller, callee): (usize, usize)) -> Self {
+        Self { caller, callee, is_up: true }
+    }
+
+    /// Returns the way of an answer.
+    pub fn down((caller, callee): (usize, usize)) -> Self {
+        Self { caller, callee, is_up: false }
+    }
+
+    /// Returns the sender and the receiver.
+    pub fn link(self) -> (usize, usize) {
+        if self.is_up { (self.caller, self.callee) } else { (self.callee, self.caller) }
+    }
+}
+
+/// The faults of all links.
+#[derive(Default)]
+pub(super) struct Faults {
+    /// Sender and receiver of each link that is cut.
+    cut: BTreeSet<(usize, usize)>,
+    /// Caller and callee, if a firewall drops the calls. Calls in the other direction pass.
+    closed: BTreeSet<(usize, usize)>,
+    /// By sender and receiver, the size in bytes of the largest message that arrives.
+    narrow: BTreeMap<(usize, usize), usize>,
+}
+
+impl Faults {
+    pub fn holds_back(&self, way: Way) -> bool {
+        self.cut.contains(&way.link()) || self.closed.contains(&(way.caller, way.callee))
+    }
+
+    pub fn is_too_large(&self, way: Way, bytes: usize) -> bool {
+        self.narrow.get(&way.link()).is_some_and(|most| bytes > *most)
+    }
+}
+
+impl Network {
+    /// Cuts a link in one direction.
+    pub fn cut(self: &Arc<Self>, from: usize, to: usize) {
+        self.state.lock().faults.cut.insert((from, to));
+        self.give_up_between(from, to);
+    }
+
+    /// Drops the calls of one host to another.
+    pub fn close_port(self: &Arc<Self>, caller: usize, callee: usize) {
+        self.state.lock().faults.closed.insert((caller, callee));
+        self.give_up_between(caller, callee);
+    }
+
+    /// Loses the messages of a link that have more than this many bytes, like a wrong MTU.
+    pub fn narrow(&self, from: usize, to: usize, bytes_max: usize) {
+        self.state.lock().faults.narrow.insert((from, to), bytes_max);
+    }
+
+    /// Returns whether two hosts can call each other, with messages of any size.
+    pub fn connects(&self, one: usize, other: usize) -> bool {
+        let Faults { cut, closed, narrow } = &self.state.lock().faults;
+        let is_faulty = |it| cut.contains(it) || closed.contains(it) || narrow.contains_key(it);
+        ![(one, other), (other, one)].iter().any(is_faulty)
+    }
+
+    fn is_blocked(&self, ends: (usize, usize)) -> bool {
+        let faults = &self.state.lock().faults;
+        faults.holds_back(Way::up(ends)) || faults.holds_back(Way::down(ends))
+    }
+
+    fn give_up_between(self: &Arc<Self>, one: usize, other: usize) {
+        for stream in self.open_streams() {
+            if stream.ends == (one, other) || stream.ends == (other, one) {
+                self.give_up(&stream);
+            }
+        }
+    }
+
+    /// Closes a blocked stream after a timeout, if it is still blocked then.
+    pub(super) fn give_up(self: &Arc<Self>, stream: &Arc<Stream>) {
+        if !self.is_blocked(stream.ends) {
+            return;
+        }
+        let (network, stream) = (Arc::clone(self), Arc::clone(stream));
+        self.after(self.context.dice.within(&GIVEN_UP_MS), move || {
+            if network.is_blocked(stream.ends) {
+                stream.reset("the connection timed out");
+            }
+        });
+    }
+
+    /// Heals all links. Held messages of streams arrive now, before those that are under way. Held
+    /// messages of calls arrive late or are lost.
+    pub fn heal(&self) {
+        let held = {
+            let mut state = self.state.lock();
+            state.faults = Faults::default();
+            std::mem::take(&mut state.held)
+        };
+        for message in held {
+            if message.stream.is_some() {
+                self.state.lock().schedule(self.context.now_ms(), message);
+            } else if self.context.dice.chance(500_000) {
+                let Message { way, arrive, .. } = message;
+                self.send(way, 0, None, arrive);
+            }
+        }
+    }
+}
