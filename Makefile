@@ -238,6 +238,10 @@ endurance: test-build  ## random faults under write load for half an hour; then 
 prove-ha: test-build  ## failover, transfer, observers, membership: measured under write load, accounted
 	$(proof) ha $(args)
 
+prove-pauses: test-build  ## pauses of writes during faults of links and clocks, beside etcd; needs root
+	@xtask/setup.sh etcd
+	$(proof) pauses
+
 prove-modules: test-build  ## activations and migrations under write load, accounted
 	$(proof) modules $(args)
 

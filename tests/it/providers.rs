@@ -49,7 +49,7 @@ fn page(frontend: &Frontend) -> String {
 }
 
 /// Returns the status and the body of a request to the Iceberg port.
-fn ask(frontend: &Frontend, token: &str) -> (u16, String) {
+pub fn ask(frontend: &Frontend, token: &str) -> (u16, String) {
     let header = format!("Authorization: Bearer {token}\r\n");
     frontend.ask_with("GET", "/v1/lake/namespaces/shop/tables/orders", &header, "")
 }

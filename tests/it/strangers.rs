@@ -9,9 +9,10 @@ use quorate::proto::cluster::{
     StatusResponse, TransferLeaderRequest,
 };
 use quorate::proto::peer::peer_client::PeerClient;
+use quorate::proto::peer::probes_client::ProbesClient;
 use quorate::proto::peer::{
-    AppendRequest, FeedHello, FeedRequest, ForwardRequest, ReadIndexRequest, SnapshotPart, Vote,
-    VoteRequest, feed_request,
+    AppendRequest, FeedHello, FeedRequest, ForwardRequest, ProbeRequest, ReadIndexRequest,
+    SnapshotPart, Vote, VoteRequest, feed_request,
 };
 use quorate_tests::{Cluster, Frontend, NOWHERE, free_ports};
 use tonic::transport::{Channel, Endpoint};
@@ -105,10 +106,12 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
     let status = StatusRequest { cluster, generation, ..StatusRequest::default() };
     let target = operations.status(status).await.expect("every caller may ask").into_inner().node;
     let route = format!("{cluster}.{generation}.{SENDER}.{target}");
-    let mut peer = PeerClient::with_interceptor(channel(&frontend), |mut request: Request<()>| {
+    let routed = |mut request: Request<()>| {
         request.metadata_mut().insert("quorate-route", route.parse().expect("it is ASCII"));
         Ok(request)
-    });
+    };
+    let mut peer = PeerClient::with_interceptor(channel(&frontend), routed);
+    let mut probes = ProbesClient::with_interceptor(channel(&frontend), routed);
 
     // No frontend could ever outvote this term.
     let vote = || Some(Vote { term: u64::MAX, node: SENDER, committed: true });
@@ -134,6 +137,7 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
         ("Feed", peer.feed(stream::iter([feed])).await.err()),
         ("InstallSnapshot", peer.install_snapshot(snapshot).await.err()),
         ("ReadIndex", peer.read_index(ReadIndexRequest::default()).await.err()),
+        ("Probe", probes.probe(ProbeRequest::default()).await.err()),
         ("TransferLeader", operations.transfer_leader(transfer).await.err()),
         ("Kill", operations.kill(kill).await.err()),
         ("ReadMarker", operations.read_marker(read).await.err()),

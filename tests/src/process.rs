@@ -75,6 +75,24 @@ impl Frontend {
         self.environment.push((name.to_owned(), value.to_owned()));
     }
 
+    /// Lets [`set_clock`](Self::set_clock) take effect, from the next start on.
+    pub fn allow_clock_changes(&mut self) {
+        let file = self.dir.join("clock").display().to_string();
+        self.set_environment(faults::CLOCK_OFFSET_FILE, &file);
+    }
+
+    /// Sets the lead of the frontend's wall clock, also while it runs.
+    ///
+    /// # Panics
+    /// If its file cannot be written.
+    pub fn set_clock(&self, hours: i64) {
+        let (next, lead_us) = (self.dir.join("clock.next"), hours * 3_600_000_000);
+        let written = std::fs::write(&next, lead_us.to_string());
+        written
+            .and_then(|()| std::fs::rename(next, self.dir.join("clock")))
+            .expect("it is written");
+    }
+
     /// Limits the number of file descriptors for the next starts.
     pub fn limit_descriptors(&mut self, count: u32) {
         let script = format!("ulimit -n {count} && exec \"$0\" \"$@\"");

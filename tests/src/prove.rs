@@ -18,6 +18,7 @@ pub mod maintenance;
 pub mod members;
 pub mod network;
 pub mod observers;
+pub mod pauses;
 mod proof;
 pub mod reads;
 pub mod removal;

@@ -8,12 +8,15 @@
 
 mod namespaces;
 mod proxies;
+pub mod site;
+mod switch;
 
 use anyhow::Result;
 
 use crate::Frontend;
 pub use namespaces::{Internal, Namespaces, address};
 pub use proxies::Proxies;
+pub use switch::{Loss, Switch};
 
 /// A network of one of the two kinds.
 pub enum Network {

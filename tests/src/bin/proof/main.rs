@@ -13,7 +13,7 @@ use clap::{Parser, ValueEnum};
 use quorate::wasm::{Runtime, RuntimeOptions};
 use quorate_tests::modules::{CATALOG_1, CATALOG_2, FAULTY, KV, KV_2, KV_TWIN, LEASE};
 use quorate_tests::prove::network::Internal;
-use quorate_tests::prove::{Selection, lake, maintenance, upgrade, writers};
+use quorate_tests::prove::{Selection, lake, maintenance, pauses, upgrade, writers};
 
 /// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
 /// time.
@@ -28,6 +28,8 @@ enum Command {
     Endurance(endurance::Arguments),
     /// Measures failover, transfers, observers and membership changes under write load
     Ha(ha::Arguments),
+    /// Measures the pauses of writes during faults of links and clocks, beside etcd. Needs root
+    Pauses,
     /// Measures activations, migrations and a large drop under write load
     Modules(modules::Arguments),
     /// Appends to Iceberg tables during kills and module changes, and lets two engines count the
@@ -96,6 +98,7 @@ fn main() -> Result<()> {
         Command::Bench(arguments) => bench::run(arguments),
         Command::Endurance(arguments) => endurance::run(arguments),
         Command::Ha(arguments) => ha::run(&arguments),
+        Command::Pauses => pauses::run(tempfile::tempdir()?.path()),
         Command::Modules(arguments) => modules::run(&arguments),
         Command::Lake { selection, options } => {
             selection.prove(|LakePart::Appends, dir| lake::run(dir, &options))

@@ -96,6 +96,21 @@ impl Namespaces {
         command
     }
 
+    /// Returns a command that runs a program in the namespace of the bridge.
+    pub(super) fn command_at_bridge(&self, program: &str) -> Command {
+        let mut command = Command::new("ip");
+        command.args(["netns", "exec", &self.bridge(), program]);
+        command
+    }
+
+    /// Returns a loopback port that leads to a loopback port of the machine at a position.
+    ///
+    /// # Errors
+    /// If the relay cannot be started.
+    pub fn forward(&self, at: usize, port: u16) -> Result<u16> {
+        self.relay(&self.name(at), port)
+    }
+
     /// Puts a frontend that was never started on the machine at a position.
     ///
     /// # Errors
