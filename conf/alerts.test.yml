@@ -115,6 +115,8 @@ tests:
       - {series: 'quorate_module_rejected_total{job="fe",instance="a"}', values: 0+1x60}
       - {series: 'quorate_documents_total{job="fe",instance="a",done="failed"}', values: 0+5x60}
       - {series: 'quorate_clock_offset_seconds{job="fe",instance="a"}', values: -3x60}
+      - {series: 'quorate_time_ahead_seconds{job="fe",instance="a"}', values: 90x60}
+      - {series: 'quorate_deletion_pause_seconds{job="fe",instance="a"}', values: 86400x60}
     promql_expr_test:
       - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
         eval_time: 40m
@@ -128,6 +130,8 @@ tests:
           - {labels: '{alertname="QuorateModuleDefect",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateDocumentsFail",job="fe",instance="a",done="failed"}', value: 1}
           - {labels: '{alertname="QuorateClocks",job="fe",instance="a"}', value: 1}
+          - {labels: '{alertname="QuorateTimeAhead",job="fe"}', value: 1}
+          - {labels: '{alertname="QuorateDeletionPaused",job="fe"}', value: 1}
   - name: a machine runs out of resources
     interval: 1m
     input_series:

@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} saw {{ $value }} elections in a quarter of an hour"
-          action: Look for slow disks or a bad network. Between sites, set election_profile = wan.
+          action: fe.log has the reason for each new leader. Look for slow disks or a bad network.
       - alert: QuorateSlowLog
         expr: >-
           rate(starrocks_fe_journal_write_latency_ms_sum[5m])
@@ -126,6 +126,20 @@ groups:
         annotations:
           summary: The clock of {{ $labels.frontend }} differs from the leader's
           action: Synchronise the clocks with NTP. Above 5 s, no frontend can join.
+      - alert: QuorateTimeAhead
+        expr: max by (cluster, namespace, job) (quorate_time_ahead_seconds) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The time of {{ $labels.job }} is {{ $value | humanizeDuration }} ahead of the clocks
+          action: Check that the clocks are right, then run ALTER SYSTEM RESET CLOCK.
+      - alert: QuorateDeletionPaused
+        expr: max by (cluster, namespace, job) (quorate_deletion_pause_seconds) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The time of {{ $labels.job }} has leapt, so nothing is deleted by age for a day
+          action: If the clocks are right, run ALTER SYSTEM CONFIRM CLOCK. If not, set them today.
       - alert: QuorateUpgradeUnfinished
         expr: >-
           count by (cluster, namespace, job)

@@ -94,7 +94,7 @@ backups:
   intervalSeconds: 3600
   keep: 48
 
-# More keys of fe.conf, such as {election_profile: wan}. Clusters with IPv6 need bind_address: "::".
+# More keys of fe.conf, such as {sys_log_level: debug}. Clusters with IPv6 need bind_address: "::".
 config: {}
 
 # Time for which a stopping pod is not ready and still serves, so that clients move to the others.
