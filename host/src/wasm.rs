@@ -24,6 +24,7 @@
 
 mod abi;
 mod accounts;
+mod address_space;
 mod artefact;
 mod attempts;
 mod call;
@@ -185,7 +186,8 @@ impl Runtime {
     fn of_levels(options: RuntimeOptions, codegen: Codegen, levels: Levels) -> Result<Self, Fault> {
         let (mut engines, log) = (BTreeMap::new(), ModuleLog::default());
         for level in levels.each().map(Self::rules_since).collect::<BTreeSet<_>>() {
-            engines.insert(level, Arc::new(Engines::new(options, codegen, level, &log)?));
+            let made = Engines::new(options, codegen, level, &log);
+            engines.insert(level, Arc::new(made.map_err(|fault| options.explain(fault))?));
         }
         Ok(dialect::df14fc4::adapt(Self { engines, levels, log, ..Self::without_engine() }))
     }

@@ -11,7 +11,7 @@ use crate::types::{FrontendKind, Lsn};
 use crate::wasm::{Runtime, RuntimeOptions};
 
 /// Maximum number of read-only calls of modules that run at once. Further calls wait.
-const READ_SLOTS: u32 = 64;
+pub(super) const READ_SLOTS: u32 = 64;
 /// Minimum pause between two checks for retired modules. An idle cluster makes none.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(1);
 

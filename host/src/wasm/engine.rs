@@ -66,6 +66,9 @@ const RESIDENT_BYTES: usize = 1 << 20;
 /// needed.
 const RESERVED_BYTES: u64 = 4 << 30;
 
+/// The address space after each slot that wasmtime keeps free by default.
+const GUARD_BYTES: u64 = 32 << 20;
+
 /// The compilation target: the baseline of each architecture. Naming a target turns off the
 /// detection of processor features, so an artefact compiled here runs on every frontend of the same
 /// architecture and operating system.
@@ -178,6 +181,13 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
     // Backtraces name the trapped function, for the local log only. Details are not needed.
     config.wasm_backtrace_details(WasmBacktraceDetails::Disable);
     Engine::new(&config)
+}
+
+/// Returns the address space in bytes that the memories of the three engines reserve.
+pub(super) fn address_space(read_slots: u32) -> u64 {
+    let slots = u64::from(APPLY_INSTANCES + read_slots);
+    (slots + u64::from(IDLE_INSTANCES)) * (RESERVED_BYTES + GUARD_BYTES)
+        + slots * (RULE_MEMORY_BYTES + GUARD_BYTES)
 }
 
 /// Sets the WebAssembly features that a module may use. *Outcome*. Features that no toolchain for

@@ -10,6 +10,8 @@ use rustix::process::{Resource, getrlimit};
 use super::{Finding, Verdict, existing};
 use crate::config::Config;
 use crate::raft::Timing;
+use crate::server::engine::READ_SLOTS;
+use crate::wasm::RuntimeOptions;
 
 /// Number of fsyncs that are measured, unless they take longer than [`SYNC_PATIENCE`] together.
 const SYNCS: u32 = 20;
@@ -27,7 +29,7 @@ const UNFIT: [(u32, &str); 7] = [
     (0x6573_5546, "FUSE, which may ignore fsyncs"),
 ];
 
-pub fn check(config: &Config) -> [Finding; 5] {
+pub fn check(config: &Config) -> [Finding; 6] {
     let folder = existing(&config.meta_dir);
     let made = |check: &'static str, result: io::Result<(Verdict, String)>| match result {
         Ok((verdict, text)) => verdict.of(check, text),
@@ -38,6 +40,7 @@ pub fn check(config: &Config) -> [Finding; 5] {
         made("file system", file_system(folder)),
         made("fsync", sync_time(folder)),
         made("descriptors", Ok(descriptors(config))),
+        made("limits", Ok(limits(|resource| getrlimit(resource).current))),
         made("clock", clock()),
     ]
 }
@@ -102,6 +105,34 @@ fn descriptors(config: &Config) -> (Verdict, String) {
     }
 }
 
+/// Judges the limits of memory and files that a frontend inherits.
+fn limits(limit: impl Fn(Resource) -> Option<u64>) -> (Verdict, String) {
+    let [own, shadow] =
+        [READ_SLOTS, 1].map(|read_slots| RuntimeOptions { read_slots }.address_space());
+    if let Some(limit) = limit(Resource::As).filter(|limit| *limit < own + shadow) {
+        let text = format!(
+            "the address space is limited to {} GiB, but a frontend needs {} GiB, and {} GiB \
+             during CHECK MODULE; raise LimitAS or ulimit -v, and limit memory with MemoryMax",
+            limit >> 30,
+            own >> 30,
+            (own + shadow) >> 30
+        );
+        return (if limit < own { Verdict::Failed } else { Verdict::Warning }, text);
+    }
+    let others = [
+        (Resource::Data, "reserves more memory", "LimitDATA or ulimit -d"),
+        (Resource::Fsize, "writes a larger file", "LimitFSIZE or ulimit -f"),
+    ];
+    let found = others.into_iter().find_map(|(resource, action, name)| {
+        let mib = limit(resource)? >> 20;
+        Some(format!("a frontend ends if it {action} than {mib} MiB; remove {name}"))
+    });
+    match found {
+        Some(text) => (Verdict::Warning, text),
+        None => (Verdict::Ok, "address space, memory and file size have room".to_owned()),
+    }
+}
+
 #[expect(unsafe_code, reason = "there is no safe binding of `adjtimex`")]
 fn clock() -> io::Result<(Verdict, String)> {
     // SAFETY: zeros are a valid `timex`, and ask the kernel to change nothing.
@@ -113,5 +144,24 @@ fn clock() -> io::Result<(Verdict, String)> {
             "the clock is not synchronised; run chrony or another NTP client".to_owned(),
         )),
         _ => Ok((Verdict::Ok, "the clock is synchronised".to_owned())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_that_ends_a_frontend_is_named() {
+        for (limited, gib, verdict, wanted) in [
+            (Resource::As, 32, Verdict::Failed, "needs 465 GiB, and 672 GiB"),
+            (Resource::As, 512, Verdict::Warning, "ulimit -v"),
+            (Resource::As, 1024, Verdict::Ok, ""),
+            (Resource::Data, 1, Verdict::Warning, "ulimit -d"),
+            (Resource::Fsize, 1, Verdict::Warning, "ulimit -f"),
+        ] {
+            let (found, text) = limits(|resource| (resource == limited).then_some(gib << 30));
+            assert!(found == verdict && text.contains(wanted), "{found:?}: {text}");
+        }
     }
 }

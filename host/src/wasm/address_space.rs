@@ -1,0 +1,34 @@
+//! The address space that a runtime needs, and the limits that can deny it.
+
+use std::collections::BTreeSet;
+
+use rustix::process::{Resource, getrlimit};
+
+use super::{Fault, Runtime, RuntimeOptions, engine};
+use crate::types::Levels;
+
+/// The address space for all else: code, stacks, tables and the heap.
+const OTHER_BYTES: u64 = 8 << 30;
+
+impl RuntimeOptions {
+    /// Returns the address space in bytes that a program with such a runtime needs, in whole GiB.
+    pub(crate) fn address_space(self) -> u64 {
+        let engines: BTreeSet<_> = Levels::KNOWN.each().map(Runtime::rules_since).collect();
+        let reserved = engines.len() as u64 * engine::address_space(self.read_slots.max(1));
+        (reserved + OTHER_BYTES).next_multiple_of(1 << 30)
+    }
+
+    /// Adds the likely cause to the fault of an engine that could not be created.
+    pub(super) fn explain(self, Fault(fault): Fault) -> Fault {
+        let advice = match getrlimit(Resource::As).current {
+            Some(limit) => {
+                format!("but it is limited to {} GiB; raise ulimit -v or LimitAS", limit >> 30)
+            }
+            None => "so check ulimit -d, ulimit -u and vm.overcommit_memory".to_owned(),
+        };
+        let needed = self.address_space() >> 30;
+        Fault(format!(
+            "{fault}. Modules need {needed} GiB of address space, not of memory, {advice}"
+        ))
+    }
+}
