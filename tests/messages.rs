@@ -14,7 +14,7 @@ const OWN: [&str; 3] = [
 /// Other files that may search in a text, with the number of searches and the reason.
 const EXCEPTIONS: &[(&str, usize, &str)] = &[
     ("config/file.rs", 1, "turns a warning into the text of an error"),
-    ("documents/stores.rs", 3, "object_store passes on the answers of stores as text"),
+    ("documents/failure.rs", 3, "object_store passes on the answers of stores as text"),
     ("host/src/http.rs", 1, "cuts off the details for strangers"),
     ("metadata/json.rs", 1, "cuts off the position in an error of serde_json"),
     ("query/definitions.rs", 1, "SQLite names an unknown column only in its message"),

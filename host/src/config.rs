@@ -25,6 +25,7 @@ pub mod networks;
 mod places;
 mod proxies;
 pub mod reader;
+pub mod secrets;
 mod starrocks;
 mod stop;
 mod tls;
@@ -227,6 +228,13 @@ pub struct ConfigError {
     pub transient: bool,
 }
 
+impl ConfigError {
+    /// Removes the values that seem to be secrets from the message.
+    pub(crate) fn without_secrets(self, settings: &Settings) -> Self {
+        Self { message: secrets::Secrets::of_settings(settings).hide(&self.message), ..self }
+    }
+}
+
 /// The value of a key and its source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Setting {
@@ -246,6 +254,10 @@ impl Config {
     /// Returns the first value that is not valid for its key, two keys with the same port, or the
     /// reason why no address can be chosen.
     pub fn from_settings(settings: &Settings) -> Result<Self, ConfigError> {
+        Self::checked(settings).map_err(|error| error.without_secrets(settings))
+    }
+
+    fn checked(settings: &Settings) -> Result<Self, ConfigError> {
         let mut settings = settings.clone();
         for (name, setting) in &mut settings {
             let Some(key) = keys::lookup(name) else { continue };

@@ -18,6 +18,7 @@ mod client;
 mod counts;
 mod disk;
 mod engine_keys;
+mod failure;
 mod folders;
 mod keys;
 mod large;

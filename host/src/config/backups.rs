@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::secrets::Secrets;
 use super::{ConfigError, Settings, Value};
 
 /// The beginnings of the URLs of folders.
@@ -31,6 +32,12 @@ impl BackupConfig {
             let expected =
                 "the URL of a folder: s3://.., gs://.., az://.., abfss://.. or file:///..";
             return Err(get("backup_location").wrong(expected));
+        }
+        // The state records this URL, and users can read it there.
+        if location.is_some_and(|url| Secrets::default().hide(url) != url) {
+            let message = "backup_location has a password or signature; put keys into \
+                           storage_keys_file";
+            return Err(get("backup_location").refused(message.to_owned(), false));
         }
         let seconds: u32 = get("backup_interval_seconds").parsed("a number of seconds")?;
         Ok(Self {

@@ -109,7 +109,7 @@ impl Config {
             "stop_delay_seconds" => self.stop_delay.0.as_secs().to_string(),
             "election_profile" => format!("{:?}", self.election_profile).to_ascii_lowercase(),
             name => match self.settings.get(name) {
-                Some(setting) => setting.value.clone(),
+                Some(setting) => super::secrets::shown(name, &setting.value).to_owned(),
                 None => key.default.to_owned(),
             },
         }

@@ -2,6 +2,7 @@
 
 use super::environment::key_of_script;
 use super::reader::{self, Doubt, Entry};
+use super::secrets::HIDDEN;
 use super::{ConfigError, Scope, Setting, Settings, names};
 
 /// Parses the text of a configuration file, in the forms of [`reader`]. Returns the settings, and a
@@ -48,7 +49,12 @@ pub fn parse(name: &str, text: &str) -> Result<(Settings, Vec<String>), ConfigEr
         }
     }
     for (written, setting) in unused {
-        let unknown = || format!("{}: unknown key '{written}' is ignored", setting.source_name);
+        // A secret in base64 on a line of its own ends like a name without a value.
+        let is_base64 = ["", "="].contains(&setting.value.as_str())
+            && written.contains(char::is_uppercase)
+            && !written.contains(['_', '.', '-']);
+        let shown = if is_base64 { HIDDEN } else { &written };
+        let unknown = || format!("{}: unknown key '{shown}' is ignored", setting.source_name);
         let warning = names::unused(&written, &setting, &settings)?;
         warnings.extend(warning.or_else(|| (!is_of_script(&written)).then(unknown)));
     }

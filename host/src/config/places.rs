@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::earlier::{for_shell, has_data};
+use super::secrets::Secrets;
 use super::{Config, ConfigError, Key, Setting, forms};
 
 /// Checks that the value of a key for a folder or file has nothing left that a shell would remove.
@@ -29,6 +30,11 @@ impl Config {
     /// Returns the settings from which this configuration was made.
     pub(crate) fn settings(&self) -> &super::Settings {
         &self.settings
+    }
+
+    /// Returns the values that seem to be secrets, and that no output may quote.
+    pub fn secrets(&self) -> Secrets {
+        Secrets::of_settings(&self.settings)
     }
 
     /// Returns the source of a key's value, such as `fe.conf:3`.

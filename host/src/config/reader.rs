@@ -13,6 +13,8 @@
 //! A value that can be read in two ways comes with a [`Doubt`], and the caller decides. No message
 //! contains a part of the file, which may be a secret.
 
+pub mod literal;
+
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;

@@ -16,6 +16,7 @@ use object_store::local::LocalFileSystem;
 use object_store::{ClientOptions, Error, ObjectStore, RetryConfig};
 
 use super::Scheme;
+use super::keys::{azure, google};
 use crate::outside::{CallError, Client, Options};
 
 /// The variables that name files with further CAs.
@@ -29,6 +30,9 @@ const METADATA_HEADERS: [&str; 3] =
 pub(super) const NO_KEYS: &str = "there are no keys for the store, and AWS_EC2_METADATA_DISABLED or \
                                   storage_keys_from_metadata forbids asking the metadata service \
                                   of the cloud for them";
+
+/// The name of the store in the errors that this program gives to the library.
+pub(super) const OWN: &str = "settings";
 
 /// The variables whose values are URLs.
 const ENDPOINTS: [&str; 13] = [
@@ -55,6 +59,8 @@ const IN_HEADERS: [&str; 6] = [
     "AWS_TOKEN",
     "AZURE_STORAGE_ACCOUNT_NAME",
 ];
+/// The variables with tokens that become headers.
+const BEARERS: [&str; 2] = ["GOOGLE_BEARER_TOKEN", "AZURE_STORAGE_TOKEN"];
 
 /// Variables such as `AWS_REGION`, with their values. A later one overrides an earlier one.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -63,7 +69,6 @@ pub(super) struct Variables(pub Vec<(String, String)>);
 /// Returns a builder with those of the variables that concern its store.
 macro_rules! builder {
     ($builder:ty, $prefix:literal, $variables:expr, $bucket:expr, $retries:expr) => {{
-        let refused = |why: String| Error::Generic { store: "settings", source: why.into() };
         $variables.check($prefix).map_err(refused)?;
         let retry = RetryConfig { max_retries: $retries, ..RetryConfig::default() };
         let connector = $variables.connector($prefix);
@@ -74,6 +79,10 @@ macro_rules! builder {
         };
         $variables.of_store($prefix).fold(builder.with_http_connector(connector), set)
     }};
+}
+
+fn refused(why: String) -> Error {
+    Error::Generic { store: OWN, source: why.into() }
 }
 
 /// Returns whether a text is a URL to which the library can send requests.
@@ -104,7 +113,24 @@ impl Variables {
     pub fn check(&self, prefix: &str) -> Result<(), String> {
         let names = self.0.iter().map(|(name, _)| name.as_str());
         let mut own = names.filter(|name| name.to_ascii_lowercase().starts_with(prefix));
-        own.try_for_each(|name| check_variable(name, self.get(&[name]).unwrap_or_default()))
+        own.try_for_each(|name| {
+            let value = self.get(&[name]).unwrap_or_default();
+            if BEARERS.contains(&name) && !value.bytes().all(|byte| byte.is_ascii_graphic()) {
+                return Err(format!("{name} has a blank or a line end; write only the token"));
+            }
+            check_variable(name, value)
+        })
+    }
+
+    /// Returns name and value of the last variable that is in force, and whose name in lower case
+    /// begins with `prefix` and is wanted.
+    pub fn last(&self, prefix: &str, is_wanted: impl Fn(&str) -> bool) -> Option<(&str, &str)> {
+        self.0.iter().rev().find_map(|(name, _)| {
+            let lower = name.to_ascii_lowercase();
+            let value =
+                self.get(&[name]).filter(|_| lower.starts_with(prefix) && is_wanted(&lower));
+            Some((name.as_str(), value?))
+        })
     }
 
     /// Returns the value of the first of these variables that is set and not empty.
@@ -158,11 +184,8 @@ impl Variables {
 
     /// Returns the settings of the client whose variables begin with `prefix`, in lower case.
     fn of_store(&self, prefix: &'static str) -> impl Iterator<Item = (String, &str)> {
-        // An empty endpoint is none.
-        let all = self
-            .0
-            .iter()
-            .filter(|(name, _)| !is_endpoint(name) || self.get(&[name.as_str()]).is_some());
+        // An empty variable is not set.
+        let all = self.0.iter().filter(|(name, _)| self.get(&[name.as_str()]).is_some());
         let all = all.map(|(name, value)| (name.to_ascii_lowercase(), &**value));
         all.filter(move |(name, _)| name.starts_with(prefix))
     }
@@ -185,12 +208,14 @@ impl Variables {
 
     /// Returns the settings of the client for a bucket of Google Cloud.
     pub fn google(&self, bucket: &str, retries: usize) -> Result<GoogleCloudStorageBuilder, Error> {
-        Ok(builder!(GoogleCloudStorageBuilder, "google_", self, bucket, retries))
+        let own = google::resolve(self).map_err(refused)?;
+        Ok(builder!(GoogleCloudStorageBuilder, "google_", own, bucket, retries))
     }
 
     /// Returns the settings of the client for a container of Azure.
     pub fn azure(&self, bucket: &str, retries: usize) -> Result<MicrosoftAzureBuilder, Error> {
-        Ok(builder!(MicrosoftAzureBuilder, "azure_", self, bucket, retries))
+        let own = azure::resolve(self, bucket).map_err(refused)?;
+        Ok(builder!(MicrosoftAzureBuilder, "azure_", own, bucket, retries))
     }
 
     /// Works as [`connect`](Self::connect) for S3.
@@ -212,8 +237,7 @@ impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> Result<HttpClient, Error> {
         let options = Options::of_store(self.prefix, options, self.bundle.as_deref());
         let client = options.and_then(Client::new).map(HttpClient::new);
-        let client =
-            client.map_err(|why| Error::Generic { store: "settings", source: why.into() })?;
+        let client = client.map_err(|why| Error::Generic { store: OWN, source: why.into() })?;
         Ok(if self.may_ask_metadata { client } else { HttpClient::new(WithoutMetadata(client)) })
     }
 }

@@ -2,12 +2,16 @@
 //!
 //! They are never in the log, in the state, or in the program's log.
 
+pub(super) mod azure;
 mod file;
+pub(super) mod google;
+mod private;
 
 use std::path::{Path, PathBuf};
 
 use super::buckets::{CA_BUNDLES, METADATA_DISABLED, Variables};
 use crate::config::reader::{self, Doubt, Value};
+use crate::config::secrets::shown_path;
 use crate::outside::Options;
 
 /// The beginnings of the names that concern object stores.
@@ -27,7 +31,14 @@ pub(super) struct Keys {
 impl Keys {
     pub fn new(environment: impl Iterator<Item = (String, String)>, file: Option<PathBuf>) -> Self {
         let is_ours = |(name, _): &(String, String)| PREFIXES.iter().any(|p| name.starts_with(p));
-        Self { environment: environment.filter(is_ours).collect(), file, forbids_metadata: false }
+        // A secret of Kubernetes often ends with the line end of its file.
+        let trimmed =
+            |(name, value): (_, String)| (name, value.trim_end_matches(['\r', '\n']).to_owned());
+        Self {
+            environment: environment.filter(is_ours).map(trimmed).collect(),
+            file,
+            forbids_metadata: false,
+        }
     }
 
     /// Returns the names and values of the environment, followed by those of the file.
@@ -45,6 +56,8 @@ impl Keys {
         let (settings, mut warnings) = self.load()?;
         let variables = Variables(settings);
         warnings.extend(variables.check("").err());
+        warnings.extend(google::resolve(&variables).err());
+        warnings.extend(azure::check(&variables).err());
         for (half, other) in file::HALVES {
             if variables.get(&[half]).is_some() && variables.get(&[other]).is_none() {
                 warnings.push(format!("{half} is set without {other}; set both, in storage_keys_file or the environment"));
@@ -87,10 +100,12 @@ pub(super) fn read_file<T>(
     file: &Path,
     parse: impl FnOnce(&str) -> Result<Parsed<T>, String>,
 ) -> Result<Parsed<T>, String> {
-    let named = format!("{name} {}", file.display());
+    let named = format!("{name} {}", shown_path(file));
     let text = reader::read(file).map_err(|error| error.to_string());
-    let parsed = text.and_then(|text| parse(&text));
-    let (content, warnings) = parsed.map_err(|why| format!("cannot use {named}: {why}"))?;
+    let parsed = text.and_then(|text| Ok((parse(&text)?, reader::literal::warnings(&text))));
+    let ((content, mut warnings), odd) =
+        parsed.map_err(|why| format!("cannot use {named}: {why}"))?;
+    warnings.extend(odd);
     Ok((content, warnings.iter().map(|warning| format!("{named}: {warning}")).collect()))
 }
 
@@ -104,7 +119,8 @@ pub(super) fn taken(
 ) -> Result<String, String> {
     let name = name.to_ascii_lowercase();
     let is_secret = ["secret", "token", "password"].iter().any(|word| name.contains(word))
-        || name.ends_with("key");
+        || name.ends_with("key")
+        || name.ends_with("connection_string");
     match value.doubt {
         None => {}
         Some(Doubt::Remark) if !is_secret => {}

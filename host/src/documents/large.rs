@@ -4,14 +4,13 @@
 use std::iter::successors;
 use std::mem::take;
 use std::ops::Range;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use object_store::path::Path;
-use object_store::{Error, MultipartUpload, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
+use object_store::{Error, MultipartUpload, ObjectStoreExt, PutMode, PutOptions};
 
 use super::marker::Marker;
-use super::stores::translated;
+use super::stores::Bucket;
 use super::{DocumentStore, Listed, Location, StoreError, StoreErrorKind, Stores};
 
 /// Size in bytes of the parts in which a file is sent or read. Some stores demand that all parts
@@ -24,7 +23,7 @@ const RETRIES: usize = 4;
 
 /// A file on its way to a bucket. Nobody sees it before [`finish`](Self::finish).
 pub struct Upload {
-    client: Arc<dyn ObjectStore>,
+    client: Bucket,
     path: Path,
     waiting: Vec<u8>,
     /// The upload in parts, once the file is larger than one.
@@ -56,11 +55,15 @@ impl Upload {
         }
         let parts = match self.parts.take() {
             Some(parts) => parts,
-            None => self.client.put_multipart(&self.path).await.map_err(translated)?,
+            None => self
+                .client
+                .put_multipart(&self.path)
+                .await
+                .map_err(|error| self.client.failed(error))?,
         };
         self.sent += 1;
         let part = self.parts.insert(parts).put_part(take(&mut self.waiting).into());
-        part.await.map_err(translated)
+        part.await.map_err(|error| self.client.failed(error))
     }
 
     /// Gives the file its name.
@@ -71,7 +74,7 @@ impl Upload {
         if self.parts.is_none() {
             let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
             let created = self.client.put_opts(&self.path, take(&mut self.waiting).into(), options);
-            return created.await.map(drop).map_err(translated);
+            return created.await.map(drop).map_err(|error| self.client.failed(error));
         }
         self.send().await?;
         // The library cannot complete an upload under a condition.
@@ -79,7 +82,7 @@ impl Upload {
             return Err(StoreError::new(StoreErrorKind::Exists, "the file exists"));
         }
         if let Some(parts) = &mut self.parts {
-            parts.complete().await.map_err(translated)?;
+            parts.complete().await.map_err(|error| self.client.failed(error))?;
         }
         self.parts = None;
         Ok(())
@@ -91,15 +94,15 @@ impl Upload {
     /// If the store fails.
     pub async fn abort(&mut self) -> Result<(), StoreError> {
         let Some(mut parts) = self.parts.take() else { return Ok(()) };
-        parts.abort().await.map_err(translated)
+        parts.abort().await.map_err(|error| self.client.failed(error))
     }
 }
 
-async fn length(client: &Arc<dyn ObjectStore>, path: &Path) -> Result<Option<u64>, StoreError> {
+async fn length(client: &Bucket, path: &Path) -> Result<Option<u64>, StoreError> {
     match client.head(path).await {
         Ok(found) => Ok(Some(found.size)),
         Err(Error::NotFound { .. }) => Ok(None),
-        Err(error) => Err(translated(error)),
+        Err(error) => Err(client.failed(error)),
     }
 }
 
@@ -131,7 +134,7 @@ impl Stores {
     /// If the store fails.
     pub async fn range(&self, location: &Location, range: Range<u64>) -> Result<Bytes, StoreError> {
         let (client, path) = self.client(location, RETRIES).await?;
-        client.get_range(&path, range).await.map_err(translated)
+        client.get_range(&path, range).await.map_err(|error| client.failed(error))
     }
 
     /// Returns the files in a folder, without those in its subfolders.
@@ -140,7 +143,8 @@ impl Stores {
     /// If the store fails.
     pub async fn children(&self, folder: &Location) -> Result<Vec<Listed>, StoreError> {
         let (client, path) = self.client(folder, RETRIES).await?;
-        let found = client.list_with_delimiter(Some(&path)).await.map_err(translated)?;
+        let found =
+            client.list_with_delimiter(Some(&path)).await.map_err(|error| client.failed(error))?;
         let files = found.objects.into_iter().filter_map(|object| {
             let url = format!("{}/{}", folder.bucket(), object.location);
             let (bytes, created_us) = (object.size, object.last_modified.timestamp_micros());

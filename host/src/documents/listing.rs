@@ -4,16 +4,15 @@
 
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
-use std::sync::Arc;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 use object_store::path::Path;
-use object_store::{Error, ObjectMeta, ObjectStore, ObjectStoreExt};
+use object_store::{Error, ObjectMeta, ObjectStoreExt};
 use tokio::task::spawn_blocking;
 use walkdir::{DirEntry, WalkDir};
 
-use super::stores::translated;
+use super::stores::Bucket;
 use super::{Listed, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// Maximum number of times that the request for one page of a listing is repeated. Callers cannot
@@ -73,7 +72,7 @@ impl Stores {
 /// `object_store` drops a whole page if one key in it has an empty segment, `.`, `..` or a control
 /// character. Then the walk lists the subfolders one by one, so that only one of them is lost.
 struct Walk {
-    client: Arc<dyn ObjectStore>,
+    client: Bucket,
     bucket: String,
     /// The remaining work, the next last.
     steps: Vec<Step>,
@@ -120,7 +119,7 @@ impl Walk {
                     Some(Err(Error::InvalidPath { .. })) => {
                         self.split(pages.folder, pages.last).await?
                     }
-                    Some(Err(error)) => return Err(translated(error)),
+                    Some(Err(error)) => return Err(self.client.failed(error)),
                 },
                 Step::Object(object) => self.file(object).await?,
             };
@@ -147,7 +146,7 @@ impl Walk {
             }
             Ok(_) => format!("'{folder}//' has an empty segment"),
             Err(Error::InvalidPath { source }) => source.to_string(),
-            Err(error) => return Err(translated(error)),
+            Err(error) => return Err(self.client.failed(error)),
         };
         let reason = format!(
             "it has a key that cannot be listed. Rename or delete the keys that begin like this \
@@ -166,7 +165,7 @@ impl Walk {
             0 => match self.client.head(&object.location).await {
                 Ok(found) if found.size == 0 => found,
                 Ok(_) | Err(Error::NotFound { .. }) => return Ok(None),
-                Err(error) => return Err(translated(error)),
+                Err(error) => return Err(self.client.failed(error)),
             },
             _ => object,
         };

@@ -7,7 +7,6 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use object_store::ObjectStoreExt;
 
-use super::stores::translated;
 use super::{Location, StoreError, Stores};
 
 impl Stores {
@@ -16,7 +15,7 @@ impl Stores {
         let (stores, location) = (self.clone(), location.clone());
         let size = async move {
             let (client, path) = stores.client(&location, 0).await?;
-            Ok(client.head(&path).await.map_err(translated)?.size)
+            Ok(client.head(&path).await.map_err(|error| client.failed(error))?.size)
         };
         size.boxed()
     }
@@ -30,7 +29,7 @@ impl Stores {
         let (stores, location) = (self.clone(), location.clone());
         let part = async move {
             let (client, path) = stores.client(&location, 0).await?;
-            client.get_range(&path, range).await.map_err(translated)
+            client.get_range(&path, range).await.map_err(|error| client.failed(error))
         };
         part.boxed()
     }

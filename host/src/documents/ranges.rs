@@ -12,8 +12,8 @@ use rustix::fs::{Mode, OFlags, open, openat};
 use rustix::io::Errno;
 use tokio::time::Instant;
 
+use super::failure::lacks_bucket;
 use super::folders::failed;
-use super::stores::{lacks_bucket, translated};
 use super::{Documents, Location, StoreError, StoreErrorKind, Stores, limit};
 
 impl Documents {
@@ -80,6 +80,6 @@ pub(super) async fn in_bucket(
     let (client, path) = stores.client(&file, 0).await?;
     match client.get_range(&path, range).await {
         Err(error @ Error::NotFound { .. }) if !lacks_bucket(&error) => Ok(None),
-        found => found.map(Some).map_err(translated),
+        found => found.map(Some).map_err(|error| client.failed(error)),
     }
 }

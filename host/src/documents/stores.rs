@@ -1,9 +1,7 @@
 //! The client of real stores: folders on disks, S3, Google Cloud Storage and Azure Blob Storage.
 
 use std::collections::BTreeMap;
-use std::error::Error as _;
-use std::io;
-use std::ops::Range;
+use std::ops::{Deref, Range};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,14 +11,15 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
 use object_store::aws::{AwsCredential, AwsCredentialProvider};
-use object_store::client::{HttpClient, HttpError, HttpErrorKind};
+use object_store::client::HttpClient;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::task::spawn_blocking;
 
-use super::buckets::{NO_KEYS, Variables};
+use super::buckets::Variables;
+use super::failure::{lacks_bucket, translated};
 use super::keys::Keys;
 use super::own_places::OwnPlaces;
 use super::{
@@ -28,14 +27,12 @@ use super::{
     disk, listing, ranges, survey,
 };
 use crate::config::Config;
-use crate::outside::CallError;
+use crate::config::secrets::Secrets;
 
 /// Time after which changed keys are noticed.
 const KEYS_FRESH: Duration = Duration::from_secs(5);
 /// Maximum number of buckets whose connections stay open.
 const BUCKETS_MAX: usize = 100;
-/// Maximum length of the reason that a store gives, in bytes.
-const REASON_BYTES_MAX: usize = 500;
 
 /// The folders and object stores that the keys of this frontend open. Clones share connections.
 #[derive(Clone)]
@@ -50,10 +47,29 @@ pub struct Stores {
 pub(super) struct Open {
     checked: Option<Instant>,
     pub variables: Variables,
-    clients: BTreeMap<(String, usize), Arc<dyn ObjectStore>>,
+    clients: BTreeMap<(String, usize), Bucket>,
     /// The source of this frontend's own keys for AWS, which renews those that expire.
     identity: Option<AwsCredentialProvider>,
     sts: Option<HttpClient>,
+}
+
+/// The client of one bucket, and the secrets that its errors may quote.
+#[derive(Clone)]
+pub(super) struct Bucket(Arc<dyn ObjectStore>, Arc<Secrets>);
+
+impl Bucket {
+    /// Translates an error of this client.
+    pub fn failed(&self, error: Error) -> StoreError {
+        translated(error, &self.1)
+    }
+}
+
+impl Deref for Bucket {
+    type Target = Arc<dyn ObjectStore>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
 }
 
 impl Stores {
@@ -112,20 +128,23 @@ impl Stores {
             let provider = match open.identity.clone() {
                 Some(provider) => provider,
                 None => {
-                    let client = open.variables.connect_s3(bucket, 0).map_err(refused)?;
+                    let client = open.variables.connect_s3(bucket, 0);
+                    let client = client.map_err(|error| open.variables.unusable(error))?;
                     Arc::clone(open.identity.insert(Arc::clone(client.credentials())))
                 }
             };
             (provider, open.variables.clone())
         };
-        Ok((provider.get_credential().await.map_err(translated)?, variables))
+        let keys = provider.get_credential().await.map_err(|error| variables.failed(error))?;
+        Ok((keys, variables))
     }
 
     /// Returns the client for the service that issues temporary keys.
     pub(super) async fn sts(&self) -> Result<HttpClient, StoreError> {
         let mut open = self.open().await?;
         let client = open.sts.clone().map_or_else(|| open.variables.connect_sts(), Ok);
-        Ok(open.sts.insert(client.map_err(refused)?).clone())
+        let client = client.map_err(|error| open.variables.unusable(error))?;
+        Ok(open.sts.insert(client).clone())
     }
 
     /// Checks the claim and the place, and then writes there, all on one thread.
@@ -150,19 +169,21 @@ impl Stores {
         &self,
         location: &Location,
         retries: usize,
-    ) -> Result<(Arc<dyn ObjectStore>, Path), StoreError> {
-        let path = Path::parse(location.path()).map_err(|error| translated(error.into()))?;
+    ) -> Result<(Bucket, Path), StoreError> {
+        let path = Path::parse(location.path());
+        let path = path.map_err(|error| translated(error.into(), &Secrets::default()))?;
         if location.scheme() == Scheme::File {
-            return Ok((Arc::new(LocalFileSystem::new()), path));
+            return Ok((Bucket(Arc::new(LocalFileSystem::new()), Arc::default()), path));
         }
         let mut open = self.open().await?;
         let bucket = (location.bucket().to_owned(), retries);
         if let Some(client) = open.clients.get(&bucket) {
-            return Ok((Arc::clone(client), path));
+            return Ok((client.clone(), path));
         }
         let client = open.variables.connect(location.scheme(), &bucket.0, retries);
-        let client = client.map_err(refused)?;
-        open.clients.insert(bucket, Arc::clone(&client));
+        let client = client.map_err(|error| open.variables.unusable(error))?;
+        let client = Bucket(client, Arc::new(open.variables.secrets()));
+        open.clients.insert(bucket, client.clone());
         Ok((client, path))
     }
 }
@@ -202,7 +223,7 @@ impl DocumentStore for Stores {
             let (client, path) = stores.client(&location, 0).await?;
             let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
             let created = client.put_opts(&path, content.into(), options).await;
-            created.map(drop).map_err(translated)
+            created.map(drop).map_err(|error| client.failed(error))
         };
         create.boxed()
     }
@@ -299,7 +320,7 @@ impl DocumentStore for Stores {
             let (client, path) = stores.client(&location, 0).await?;
             match client.delete(&path).await {
                 Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
-                Err(error) => Err(translated(error)),
+                Err(error) => Err(client.failed(error)),
             }
         };
         delete.boxed()
@@ -342,19 +363,12 @@ async fn get_object(
     let (client, path) = stores.client(&location, 0).await?;
     let found = match client.get(&path).await {
         Err(error @ Error::NotFound { .. }) if !lacks_bucket(&error) => return Ok(None),
-        found => found.map_err(translated)?,
+        found => found.map_err(|error| client.failed(error))?,
     };
     if found.meta.size > bytes_max as u64 {
         return Err(StoreError::too_large(found.meta.size, bytes_max));
     }
-    found.bytes().await.map(Some).map_err(translated)
-}
-
-/// Returns whether the store lacks the whole bucket, which says nothing about a file: the bucket
-/// may be in another store. The codes are those of S3 and Google Cloud, and that of Azure.
-pub(super) fn lacks_bucket(error: &Error) -> bool {
-    let text = error.to_string();
-    ["<Code>NoSuchBucket<", "<Code>ContainerNotFound<"].iter().any(|code| text.contains(code))
+    found.bytes().await.map(Some).map_err(|error| client.failed(error))
 }
 
 /// Runs a call to a disk on a thread that may block, once the future is polled.
@@ -365,96 +379,9 @@ fn on_disk<T: Send + 'static>(
     async move { spawn_blocking(call).await.unwrap_or_else(interrupted) }.boxed()
 }
 
-/// Translates an error, so that it tells if the call may have taken effect.
-pub(super) fn translated(error: Error) -> StoreError {
-    if let Some(call) = CallError::within(&error) {
-        let kind = if call.is_lasting() { StoreErrorKind::Refused } else { kind_of(&error) };
-        return StoreError::new(kind, call.to_string());
-    }
-    let mut reason = error.to_string();
-    if reason.contains(NO_KEYS) {
-        return StoreError::new(StoreErrorKind::Refused, NO_KEYS);
-    }
-    let kind = match &error {
-        Error::AlreadyExists { .. } | Error::Precondition { .. } => StoreErrorKind::Exists,
-        Error::NotFound { .. }
-        | Error::PermissionDenied { .. }
-        | Error::Unauthenticated { .. }
-        | Error::NotSupported { .. }
-        | Error::NotImplemented { .. }
-        | Error::InvalidPath { .. }
-        | Error::UnknownConfigurationKey { .. } => StoreErrorKind::Refused,
-        _ => kind_of_answer(&reason).unwrap_or_else(|| kind_of(&error)),
-    };
-    if kind == StoreErrorKind::Throttled {
-        reason.insert_str(0, "the store throttles requests or is overloaded: ");
-    }
-    // S3 adds the keys of the request, even a session token.
-    let end = reason.find("</Message>").unwrap_or(REASON_BYTES_MAX).min(REASON_BYTES_MAX);
-    reason.truncate(reason.floor_char_boundary(end));
-    StoreError::new(kind, reason)
-}
-
-/// Returns the kind of an error by the store's answer, if there was one. The library keeps the type
-/// with the status to itself, so this reads its text.
-fn kind_of_answer(text: &str) -> Option<StoreErrorKind> {
-    if text.contains("Received redirect without LOCATION") {
-        return Some(StoreErrorKind::Refused);
-    }
-    let (_, answer) = text.split_once("non-2xx status code: ")?;
-    Some(match answer.get(..3)?.parse::<u16>().ok()? {
-        429 | 503 => StoreErrorKind::Throttled,
-        // S3 and its KMS give these the status 400.
-        400 if answer.contains("Throttling") => StoreErrorKind::Throttled,
-        400 if answer.contains("RequestTimeout") => StoreErrorKind::Unknown,
-        408 | 499 => StoreErrorKind::Unknown,
-        300..=498 | 501 | 507 => StoreErrorKind::Refused,
-        _ => StoreErrorKind::Unknown,
-    })
-}
-
-/// Returns the kind of an error by its causes: a request over HTTP, or a system call.
-fn kind_of(error: &Error) -> StoreErrorKind {
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        if let Some(error) = error.downcast_ref::<HttpError>() {
-            return match error.kind() {
-                HttpErrorKind::Connect => StoreErrorKind::Unavailable,
-                _ => StoreErrorKind::Unknown,
-            };
-        }
-        if error.is::<io::Error>() {
-            return StoreErrorKind::Refused;
-        }
-        cause = error.source();
-    }
-    StoreErrorKind::Unknown
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_full_disk_and_a_missing_key_are_not_tried_again_and_a_lost_connection_is() {
-        let caused = |source| translated(Error::Generic { store: "test", source });
-        let full = caused(Box::new(io::Error::from(io::ErrorKind::StorageFull)));
-        assert_eq!(full.kind, StoreErrorKind::Refused);
-        assert!(full.reason.contains("no storage space"), "{full}");
-        let http = |kind| caused(Box::new(HttpError::new(kind, io::Error::other("x")))).kind;
-        assert_eq!(http(HttpErrorKind::Connect), StoreErrorKind::Unavailable);
-        assert_eq!(http(HttpErrorKind::Timeout), StoreErrorKind::Unknown);
-        let denied = Error::Unauthenticated { path: "x".to_owned(), source: "y".into() };
-        assert_eq!(translated(denied).kind, StoreErrorKind::Refused);
-    }
-
-    #[test]
-    fn an_error_does_not_repeat_the_keys_that_a_store_returns() {
-        let body = "<Code>ExpiredToken</Code><Message>Expired.</Message><Token-0>secret</Token-0>";
-        let expired = Error::Unauthenticated { path: "x".to_owned(), source: body.into() };
-        let reason = translated(expired).reason;
-        assert!(reason.ends_with("Expired.") && !reason.contains("secret"), "{reason}");
-    }
 
     #[tokio::test]
     async fn an_endpoint_without_a_scheme_is_an_error() {

@@ -14,7 +14,6 @@ use tokio::time::Instant;
 use walkdir::WalkDir;
 
 use super::folders::{failed, unclaimed};
-use super::stores::translated;
 use super::{Documents, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// The beginning of the location by which a module asks for a survey. The folder follows.
@@ -75,7 +74,9 @@ pub(super) async fn in_bucket(stores: Stores, folder: Location) -> Result<bool, 
     let (client, path) = stores.client(&folder, 0).await?;
     let mut objects = client.list(Some(&path));
     for _ in 0..=DIRECTORIES_MAX {
-        let Some(object) = objects.try_next().await.map_err(translated)? else { return Ok(true) };
+        let Some(object) = objects.try_next().await.map_err(|error| client.failed(error))? else {
+            return Ok(true);
+        };
         if object.size > 0 {
             return Ok(false);
         }
@@ -83,7 +84,7 @@ pub(super) async fn in_bucket(stores: Stores, folder: Location) -> Result<bool, 
         match client.head(&object.location).await {
             Ok(_) => return Ok(false),
             Err(Error::NotFound { .. }) => {}
-            Err(error) => return Err(translated(error)),
+            Err(error) => return Err(client.failed(error)),
         }
     }
     Ok(false)

@@ -8,6 +8,7 @@ mod folder;
 mod network;
 mod scripted;
 pub(super) mod server;
+mod settings;
 
 use std::sync::Arc;
 use std::time::Duration;

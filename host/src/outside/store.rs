@@ -61,6 +61,7 @@ impl Options {
         use rustls::pki_types::CertificateDer;
         use rustls::pki_types::pem::PemObject;
         let text = crate::config::reader::read(std::path::Path::new(path));
+        let path = crate::config::secrets::shown_path(std::path::Path::new(path));
         let text = text.map_err(|error| format!("cannot read {path}: {error}"))?;
         let found = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
         let found = found.filter(|one| rustls::RootCertStore::empty().add(one.clone()).is_ok());

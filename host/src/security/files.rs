@@ -122,7 +122,8 @@ impl Files {
     fn certificates(&self, name: &str) -> Result<Option<Vec<CertificateDer<'static>>>, String> {
         let Some(pem) = self.contents.get(name) else { return Ok(None) };
         let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
-        let found = found.map_err(|error| self.wrong(name, error))?;
+        // The error could contain a line of a key in the same file.
+        let found = found.map_err(|_| self.wrong(name, "it is not in PEM format"))?;
         if found.is_empty() {
             return Err(self.wrong(name, "it contains no certificate in PEM format"));
         }

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use super::root_password;
 use crate::config::reader::{self, Entry};
+use crate::config::secrets::shown_path;
 use crate::config::{Config, ConfigError, has_data, text};
 use crate::documents::{EngineKeys, Stores};
 use crate::security::Tls;
@@ -43,25 +44,29 @@ pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked
                 "{}: {key} {} does not exist, so requests that need its keys fail; create it, or \
                  correct the path",
                 config.source_of(key),
-                file.display()
+                shown_path(file)
             )
         });
         of_key(key, warning.map_or(result, |warning| Ok(vec![warning])))
     };
     let storage = config.storage_keys_file.as_deref();
     let engines = config.engine_keys_file.as_deref();
-    vec![
+    let hidden = |(key, result): (&'static str, Checked)| {
+        (key, result.map_err(|error| error.without_secrets(config.settings())))
+    };
+    let all = [
         of_key("root_password_file", first_password(config, joins)),
         of_keys("storage_keys_file", storage, Stores::of_frontend(config).check_keys()),
         of_keys("engine_keys_file", engines, EngineKeys::check(engines)),
         ("tls_dir", Tls::new(config).map(|_| Vec::new())),
-    ]
+    ];
+    all.map(hidden).into()
 }
 
 /// Checks the first password of `root`. Once the cluster exists, the file may be gone.
 fn first_password(config: &Config, joins: bool) -> Result<Vec<String>, String> {
     let Some(file) = &config.root_password_file else { return Ok(Vec::new()) };
-    let named = format!("root_password_file {}", file.display());
+    let named = format!("root_password_file {}", shown_path(file));
     match root_password::peek(file) {
         Ok(Some(password)) if password.contains(" #") || password.starts_with(['"', '\'']) => {
             Ok(vec![format!("{named}: all of line 1 is the password, with any quotes and #")])

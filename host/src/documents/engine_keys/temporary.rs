@@ -20,8 +20,9 @@ use tokio::time::{Instant, timeout_at};
 use super::Settings;
 use super::cloud::{self, Clouds, TEMPORARY};
 use super::policy::Rights;
+use crate::config::secrets::Secrets;
 use crate::documents::buckets::Variables;
-use crate::documents::stores::translated;
+use crate::documents::failure::translated;
 use crate::documents::{Calls, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// The setting with the ARN of the role whose rights the keys get.
@@ -172,8 +173,8 @@ fn failed(reason: impl std::fmt::Display) -> Failure {
 async fn ask(client: HttpClient, request: HttpRequest) -> Result<String, StoreError> {
     let unavailable = |reason: String| StoreError::new(StoreErrorKind::Unavailable, reason);
     let answer = client.execute(request).await;
-    let answer =
-        answer.map_err(|why| translated(Error::Generic { store: "STS", source: why.into() }))?;
+    let answer = answer.map_err(|why| Error::Generic { store: "STS", source: why.into() });
+    let answer = answer.map_err(|error| translated(error, &Secrets::default()))?;
     let status = answer.status();
     let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect().await;
     let body = body.map_err(|error| unavailable(error.to_string()))?.to_bytes();

@@ -4,7 +4,7 @@ use object_store::aws::AmazonS3ConfigKey;
 use object_store::azure::AzureConfigKey;
 use object_store::gcp::GoogleConfigKey;
 
-use super::{PREFIXES, Parsed, taken};
+use super::{PREFIXES, Parsed, azure, taken};
 use crate::config::reader::{self, Entry};
 use crate::documents::buckets::{CA_BUNDLES, METADATA_DISABLED, check_variable};
 
@@ -63,6 +63,12 @@ pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Vec<(String, St
             Entry::Section(title) => {
                 counts = chosen.as_deref() == Some(profile_name(&title));
                 continue;
+            }
+            Entry::Other if text.contains("\"private_key\"") => {
+                return Err(format!(
+                    "line {number} is not NAME=value; save Google's key in a file of its own, and \
+                     write GOOGLE_SERVICE_ACCOUNT=path"
+                ));
             }
             Entry::Other => return Err(format!("line {number} is not NAME=value")),
             Entry::Pair(..) if !counts => continue,
@@ -149,7 +155,9 @@ fn name(written: &str) -> Result<Option<String>, String> {
             lower.parse::<AmazonS3ConfigKey>().is_ok() || name == "AWS_ENDPOINT_URL_GLUE"
         }
         Some("google") => lower.parse::<GoogleConfigKey>().is_ok(),
-        Some("azure") => lower.parse::<AzureConfigKey>().is_ok(),
+        Some("azure") => {
+            lower.parse::<AzureConfigKey>().is_ok() || azure::OF_TOOLS.contains(&name.as_str())
+        }
         _ => false,
     };
     if is_known || CA_BUNDLES.contains(&name.as_str()) || PROTECTING.contains(&name.as_str()) {

@@ -17,7 +17,7 @@ use crate::documents::buckets::Variables;
 use crate::documents::engine_keys::Settings;
 use crate::documents::engine_keys::policy::outermost;
 use crate::documents::engine_keys::temporary::{Wanted, element};
-use crate::documents::stores::{refused, translated};
+use crate::documents::stores::refused;
 use crate::outside::Client;
 
 /// Time for which a user delegation key is valid. Its signatures end earlier.
@@ -40,7 +40,7 @@ pub struct Account {
 impl Account {
     /// Gets a key for the container with this URL.
     pub async fn log_in(variables: &Variables, bucket: &str) -> Result<Self, StoreError> {
-        let builder = variables.azure(bucket, 0).map_err(refused)?;
+        let builder = variables.azure(bucket, 0).map_err(|error| variables.unusable(error))?;
         let setting = |key| builder.get_config_value(&key);
         let authority = bucket.split_once("://").map_or(bucket, |(_, rest)| rest);
         let (container, host) = match authority.split_once('@') {
@@ -58,7 +58,7 @@ impl Account {
             None => format!("https://{}", host.replacen(".dfs.", ".blob.", 1)),
         };
         let client = variables.connect_issuer("azure_").map_err(refused)?;
-        let key = signing_key(builder, &client, &endpoint).await?;
+        let key = signing_key(variables, builder, &client, &endpoint).await?;
         let name = host.split('.').next().unwrap_or_default().to_owned();
         Ok(Self { client, name, host, container: container.to_owned(), endpoint, key })
     }
@@ -110,13 +110,15 @@ impl Account {
 
 /// Returns the account's key if the frontend uses that, and else asks for a user delegation key.
 async fn signing_key(
+    variables: &Variables,
     builder: MicrosoftAzureBuilder,
     client: &Client,
     endpoint: &str,
 ) -> Result<Key, StoreError> {
     let own = builder.get_config_value(&AzureConfigKey::AccessKey);
-    let store = builder.build().map_err(refused)?;
-    let credential = store.credentials().get_credential().await.map_err(translated)?;
+    let store = builder.build().map_err(|error| variables.unusable(error))?;
+    let credential = store.credentials().get_credential().await;
+    let credential = credential.map_err(|error| variables.failed(error))?;
     let AzureCredential::BearerToken(token) = &*credential else {
         let lack = "give the frontend an identity of Entra ID, or AZURE_STORAGE_ACCOUNT_KEY";
         return own.as_deref().and_then(Key::of_account).ok_or_else(|| refused(lack));

@@ -20,7 +20,7 @@ use crate::documents::engine_keys::Settings;
 use crate::documents::engine_keys::policy::outermost;
 use crate::documents::engine_keys::temporary::{SERVICE, Wanted};
 use crate::documents::keys::{off_thread, read_file};
-use crate::documents::stores::{refused, translated};
+use crate::documents::stores::refused;
 use crate::documents::{Location, StoreError};
 use crate::outside::Client;
 
@@ -42,11 +42,12 @@ pub struct Account {
 impl Account {
     /// Gets the token for the bucket with this URL.
     pub async fn log_in(variables: &Variables, bucket: &str) -> Result<Self, StoreError> {
-        let builder = variables.google(bucket, 0).map_err(refused)?;
+        let builder = variables.google(bucket, 0).map_err(|error| variables.unusable(error))?;
         let client = variables.connect_issuer("google_").map_err(refused)?;
         let Some(account) = service_account(&builder).await.map_err(refused)? else {
-            let store = builder.build().map_err(refused)?;
-            let own = store.credentials().get_credential().await.map_err(translated)?;
+            let store = builder.build().map_err(|error| variables.unusable(error))?;
+            let own = store.credentials().get_credential().await;
+            let own = own.map_err(|error| variables.failed(error))?;
             return Ok(Self { client, token: own.bearer.clone() });
         };
         // The library would sign a token itself, and Google exchanges no such token.
