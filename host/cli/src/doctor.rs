@@ -9,6 +9,7 @@ use anyhow::{Context, anyhow};
 use clap::Args;
 use futures_util::{StreamExt, stream};
 use quorate::config::Config;
+use quorate::config::secrets::shown_path;
 use quorate::proto::client::{ExecuteRequest, execute_request};
 use quorate::server::RootPassword;
 use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
@@ -93,8 +94,11 @@ async fn findings(
     found.extend(examine(config, arguments.start.joins()));
     found.extend(files_of_options(&arguments.start));
     match inside::check(config) {
-        Ok(()) if config.lake_worker.engines_file.is_none() => {}
-        Ok(()) => found.push(Verdict::Ok.of("lake_worker", "lake_engines_file can be used")),
+        Ok(warnings) if !warnings.is_empty() => {
+            found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("lake_worker", text)));
+        }
+        Ok(_) if config.lake_worker.engines_file.is_none() => {}
+        Ok(_) => found.push(Verdict::Ok.of("lake_worker", "lake_engines_file can be used")),
         Err(error) => found.push(Verdict::Failed.of("lake_worker", format!("{error:#}"))),
     }
     let (mut warehouses, mut is_listed) = (arguments.warehouse.clone(), false);
@@ -131,13 +135,15 @@ async fn findings(
     }
     let probes = stream::iter(&warehouses).map(|url| check_warehouse(config, url));
     found.extend(probes.buffered(PROBES_AT_ONCE).collect::<Vec<_>>().await);
+    let secrets = config.secrets();
+    found.iter_mut().for_each(|one| one.message = secrets.hide(&one.message));
     Ok(found)
 }
 
 /// Checks the files that the options of a start name.
 fn files_of_options(arguments: &start::Arguments) -> Vec<Finding> {
     let finding = |option: &str, file: &Path, result: io::Result<()>| {
-        let named = format!("{option} {}", file.display());
+        let named = format!("{option} {}", shown_path(file));
         match result {
             Ok(()) => Verdict::Ok.of("files", format!("{named} can be read")),
             Err(error) => Verdict::Failed

@@ -48,6 +48,7 @@ use std::num::NonZero;
 use clap::{Parser, Subcommand};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
+use quorate::config::secrets::Secrets;
 
 /// Commits to Iceberg tables, for benchmarks.
 pub use bench::Appends;
@@ -212,6 +213,6 @@ fn report(exit: &Exit) -> u8 {
     if cause == Some(std::io::ErrorKind::BrokenPipe) {
         return exit::DONE;
     }
-    table::print_error(&format!("quorate: {:#}", exit.error));
+    table::print_error(&Secrets::default().hide(&format!("quorate: {:#}", exit.error)));
     exit.code
 }

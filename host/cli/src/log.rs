@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use quorate::config::Config;
+use quorate::config::secrets::Secrets;
 use quorate::server::SetLogLevel;
 use quorate::session::{Audit, AuditFormat, LineQueue};
 use tracing_subscriber::EnvFilter;
@@ -40,7 +41,8 @@ pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, LineQueue<Vec<u8>>
     let filter = filter(&config.sys_log_level)
         .with_context(|| format!("invalid sys_log_level '{}'", config.sys_log_level))?;
     let (file, has_colours, audit_file) = outputs(config)?;
-    let queue = write_to(file).context("cannot start the thread that writes the log")?;
+    let queue =
+        write_to(file, config.secrets()).context("cannot start the thread that writes the log")?;
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(Lines::new(queue.clone()))
@@ -93,11 +95,15 @@ fn filter(text: &str) -> Result<EnvFilter, ParseError> {
 
 /// Starts the thread that writes the program's log to a file. The log has a notice in place of
 /// lines that were lost.
-fn write_to(mut file: Output) -> io::Result<LineQueue<Vec<u8>>> {
+fn write_to(mut file: Output, secrets: Secrets) -> io::Result<LineQueue<Vec<u8>>> {
     let write = move |mut lines: Vec<Vec<u8>>, lost: u64| {
         if lost > 0 {
             let notice = format!("[{lost} lines are missing: the disk was slow or full]\n");
             lines.insert(0, notice.into_bytes());
+        }
+        if !secrets.is_empty() {
+            let hidden = |line: &Vec<u8>| secrets.hide(&String::from_utf8_lossy(line)).into_bytes();
+            lines = lines.iter().map(hidden).collect();
         }
         file.write_all(&lines.concat())
     };
@@ -118,7 +124,7 @@ mod tests {
     fn the_end_of_the_log_tells_how_many_lines_are_missing() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(PROGRAM);
-        let queue = write_to(Box::new(File::create(&path).unwrap())).unwrap();
+        let queue = write_to(Box::new(File::create(&path).unwrap()), Secrets::default()).unwrap();
         queue.push(b"first\n".to_vec(), 6);
         queue.push(Vec::new(), WAITING_BYTES_MAX + 1);
         assert!(queue.finish(Duration::from_secs(60)));

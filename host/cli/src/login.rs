@@ -9,6 +9,7 @@ use anyhow::{Context, anyhow, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
+use quorate::config::secrets::shown_path;
 use rustls::ClientConfig;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::service::Interceptor;
@@ -121,7 +122,7 @@ pub struct Access {
 /// Returns the first line of a file with a secret.
 pub fn first_line(file: &Path) -> anyhow::Result<String> {
     let line = quorate::config::reader::first_line(file);
-    line.with_context(|| format!("cannot read {}", file.display()))
+    line.with_context(|| format!("cannot read {}", shown_path(file)))
 }
 
 impl Credentials {

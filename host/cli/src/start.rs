@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, anyhow};
 use clap::Args;
 use futures_util::FutureExt;
+use quorate::config::secrets::shown_path;
 use quorate::config::{Config, Setting};
 use quorate::server::{Frontend, RequiredAction, RootPassword, SetLogLevel, StartOptions};
 use quorate::session::Audit;
@@ -104,7 +105,13 @@ async fn serve_with_log(
 ) -> Result<(), Exit> {
     let (set_log_level, lines, audit) = log::start(&config).map_err(Exit::usage)?;
     let has_log_file = !config.sys_log_dir.as_os_str().is_empty();
-    let ended = serve(arguments, config, warnings, (set_log_level, audit), starter).await;
+    let secrets = config.secrets();
+    let mut ended = serve(arguments, config, warnings, (set_log_level, audit), starter).await;
+    if let Err(exit) = &mut ended
+        && !secrets.is_empty()
+    {
+        exit.error = anyhow!(secrets.hide(&format!("{:#}", exit.error)));
+    }
     // The caller prints the reason to standard error, which is the log if there is no file.
     if let Err(exit) = &ended
         && has_log_file
@@ -207,7 +214,7 @@ fn root_password(
         return Ok(config.root_password_file.as_deref().map(RootPassword::first));
     };
     let password = RootPassword::replacement(file);
-    password.map(Some).with_context(|| format!("cannot use the password in {}", file.display()))
+    password.map(Some).with_context(|| format!("cannot use the password in {}", shown_path(file)))
 }
 
 /// Returns the configuration of a start, and warnings about it. Checks each file that it names.
@@ -215,7 +222,7 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     let (config, mut warnings) = settings(arguments)?;
     let joins = arguments.joins();
     warnings.extend(quorate::server::check_files(&config, joins).map_err(Exit::usage)?);
-    inside::check(&config).map_err(Exit::usage)?;
+    warnings.extend(inside::check(&config).map_err(Exit::usage)?);
     // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
     if !config.sys_log_dir.as_os_str().is_empty() && !arguments.started_as_daemon {
         warnings.iter().for_each(|warning| table::print_error(&format!("warning: {warning}")));

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use hyper_util::rt::TokioIo;
+use quorate::config::secrets::shown_path;
 use quorate::security::Names;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject;
@@ -56,9 +57,11 @@ pub fn config(ca_file: Option<&Path>, certificate: Option<&Path>) -> anyhow::Res
 }
 
 fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
-    let wrong = || format!("cannot read certificates from {}", file.display());
+    let wrong = || format!("cannot read certificates from {}", shown_path(file));
     let found = CertificateDer::pem_file_iter(file).with_context(wrong)?;
-    let found: Vec<_> = found.collect::<Result<_, _>>().with_context(wrong)?;
+    // The error could contain a line of a key in the same file.
+    let found = found.collect::<Result<Vec<_>, _>>().ok();
+    let found = found.with_context(|| format!("{}: it is not in PEM format", wrong()))?;
     ensure!(!found.is_empty(), "{} contains no certificate in PEM format", file.display());
     Ok(found)
 }

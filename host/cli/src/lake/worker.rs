@@ -6,6 +6,7 @@ pub mod inside;
 mod metrics;
 mod reread;
 mod rules;
+mod values;
 mod webhooks;
 
 use std::panic::AssertUnwindSafe;

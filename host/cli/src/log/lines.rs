@@ -113,7 +113,9 @@ mod tests {
     fn a_text_with_line_breaks_stays_one_line() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("log");
-        let lines = Lines::new(write_to(Box::new(File::create(&path).unwrap())).unwrap());
+        let lines = Lines::new(
+            write_to(Box::new(File::create(&path).unwrap()), Default::default()).unwrap(),
+        );
         lines.make_writer().write_all(b"WARN user=x\r\n2026-12-17 INFO forged\n").unwrap();
         let mut line = lines.make_writer();
         line.left_out = 3;
@@ -127,7 +129,7 @@ mod tests {
 
     #[test]
     fn one_place_cannot_fill_the_log() {
-        let queue = write_to(Box::new(io::sink())).unwrap();
+        let queue = write_to(Box::new(io::sink()), Default::default()).unwrap();
         let (lines, now) = (Lines::new(queue), Instant::now());
         let written = (0..LINES_MAX + 50).filter(|_| lines.count("one", now).is_some()).count();
         assert_eq!(written, LINES_MAX as usize);

@@ -75,7 +75,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let mut signals = StopSignals::new()?;
     let lines = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false);
     lines.try_init().map_err(|error| anyhow!("cannot start the log: {error}"))?;
-    warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    warnings.iter().chain(&engines.warnings()).for_each(|warning| tracing::warn!("{warning}"));
 
     let (files, link) = (Files::real(stores.clone()), watch::Sender::new(None));
     let engines = Arc::new(engines.with(engines::Compactor::find(files.clone())));

@@ -7,14 +7,13 @@ mod file;
 mod trino;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use quorate::config::reader;
 use quorate::mysql::client::{Connection, Login};
 use quorate_lake::Place;
 use quorate_lake::worker::{Ending, Engines, Offer, Outcome, TableAccess, Task};
@@ -53,8 +52,13 @@ pub struct File {
 impl File {
     /// Reads the file, if there is one. An error contains no value of it.
     pub fn open(path: Option<PathBuf>) -> anyhow::Result<Self> {
-        let sections = Reread::open(path, "engines", read)?;
+        let sections = Reread::open(path, "engines", file::parse)?;
         Ok(Self { sections, cancels: TaskTracker::new(), compactor: None })
+    }
+
+    /// Returns the warnings about the file.
+    pub fn warnings(&self) -> Vec<String> {
+        self.sections.warnings()
     }
 
     /// Adds the engine of the type `zamboni`, which also serves catalogs without a section.
@@ -97,13 +101,6 @@ impl File {
         let ended = ended.unwrap_or_else(|error| Outcome::of(Ending::Failed, format!("{error:#}")));
         Ok(Outcome { message: engine.without_secrets(&ended.message), ..ended })
     }
-}
-
-fn read(path: &Path) -> anyhow::Result<Sections> {
-    let sections = reader::read(path).map_err(anyhow::Error::from).and_then(|it| file::parse(&it));
-    let sections =
-        sections.with_context(|| format!("cannot use the engines in {}", path.display()))?;
-    Ok(sections.into_iter().map(|(title, engine)| (title, Arc::new(engine))).collect())
 }
 
 impl Engines for File {

@@ -36,8 +36,9 @@ const THREADS_MAX: usize = 16;
 /// Time between two looks for the first module of a new frontend.
 const MODULE_PAUSE: Duration = Duration::from_millis(200);
 
-/// Checks the settings of the worker, and the files with its engines and receivers.
-pub fn check(config: &Config) -> anyhow::Result<()> {
+/// Checks the settings of the worker, and the files with its engines and receivers. Returns
+/// warnings about them.
+pub fn check(config: &Config) -> anyhow::Result<Vec<String>> {
     let own = &config.lake_worker;
     ensure!(
         !own.is_on || own.mem_limit >= MEMORY_BYTES_MIN,
@@ -45,12 +46,11 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
          lake_worker = false",
         config.source_of("lake_worker_mem_limit"),
     );
-    webhooks::File::open(config.lake_webhooks_file())
+    let receivers = webhooks::File::open(config.lake_webhooks_file())
         .map_err(|error| error.context(config.source_of("lake_webhooks_file").to_owned()))?;
-    let checked = engines::File::open(own.engines_file.clone());
-    checked
-        .map(drop)
-        .map_err(|error| error.context(config.source_of("lake_engines_file").to_owned()))
+    let engines = engines::File::open(own.engines_file.clone())
+        .map_err(|error| error.context(config.source_of("lake_engines_file").to_owned()))?;
+    Ok([receivers.warnings(), engines.warnings()].concat())
 }
 
 /// A running worker.

@@ -4,13 +4,12 @@ mod file;
 mod receiver;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use quorate::config::reader;
 use quorate_lake::webhooks::{Receivers, Sender, Webhook};
 use quorate_lake::worker::Cluster;
 
@@ -37,7 +36,12 @@ pub struct File(Reread<Sections>);
 impl File {
     /// Reads the file, if there is one. An error contains no secret and no URL.
     pub fn open(path: Option<PathBuf>) -> anyhow::Result<Self> {
-        Reread::open(path, "receivers", read).map(Self)
+        Reread::open(path, "receivers", file::parse).map(Self)
+    }
+
+    /// Returns the warnings about the file.
+    pub fn warnings(&self) -> Vec<String> {
+        self.0.warnings()
     }
 
     /// Delivers events, and passes the metrics to `show`. Never returns.
@@ -51,11 +55,6 @@ impl File {
     fn receiver(&self, name: &str) -> anyhow::Result<Arc<Receiver>> {
         self.0.fresh().get(name).cloned().context("lake_webhooks_file no longer has the receiver")
     }
-}
-
-fn read(path: &Path) -> anyhow::Result<Sections> {
-    let sections = reader::read(path).map_err(anyhow::Error::from).and_then(|it| file::parse(&it));
-    sections.with_context(|| format!("cannot use the receivers in {}", path.display()))
 }
 
 impl Receivers for File {

@@ -1,19 +1,22 @@
 //! Parses the file with the engines: a section for each catalog, and `[*]` for all others.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate::config::reader::{self, Entry};
+use quorate::config::secrets::Secrets;
 use quorate_lake::Place;
 use quorate_lake::worker::Task;
 use reqwest::Url;
 
+use super::Sections;
 use crate::client::tls;
+use crate::lake::worker::values::{self, Environment, Parsed, Values};
 
 /// The title of the section for all catalogs without one of their own.
 pub const ALL: &str = "*";
@@ -75,30 +78,45 @@ type Target<'a> = (Option<&'a Url>, &'a Path, &'a [String], &'a [(String, String
 /// The number of a line, its name and its value.
 type Line = (usize, String, String);
 
-/// Returns the engines by the titles of their sections, in lower case.
-pub fn parse(text: &str) -> anyhow::Result<BTreeMap<String, Engine>> {
+/// Returns the engines by the catalogs in the titles of their sections, in lower case.
+pub fn parse(text: &str, environment: Environment) -> anyhow::Result<Parsed<Sections>> {
+    let mut values = Values::new(text, environment);
     let mut sections: Vec<(usize, String, Vec<Line>)> = Vec::new();
     for (number, entry) in reader::entries(text) {
         match entry {
             Entry::Section(title) => sections.push((number, title.to_lowercase(), Vec::new())),
             Entry::Other => bail!("line {number} is neither [catalog] nor name = value"),
             Entry::Pair(name, value) => {
-                if let Some(doubt) = value.doubt {
-                    bail!("the value in line {number} {}", doubt.advice());
-                }
+                let name = name.to_lowercase();
+                let value = values.one(number, &name, value)?;
                 let outside =
                     || format!("line {number} needs a section: [catalog], or [*] for all");
                 let (.., lines) = sections.last_mut().with_context(outside)?;
-                lines.push((number, name.to_lowercase(), value.text));
+                lines.push((number, name, value));
             }
         }
     }
-    let mut engines = BTreeMap::new();
+    let mut engines = Sections::new();
     for (number, title, lines) in sections {
         let engine = section(&lines).with_context(|| format!("the section in line {number}"))?;
-        ensure!(engines.insert(title, engine).is_none(), "line {number} repeats a section");
+        let (engine, catalogs) = (Arc::new(engine), values::parts(&title));
+        if catalogs.is_empty() || !catalogs.iter().all(|name| is_catalog(name)) {
+            values.warnings.push(format!(
+                "no catalog can have the name in line {number}, so it does not get this engine; \
+                 write [name], [name, name] or [*]"
+            ));
+        }
+        for name in catalogs {
+            let is_new = engines.insert(name.to_owned(), Arc::clone(&engine)).is_none();
+            ensure!(is_new, "line {number} repeats a section");
+        }
     }
-    Ok(engines)
+    Ok((engines, values.warnings))
+}
+
+fn is_catalog(name: &str) -> bool {
+    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    name == ALL || is_plain && name.starts_with(|c: char| c.is_ascii_alphabetic())
 }
 
 fn section(lines: &[Line]) -> anyhow::Result<Engine> {
@@ -238,7 +256,9 @@ impl Engine {
         let values = self.variables.iter().map(|(_, value)| value);
         let values = values.filter(|value| value.len() >= SECRET_BYTES_MIN);
         let secrets = basic.iter().chain(&self.password).chain(&self.token).chain(values);
-        secrets.fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), "***"))
+        let mut encoded = Secrets::default();
+        self.password.iter().chain(&self.token).for_each(|secret| encoded.add(secret));
+        encoded.hide(&secrets.fold(text.to_owned(), |text, it| text.replace(it.as_str(), "***")))
     }
 }
 
@@ -251,9 +271,33 @@ mod tests {
     fn each_section_is_an_engine() {
         let text = "[*]\ntype = trino\nurl = http://127.0.0.1:8080\npassword = hidden\n\
                     [Raw]\ntype = command\ncommand = /bin/sh\nargument = -c\nargument = {table}";
-        let engines = parse(text).unwrap();
+        let (engines, _) = parse(text, |_| None).unwrap();
         assert_eq!(engines["raw"].arguments, ["-c", "{table}"]);
         assert_eq!(engines[ALL].without_secrets("not hidden"), "not ***");
+    }
+
+    #[test]
+    fn a_title_can_have_quotes_and_several_catalogs() {
+        for (title, wanted, warnings) in [
+            ("\"Lake\"", "lake", 0),
+            ("'*'", "*", 0),
+            ("sales, `hr`", "hr sales", 0),
+            ("[lake]", "lake", 0),
+            ("catalog lake", "catalog lake", 1),
+            ("sales*", "sales*", 1),
+            ("", "", 1),
+        ] {
+            let (engines, found) = parse(&format!("[{title}]\ntype = none"), |_| None).unwrap();
+            let names = Vec::from_iter(engines.into_keys()).join(" ");
+            assert_eq!((names.as_str(), found.len()), (wanted, warnings), "{title}");
+        }
+    }
+
+    #[test]
+    fn an_encoded_password_is_removed_too() {
+        let text = "[*]\ntype = trino\nurl = http://127.0.0.1:1\npassword = a/hidden+word";
+        let (engines, _) = parse(text, |_| None).unwrap();
+        assert_eq!(engines[ALL].without_secrets("not a%2Fhidden%2Bword"), "not ***");
     }
 
     #[test]
@@ -272,7 +316,7 @@ mod tests {
             ("[*]\ntype = trino\nopen_folder = /a for hidden", "write a URL"),
             ("[a]\ntype = none\n[A]\ntype = none", "line 3 repeats"),
         ] {
-            let error = format!("{:#}", parse(text).err().unwrap());
+            let error = format!("{:#}", parse(text, |_| None).err().unwrap());
             assert!(error.contains(wanted) && !error.contains("hidden"), "{error}");
         }
     }

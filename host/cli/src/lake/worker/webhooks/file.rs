@@ -15,13 +15,14 @@ use reqwest::Url;
 
 use super::{Receiver, Sections};
 use crate::client::tls;
+use crate::lake::worker::values::{self, Environment, Parsed, Values};
 
 /// The lengths of a secret that Standard Webhooks allows.
 const SECRET_BYTES: RangeInclusive<usize> = 24..=64;
 
 /// Returns the receivers by the titles of their sections, in lower case.
-pub fn parse(text: &str) -> anyhow::Result<Sections> {
-    let mut found = Vec::new();
+pub fn parse(text: &str, environment: Environment) -> anyhow::Result<Parsed<Sections>> {
+    let (mut found, mut values) = (Vec::new(), Values::new(text, environment));
     for (number, entry) in reader::entries(text) {
         match entry {
             Entry::Section(title) => {
@@ -29,12 +30,20 @@ pub fn parse(text: &str) -> anyhow::Result<Sections> {
             }
             Entry::Other => bail!("line {number} is neither [receiver] nor name = value"),
             Entry::Pair(name, value) => {
-                if let Some(doubt) = value.doubt {
-                    bail!("the value in line {number} {}", doubt.advice());
-                }
+                let name = name.to_lowercase();
+                let value = values.one(number, &name, value)?;
                 let outside = || format!("line {number} needs a section: [receiver]");
                 let (.., receiver) = found.last_mut().with_context(outside)?;
-                set(receiver, &name, value.text).with_context(|| format!("line {number}"))?;
+                let parts = match name.as_str() {
+                    "token" | "ca_file" | "owner" if value.is_empty() => Vec::new(),
+                    "owner" => values.list(number, &value),
+                    "secret" => value.split_whitespace().flat_map(values::parts).collect(),
+                    _ => vec![value.as_str()],
+                };
+                for part in parts {
+                    set(receiver, &name, part.to_owned())
+                        .with_context(|| format!("line {number}"))?;
+                }
             }
         }
     }
@@ -43,12 +52,12 @@ pub fn parse(text: &str) -> anyhow::Result<Sections> {
         check(&title, &receiver).with_context(|| format!("the section in line {number}"))?;
         ensure!(all.insert(title, Arc::new(receiver)).is_none(), "line {number} repeats a section");
     }
-    Ok(all)
+    Ok((all, values.warnings))
 }
 
 fn set(receiver: &mut Receiver, name: &str, value: String) -> anyhow::Result<()> {
     ensure!(!value.contains(char::is_control), "the value has a control character");
-    match name.to_lowercase().as_str() {
+    match name {
         "url" if receiver.url.is_none() => {
             let url = Url::parse(&value).ok().filter(|url| {
                 ["http", "https"].contains(&url.scheme())
@@ -92,9 +101,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_line_can_have_several_secrets_or_owners() {
+        let secret = format!("whsec_{}", "A".repeat(32));
+        for (separator, owners) in [(", ", "a, b"), (" ", "\"a\", \"b\""), (";", "[a,b] ; ours")] {
+            let text = format!(
+                "[a]\nurl = http://far\ntoken =\nsecret = {secret}{separator}{secret}\n\
+                 owner = {owners}\nowner = 'c, d'"
+            );
+            let (all, _) = parse(&text, |_| None).expect("the file is right");
+            assert_eq!((all["a"].secrets.len(), &all["a"].token), (2, &None));
+            assert_eq!(all["a"].owners, ["a", "b", "c, d"]);
+        }
+    }
+
+    #[test]
     fn a_wrong_line_is_named_without_its_text() {
         let good = format!("[a]\nurl = http://far/hidden\nsecret = whsec_{}\n", "A".repeat(32));
-        assert!(parse(&good).is_ok());
+        assert!(parse(&good, |_| None).is_ok());
         for (text, wanted) in [
             ("secret = hidden", "line 1 needs a section"),
             ("[a]\nhidden", "line 2 is neither"),
@@ -106,7 +129,7 @@ mod tests {
             (&format!("{good}token = hidden"), "token needs https://"),
             (&good.repeat(2), "line 4 repeats"),
         ] {
-            let error = format!("{:#}", parse(text).err().expect("the file is wrong"));
+            let error = format!("{:#}", parse(text, |_| None).err().expect("the file is wrong"));
             assert!(error.contains(wanted) && !error.contains("hidden"), "{error}");
         }
     }
