@@ -1,8 +1,11 @@
 //! `quorate sql`: runs statements over gRPC, without a MySQL client.
 
+mod commands;
 mod format;
 mod input;
+mod plan;
 mod script;
+mod variables;
 
 use std::fs::File;
 use std::io::{BufReader, IsTerminal, Seek, SeekFrom, Write, stderr, stdin};
@@ -15,14 +18,17 @@ use quorate::proto::client::{ExecuteRequest, execute_request};
 
 use self::format::Format;
 use self::input::{Input, Line};
+use self::plan::Plan;
 use self::script::{Place, Statement};
-use super::client::{Client, Endpoints, call_error};
+use super::client::{Client, Endpoints, call_error, rows};
 use super::{Exit, table};
 
 /// The time that a frontend gets to report that a statement has reached its time limit.
 const REPORT_TIME: Duration = Duration::from_secs(10);
 /// The time limit that a frontend takes for `--timeout 0`, and the default, in seconds.
 const TIMEOUT_DEFAULT: u32 = 300;
+/// The name of the catalog as a module.
+const CATALOG: &str = "catalog";
 
 #[derive(Args)]
 pub struct Arguments {
@@ -49,6 +55,10 @@ struct Session {
     place: Place,
     /// Empty for the default module.
     module: String,
+    /// True if the default module is the catalog. `None` until that matters.
+    has_catalog: Option<bool>,
+    /// True if the user was told that settings do not last.
+    is_warned: bool,
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
@@ -57,7 +67,15 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let timeout = Duration::from_secs(seconds.into());
     let client = endpoints.connect().await?;
     let module = module.unwrap_or_default();
-    let mut session = Session { client, timeout, format, place: Place::default(), module };
+    let mut session = Session {
+        client,
+        timeout,
+        format,
+        place: Place::default(),
+        module,
+        has_catalog: None,
+        is_warned: false,
+    };
     if statements.is_empty() {
         return Ok(session.run_input().await?);
     }
@@ -71,8 +89,8 @@ impl Session {
     /// Runs the statements on standard input as they arrive. The first error ends a script, but not
     /// a session on a terminal.
     async fn run_input(&mut self) -> anyhow::Result<()> {
-        check_file()?;
-        let is_typed = stdin().is_terminal();
+        self.check_file().await?;
+        let (is_typed, mut plan) = (stdin().is_terminal(), Plan::default());
         let mut input =
             Input::new(BufReader::new(stdin()), is_typed).context("cannot read the script")?;
         if is_typed {
@@ -94,12 +112,54 @@ impl Session {
                 ));
             }
             for statement in statements {
-                match self.run(&statement).await {
+                match self.run_planned(&mut plan, statement).await {
                     Ok(()) => {}
                     Err(error) if is_typed => table::print_error(&format!("{error:#}")),
                     Err(error) => return Err(error.context(format!("line {number}"))),
                 }
             }
+        }
+    }
+
+    /// Reads all of standard input ahead if it is a file, so that a script does not begin if it is
+    /// unreadable or needs a MySQL client.
+    async fn check_file(&mut self) -> anyhow::Result<()> {
+        let mut file = File::from(stdin().as_fd().try_clone_to_owned()?);
+        if !file.metadata()?.is_file() {
+            return Ok(());
+        }
+        let start = file.stream_position()?;
+        let mut input = Input::new(BufReader::new(&file), false)?;
+        let (mut plan, mut module) = (Plan::default(), self.module.clone());
+        while let Some(line) = input.next_line().context("no statement was run")? {
+            for statement in line.statements {
+                module = script::chosen_module(&statement.text).unwrap_or(module);
+                let is_for_catalog = self.is_for_catalog(&module, &statement).await;
+                let step = plan.step(statement, is_for_catalog);
+                step.with_context(|| format!("no statement was run: line {}", line.number))?;
+            }
+        }
+        file.seek(SeekFrom::Start(start))?;
+        Ok(())
+    }
+
+    /// Returns whether a statement goes to the catalog. Asks only if it looks like a command.
+    async fn is_for_catalog(&mut self, module: &str, statement: &Statement) -> bool {
+        if !module.is_empty() || commands::of(&statement.text).is_none() {
+            return module == CATALOG;
+        }
+        if self.has_catalog.is_none() {
+            self.has_catalog =
+                Some(rows(&mut self.client, "SHOW CATALOGS", self.timeout).await.is_ok());
+        }
+        self.has_catalog == Some(true)
+    }
+
+    async fn run_planned(&mut self, plan: &mut Plan, statement: Statement) -> anyhow::Result<()> {
+        let is_for_catalog = self.is_for_catalog(&self.module.clone(), &statement).await;
+        match plan.step(statement, is_for_catalog)? {
+            Some(statement) => self.run(&statement).await,
+            None => Ok(()),
         }
     }
 
@@ -128,7 +188,8 @@ impl Session {
         self.place.follow(&statement.text);
         if let Some(module) = chosen {
             self.module = module;
-        } else if script::changes_session(&statement.text) {
+        } else if script::changes_session(&statement.text) && !self.is_warned {
+            self.is_warned = !stdin().is_terminal();
             table::print_error(
                 "warning: this does not hold for later statements, because each runs in a session \
                  of its own; a MySQL client keeps one session",
@@ -136,16 +197,4 @@ impl Session {
         }
         Ok(())
     }
-}
-
-/// Reads all of standard input ahead if it is a file, so that an unreadable script does not begin.
-fn check_file() -> anyhow::Result<()> {
-    let mut file = File::from(stdin().as_fd().try_clone_to_owned()?);
-    if file.metadata()?.is_file() {
-        let start = file.stream_position()?;
-        let mut input = Input::new(BufReader::new(&file), false)?;
-        while input.next_line().context("no statement was run")?.is_some() {}
-        file.seek(SeekFrom::Start(start))?;
-    }
-    Ok(())
 }

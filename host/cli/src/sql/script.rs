@@ -3,9 +3,11 @@
 use anyhow::ensure;
 use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
-    Assignment, CatalogStatement, ErrorKind, HostStatement, SessionStatement, SetValue,
-    catalog_statement, host_statement, tokens,
+    Assignment, CatalogStatement, ErrorKind, HostStatement, SessionStatement, SetValue, Token,
+    TokenKind, catalog_statement, host_statement, tokens,
 };
+
+use super::commands;
 
 /// The marks that end a statement, and whether they ask for one line for each column.
 const ENDS: [(&str, bool); 3] = [(";", false), ("\\g", false), ("\\G", true)];
@@ -23,17 +25,31 @@ pub struct Statement {
 #[derive(Default)]
 pub struct Script {
     rest: String,
+    /// A further mark that ends statements, which `DELIMITER` has chosen.
+    delimiter: Option<String>,
 }
 
 impl Script {
     /// Adds lines, and returns the statements that are complete with them. Fails if a statement is
     /// too long.
     pub fn push(&mut self, lines: &str) -> anyhow::Result<Vec<Statement>> {
+        if lines.len() <= TEXT_BYTES_MAX && commands::is_whole(lines) && self.is_empty() {
+            if let Some(mark) = commands::delimiter(lines) {
+                self.delimiter = (mark != ";").then(|| mark.to_owned());
+                return Ok(Vec::new());
+            }
+            if self.ends(lines, &tokens(lines).unwrap_or_default()).is_empty() {
+                self.rest.clear();
+                return Ok(vec![whole(commands::without_remarks(lines))]);
+            }
+        }
         self.rest.push_str(lines);
         let fits = self.rest.len() <= TEXT_BYTES_MAX;
         ensure!(fits, "a statement or a line has at most {TEXT_BYTES_MAX} bytes");
         let (mut found, mut start) = (Vec::new(), 0);
-        if !lines.contains([';', '\\']) {
+        if !lines.contains([';', '\\'])
+            && self.delimiter.as_ref().is_none_or(|it| !lines.contains(it))
+        {
             return Ok(found);
         }
         let all = match tokens(&self.rest) {
@@ -42,19 +58,33 @@ impl Script {
             Err(error) if error.kind == ErrorKind::Syntax => return Ok(found),
             Err(error) => anyhow::bail!("{}", error.reason),
         };
-        for at in all.iter().map(|token| token.start) {
-            let end = ENDS.iter().find(|(mark, _)| self.rest[at..].starts_with(*mark));
-            let Some(&(mark, is_vertical)) = end else { continue };
-            let text = &self.rest[start..at];
+        for (at, length, is_vertical) in self.ends(&self.rest, &all) {
+            let Some(text) = self.rest.get(start..at) else { continue };
             // This fails for a mark within an executable comment.
             let Ok(content) = tokens(text) else { continue };
             if !content.is_empty() {
                 found.push(Statement { text: text.trim().to_owned(), is_vertical });
             }
-            start = at + mark.len();
+            start = at + length;
         }
         self.rest.replace_range(..start, "");
         Ok(found)
+    }
+
+    /// Returns the place and the length of each mark in a text, and whether it is vertical.
+    fn ends(&self, text: &str, all: &[Token<'_>]) -> Vec<(usize, usize, bool)> {
+        let marks =
+            Vec::from_iter(self.delimiter.iter().map(|it| (it.as_str(), false)).chain(ENDS));
+        let bare =
+            all.iter().filter(|it| !matches!(it.kind, TokenKind::String | TokenKind::Quoted));
+        // A mark such as `$$` can be a part of a word.
+        let places = bare.flat_map(|token| token.start..token.end());
+        let end = |at: usize| {
+            let rest = text.get(at..)?;
+            let (mark, is_vertical) = marks.iter().find(|(mark, _)| rest.starts_with(*mark))?;
+            Some((at, mark.len(), *is_vertical))
+        };
+        places.filter_map(end).collect()
     }
 
     /// Returns whether the next line ends in a remark that only an LF would end.
