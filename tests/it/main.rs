@@ -63,6 +63,7 @@ mod module_loop;
 mod module_new;
 mod observers;
 mod old_modules;
+mod operators;
 mod outsiders;
 mod own_rules;
 mod package;
