@@ -4,7 +4,7 @@ use quorate_guest::{Job, WriteStore};
 
 use super::bin::{self, AWAITED, BIN, Dropped, Kept};
 use super::keys::SCHEDULES;
-use super::model::{Database, Object, Partition, Table, View};
+use super::model::{Database, Entry, Object, Partition, Table, View};
 use super::schedule::Schedule;
 use crate::shared::check::decoded_key;
 use crate::shared::keys::tag;
@@ -21,6 +21,7 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
     let new = match key[0] {
         tag::DATABASES => to.row::<Database>(value),
         tag::OBJECTS => to.row::<Object>(value),
+        tag::OBJECT_NAMES => to.row::<Entry>(value),
         tag::SYNCHRONOUS => to.row::<View>(value),
         tag::PARTITIONS => to.row::<Partition>(value),
         tag::KEPT => to.row::<Kept>(value),
@@ -52,6 +53,7 @@ dated! {
     Database: created;
     Table: created, changed;
     View: created, changed;
+    Entry: created_us, changed_us;
     Partition: created;
     Dropped: at;
     Schedule: set_us, ran_us;

@@ -12,18 +12,24 @@ fn use_all(client: &mut Client, suffix: &str) {
     client.commit(files(500));
     client.commit(files(600));
     for statement in [
-        "CREATE TAG tag# ON CATALOG lake",
         "CREATE BRANCH branch# ON CATALOG lake",
         "CREATE DATABASE lake.db#",
         "CREATE TABLE lake.db#.kept (id INT)",
         "CREATE TABLE lake.db#.dropped (id INT)",
         "DROP TABLE lake.db#.dropped",
+        "CREATE TAG tag# ON CATALOG lake",
+        "ALTER TABLE lake.db#.kept SET ('changed' = 'yes')",
         "CREATE WEBHOOK hook# ON TABLE lake.shop.orders TO receiver",
         "HOLD BACKUP",
         "CREATE DATABASE inner#",
         "CREATE TABLE inner#.kept (id INT)",
         "CREATE TABLE inner#.dropped (id INT)",
         "DROP TABLE inner#.dropped",
+        "CREATE VIEW inner#.shown AS SELECT id FROM inner#.kept",
+        "CREATE DATABASE gone#",
+        "CREATE TABLE gone#.kept (id INT)",
+        "DROP DATABASE gone#",
+        "RESTORE CATALOG lake TO 'tag#'",
     ] {
         client.sql(&statement.replace('#', suffix));
     }
