@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use openraft::Instant as _;
+use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::Raft;
@@ -18,10 +19,12 @@ use super::round_trips::RoundTrips;
 use crate::faults::{Defect, has_defect};
 use crate::types::Vote;
 
-/// The time without replies of a majority in which a leader sends no heartbeats, in leases. A leader
-/// that hears nothing would keep the followers that hear it from electing another. The silence
-/// begins late enough for a round trip that has just grown, and lasts for an election.
+/// The time without replies of a majority in which a leader sends no heartbeats, in leases. A
+/// leader that hears nothing would keep the followers that hear it from electing another. The
+/// silence begins late enough for a round trip that has just grown, and lasts for an election.
 const SILENT_LEASES: std::ops::Range<u32> = 2..5;
+/// Time between two streams of such a leader. A follower at any distance stands for election in it.
+const HOLD_BACK_TIME: Duration = Duration::from_secs(3);
 
 /// The facts by which this frontend judges a lease.
 pub(super) struct Lease {
@@ -74,9 +77,23 @@ impl Lease {
         u32::try_from(leases).unwrap_or(u32::MAX)
     }
 
+    /// Waits before a new stream of entries while this leader hears no majority: entries that are
+    /// sent again would count as heartbeats. The wait ends, because the only voter that could be
+    /// elected may lack these entries.
+    pub async fn hold_back_entries(&self) {
+        let began = Instant::now();
+        while self.is_deaf() && began.elapsed() < HOLD_BACK_TIME {
+            sleep(self.round_trips.heartbeat()).await;
+        }
+    }
+
+    fn is_deaf(&self) -> bool {
+        self.leases_unanswered() >= SILENT_LEASES.start && !has_defect(Defect::NoQuorumProbe)
+    }
+
     /// Returns whether this leader must send no heartbeat now.
     pub fn is_silent(&self) -> bool {
-        SILENT_LEASES.contains(&self.leases_unanswered()) && !has_defect(Defect::NoQuorumProbe)
+        self.is_deaf() && SILENT_LEASES.contains(&self.leases_unanswered())
     }
 
     /// Returns whether this frontend, or the leader that it follows, has a lease.

@@ -141,9 +141,9 @@ impl Sender {
         }
     }
 
-    /// Sends a heartbeat, and again after each interval until a reply comes. openraft sends the next
-    /// one only then, so a distant follower would hear too little. A reply to any copy shows what
-    /// one to the first would.
+    /// Sends a heartbeat, and again after each interval until a reply comes. openraft sends the
+    /// next one only then, so a distant follower would hear too little. A reply to any copy shows
+    /// what one to the first would.
     async fn beat(
         &self,
         remote: &Remote,
@@ -224,10 +224,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         match self.purpose {
             Purpose::Heartbeat => stream_append_sequential(self, input, option),
             Purpose::Replicate => Box::pin(async move {
-                // Entries that are sent again would count as heartbeats.
-                while self.lease.is_silent() {
-                    sleep(self.lease.round_trips.heartbeat()).await;
-                }
+                self.lease.hold_back_entries().await;
                 let shortcut = Arc::new(Shortcut {
                     target: self.target,
                     remote: self.remote()?,

@@ -2,8 +2,8 @@
 //!
 //! Heartbeats go from the leader to the others, but commands and reads go the other way, and may be
 //! larger. So each frontend keeps calling the leader, on the connection of its commands
-//! ([`follower`]), and the leader asks the voters how that goes ([`leader`]). The same calls measure
-//! round trips and compare clocks.
+//! ([`follower`]), and the leader asks the voters how that goes ([`leader`]). The same calls
+//! measure round trips and compare clocks.
 //!
 //! | fault | found by | consequence |
 //! |---|---|---|

@@ -43,6 +43,11 @@ impl RoundTrips {
         samples.latest.truncate(SAMPLES);
     }
 
+    /// Forgets all frontends but the leader. An election has left single samples of the others.
+    pub fn keep_only(&self, leader: NodeId) {
+        self.peers.lock().retain(|peer, _| *peer == leader);
+    }
+
     /// Returns the usual round trip to the farthest frontend that this one calls.
     pub fn longest(&self) -> Duration {
         let shortest = |samples: &Samples| samples.latest.iter().min().copied();

@@ -190,9 +190,8 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     options.execution_mode = environment.execution_mode;
     options.snapshot_rate = config.snapshots.bytes_per_second;
     options.confirmed = Some(cluster::confirmation(&machine));
-    let asked = machine.clone();
+    let (asked, registry) = (machine.clone(), machine.clone());
     options.active = Some(Arc::new(move || asked.active_digests()));
-    let registry = machine.clone();
     options.address_of =
         Arc::new(move |node| registry.view().frontend(node).map(Frontend::address));
     let applier = DurableApplier { applier, machine: machine.clone(), log: log.clone() };

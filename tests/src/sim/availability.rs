@@ -215,7 +215,7 @@ impl World {
         self.context.violation().is_none()
     }
 
-    fn says_ready(&self, at: usize) -> bool {
+    pub(super) fn says_ready(&self, at: usize) -> bool {
         let Some(running) = self.running(at) else { return false };
         // Ages must be read by the clock of that host.
         let _runtime = running.handle().enter();

@@ -67,12 +67,10 @@ impl World {
         let dropped = |tables: Listing| tables.values().filter(|it| it.state == "DROPPED").count();
         let before = dropped(self.listing()?);
         self.context.skip(DAY_MS + 2 * JUMP_MS_MAX);
+        self.await_pause().then_some(())?;
         // An older level has no pause.
-        if self.plan.release_rate == 0 {
-            self.await_pause().then_some(())?;
-            if dropped(self.listing()?) < before {
-                self.context.violate("a leap of all clocks has ended a recovery time".to_owned());
-            }
+        if self.plan.release_rate == 0 && dropped(self.listing()?) < before {
+            self.context.violate("a leap of all clocks has ended a recovery time".to_owned());
         }
         self.confirm_clock().then_some(())?;
         let began = self.context.now_ms();

@@ -11,7 +11,8 @@ use quorate::documents::MemoryDocuments;
 use super::dice::Dice;
 use super::mutation::Mutation;
 
-/// The time on a correct wall clock at the beginning, in milliseconds. A clock can leap back from it.
+/// The time on a correct wall clock at the beginning, in milliseconds. A clock can leap back from
+/// it.
 const BEGINNING_MS: u64 = 30 * super::cleaning::DAY_MS;
 
 /// The shared context of a world.

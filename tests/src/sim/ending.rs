@@ -225,8 +225,8 @@ impl World {
         is_settled
     }
 
-    /// Waits until all clients have ended and all members have applied all entries. Returns false
-    /// after a violation.
+    /// Waits until all clients have ended and all members are ready and have applied all entries.
+    /// Returns false after a violation.
     pub(super) fn settle(&mut self) -> bool {
         let settled = |world: &Self| {
             let last = world.oracle.lock().last_committed();
@@ -239,9 +239,9 @@ impl World {
                 && (!world.plan.has_changes()
                     || (world.operator_is_done() && world.dropped_are_gone()))
                 && (!world.plan.installs_modules() || world.modules_are_settled())
-                && world.members().iter().all(has_applied)
+                && world.members().iter().all(|at| has_applied(at) && world.says_ready(*at))
         };
-        if !self.until_all_is_well("all members have applied all entries", settled) {
+        if !self.until_all_is_well("all members are ready and have applied all entries", settled) {
             self.context.say(&format!(
                 "{} clients still run; the operator is done: {}, dropped frontends are gone: {}, \
                  modules are settled: {}",

@@ -145,7 +145,8 @@ impl Timers {
     async fn stand(&self, Standing { vote, .. }: &Standing) -> Option<()> {
         let leader = vote.leader_id.node_id;
         if vote.committed && leader != *self.raft.node_id() {
-            // openraft's own lease would forbid it. That ends when the leader hands over to anybody.
+            // openraft's own lease would forbid it. That ends when the leader hands over to
+            // anybody.
             let handover = TransferLeaderRequest::new(*vote, leader, None);
             if self.raft.handle_transfer_leader(handover).await.ok()?.is_err() {
                 // The vote has changed meanwhile.

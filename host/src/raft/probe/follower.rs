@@ -43,6 +43,7 @@ impl Probes {
         let padding_bytes = self.unanswered.padding_bytes();
         let line = (&*remote, remote.bulk_probes.clone());
         let answer = self.probe(leader.id, line, padding_bytes).await?;
+        self.lease.round_trips.keep_only(leader.id);
         if padding_bytes > 0 {
             self.unanswered.clear();
         }

@@ -40,7 +40,8 @@ impl Probes {
                 biased;
                 Some((voter, answer)) = under_way.next() => {
                     if let Some(answer) = answer {
-                        answers.insert(voter, (Instant::now(), self.complains(voter, term, answer)));
+                        let complains = self.complains(voter, term, answer);
+                        answers.insert(voter, (Instant::now(), complains));
                     }
                     answers.retain(|_, (at, _)| at.elapsed() < TIMEOUT);
                     self.hand_over(term, &answers).await;
@@ -101,8 +102,8 @@ impl Probes {
         }
     }
 
-    /// Hands over if this leader serves no majority, and the others are one. If the successor cannot
-    /// take over, they elect a leader, because this one sends no more heartbeats.
+    /// Hands over if this leader serves no majority, and the others are one. If the successor
+    /// cannot take over, they elect a leader, because this one sends no more heartbeats.
     async fn hand_over(&self, term: u64, answers: &Answers) {
         let voters = |complains| answers.iter().filter(move |(_, (_, it))| *it == complains);
         let complaining: BTreeSet<_> = voters(true).map(|(voter, _)| *voter).collect();

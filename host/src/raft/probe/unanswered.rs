@@ -1,5 +1,5 @@
-//! The commands that wait for the leader's answer. A path may pass small packets and lose large ones,
-//! so probes take the size of commands that are overdue.
+//! The commands that wait for the leader's answer. A path may pass small packets and lose large
+//! ones, so probes take the size of commands that are overdue.
 
 use std::time::Duration;
 
