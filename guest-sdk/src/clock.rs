@@ -1,5 +1,5 @@
-//! Tells whether the cluster's time can be trusted. A module that calls one of these functions needs
-//! release 0.4.0 and level 7; other modules do not import them.
+//! Tells whether the cluster's time can be trusted. A module that calls one of these functions
+//! needs release 0.4.0 and level 7; other modules do not import them.
 //!
 //! If all clocks of a cluster leap ahead, nothing can tell whether they are right. The host then
 //! *pauses* deletion for a day. A module that deletes by age should wait too:

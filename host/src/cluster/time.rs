@@ -40,7 +40,7 @@ impl Cluster {
         let Pause { age_us, left_us, .. } = view.timekeeping().pause?;
         Some(FrontendProblemKind::DeletionPaused.of(format!(
             "the time has leapt from {} UTC, so nothing is deleted by age for another {} h. If the \
-             clocks are right, ALTER SYSTEM CONFIRM CLOCK ends this pause",
+             clocks are right, ALTER SYSTEM CONFIRM CLOCK ends this pause. If not, set them first",
             time(age_us),
             Duration::from_micros(left_us).as_secs().div_ceil(3600)
         )))

@@ -307,7 +307,15 @@ impl Session {
         drop(running);
         self.take_over(lsn, &[]);
         let Some(follow_up) = follow_up else { return Ok(reply) };
-        self.ask(Statement::Module(Request::Text(follow_up.statement)), sql).await
+        let mended = self.ask(Statement::Module(Request::Text(follow_up.statement)), sql).await;
+        mended.map_err(|mut failure| {
+            failure.message = format!(
+                "the stored times and files are not all mended yet; remove this cause, then run \
+                 ALTER SYSTEM RESET CLOCK again: {}",
+                failure.message
+            );
+            failure
+        })
     }
 
     /// Lets the backend execute a statement. `SHOW PROCESSLIST` shows it as `sql`.

@@ -6,8 +6,8 @@
 //! command for the first job that is due (`cluster::jobs`). The command removes the job and calls
 //! the module.
 //!
-//! A job that would delete by age during a pause is *parked*: its first row moves aside, with its due
-//! time, until a [`review`] brings it back.
+//! A job that would delete by age during a pause is *parked*: its first row moves aside, with its
+//! due time, until a [`review`] brings it back.
 
 use bytes::Bytes;
 use quorate_wire::{Codec, codec};

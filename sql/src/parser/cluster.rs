@@ -5,7 +5,8 @@ use crate::parser::{Parser, Result};
 
 /// Parses `ALTER SYSTEM { CONFIRM | RESET } CLOCK`. Returns `None` for any other text.
 ///
-/// [`host_statement`](crate::host_statement) refuses these statements, because its type cannot grow.
+/// [`host_statement`](crate::host_statement) refuses these statements, because its type cannot
+/// grow.
 pub fn clock_statement(text: &str) -> Option<ClockStatement> {
     let parsed = Parser::whole(text, |parser| {
         parser.expect_words(&["ALTER", "SYSTEM"])?;
@@ -22,7 +23,8 @@ pub fn clock_statement(text: &str) -> Option<ClockStatement> {
 pub enum ClockStatement {
     /// `ALTER SYSTEM CONFIRM CLOCK`: the time has leapt, and is right.
     Confirm,
-    /// `ALTER SYSTEM RESET CLOCK`: the cluster's time is ahead, and goes back to that of the clocks.
+    /// `ALTER SYSTEM RESET CLOCK`: the cluster's time is ahead, and goes back to that of the
+    /// clocks.
     Reset,
 }
 

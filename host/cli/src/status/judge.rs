@@ -116,6 +116,10 @@ impl Frontend {
 
     /// Returns the reason why the cluster cannot count on this frontend.
     fn trouble(&self) -> Option<String> {
+        self.trouble_of(|_| true)
+    }
+
+    fn trouble_of(&self, counts: fn(&FrontendProblem) -> bool) -> Option<String> {
         let lags = self.lag_ms > Some(LAG_MS_MAX) || self.lag_entries > Some(LAG_ENTRIES_MAX);
         let found = [
             (!self.alive, "it does not answer"),
@@ -123,13 +127,17 @@ impl Frontend {
             (self.is_changing(), "its vote is being given or taken"),
         ];
         let found = found.into_iter().find(|(holds, _)| *holds);
-        let problems: Vec<_> = self.reported.iter().filter(|it| !it.kind.is_note()).collect();
+        let problems: Vec<_> =
+            self.reported.iter().filter(|it| !it.kind.is_note() && counts(it)).collect();
         let told = (!problems.is_empty()).then(|| FrontendProblem::joined(problems));
         told.or_else(|| found.map(|(_, text)| text.to_owned()))
     }
 
     fn is_healthy_voter(&self) -> bool {
-        self.votes && self.trouble().is_none()
+        // The leader reports the cluster's time, which is no fault of its own.
+        let is_own =
+            |it: &FrontendProblem| it.kind != quorate::types::FrontendProblemKind::TimeAhead;
+        self.votes && self.trouble_of(is_own).is_none()
     }
 
     /// Returns whether a text is the name, the host, or the host and a port of this frontend. The

@@ -175,7 +175,8 @@ impl Reader<'_> {
                 rows.push((number, cells));
                 continue;
             }
-            ensure!(!has_path(document) && !(has_path(&line) && has_columns(2)), no_table(number));
+            let is_table = has_path(document) || has_path(&line) && has_columns(2);
+            ensure!(!is_table, no_table(number));
             let is_header = has_columns(3) || layout.contradicts(&cells);
             ensure!(layout.has_header() || !is_header, unknown_header(number));
             self.listing.ignored_lines.push(number);

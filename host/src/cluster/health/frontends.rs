@@ -216,7 +216,7 @@ mod tests {
         ClusterReport {
             asked,
             leader: Some(NodeId(1)),
-            rules: Rules { colocation: false, clock_delta: Duration::from_secs(5) },
+            rules: Rules { colocation: false, clock_delta: Duration::from_secs(5), agreed: None },
             newest: 100,
             ages: CommitAges { lsns: vec![90, 100], ages_us: vec![9_000_000, 1_500_000] },
             heard: BTreeMap::from([(NodeId(2), Duration::from_secs(60))]),

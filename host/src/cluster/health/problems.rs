@@ -20,6 +20,8 @@ pub(in crate::cluster) struct Rules {
     pub colocation: bool,
     /// Maximum difference between two clocks.
     pub clock_delta: Duration,
+    /// The lead of the agreed time over the clock of this frontend, if it is known.
+    pub agreed: Option<Offset>,
 }
 
 /// The progress of a frontend that joins or catches up.
@@ -132,16 +134,8 @@ pub(in crate::cluster) fn problems(
             let text = format!("http_port is {own}, but {} uses {other}", reference.name());
             found.push(Kind::HttpPortDiffers.of(text));
         }
-        if let (Some(own), Some(base)) = (one.offset, reference.offset) {
-            let whose = if Some(reference.node) == leader {
-                "the leader's clock"
-            } else {
-                "the clock of the frontend that was asked"
-            };
-            let text = rules.clock_problem(own.from(base), whose);
-            found.extend(text.map(|text| Kind::ClockDiffers.of(text)));
-        }
     }
+    found.extend(clock_problem(one, asked, leader, rules).map(|text| Kind::ClockDiffers.of(text)));
     let beside: Vec<_> = asked
         .iter()
         .filter(|other| other.node != one.node && same_machine(one, other))
@@ -152,6 +146,24 @@ pub(in crate::cluster) fn problems(
         found.push(Kind::SharedMachine.of(format!("on the same machine as {}", beside.join(", "))));
     }
     found
+}
+
+/// Compares a clock with that of the [`reference`], or with the agreed time if that clock is wrong.
+fn clock_problem(
+    one: &Asked,
+    asked: &[Asked],
+    leader: Option<NodeId>,
+    rules: &Rules,
+) -> Option<String> {
+    let reference = reference(asked, leader)?;
+    let (own, base) = (one.offset?, reference.offset?);
+    let is_wrong = |agreed: &Offset| rules.clock_problem(base.from(*agreed), "").is_some();
+    let (base, whose) = match rules.agreed.filter(is_wrong) {
+        Some(agreed) => (agreed, "the cluster's time"),
+        None if Some(reference.node) == leader => (base, "the leader's clock"),
+        None => (base, "the clock of the frontend that was asked"),
+    };
+    rules.clock_problem(own.from(base), whose)
 }
 
 fn same_machine(one: &Asked, other: &Asked) -> bool {
@@ -169,7 +181,8 @@ mod tests {
     use crate::state_machine::LoadError;
     use crate::types::{ModuleDigest, Ports};
 
-    const RULES: Rules = Rules { colocation: false, clock_delta: Duration::from_secs(5) };
+    const RULES: Rules =
+        Rules { colocation: false, clock_delta: Duration::from_secs(5), agreed: None };
     const LEADER: Option<NodeId> = Some(NodeId(1));
 
     /// Returns three frontends without problems. Frontend 1 leads, frontend 2 asks the others.
@@ -332,5 +345,14 @@ mod tests {
             status(&mut asked, at).machine.clear();
         }
         assert_eq!(told(&asked, 2, &RULES), "");
+    }
+
+    #[test]
+    fn a_leader_whose_clock_is_wrong_is_blamed_and_not_the_others() {
+        let mut asked = cluster();
+        asked[0].offset = Some(Offset { us: -60_000_000, doubt_us: 0 });
+        let rules = Rules { agreed: Some(Offset::default()), ..RULES };
+        assert!(told(&asked, 0, &rules).starts_with("its clock is 60.0 s behind the cluster's"));
+        assert_eq!(told(&asked, 2, &rules), "");
     }
 }

@@ -30,7 +30,12 @@ impl Health {
     /// Returns the rules for the machines, HTTP ports and clocks of all frontends.
     pub(in crate::cluster) fn rules(&self) -> Rules {
         let view = self.cluster().machine().view();
+        let clock = self.cluster().node().clock();
+        let lead = |agreed_us| {
+            Offset::measure(agreed_us, clock.machine_us().cast_signed(), std::time::Duration::ZERO)
+        };
         Rules {
+            agreed: clock.checked_us().and_then(lead),
             colocation: view.setting(ALLOW_COLOCATED) == Some("true"),
             clock_delta: self.cluster().config().get().max_clock_delta,
         }
@@ -131,7 +136,8 @@ mod tests {
     use crate::proto::cluster::StatusResponse;
     use crate::types::{FrontendKind, Ports};
 
-    const RULES: Rules = Rules { colocation: false, clock_delta: Duration::from_secs(5) };
+    const RULES: Rules =
+        Rules { colocation: false, clock_delta: Duration::from_secs(5), agreed: None };
 
     fn frontend(host: &str, http: u16) -> Frontend {
         let mut frontend = Frontend::new(FrontendKind::Follower, host, 9010);

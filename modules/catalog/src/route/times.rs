@@ -11,11 +11,9 @@ use quorate_guest::{
 use super::command::converted;
 use crate::iceberg::apply::{self, conflict};
 use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::front::branches::confined;
 use crate::iceberg::prepare;
-use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::branches::{BRANCHES, Branch, Branched};
-use crate::iceberg::state::command::{Action, Client, Command, Swap};
+use crate::iceberg::state::command::Swap;
 use crate::iceberg::state::keys::{WAREHOUSES, live_namespace};
 use crate::iceberg::state::maintenance::leases::check_worker;
 use crate::iceberg::state::model::{Kind, Object, Warehouse};
@@ -48,9 +46,13 @@ pub enum Mending {
     /// Commits a mended document in a lake.
     Document(Box<Swap>),
     /// The same on a branch.
-    OnBranch(BranchCommand),
+    OnBranch { id: u64, number: u64, swap: Box<Swap> },
 }
-codec!(enum Mending { 0 = Rows { low, high, left }, 1 = Document(swap), 2 = OnBranch(command) });
+codec!(enum Mending {
+    0 = Rows { low, high, left },
+    1 = Document(swap),
+    2 = OnBranch { id, number, swap },
+});
 
 /// The number of tables that could not be mended, and the reason for the first one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -73,9 +75,8 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Mendi
     tokens.end()?;
     check_worker(&scope.access())?;
     if clock::paused_at(scope.store).is_some() {
-        return Err(invalid(
-            "The cluster's time is in doubt. SHOW FRONTENDS says what to do first",
-        ));
+        let message = "The time has leapt and is in doubt. Set the clocks right first";
+        return Err(Failure::of(errors::DELETION_PAUSED, message));
     }
     let (low, left) = cursor.map_or(Ok(Default::default()), |text| parse_cursor(&text))?;
     Ok(Some(step(scope, low, left)))
@@ -109,7 +110,8 @@ fn step(scope: &Scope<'_>, low: Vec<u8>, mut left: Left) -> Evaluation<Mending> 
                 return evaluation;
             }
             Err(why) if left.tables == 0 => {
-                left = Left { tables: 1, reason: why.message.chars().take(300).collect() };
+                let reason = format!("{}: {}", table.object.name, why.message);
+                left = Left { tables: 1, reason: reason.chars().take(300).collect() };
             }
             Err(_) => left.tables += 1,
         }
@@ -166,15 +168,13 @@ impl<'a> Table<'a> {
             let document = |swap| Mending::Document(Box::new(swap));
             return Ok(commit.flatten().map(|commit| converted(commit, document)));
         };
-        let branched = Branched::new(scope.store, branch).for_caller(scope.context);
+        let branched = Branched::new(scope.store, branch);
         let on_branch = prepare::Scope { store: &branched, ..lake };
         // A fork lies outside of the folder that a branch shows as its warehouse.
         let warehouse = Warehouse { location: branch.home.clone(), ..branched.warehouse.clone() };
         let Some(commit) = on_branch.redate(&warehouse, object)? else { return Ok(None) };
-        let command =
-            |swap| Command { action: Action::Commit(Box::new(swap)), client: Client::Sql };
-        let commit = confined(&branched, converted(commit, command), None)?;
-        Ok(Some(converted(commit, Mending::OnBranch)))
+        let Branch { id, number, .. } = *branch;
+        Ok(Some(converted(commit, |swap| Mending::OnBranch { id, number, swap: Box::new(swap) })))
     }
 }
 
@@ -195,8 +195,9 @@ pub fn apply(
                 .map(|()| Reply::done())
                 .map_err(conflict);
         }
-        Mending::OnBranch(command) => {
-            return apply::branches::apply(context, store, command).map_err(conflict);
+        Mending::OnBranch { id, number, swap } => {
+            let committed = apply::branches::redate(context, store, (id, number), *swap);
+            return committed.map(|()| Reply::done()).map_err(conflict);
         }
     };
     if let Some(to) = Redating::at(store, context.time_us) {
@@ -213,7 +214,10 @@ pub fn apply(
             apply::times::mend(store, (key, value), to);
         }
     }
-    let warning = format!("{tables} tables were not mended. The first one: {reason}");
+    let warning = format!(
+        "Tables that were not mended: {tables}. Remove the cause, then run ALTER SYSTEM RESET \
+         CLOCK again. The first one is {reason}"
+    );
     Ok(if tables == 0 {
         Reply::done()
     } else {

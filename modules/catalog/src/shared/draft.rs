@@ -8,6 +8,9 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{Deletion, Job, Page, ReadStore, WriteStore, store};
 
+/// New values by their keys. `None` deletes a row.
+pub type Writes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+
 /// A read-only store with additional writes in memory.
 pub struct Draft<'a> {
     base: &'a dyn ReadStore,
@@ -47,7 +50,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Returns the new values by key; `None` for a removed one.
-    pub fn into_writes(mut self) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
+    pub fn into_writes(mut self) -> Writes {
         for (key, _) in self.gone.iter().flat_map(|(low, high)| store::range(self.base, low, high))
         {
             self.writes.entry(key).or_default();

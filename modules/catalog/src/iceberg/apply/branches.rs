@@ -12,6 +12,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::branches::layer::LAYERS;
 use crate::iceberg::state::branches::{self, BRANCHES, Branch};
+use crate::iceberg::state::command::Swap;
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::maintenance::settings::Settings;
@@ -19,6 +20,7 @@ use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::{TAGS, Tag};
 use crate::iceberg::state::outcome::LIFETIME_US;
 use crate::iceberg::state::owners::{self, Part, migration};
+use crate::shared::draft::Draft;
 use crate::shared::grants::{self, Grant, Securable};
 use crate::shared::keys::{GRANTS, tag};
 use crate::shared::model::Stamp;
@@ -66,6 +68,23 @@ pub fn apply(
         }
     }
     Ok(Reply::done())
+}
+
+/// Commits a document whose dates were mended, on the branch with this id and number. That needs no
+/// privilege on the branch, and does not count as its use.
+pub fn redate(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    (id, number): (u64, u64),
+    swap: Swap,
+) -> Result<(), Refusal> {
+    let (branch, seen) = (in_life(store, id, number)?, Observed::default());
+    run::on_layer(store, branch, |branched| {
+        branched.branch.check_unfrozen(branched.past.present)?;
+        let mut draft = Draft::new(&branched);
+        Change::new(context, &mut draft, &seen).commit(swap)?;
+        Ok(((), draft.into_writes()))
+    })
 }
 
 fn in_life(store: &dyn ReadStore, id: u64, number: u64) -> Result<Branch, Refusal> {

@@ -18,7 +18,7 @@ use crate::iceberg::state::moments::undo::is_recorded;
 use crate::iceberg::state::owners::databases;
 use crate::iceberg::state::publication;
 use crate::iceberg::state::removal::content::{self, STEP_OBJECTS};
-use crate::shared::draft::Draft;
+use crate::shared::draft::{Draft, Writes};
 
 /// The number of steps in which one command drops the content of a database.
 const DROP_STEPS_MAX: usize = 4;
@@ -37,19 +37,29 @@ pub(super) fn logged(
     if let Action::Stage { swap, .. } = &command.action {
         seen.empty.extend([swap.location.clone()]);
     }
-    // The moment may have the changes of a publication that is not settled yet.
-    let (reply, writes) = publication::layer::read(store, |lake| {
-        let branched = Branched::new(lake, &branch).for_caller(context);
+    branch.used_us = context.time_us;
+    on_layer(store, branch, |branched| {
+        let branched = branched.for_caller(context);
         admit(&branched, &command.action)?;
         let mut draft = Draft::new(&branched);
         let reply = run_in(&mut Change::new(context, &mut draft, &seen), command)?;
-        Ok::<_, Refusal>((reply, draft.into_writes()))
-    })?;
+        Ok((reply, draft.into_writes()))
+    })
+}
+
+/// Writes the rows that `change` returns into the layer of a branch.
+pub(super) fn on_layer<T>(
+    store: &mut dyn WriteStore,
+    mut branch: Branch,
+    change: impl FnOnce(Branched<'_>) -> Result<(T, Writes), Refusal>,
+) -> Result<T, Refusal> {
+    // The moment may have the changes of a publication that is not settled yet.
+    let (result, writes) =
+        publication::layer::read(store, |lake| change(Branched::new(lake, &branch)))?;
     branch.version += u64::from(writes.keys().any(|key| is_recorded(key)));
-    branch.used_us = context.time_us;
     layer::write(store, &branch, writes)?;
     BRANCHES.put(store, &branch.key(), &branch);
-    Ok(reply)
+    Ok(result)
 }
 
 /// Checks that a branch takes a change from the caller now.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::iceberg::tests::branches::{self, column, metadata, on_dev};
-use crate::iceberg::tests::client::set;
+use crate::iceberg::tests::client::{JACK, set};
 
 const LEAP: u64 = 400 * DAY;
 const BRANCHES: &str = "SHOW BRANCHES FROM lake";
@@ -95,13 +95,17 @@ fn mending_leaves_no_row_job_or_table_in_the_future() {
     let (wrong_us, now_us) = (client.harness.time_us, right_us + HOUR);
     client.harness.store.note_reset(client.harness.lsn, wrong_us, now_us);
     client.harness.time_us = now_us;
+    // An operator needs no privilege on tables or branches.
+    client.log_in(JACK);
+    client.harness.accounts.grant("OPERATE", JACK);
     let reply = client.harness.text_to_end("MEND TIMES").unwrap();
+    client.run_as_root(&[]);
     assert_eq!(reply.warnings, []);
 
     let is_late = |bytes: &[u8]| has_time(bytes, wrong_us - 30 * DAY);
     let rows = quorate_guest::store::range(&client.harness.store, &[], &[u8::MAX]);
     let late: Vec<_> = rows.filter(|(key, value)| is_late(key) || is_late(value)).collect();
-    assert_eq!(late.iter().map(|(key, _)| key).collect::<Vec<_>>(), [&Vec::<u8>::new(); 0]);
+    assert_eq!(late, []);
     for path in [ORDERS.to_owned(), on_dev(ORDERS), "/v1/lake/namespaces/db2/tables/kept".into()] {
         let table = metadata(&mut client, &path);
         let lists = ["snapshots", "snapshot-log", "metadata-log"];

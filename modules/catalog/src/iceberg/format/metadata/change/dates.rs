@@ -9,7 +9,8 @@ use crate::iceberg::format::metadata::table::Table;
 const TIME: &str = "timestamp-ms";
 
 impl<'a> Table<'a> {
-    /// Returns the table with `now_ms` for all later dates, or `None` if clients accept all of them.
+    /// Returns the table with `now_ms` for all later dates, or `None` if clients accept all of
+    /// them.
     ///
     /// # Errors
     /// Fails if a snapshot or an entry of the metadata log is damaged.
