@@ -49,8 +49,8 @@ pub(super) struct Link {
     requests: mpsc::Sender<ForwardRequest>,
     replies: Streaming<ForwardReply>,
     /// The groups that the leader has not answered yet: when each was sent, the number of its
-    /// commands, and the proposers who wait for their outcomes.
-    pending: BTreeMap<u64, (Instant, usize, ProposalBatch)>,
+    /// commands and of their bytes, and the proposers who wait for their outcomes.
+    pending: BTreeMap<u64, (Instant, usize, usize, ProposalBatch)>,
     unanswered: Arc<Unanswered>,
     groups: u64,
     /// The encoded outcomes of a group that have arrived so far, while more messages of the same
@@ -91,8 +91,9 @@ impl Link {
         };
         self.groups += 1;
         let (commands, first_attempt) = (mem::take(&mut batch.commands), batch.first_attempt);
-        self.unanswered.sent(commands.iter().map(Bytes::len).sum());
-        self.pending.insert(self.groups, (Instant::now(), commands.len(), batch));
+        let bytes = commands.iter().map(Bytes::len).sum();
+        self.unanswered.sent(bytes);
+        self.pending.insert(self.groups, (Instant::now(), commands.len(), bytes, batch));
         slot.send(ForwardRequest { group: self.groups, commands, first_attempt });
         true
     }
@@ -123,8 +124,8 @@ impl Link {
             }
         };
         let outcomes = mem::take(&mut self.outcomes);
-        let (sent, commands, batch) = self.pending.remove(&reply.group)?;
-        self.unanswered.clear();
+        let (sent, commands, bytes, batch) = self.pending.remove(&reply.group)?;
+        self.unanswered.answered(bytes);
         self.stages.forward.record(sent.elapsed());
         match reply.fate() {
             Fate::Unknown => drop(batch),

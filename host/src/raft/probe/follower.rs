@@ -44,9 +44,7 @@ impl Probes {
         let line = (&*remote, remote.bulk_probes.clone());
         let answer = self.probe(leader.id, line, padding_bytes).await?;
         self.lease.round_trips.keep_only(leader.id);
-        if padding_bytes > 0 {
-            self.unanswered.clear();
-        }
+        self.unanswered.answered(padding_bytes);
         let Answer { reply: Some(reply), .. } = &answer else {
             self.clock.set(self.clock.machine_us());
             return Ok(());

@@ -120,7 +120,8 @@ impl Probes {
         };
         let sets = metrics.membership_config.membership().get_joint_config();
         let served = voters(false).map(|(voter, _)| *voter).chain([self.own]).collect();
-        let others = answers.keys().copied().collect();
+        // A leader that serves nobody loses nothing, and others may reach voters that it cannot.
+        let others = answers.keys().copied().chain(is_stuck.then_some(self.own)).collect();
         if is_excused || is_majority(&served, sets) || !is_majority(&others, sets) {
             return;
         }

@@ -11,7 +11,7 @@ const OVERDUE: Duration = Duration::from_secs(1);
 /// Maximum size of a probe. No packet is larger.
 const PADDING_BYTES_MAX: usize = 64 << 10;
 
-/// The time of the first commands since the last answer, and the size of the largest group since.
+/// The time of the first group of commands that counts, and the size of the largest one since.
 #[derive(Default)]
 pub(in crate::raft) struct Unanswered(Mutex<Option<(Instant, usize)>>);
 
@@ -23,9 +23,9 @@ impl Unanswered {
         *most = bytes.max(*most);
     }
 
-    /// Notes that the leader has answered commands, or a probe of their size.
-    pub fn clear(&self) {
-        *self.0.lock() = None;
+    /// Notes that the leader has answered commands or a probe. That says nothing of larger ones.
+    pub fn answered(&self, bytes: usize) {
+        self.0.lock().take_if(|(_, most)| bytes >= PADDING_BYTES_MAX.min(*most));
     }
 
     /// Returns the size that a probe must have.
