@@ -6,7 +6,7 @@
 //! read and each entry.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use openraft::Instant as _;
@@ -16,7 +16,7 @@ use tonic::Status;
 use super::Raft;
 use super::read_index::read_state;
 use super::round_trips::RoundTrips;
-use crate::faults::{Defect, has_defect};
+use crate::faults::{Defect, Repair, has_defect, lacks};
 use crate::types::Vote;
 
 /// The time without replies of a majority in which a leader sends no heartbeats, in leases. A
@@ -34,6 +34,8 @@ pub(super) struct Lease {
     unanswered: AtomicU32,
     /// The latest term whose leader is known to have handed over.
     handed_over: AtomicU64,
+    /// True if this follower's calls to its leader have failed for long.
+    is_neglected: AtomicBool,
 }
 
 /// The vote of this frontend.
@@ -57,7 +59,19 @@ impl Standing {
 
 impl Lease {
     pub fn new(round_trips: Arc<RoundTrips>) -> Self {
-        Self { round_trips, unanswered: AtomicU32::new(0), handed_over: AtomicU64::new(0) }
+        let (unanswered, handed_over, is_neglected) = Default::default();
+        Self { round_trips, unanswered, handed_over, is_neglected }
+    }
+
+    /// Notes whether this follower has been unable to call its leader for long. It then acts as if
+    /// it heard no heartbeats, because the leader cannot know of voters that it does not reach.
+    pub fn note_neglect(&self, is_neglected: bool) {
+        let is_neglected = is_neglected && !lacks(Repair::UncalledLeaderYields);
+        self.is_neglected.store(is_neglected, Ordering::Relaxed);
+    }
+
+    pub fn is_neglected(&self) -> bool {
+        self.is_neglected.load(Ordering::Relaxed)
     }
 
     /// Notes a heartbeat interval of this leader, and whether a majority has replied in it.
@@ -101,7 +115,8 @@ impl Lease {
         if standing.leads {
             return self.leases_unanswered() == 0;
         }
-        standing.vote.committed && standing.age < self.round_trips.timing().lease()
+        let is_fresh = standing.age < self.round_trips.timing().lease();
+        standing.vote.committed && is_fresh && !self.is_neglected()
     }
 
     /// Notes that the leader with this vote hands over.

@@ -11,6 +11,7 @@
 //! | it gets no entries | the leader has applied more, for seconds | it is not ready |
 //! | the entries of the leader do not commit | the leader says so in its answers | nobody is ready |
 //! | no majority of the voters is served | their answers to the leader | the leader hands over |
+//! | the leader does not even reach some of those | the probes of the others fail for seconds | they elect a leader |
 
 mod follower;
 mod leader;
@@ -120,6 +121,7 @@ impl Probes {
         loop {
             let known = leadership.borrow_and_update().clone();
             self.findings.lock().following = Instant::now();
+            self.lease.note_neglect(false);
             let probing = async {
                 match &known.leader {
                     Some(_) if known.is_leader => self.lead(known.term).await,

@@ -7,7 +7,8 @@
 //! | distance alone causes no election | up to [`ROUND_TRIP_MS`] |
 //! | a leader whose clock is wrong hands over | [`OUTVOTED_MS`] |
 //!
-//! A frontend *serves* if a large write and a linearizable read succeed there.
+//! A frontend *serves* if a large write and a linearizable read succeed there. Among an even number
+//! of voters, half must serve: the other half cannot elect a leader against them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -196,7 +197,7 @@ impl World {
         while self.context.now_ms() < began + FAULT_MS && (0..LOOK_MS).all(|_| self.step()) {
             let (now, served) = (self.context.now_ms(), served.lock().clone());
             let serving = voters.iter().filter(|at| now - served[*at] <= MAJORITY_SERVES_MS);
-            if is_connected && 2 * serving.count() <= size {
+            if is_connected && 2 * serving.count() < size {
                 self.fail(format!(
                     "a connected majority has not served for {MAJORITY_SERVES_MS} ms"
                 ));

@@ -131,6 +131,7 @@ impl Timers {
             let now = Standing::read(&self.raft).await.ok()?;
             // The distance may have grown meanwhile.
             let is_overdue = !self.lease.holds(&now) && now.age >= lease + timing.shortest();
+            let is_overdue = is_overdue || self.lease.is_neglected();
             if is_overdue && now.vote == standing.vote && *self.is_eligible.borrow() {
                 return Some(now);
             }

@@ -33,6 +33,7 @@ impl Probes {
                     next = Instant::now() + if votes { INTERVAL } else { 2 * INTERVAL };
                     under_way.push(self.try_leader(leader));
                     self.warn(leader, &mut warned);
+                    self.lease.note_neglect(self.is_neglected());
                 }
             }
         }
@@ -62,6 +63,13 @@ impl Probes {
         let is_behind = progress.0 < reply.applied_lsn;
         findings.starved = is_behind.then(|| since.unwrap_or_else(|| (Instant::now(), progress)));
         if reply.is_stuck { Err(Cause::DoesNotCommit) } else { Ok(()) }
+    }
+
+    /// Returns whether the leader has had time to hand over, and still cannot be called.
+    fn is_neglected(&self) -> bool {
+        let (lease, findings) = (self.lease.round_trips.timing().lease(), self.findings.lock());
+        let unserved = findings.served.max(findings.following).elapsed();
+        matches!(findings.cause, Some(Cause::Unreachable(_))) && unserved >= WARN_AFTER + 2 * lease
     }
 
     fn warn(&self, leader: &Leader, warned: &mut Option<Instant>) {

@@ -109,7 +109,7 @@ fn tasks_follow_a_rename_and_end_with_a_drop() {
     let row = client.sql("CLAIM TASK PROPERTIES ('kinds' = 'merge')");
     assert_eq!(row[5..8], [r#"["shop"]"#, "o'ld", "{}"]);
     assert_eq!(row[8..9], client.shown("warehouse_tables", &[4]));
-    assert_eq!(row[9..], ["0"]);
+    assert_eq!(row[9..], ["0", &(client.harness.time_us / 1000).to_string()]);
     client.sql("DROP TABLE lake.shop.`o'ld`");
     assert!(
         client.sql_refused(&format!("RENEW TASK {} LEASE 1", row[0])).contains("There is no task")
