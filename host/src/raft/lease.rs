@@ -32,6 +32,8 @@ pub(super) struct Lease {
     /// While this frontend leads: the heartbeat intervals since the last reply of a majority. A
     /// pause of this process adds none.
     unanswered: AtomicU32,
+    /// While this frontend leads: its term.
+    term: AtomicU64,
     /// The latest term whose leader is known to have handed over.
     handed_over: AtomicU64,
     /// True if this follower's calls to its leader have failed for long.
@@ -59,8 +61,8 @@ impl Standing {
 
 impl Lease {
     pub fn new(round_trips: Arc<RoundTrips>) -> Self {
-        let (unanswered, handed_over, is_neglected) = Default::default();
-        Self { round_trips, unanswered, handed_over, is_neglected }
+        let (unanswered, term, handed_over, is_neglected) = Default::default();
+        Self { round_trips, unanswered, term, handed_over, is_neglected }
     }
 
     /// Notes whether this follower has been unable to call its leader for long. It then acts as if
@@ -72,6 +74,12 @@ impl Lease {
 
     pub fn is_neglected(&self) -> bool {
         self.is_neglected.load(Ordering::Relaxed)
+    }
+
+    /// Notes a new leader, or the end of one.
+    pub fn note_term(&self, term: u64) {
+        self.term.store(term, Ordering::Relaxed);
+        self.note_interval(true);
     }
 
     /// Notes a heartbeat interval of this leader, and whether a majority has replied in it.
@@ -96,7 +104,9 @@ impl Lease {
     /// elected may lack these entries.
     pub async fn hold_back_entries(&self) {
         let began = Instant::now();
-        while self.is_deaf() && began.elapsed() < HOLD_BACK_TIME {
+        // A leader that hands over sends no heartbeats, and so gets no replies.
+        let stays = || !self.is_handed_over(self.term.load(Ordering::Relaxed));
+        while self.is_deaf() && stays() && began.elapsed() < HOLD_BACK_TIME {
             sleep(self.round_trips.heartbeat()).await;
         }
     }

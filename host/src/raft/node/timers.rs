@@ -64,7 +64,7 @@ impl Timers {
                 let server = server.borrow_and_update();
                 (Duty::of(&server), server.current_leader.map(|_| server.vote))
             };
-            self.lease.note_interval(true);
+            self.lease.note_term(leader.map_or(0, |vote| vote.leader_id.term));
             let changed = async {
                 loop {
                     server.changed().await.ok()?;
