@@ -68,7 +68,7 @@ pub(super) struct Findings {
     /// The last time at which a leader would have served this frontend, or else its start.
     served: Instant,
     was_served: bool,
-    /// The time at which this frontend has learnt of its present leader.
+    /// The time at which this frontend has learnt of its present leader, or last found it unproven.
     following: Instant,
     /// The reason why the last probe that has ended was no success.
     cause: Option<Cause>,
@@ -78,11 +78,27 @@ pub(super) struct Findings {
     leader_lsn: u64,
 }
 
+/// The state of a leader that answers and is not stuck.
+#[derive(Clone, Copy)]
+enum Service {
+    Proven,
+    /// It has committed no entry of its term yet.
+    Unproven,
+}
+
+impl Service {
+    fn of(is_unproven: bool) -> Self {
+        if is_unproven { Self::Unproven } else { Self::Proven }
+    }
+}
+
 /// A reason why the leader does not serve a frontend.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Cause {
     Unreachable(String),
     DoesNotCommit,
+    /// The leader is new, and has not committed yet.
+    Unproven,
 }
 
 impl Findings {
@@ -92,9 +108,15 @@ impl Findings {
         Self { served: now, was_served: false, following: now, cause, starved, leader_lsn: 0 }
     }
 
-    fn note(&mut self, result: Result<(), Cause>) {
-        if result.is_ok() {
-            (self.served, self.was_served) = (Instant::now(), true);
+    fn note(&mut self, result: Result<Service, Cause>) {
+        match result {
+            // Leaders that all fail to commit would take turns, and each would count at first.
+            Ok(Service::Unproven) if self.was_served => {
+                (self.following, self.cause) = (Instant::now(), Some(Cause::Unproven));
+                return;
+            }
+            Ok(_) => (self.served, self.was_served) = (Instant::now(), true),
+            Err(_) => {}
         }
         self.cause = result.err();
     }
@@ -194,7 +216,7 @@ impl Probes {
 fn describe(cause: Option<&Cause>, unserved: Duration) -> String {
     let seconds = unserved.as_secs();
     match cause {
-        Some(Cause::DoesNotCommit) => format!(
+        Some(Cause::DoesNotCommit | Cause::Unproven) => format!(
             "the leader commits no entries: for {seconds} s. Check the network from the leader to \
              the followers, its MTU, and their disks"
         ),
@@ -224,6 +246,7 @@ impl ProbesService for Probes {
             term,
             leads,
             is_stuck,
+            is_unproven: self.is_unproven(term),
             applied_lsn: self.applied_lsn(),
             unserved_ms: u64::try_from(unserved.as_millis()).unwrap_or(u64::MAX),
             clock_us: self.clock.machine_us(),

@@ -64,6 +64,8 @@ enum Ordeal {
     NarrowLeader,
     /// The large packets from or to another frontend are lost.
     NarrowMember,
+    /// All large packets are lost, so that no leader can commit.
+    NarrowAll,
     /// Random links have random faults.
     Links,
     Distance,
@@ -72,20 +74,21 @@ enum Ordeal {
 }
 
 /// All ordeals with their names in the report.
-const ORDEALS: [(Ordeal, &str); 7] = [
+const ORDEALS: [(Ordeal, &str); 8] = [
     (Ordeal::ClosedLeader, "ordeal: nobody can call the leader"),
     (Ordeal::ClosedCaller, "ordeal: one cannot call the leader"),
     (Ordeal::NarrowLeader, "ordeal: the leader loses large packets"),
     (Ordeal::NarrowMember, "ordeal: one loses large packets"),
+    (Ordeal::NarrowAll, "ordeal: all lose large packets"),
     (Ordeal::Links, "ordeal: faults of random links"),
     (Ordeal::Distance, "ordeal: a long distance"),
     (Ordeal::Leap, "ordeal: the leader's clock leaps"),
 ];
 
 /// The events of [`Scenario::Availability`].
-pub(super) const EVENTS: [&str; 7] = {
-    let [a, b, c, d, e, f, g] = ORDEALS;
-    [a.1, b.1, c.1, d.1, e.1, f.1, g.1]
+pub(super) const EVENTS: [&str; 8] = {
+    let [a, b, c, d, e, f, g, h] = ORDEALS;
+    [a.1, b.1, c.1, d.1, e.1, f.1, g.1, h.1]
 };
 
 /// By host, the last time at which its frontend has served, in milliseconds.
@@ -122,6 +125,9 @@ impl World {
             Ordeal::ClosedCaller => self.network.close_port(other, leader),
             Ordeal::NarrowLeader => faults::narrow(self, leader, true),
             Ordeal::NarrowMember => faults::narrow(self, other, context.dice.chance(500_000)),
+            Ordeal::NarrowAll => {
+                (0..self.hosts.len()).for_each(|at| faults::narrow(self, at, true))
+            }
             Ordeal::Links => self.damage_links(),
             Ordeal::Distance => {
                 let one_way = context.dice.within(&ROUND_TRIP_MS) / 2;

@@ -7,7 +7,7 @@ use futures_util::stream::FuturesUnordered;
 use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Answer, Cause, INTERVAL, Probes, describe};
+use super::{Answer, Cause, INTERVAL, Probes, Service, describe};
 use crate::raft::leadership::Leader;
 
 /// Time without service after which the log of the program warns. An election is over by then.
@@ -39,7 +39,7 @@ impl Probes {
         }
     }
 
-    async fn try_leader(&self, leader: &Leader) -> Result<(), Cause> {
+    async fn try_leader(&self, leader: &Leader) -> Result<Service, Cause> {
         let remote = self.peers.get(leader.id, &leader.address).map_err(Cause::Unreachable)?;
         let padding_bytes = self.unanswered.padding_bytes();
         let line = (&*remote, remote.bulk_probes.clone());
@@ -48,7 +48,7 @@ impl Probes {
         self.unanswered.answered(padding_bytes);
         let Answer { reply: Some(reply), .. } = &answer else {
             self.clock.set(self.clock.machine_us());
-            return Ok(());
+            return Ok(Service::Proven);
         };
         if !reply.leads {
             return Err(Cause::Unreachable("it does not lead any more".to_owned()));
@@ -62,7 +62,7 @@ impl Probes {
         findings.leader_lsn = reply.applied_lsn;
         let is_behind = progress.0 < reply.applied_lsn;
         findings.starved = is_behind.then(|| since.unwrap_or_else(|| (Instant::now(), progress)));
-        if reply.is_stuck { Err(Cause::DoesNotCommit) } else { Ok(()) }
+        if reply.is_stuck { Err(Cause::DoesNotCommit) } else { Ok(Service::of(reply.is_unproven)) }
     }
 
     /// Returns whether the leader has had time to hand over, and still cannot be called.

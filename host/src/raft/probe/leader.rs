@@ -8,7 +8,7 @@ use futures_util::stream::FuturesUnordered;
 use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Answer, Cause, INTERVAL, Probes, TIMEOUT};
+use super::{Answer, Cause, INTERVAL, Probes, Service, TIMEOUT};
 use crate::faults::{Repair, lacks};
 use crate::raft::read_index::is_majority;
 use crate::types::{LogId, NodeId};
@@ -49,12 +49,19 @@ impl Probes {
                 () = sleep_until(next) => {
                     next = Instant::now() + INTERVAL;
                     let commits = self.commits(&mut waiting);
-                    self.findings.lock().note(commits);
+                    let service = Service::of(self.is_unproven(term));
+                    self.findings.lock().note(commits.map(|()| service));
                     let others = self.other_voters().into_iter();
                     under_way.extend(others.map(|(voter, address)| self.ask(voter, address)));
                 }
             }
         }
+    }
+
+    /// Returns whether no entry of this term is committed yet.
+    pub(super) fn is_unproven(&self, term: u64) -> bool {
+        let committed = self.raft.metrics().borrow_watched().local_committed;
+        committed.is_none_or(|last| last.leader_id.term < term)
     }
 
     fn other_voters(&self) -> Vec<(NodeId, String)> {
