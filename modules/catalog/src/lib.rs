@@ -54,7 +54,10 @@ pub use shared::model::Ref;
 pub use starrocks::Target;
 
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 6;
+const SCHEMA: u32 = 7;
+/// The schema of the catalog 0.3.0. Its rows are read as they are, but it cannot read today's locks
+/// and branches.
+const SIXTH_SCHEMA: u32 = 6;
 /// The schema of the catalog 0.2.3. Its rows are the same, but it does not know which folders are
 /// shared, when snapshots were last used, and what backups need.
 const FIFTH_SCHEMA: u32 = 5;
@@ -152,6 +155,9 @@ impl Machine for WholeCatalog {
         from_schema: u32,
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
+        if from_schema == SIXTH_SCHEMA {
+            return Ok(None);
+        }
         if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA | FIFTH_SCHEMA) {
             return Ok(iceberg::state::maintenance::queue::index_orders(store, cursor));
         }
