@@ -250,7 +250,8 @@ impl RaftNetworkV2<TypeConfig> for Sender {
     ) -> Result<VoteResponse<TypeConfig>, Error> {
         let remote = self.remote()?;
         let mut client = remote.control.clone();
-        let request = wire::vote_request_out(&rpc, option.hard_ttl(), &self.fence.known());
+        let request =
+            wire::vote_request_out(&rpc, self.lease.round_trips.patience(), &self.fence.known());
         let call = client.vote(remote.request(request));
         let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
         let response = self.voted(&rpc, reply)?;
@@ -265,7 +266,8 @@ impl RaftNetworkV2<TypeConfig> for Sender {
     ) -> Result<VoteResponse<TypeConfig>, Error> {
         let remote = self.remote()?;
         let mut client = remote.control.clone();
-        let request = wire::vote_request_out(&rpc, option.hard_ttl(), &self.fence.known());
+        let request =
+            wire::vote_request_out(&rpc, self.lease.round_trips.patience(), &self.fence.known());
         let (began, call) = (Instant::now(), client.pre_vote(remote.request(request)));
         let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
         // Without a leader there are no probes.

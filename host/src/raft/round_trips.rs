@@ -59,6 +59,11 @@ impl RoundTrips {
         self.timing.heartbeat()
     }
 
+    /// Returns the time that a voter has to store its vote, before this frontend stands again.
+    pub fn patience(&self) -> Duration {
+        self.timing.shortest()
+    }
+
     /// Returns the election timing for the present distance.
     pub fn timing(&self) -> Timing {
         self.timing.at(self.longest())

@@ -7,7 +7,7 @@
 //! granted before the frontend is admitted, and none if the voter or the candidate has lost entries
 //! that it had acknowledged (see `fence`).
 //!
-//! A candidate of a release before 0.4.0 waits only briefly for a vote, and the vote of a frontend
+//! A candidate with a fast disk stands again after its short election timeout, and the vote of one
 //! with a slow disk would come too late. The candidate would request it again in the next term, and
 //! each request would keep the voter from starting an election itself. The voter prevents that when
 //! it answers the pre-vote: see `answer_impatient`.
