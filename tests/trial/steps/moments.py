@@ -104,8 +104,8 @@ def in_steps(history):
 
     def end():
         rows = [row for row in sql("SELECT * FROM quorate.restores") if row["Restore"] not in known]
-        if rows and rows[0]["State"] != "FAILED":
-            return sql(f"RESUME RESTORE {rows[0]['Restore']}")
+        if rows and rows[-1]["State"] != "FAILED":
+            return sql(f"RESUME RESTORE {rows[-1]['Restore']}")
         return None
 
     def run(statement, frontend):

@@ -146,7 +146,7 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
     }
     let is_engine = matches!(client, Client::Engine { .. });
     change.check_privileges(&action)?;
-    publication::gate::check(change.store, &action)?;
+    change.pass_gate(&action)?;
     if let Action::Restore(step) = action {
         return change.restore(*step).map(|reply| change.warned(reply, true));
     }

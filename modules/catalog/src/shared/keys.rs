@@ -105,11 +105,15 @@ pub mod tag {
     // The table in `iceberg/state/merge.rs`.
     pub const MERGES: u8 = 144;
 
+    // The table in `iceberg/state/publication.rs`.
+    pub const LOCK_LEASES: u8 = 145;
+
     // The tables of `iceberg/state/branches.rs`.
     pub const LAKE_BRANCHES: u8 = 150;
     pub const BRANCH_IDS: u8 = 151;
     pub const BRANCH_LAYERS: u8 = 152;
     pub const CURRENT_BRANCH: u8 = 153;
+    pub const BRANCH_SIZE: u8 = 159;
 
     // The table in `iceberg/state/restore/ending.rs`.
     pub const RESTORE_TAGS: u8 = 44;

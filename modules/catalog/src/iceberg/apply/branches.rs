@@ -54,7 +54,7 @@ pub fn apply(
         }
         BranchCommand::Drop { id } => {
             let branch = change.own_branch(id)?;
-            branch.check_unfrozen(change.store)?;
+            branch.check_unfrozen(change.store, context.time_us)?;
             change.end_branch(&branch);
             change.tell_of_branch(&branch, "drop branch");
         }
@@ -80,7 +80,7 @@ pub fn redate(
 ) -> Result<(), Refusal> {
     let (branch, seen) = (in_life(store, id, number)?, Observed::default());
     run::on_layer(store, branch, |branched| {
-        branched.branch.check_unfrozen(branched.past.present)?;
+        branched.branch.check_unfrozen(branched.past.present, context.time_us)?;
         let mut draft = Draft::new(&branched);
         Change::new(context, &mut draft, &seen).commit(swap)?;
         Ok(((), draft.into_writes()))
@@ -251,7 +251,7 @@ impl Change<'_> {
         let now_us = self.stamp.time_us;
         if branch.expires_us().is_none_or(|due_us| now_us < due_us) {
             plan_expiry(self.store, &branch);
-        } else if branch.check_unfrozen(self.store).is_err() {
+        } else if branch.check_unfrozen(self.store, now_us).is_err() {
             self.store.put_job(&job(tag::LAKE_BRANCHES, id, now_us + PUT_OFF_US));
         } else {
             self.end_branch(&branch);

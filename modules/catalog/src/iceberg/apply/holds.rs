@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate_guest::{Codec, Context, Failure, Job, Reply, WriteStore};
 use quorate_sql::SystemPrivilege;
 
-use super::publication::{gate, given_up};
+use super::publication::given_up;
 use super::{Change, Event};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
@@ -187,7 +187,7 @@ impl Change<'_> {
         let dropped = || Refusal::new(Reason::NoTable, "The table was dropped");
         let (namespace, object) = queue::live(self.store, id).ok_or_else(dropped)?;
         let warehouse = self.warehouse(namespace.warehouse)?;
-        gate::check_unlocked(self.store, warehouse.id)?;
+        self.pass_lock_of(warehouse.id)?;
         let folders = OWNERS.get(self.store, &id).expect("a table has folders").folders;
         TENURES.put(self.store, &id, &folders.into_iter().map(|one| (one.url, sharing)).collect());
         due::table_littered(self.store, self.stamp.time_us, warehouse.id, id);

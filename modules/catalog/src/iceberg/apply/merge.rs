@@ -4,7 +4,6 @@ use quorate_guest::{Context, Reply, WriteStore};
 
 use super::folders::Claimant;
 use super::publication::edits::Mode;
-use super::publication::gate;
 use super::{Change, Event, tenure};
 use crate::iceberg::format::metadata::Effects;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -71,9 +70,11 @@ pub fn rehearse(
 impl Change<'_> {
     fn merge(&mut self, whole: Whole) -> Result<Reply, Refusal> {
         let Whole { merge, plan, edits, changed, warnings, generation } = whole;
-        gate::check_unlocked(self.store, merge.warehouse)?;
+        // The gate sees each change. A merge was planned with what is visible, and not stored yet.
+        self.pass_locks(|lock, _| lock.warehouse == merge.warehouse && lock.visible.is_some())?;
         let (branch, warehouse) = (merge.branch(self.store)?, self.warehouse(merge.warehouse)?);
         check_right(&self.access(), &branch)?;
+        branch.check_unfrozen(self.store, self.stamp.time_us)?;
         let Some(mut plan) = Plan::whole(self.store, &branch).filter(|it| it.digest() == plan)
         else {
             let message = "Cannot merge: writers in the lake keep changing tables that the branch \
@@ -94,18 +95,20 @@ impl Change<'_> {
         Ok(self.warned(reply, true))
     }
 
-    /// Begins a large merge, which locks the database with these levels and freezes the branch.
+    /// Begins a large merge, which freezes the branch. `levels` name a database around all changes.
     pub(super) fn begin_merge(
         &mut self,
         number: u64,
         merge: &Merge,
         levels: Vec<String>,
+        lease_us: u64,
     ) -> Result<(), Refusal> {
         let branch @ Branch { warehouse, at, .. } = merge.branch(self.store)?;
         check_right(&self.access(), &branch)?;
         self.hearing.get_mut().is_merge = true;
         let (reach, user) = (Reach::Below(levels), self.context.caller.id);
-        self.begin_large(number, Some(Restore { warehouse, reach, at, user, repeats: 0 }))?;
+        let restore = Restore { warehouse, reach, at, user, repeats: 0 };
+        self.begin_large(number, Some(restore), Some(branch.number), lease_us)?;
         MERGES.put(self.store, &number, merge);
         BRANCHES.put(self.store, &branch.key(), &Branch { merging: Some(number), ..branch });
         Ok(())
@@ -156,6 +159,9 @@ impl Change<'_> {
         }
         if mode != Mode::Tried {
             self.check_privileges(&Action::Commit(Box::new(swap.clone())))?;
+        }
+        if mode == Mode::Whole {
+            self.pass_gate(&Action::Commit(Box::new(swap.clone())))?;
         }
         let object = match predecessor.and_then(|id| bindings::locate(self.store, warehouse, id)) {
             Some(predecessor) => self.commit_heir(swap, predecessor.on)?,

@@ -1,7 +1,7 @@
 //! The life of a [publication](crate::iceberg::state::publication).
 
 use quorate_guest::store::{JOB_CHANGES_MAX, prefix_end};
-use quorate_guest::{Context, Failure, Job, Key, Reply, WriteStore};
+use quorate_guest::{Context, Failure, Job, Key, ReadStore, Reply, WriteStore};
 
 use self::edits::Mode;
 use super::Change;
@@ -15,6 +15,7 @@ use crate::iceberg::state::owners::migration;
 use crate::iceberg::state::publication::layer::{
     self, BYTE_WORK, CALL_WORK, LAYERS, Layered, PENDING_LSN,
 };
+use crate::iceberg::state::publication::lease::{IDLE_US, LEASES, Lease, Sequel};
 use crate::iceberg::state::publication::{BATCHES, Batch, Edit, Lock, PUBLICATIONS, Publication};
 use crate::iceberg::state::webhooks::parts::{self, WHOLES};
 use crate::shared::changes;
@@ -26,8 +27,6 @@ pub(super) mod edits;
 pub mod gate;
 
 const MINUTE_US: u64 = 60_000_000;
-/// The time without a step after which a publication is given up, so that writers can go on.
-const IDLE_US: u64 = 15 * MINUTE_US;
 /// The longest preparation. Engines take its documents for orphans after a day at the earliest.
 const PREPARED_US_MAX: u64 = 12 * 60 * MINUTE_US;
 /// The time after which jobs settle the batches if the statement does not.
@@ -52,7 +51,11 @@ impl Change<'_> {
     /// Begins a publication for the caller. It owns `tag` from now on.
     pub(super) fn lock(&mut self, lock: Lock, tag: String, work: Vec<u8>) -> Result<(), Refusal> {
         let busy = |why: &str| Err(Refusal::new(Reason::Busy, format!("{why}. Try again soon")));
-        gate::check_unlocked(self.store, lock.warehouse)?;
+        self.pass_locks(|other, _| other.warehouse == lock.warehouse)?;
+        if Lock::all(self.store).len() >= LOCKS_MAX {
+            let now_us = self.stamp.time_us;
+            self.pass_locks(|other, store| other.has_lapsed(store, now_us))?;
+        }
         if Lock::all(self.store).len() >= LOCKS_MAX {
             return busy(&format!("{LOCKS_MAX} catalogs are being changed in steps"));
         }
@@ -86,6 +89,9 @@ impl Change<'_> {
         }
         let due_us = (self.stamp.time_us + IDLE_US).min(publication.began_us + PREPARED_US_MAX);
         self.save_publication(lock.number, &publication, due_us);
+        let renewed =
+            Lease { stepped_us: self.stamp.time_us, ..Lease::of(self.store, lock.number) };
+        LEASES.put(self.store, &lock.number, &renewed);
         Ok(())
     }
 
@@ -186,6 +192,27 @@ impl Change<'_> {
         self.unlock(lock, &Publication { refusal: Some(why), ..lock.publication(self.store) })
     }
 
+    /// Lets a command pass the locks that `stops` names. The publications of those that have
+    /// lapsed end without any change, and their users can begin again.
+    pub(super) fn pass_locks(
+        &mut self,
+        stops: impl Fn(&Lock, &dyn ReadStore) -> bool,
+    ) -> Result<(), Refusal> {
+        for lock in Lock::all(self.store) {
+            if !stops(&lock, self.store) {
+                continue;
+            } else if !lock.has_lapsed(self.store, self.stamp.time_us) {
+                return Err(lock.refusal());
+            }
+            let lease = Lease { sequel: Sequel::Possible, ..Lease::of(self.store, lock.number) };
+            LEASES.put(self.store, &lock.number, &lease);
+            let seconds = lease.length_us / 1_000_000;
+            let why = format!("it had no step for {seconds} s, and a writer had to go on");
+            self.give_up(&lock, given_up(&why))?;
+        }
+        Ok(())
+    }
+
     fn unlock(&mut self, lock: &Lock, publication: &Publication) -> Result<(), Refusal> {
         Lock::save(self.store, lock.number, None);
         self.save_publication(lock.number, publication, self.stamp.time_us);
@@ -256,6 +283,7 @@ fn remove(store: &mut dyn WriteStore, number: u64, from: &[u8], (now_us, end_us)
         None if now_us < end_us => plan(store, number, end_us, prefix_end(&LAYERS.prefix(&number))),
         None => {
             PUBLICATIONS.delete(store, &number);
+            LEASES.delete(store, &number);
             MERGES.delete(store, &number);
             WHOLES.delete(store, &number);
         }

@@ -2,7 +2,7 @@
 
 use quorate_guest::{Codec, Context, WriteStore};
 
-use super::{Change, branches, holds, publication};
+use super::{Change, branches, holds};
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::command::{Action, Swap};
 use crate::iceberg::state::holds::{BackupHold, Care, Observed};
@@ -74,9 +74,9 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
 
 /// Commits a document whose dates were mended. No rule judges that, because no content changes.
 pub fn commit(context: &Context, store: &mut dyn WriteStore, swap: Swap) -> Result<(), Refusal> {
-    publication::gate::check(store, &Action::Commit(Box::new(swap.clone())))?;
     let (store, seen) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
     let mut change = Change::new(context, store, &seen);
+    change.pass_gate(&Action::Commit(Box::new(swap.clone())))?;
     change.hearing.get_mut().is_exempt = true;
     change.commit(swap).map(drop)
 }

@@ -85,7 +85,7 @@ impl<'a> Check<'a> {
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }
-            tag::LOCKS..=tag::MERGES => self.row_of_publications(tag, key, value),
+            tag::LOCKS..=tag::LOCK_LEASES => self.row_of_publications(tag, key, value),
             tag::LAKE_BRANCHES..=tag::BRANCH_LAYERS => self.row_of_branches(tag, stored, value),
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
             tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS | tag::OFFERS => {

@@ -13,6 +13,7 @@ use crate::iceberg::state::branches;
 use crate::iceberg::state::merge::plan::Plan;
 use crate::iceberg::state::merge::{MERGES, Merge, Whole, check_right};
 use crate::iceberg::state::publication::Lock;
+use crate::iceberg::state::publication::lease::latest;
 use crate::iceberg::state::restore::large::{LargeStep, Stage};
 use crate::shared::grants::Securable;
 use crate::shared::sql;
@@ -45,6 +46,7 @@ pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, F
     if resumes || tokens.accept("CANCEL MERGE") {
         let (number, is_alone) = (tokens.number()?, resumes && tokens.accept("ALONE"));
         tokens.end()?;
+        let number = latest(scope.store, number);
         let merge = MERGES.get(scope.store, &number).ok_or_else(|| unknown(number))?;
         let cancel = LargeStep { number, stage: Stage::Cancel(None) };
         return Ok(Some(Way::Large(Box::new(match resumes {
@@ -86,8 +88,13 @@ fn choose(merger: &Merger<'_>) -> Result<Way, Refusal> {
         let same = MERGES.get(scope.store, &lock.number).filter(|running| {
             is_own && running.name == branch.name && running.with_appends == with_appends
         });
-        let merge = same.ok_or_else(|| lock.refusal())?;
-        return resume(scope, lock.number, &merge, false).map(Box::new).map(Way::Large);
+        // A branch can have changed since the lock has lapsed.
+        let same = same.filter(|it| lock.visible.is_some() || it.branch(scope.store).is_ok());
+        if let Some(merge) = same {
+            return resume(scope, lock.number, &merge, false).map(Box::new).map(Way::Large);
+        } else if lock.visible.is_some() {
+            return Err(lock.refusal());
+        }
     }
     let mut levels = Vec::new();
     if let Some(mut plan) = Plan::whole(scope.store, branch) {

@@ -10,6 +10,7 @@
 //! | 151 | id of the branch, the same again | index of tag 150 |
 //! | 152 | number of a life, changed key | the value on the branch, if any |
 //! | 153 | `0` | never stored: [`Branched`] answers with its [`Branch`] |
+//! | 159 | `0` | only within a layer: its size in bytes |
 
 use quorate_guest::{Index, IndexedTable, ReadStore, Table, versioned};
 use quorate_sql::ObjectPrivilege;
@@ -137,10 +138,12 @@ impl Branch {
         }
     }
 
-    /// Fails while a merge in steps relies on the branch.
-    pub fn check_unfrozen(&self, store: &dyn ReadStore) -> Result<(), Refusal> {
+    /// Fails while a merge in steps relies on the branch. A merge whose lock has lapsed finds the
+    /// change of the branch at its next step.
+    pub fn check_unfrozen(&self, store: &dyn ReadStore, now_us: u64) -> Result<(), Refusal> {
         let lock = self.merging.and_then(|number| Lock::of(store, number));
-        lock.map_or(Ok(()), |lock| Err(lock.refusal()))
+        lock.filter(|lock| !lock.has_lapsed(store, now_us))
+            .map_or(Ok(()), |lock| Err(lock.refusal()))
     }
 }
 

@@ -1,6 +1,6 @@
 //! A *publication* makes more changes than fit into a command visible at one position of the log.
 //!
-//! 1. A [`Lock`] stops the other writers of a catalog or database.
+//! 1. A [`Lock`] stops the other writers of what it changes, while its [`lease`] lasts.
 //! 2. Each step tries a [`Batch`] of changes, with privileges and rules. The rows that they would
 //!    write go into the [`layer`], which only later steps read.
 //! 3. One command makes the layer visible to all readers.
@@ -13,9 +13,11 @@
 //! | 141 | number | [`Publication`] |
 //! | 142 | number, index | [`Batch`] |
 //! | 143 | number, key of a row | its value in the layer, or none if it is deleted |
+//! | 145 | number | [`Lease`] |
 
 use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
 
+use self::lease::Lease;
 use super::command::{Action, Named, Swap};
 use super::merge::Merged;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -24,6 +26,7 @@ use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 
 pub mod layer;
+pub mod lease;
 
 /// The locks, under the key 0.
 pub const LOCKS: Table<u8, Vec<Lock>> = Table::new(tag::LOCKS);
@@ -38,7 +41,7 @@ pub struct Lock {
     /// The number of the publication.
     pub number: u64,
     pub warehouse: u64,
-    /// The levels of the database; none for the whole catalog.
+    /// The levels of the database around all changes; none for the whole catalog.
     pub levels: Vec<String>,
     /// The position from which readers see the layer.
     pub visible: Option<Stamp>,
@@ -147,13 +150,25 @@ impl Lock {
         PUBLICATIONS.get(store, &self.number).expect("a publication outlasts its lock")
     }
 
+    /// Returns whether the lock gives way to any writer. Jobs end a visible publication.
+    pub fn has_lapsed(&self, store: &dyn ReadStore, now_us: u64) -> bool {
+        let Lease { stepped_us, length_us, .. } = Lease::of(store, self.number);
+        self.visible.is_none() && now_us >= stepped_us + length_us
+    }
+
     /// Returns the refusal for a change that must wait.
     pub fn refusal(&self) -> Refusal {
-        let message = format!(
-            "Restore or merge {} is changing this catalog, so nothing was changed. Try again when \
-             it has ended: see quorate.restores",
-            self.number
+        let number = self.number;
+        let mut message = format!(
+            "Restore or merge {number} is changing this catalog, so nothing was changed. Try again \
+             when it has ended: see quorate.restores"
         );
+        if self.visible.is_none() {
+            message += &format!(
+                ". If its client is gone, it gives way soon. Its user can run RESUME RESTORE \
+                 {number}, and an administrator CANCEL RESTORE {number}"
+            );
+        }
         Refusal::new(Reason::Busy, message)
     }
 }

@@ -20,7 +20,7 @@ use super::moments::{HEADS, Held, Journal, Tag, Undo, undo};
 use super::outcome::Outcome;
 use super::overlay::PREFIX_BYTES;
 use super::owners::{Folder, Owner};
-use super::publication::{Lock, Publication};
+use super::publication::{Lock, Publication, lease};
 use super::restore::model::{Restore, Stored};
 use super::rules::bindings::Binding;
 use super::rules::counts::Objections;
@@ -51,6 +51,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::RESTORES => Redating::row::<Restore>,
         tag::RESTORE_DRAFTS => Redating::row::<Stored>,
         tag::LOCKS => Redating::row::<Vec<Lock>>,
+        tag::LOCK_LEASES => Redating::row::<lease::Lease>,
         tag::PUBLICATIONS => Redating::row::<Publication>,
         tag::LAKE_BRANCHES => Redating::row::<Branch>,
         tag::PLANS => Redating::row::<Plan>,
@@ -102,6 +103,7 @@ dated! {
     Objections: last_us;
     Restore: at;
     Lock: visible;
+    lease::Lease: stepped_us;
     Publication: began_us;
     Plan: done_us;
     Estate: take_overs;

@@ -10,6 +10,7 @@ use crate::WholeCatalog;
 mod fence;
 mod random;
 mod rights;
+mod size;
 mod statements;
 
 pub(super) const CREATE: &str = "CREATE BRANCH dev ON CATALOG lake";

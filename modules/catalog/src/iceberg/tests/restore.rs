@@ -140,6 +140,28 @@ fn essence(document: &Value) -> Value {
 }
 
 /// Returns the commit that gives a view another query.
+/// Adds the effects of a writer beside a publication to the states before and after it, and returns
+/// their number. `now` is the present content. The publication must not change the same objects.
+fn take_in(
+    now: &BTreeMap<String, Value>,
+    is_visible: bool,
+    [before, after]: [&mut BTreeMap<String, Value>; 2],
+) -> usize {
+    let shown = if is_visible { after.clone() } else { before.clone() };
+    let names = now.keys().chain(shown.keys().filter(|name| !now.contains_key(*name)));
+    let changed: Vec<_> = names.filter(|name| now.get(*name) != shown.get(*name)).collect();
+    for name in &changed {
+        assert!(is_visible || before.get(*name) == after.get(*name), "{name} was not locked");
+        for state in [&mut *after, &mut *before].into_iter().take(if is_visible { 1 } else { 2 }) {
+            match now.get(*name) {
+                Some(value) => state.insert((*name).clone(), value.clone()),
+                None => state.remove(*name),
+            };
+        }
+    }
+    changed.len()
+}
+
 fn new_query(sql: &str) -> Value {
     let mut version = super::views::view("v")["view-version"].take();
     version["representations"][0]["sql"] = sql.into();

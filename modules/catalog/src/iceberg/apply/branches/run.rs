@@ -83,7 +83,8 @@ pub fn admit(branched: &Branched<'_>, action: &Action) -> Result<(), Refusal> {
         return Err(branches::only_in_lake(&branched.warehouse.name));
     }
     branched.check_open()?;
-    branched.branch.check_unfrozen(branched.past.present)
+    layer::check_room(branched.past.present, &branched.branch)?;
+    branched.check_unfrozen()
 }
 
 /// Checks the properties that a table or view gets on a branch.

@@ -71,6 +71,9 @@ impl Change<'_> {
         if mode != Mode::Tried {
             self.check_privileges(&action)?;
         }
+        if mode == Mode::Whole {
+            self.pass_gate(&action)?;
+        }
         match action {
             Action::DropNamespace { namespace } => self.detach(namespace, mode),
             action => self.run(action, false).map(drop),

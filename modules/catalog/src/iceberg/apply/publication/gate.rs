@@ -1,6 +1,6 @@
 //! Keeps out the commands that could change the result of a publication's batches.
 //!
-//! These are all changes within its lock, and those of the catalog's databases, folders, rules and
+//! These are the changes of what its lock covers, and those of the catalog's folders, rules and
 //! properties, on which the batches depend.
 
 use quorate_guest::{Context, ReadStore, WriteStore};
@@ -9,35 +9,41 @@ use super::given_up;
 use crate::iceberg::apply::Change;
 use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::metadata::Origin;
+use crate::iceberg::format::names::is_possible;
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::branches;
-use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::command::{Action, Named, Swap, Target};
 use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::iceberg::state::keys::{
+    self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, WAREHOUSES,
+};
 use crate::iceberg::state::maintenance::model::Step;
 use crate::iceberg::state::merge::MERGES;
-use crate::iceberg::state::publication::{Lock, layer};
+use crate::iceberg::state::model::{Namespace, Properties};
+use crate::iceberg::state::owners::databases::{self, LOCATION};
+use crate::iceberg::state::publication::Lock;
+use crate::iceberg::state::publication::layer::{self, Layered};
+use crate::iceberg::state::publication::lease::Lease;
 use crate::iceberg::state::restore::model::RESTORES;
 use crate::iceberg::state::rules::bindings::{BINDINGS, Edit};
 use crate::shared::grants::{ALL, Access, Securable};
 
-/// Checks that no lock stops a command.
-///
-/// # Errors
-/// Fails with the advice to wait.
-pub fn check(store: &dyn ReadStore, action: &Action) -> Result<(), Refusal> {
-    let found = Lock::all(store).into_iter().find(|lock| Gate { store, lock }.stops(action));
-    // A command on a branch changes nothing that a publication reads.
-    let found = found.filter(|_| branches::current(store).is_none());
-    found.map_or(Ok(()), |lock| Err(lock.refusal()))
-}
+impl Change<'_> {
+    /// Fails with the advice to wait if a lock stops a command.
+    pub(in crate::iceberg::apply) fn pass_gate(&mut self, action: &Action) -> Result<(), Refusal> {
+        // A command on a branch changes nothing that a publication reads.
+        self.pass_locks(|lock, store| {
+            branches::current(store).is_none() && Gate { store, lock }.stops(action)
+        })
+    }
 
-/// Checks that a warehouse has no lock.
-///
-/// # Errors
-/// Fails with the advice to wait.
-pub fn check_unlocked(store: &dyn ReadStore, warehouse: u64) -> Result<(), Refusal> {
-    Lock::within(store, warehouse).map_or(Ok(()), |lock| Err(lock.refusal()))
+    /// Fails with the advice to wait if a warehouse has a lock.
+    pub(in crate::iceberg::apply) fn pass_lock_of(
+        &mut self,
+        warehouse: u64,
+    ) -> Result<(), Refusal> {
+        self.pass_locks(|lock, _| lock.warehouse == warehouse)
+    }
 }
 
 /// Takes in that the privileges on an object change. `loser` is the user or role of a `REVOKE`,
@@ -61,7 +67,7 @@ pub fn granted(
             .is_some_and(|new| lock.visible.is_some() || new.namespace != on.database)
             || MERGES.contains(store, &lock.number) && layer::has_changed(store, lock, on.object)
         {
-            return Err(lock.refusal());
+            Change::new(context, store, &Observed::default()).pass_lock_of(lock.warehouse)?;
         }
     }
     Ok(())
@@ -87,9 +93,13 @@ impl Gate<'_> {
             | Action::ForceDropWarehouse { warehouse }
             | Action::AlterWarehouse { warehouse, .. }
             | Action::AmendWarehouse { warehouse, .. } => warehouse.id == own,
-            Action::CreateNamespace { warehouse, .. }
-            | Action::Recover { warehouse, .. }
-            | Action::Erase { warehouse, .. } => *warehouse == own,
+            Action::CreateNamespace { warehouse, levels, properties } => {
+                *warehouse == own
+                    && (properties.contains_key(LOCATION) || self.stops_database(levels))
+            }
+            Action::Recover { warehouse, .. } | Action::Erase { warehouse, .. } => {
+                *warehouse == own
+            }
             Action::SetProperties { namespace, .. }
             | Action::DropNamespace { namespace }
             | Action::ForceDropNamespace { namespace } => self.is_below(*namespace, &[]),
@@ -97,15 +107,16 @@ impl Gate<'_> {
             Action::CommitAll(swaps) => swaps.iter().any(|swap| self.stops_swap(swap)),
             Action::Transaction { swaps, unchanged } => {
                 swaps.iter().any(|swap| self.stops_swap(swap))
-                    || unchanged.iter().any(|(id, _)| self.is_object_below(*id, &self.lock.levels))
+                    || unchanged.iter().any(|(id, _)| self.covers_object(*id))
             }
-            Action::Rename { object, namespace, .. } => {
-                self.is_locked(object.namespace) || self.is_locked(*namespace)
+            Action::Rename { object, namespace, name } => {
+                self.covers_named(object) || self.covers_name(*namespace, name)
             }
-            Action::Drop { object, .. } => self.is_locked(object.namespace),
+            Action::Drop { object, .. } => self.covers_named(object),
+            // The gate also sees each change of a small restore.
             Action::Restore(step) => {
                 let restore = step.first.clone().or_else(|| RESTORES.get(store, &step.number));
-                restore.is_some_and(|restore| restore.warehouse == own)
+                self.lock.visible.is_some() && restore.is_some_and(|it| it.warehouse == own)
             }
             Action::Maintain(step) => match &**step {
                 Step::Order { table, .. } => self.is_object_below(*table, &[]),
@@ -119,13 +130,13 @@ impl Gate<'_> {
         }
     }
 
-    /// Returns whether a commit is within the lock, or chooses a folder in its warehouse.
+    /// Returns whether a commit changes what the lock covers, or chooses a folder in its warehouse.
     fn stops_swap(&self, Swap { target, location, summary, .. }: &Swap) -> bool {
-        let (namespace, old) = match *target {
-            Target::New { namespace, .. } => (namespace, None),
+        let (is_covered, old) = match target {
+            Target::New { namespace, name, .. } => (self.covers_name(*namespace, name), None),
             Target::Existing { id, .. } | Target::Replaced { id, .. } => {
-                let Some(object) = OBJECTS.get(self.store, &id) else { return false };
-                (object.namespace, Some(object.location))
+                let Some(object) = OBJECTS.get(self.store, id) else { return false };
+                (self.covers_object(*id), Some(object.location))
             }
         };
         let effects = summary.effects.as_ref();
@@ -134,12 +145,63 @@ impl Gate<'_> {
         let paths = effects.iter().flat_map(|effects| &effects.paths).filter(|path| path.is_new);
         let mut chosen = paths.map(|path| &path.url).chain(is_chosen.then_some(location));
         let home = || WAREHOUSES.get(self.store, &self.lock.warehouse);
-        self.is_locked(namespace)
-            || chosen.any(|url| home().is_some_and(|home| is_in(url, &home.location)))
+        is_covered || chosen.any(|url| home().is_some_and(|home| is_in(url, &home.location)))
     }
 
-    fn is_locked(&self, namespace: u64) -> bool {
+    /// Returns whether a new database would take a name or a folder that the publication needs.
+    fn stops_database(&self, levels: &[String]) -> bool {
+        let Some((warehouse, (_, parents))) =
+            WAREHOUSES.get(self.store, &self.lock.warehouse).zip(levels.split_last())
+        else {
+            return false;
+        };
+        let id = warehouse.id;
+        let Some(parent) = keys::below(self.store, (id, id), parents) else { return false };
+        let (levels, properties, created) = (levels.to_vec(), Properties::new(), warehouse.created);
+        let new = Namespace { id: 0, warehouse: id, parent, levels, properties, created };
+        let folder = |store: &dyn ReadStore| databases::choose(store, &warehouse, &new);
+        self.covers_path(&new.levels)
+            || folder(self.store) != folder(&Layered::new(self.store, vec![self.lock.number]))
+    }
+
+    fn covers(&self, key: &[u8]) -> bool {
+        Lease::of(self.store, self.lock.number).covers.row(self.store, key)
+    }
+
+    fn covers_object(&self, id: u64) -> bool {
+        self.is_object_below(id, &self.lock.levels) && self.covers(&OBJECTS.stored_key(&id))
+    }
+
+    fn covers_named(&self, object: &Named) -> bool {
+        self.covers_object(object.id) || self.covers_name(object.namespace, &object.name)
+    }
+
+    /// Returns whether the publication may change a name, or a database around the name.
+    fn covers_name(&self, namespace: u64, name: &str) -> bool {
+        let database = NAMESPACES.get(self.store, &namespace);
         self.is_below(namespace, &self.lock.levels)
+            && database.is_some_and(|it| {
+                is_possible(&[], name)
+                    && self.covers(&OBJECT_NAMES.stored_key(&keys::name_key(namespace, name)))
+                    || self.covers_path(&it.levels)
+            })
+    }
+
+    /// Returns whether the publication may change a database with these levels, or one around it.
+    fn covers_path(&self, levels: &[String]) -> bool {
+        let mut parent = self.lock.warehouse;
+        for name in levels.iter().filter(|_| is_possible(levels, "")) {
+            let key = (self.lock.warehouse, parent, name.clone());
+            if self.covers(&NAMESPACE_NAMES.stored_key(&key)) {
+                return true;
+            }
+            let Some(id) = NAMESPACE_NAMES.get(self.store, &key) else { return false };
+            if self.covers(&NAMESPACES.stored_key(&id)) {
+                return true;
+            }
+            parent = id;
+        }
+        false
     }
 
     fn is_object_below(&self, id: u64, top: &[String]) -> bool {

@@ -10,7 +10,8 @@ use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::merge::{MERGES, noun};
 use crate::iceberg::state::moments::Past;
-use crate::iceberg::state::publication::{Lock, Publication};
+use crate::iceberg::state::publication::lease::{Covers, LEASE_US, LEASES, Lease, Sequel};
+use crate::iceberg::state::publication::{Lock, PUBLICATIONS, Publication};
 use crate::iceberg::state::restore::ending::Ending;
 use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, own};
 use crate::iceberg::state::restore::model::{RESTORES, Restore};
@@ -30,8 +31,9 @@ pub fn run(
     let nothing = Observed::default();
     let mut change = Change::new(context, store, &nothing);
     match stage {
-        Stage::Begin(restore) => change.begin_large(number, restore),
-        Stage::BeginMerge { merge, levels } => change.begin_merge(number, &merge, levels),
+        Stage::Begin(restore) => change.begin_large(number, restore, None, LEASE_US),
+        Stage::BeginMerge { merge, levels } => change.begin_merge(number, &merge, levels, LEASE_US),
+        Stage::BeginAgain { after } => change.begin_again(number, after),
         Stage::Prepare { from, to, edits, tally } => {
             let (lock, publication, mut large) = change.large_at(number, from)?;
             large.cursor = to;
@@ -44,11 +46,18 @@ pub fn run(
     }
 }
 
+fn gone_on() -> Refusal {
+    Refusal::new(Reason::Conflict, "the restore has gone on meanwhile")
+}
+
 impl Change<'_> {
+    /// Begins a restore, or the merge of the life of a branch.
     pub(in crate::iceberg::apply) fn begin_large(
         &mut self,
         number: u64,
         first: Option<Restore>,
+        life: Option<u64>,
+        lease_us: u64,
     ) -> Result<(), Refusal> {
         let restore = match first {
             Some(restore) => self.check_room(number).map(|()| restore)?,
@@ -83,8 +92,26 @@ impl Change<'_> {
             None => self.put_own_tag(warehouse, &ending, restore.at)?,
         };
         let (cursor, tally, before) = Default::default();
+        let covers = life.map_or(Covers::Changed(restore.at.lsn, self.stamp.lsn), Covers::Life);
         let large = Large { restore, on, cursor, tally, before };
+        let (stepped_us, sequel) = (self.stamp.time_us, Sequel::None);
+        LEASES.put(self.store, &number, &Lease { covers, stepped_us, length_us: lease_us, sequel });
         self.lock(Lock { number, warehouse, levels, visible: None }, tag, large.pack())
+    }
+
+    /// Begins the work of a publication again whose lock has given way to a writer.
+    fn begin_again(&mut self, number: u64, after: u64) -> Result<(), Refusal> {
+        let restore = Large::of(&own(self.context, self.store, after)?).restore;
+        let old = Lease::of(self.store, after);
+        let lease_us = old.next_length_us(self.stamp.time_us).ok_or_else(gone_on)?;
+        match MERGES.get(self.store, &after) {
+            Some(merge) => {
+                self.begin_merge(number, &merge, restore.reach.levels().into(), lease_us)?
+            }
+            None => self.begin_large(number, Some(restore), None, lease_us)?,
+        }
+        LEASES.put(self.store, &after, &Lease { sequel: Sequel::Begun(number), ..old });
+        Ok(())
     }
 
     fn may_alter(&self, on: Securable) -> bool {
@@ -100,7 +127,7 @@ impl Change<'_> {
             Some(lock) if lock.visible.is_none() && large.cursor == at => {
                 Ok((lock, publication, large))
             }
-            _ => Err(Refusal::new(Reason::Conflict, "the restore has gone on meanwhile")),
+            _ => Err(gone_on()),
         }
     }
 
@@ -124,14 +151,25 @@ impl Change<'_> {
 
     fn cancel_restore(&mut self, number: u64, why: Option<Refusal>) -> Result<(), Refusal> {
         let (lock, caller) = (Lock::of(self.store, number), &self.context.caller);
-        let restore = match &lock {
-            Some(lock) => Some(Large::of(&lock.publication(self.store)).restore),
+        let publication = PUBLICATIONS.get(self.store, &number);
+        let lease = Lease::of(self.store, number);
+        let publication =
+            publication.filter(|_| lock.is_some() || lease.sequel == Sequel::Possible);
+        let restore = match &publication {
+            Some(publication) => Some(Large::of(publication).restore),
             None => RESTORES.get(self.store, &number),
         };
         let may_cancel =
             |it: &Restore| it.user == caller.id || self.may_alter(Securable::catalog(it.warehouse));
         restore.filter(may_cancel).ok_or_else(|| unknown(number))?;
-        let Some(lock) = lock else { return self.forget_restore(number) };
+        let why = why.unwrap_or_else(|| given_up(&format!("{} has cancelled it", caller.name)));
+        let Some(publication) = publication else { return self.forget_restore(number) };
+        let Some(lock) = lock else {
+            let ended = Publication { refusal: Some(why), ..publication };
+            LEASES.put(self.store, &number, &Lease { sequel: Sequel::None, ..lease });
+            PUBLICATIONS.put(self.store, &number, &ended);
+            return Ok(());
+        };
         if lock.visible.is_some() {
             let message = format!(
                 "The {} {number} is visible already. Wait for its end, and undo it: \
@@ -140,7 +178,6 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::Argument, message));
         }
-        let why = why.unwrap_or_else(|| given_up(&format!("{} has cancelled it", caller.name)));
         self.give_up(&lock, why)
     }
 }

@@ -5,6 +5,7 @@ use crate::iceberg::state::keys::OBJECTS;
 use crate::iceberg::state::merge::Merge;
 use crate::iceberg::state::moments::{TAGS, Tag};
 use crate::iceberg::state::publication::layer::{LAYERS, is_layered};
+use crate::iceberg::state::publication::lease::Lease;
 use crate::iceberg::state::publication::{BATCHES, Batch, LOCKS, Lock, PUBLICATIONS, Publication};
 use crate::iceberg::state::restore::large::Large;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
@@ -21,6 +22,9 @@ impl Check<'_> {
             }
             tag::MERGES => {
                 decoded::<Merge>(value).and(self.publication(decoded_key(key)?)).map(drop)
+            }
+            tag::LOCK_LEASES => {
+                decoded::<Lease>(value).and(self.publication(decoded_key(key)?)).map(drop)
             }
             tag::BATCHES => {
                 let ((number, index), _): ((u64, u64), Batch) =

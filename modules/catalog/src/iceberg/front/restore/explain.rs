@@ -18,6 +18,7 @@ use crate::iceberg::state::keys::DEFINITIONS;
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::{self, Past};
 use crate::iceberg::state::publication::Lock;
+use crate::iceberg::state::publication::lease::Covers;
 use crate::iceberg::state::restore::answer::with_warnings;
 use crate::iceberg::state::restore::model::{End, Reach, Restore, Step};
 use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
@@ -118,7 +119,7 @@ pub fn scan(
         wanted.zip(cursor).ok_or_else(|| invalid("Unknown list. Use EXPLAIN RESTORE"))?;
     let (reach, at) = (Reach::Below(levels), Stamp { lsn, time_us: 0 });
     let restore = Restore { warehouse, reach, at, user: context.caller.id, repeats: 0 };
-    let (mut plan, mut next) = Plan::part(store, &restore, cursor, PAGE_ROWS);
+    let (mut plan, mut next) = Plan::part(store, &restore, Covers::All, cursor, PAGE_ROWS);
     plan.hide(access);
     // The survey has listed the objects of these passes.
     while matches!(next.pass, Pass::InPlace | Pass::Arrivals) {

@@ -13,6 +13,7 @@ use crate::iceberg::state::command::Command;
 use crate::iceberg::state::keys::WAREHOUSES;
 use crate::iceberg::state::merge::MERGES;
 use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::publication::lease::{Lease, latest};
 use crate::iceberg::state::publication::{Lock, PUBLICATIONS};
 use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, own, step_size};
 use crate::iceberg::state::restore::model::{Reach, Restore};
@@ -39,6 +40,7 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failu
         // Without a number, it is the statement of StarRocks about its backups.
         let Ok(number) = tokens.number() else { return Ok(None) };
         tokens.end()?;
+        let number = latest(scope.store, number);
         let writing = tried(prepare, None, LargeStep { number, stage: Stage::Cancel(None) })?;
         return Ok(Some(Way::Large(Evaluation::Write(writing).into())));
     }
@@ -47,7 +49,7 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failu
     let Some(Ok(CatalogStatement::Restore(statement))) = parsed else { return Ok(None) };
     Ok(Some(match statement {
         RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
-            Way::Large(resume(prepare, number)?.into())
+            Way::Large(resume(prepare, latest(scope.store, number))?.into())
         }
         RestoreStatement::Resume(number) => {
             let restore = steps::running(prepare, number)?;
@@ -75,13 +77,14 @@ fn choose(
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
         // A client that has lost its connection knows no number, and sends its statement again.
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
-        return match is_first
+        if is_first
             && !MERGES.contains(scope.store, &lock.number)
-            && (user, reach, at.lsn) == (restore.user, restore.reach, restore.at.lsn)
+            && (user, &reach, at.lsn) == (restore.user, &restore.reach, restore.at.lsn)
         {
-            true => resume(scope, lock.number).map(Box::new).map(Way::Large),
-            false => Err(lock.refusal()),
-        };
+            return resume(scope, lock.number).map(Box::new).map(Way::Large);
+        } else if lock.visible.is_some() {
+            return Err(lock.refusal());
+        }
     }
     let can_grow = matches!(restore.reach, Reach::Below(_));
     let exceeds = |size| Plan::of(scope.store, &restore).is_ok_and(|plan| plan.len() > size);
@@ -118,6 +121,10 @@ pub(crate) fn proceed(
     let large = Large::of(&publication);
     let warehouse = warehouse(scope, number, &large.restore)?;
     let evaluation = match Lock::of(scope.store, number).map(|lock| lock.visible) {
+        None if Lease::of(scope.store, number).next_length_us(scope.context.time_us).is_some() => {
+            let (stage, number) = (Stage::BeginAgain { after: number }, scope.context.lsn);
+            Evaluation::Write(tried(scope, Some(&warehouse), LargeStep { number, stage })?)
+        }
         None => {
             publication.refusal.map_or(Ok(()), Err)?;
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);

@@ -13,6 +13,7 @@ use crate::iceberg::prepare::{COMMAND_BYTES_MAX, Scope};
 use crate::iceberg::state::keys::OBJECT_NAMES;
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::publication::layer::Layered;
+use crate::iceberg::state::publication::lease::Lease;
 use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, Tally, step_size};
 use crate::iceberg::state::restore::plan::Plan;
 use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
@@ -60,7 +61,8 @@ pub fn next(
         Pass::Survey => CHANGED_MAX,
         _ => step_size(warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX),
     };
-    let (mut plan, mut to) = Plan::part(scope.store, restore, *from, size);
+    let covers = Lease::of(scope.store, number).covers;
+    let (mut plan, mut to) = Plan::part(scope.store, restore, covers, *from, size);
     plan.check(&scope.access())?;
     check_emptied(scope, number, &plan)?;
     let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != Pass::Survey);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_guest::{Indexing, Key, ReadStore, Table, WriteStore};
+use quorate_guest::{Codec, Indexing, Key, ReadStore, Table, WriteStore};
 
 use super::Branch;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -15,6 +15,11 @@ use crate::shared::keys::{GRANTS_OF, ID_COUNTER, Tail, tag};
 
 /// The rows by the number of a life and their key.
 pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);
+
+/// The bytes of the keys and values that a life has added to its layer, under the key 0 in it.
+pub const SIZE: Table<u8, u64> = Table::new(tag::BRANCH_SIZE);
+/// The size at which a layer takes no further command. Each frontend stores it.
+pub const BYTES_MAX: u64 = 128 << 20;
 
 /// The place at which a branch has a kind of rows.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,7 +52,8 @@ impl Source {
             | tag::RECENT
             | tag::APPENDS
             | tag::STRUCTURES
-            | tag::TENURES => Self::Own,
+            | tag::TENURES
+            | tag::BRANCH_SIZE => Self::Own,
             tag::WAREHOUSES
             | tag::MIGRATION
             | tag::UNDO
@@ -71,6 +77,11 @@ pub(super) fn read(store: &dyn ReadStore, number: u64, key: &[u8]) -> Option<Opt
     (key.len() <= LAYERED_BYTES_MAX).then(|| LAYERS.get(store, &(number, Tail(key.to_vec()))))?
 }
 
+/// Returns whether the life `number` has written or deleted a key.
+pub fn has(store: &dyn ReadStore, number: u64, key: &[u8]) -> bool {
+    read(store, number, key).is_some()
+}
+
 /// Returns the fingerprints of the last commits to a table in a life. The layer of a merged life
 /// stays for as long as clients repeat requests.
 pub fn requests(store: &dyn ReadStore, number: u64, table: u64) -> Option<Vec<u64>> {
@@ -83,6 +94,7 @@ pub fn write(
     branch: &Branch,
     writes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
 ) -> Result<(), Refusal> {
+    count_bytes(store, branch, &writes);
     for (key, value) in writes {
         match (Source::of(&key), &value) {
             (Source::Lake | Source::Absent, _) => {}
@@ -103,6 +115,44 @@ pub fn write(
         }
     }
     Ok(())
+}
+
+/// Fails if the layer of a branch may not grow any more. `store` is the lake.
+pub fn check_room(store: &dyn ReadStore, branch: &Branch) -> Result<(), Refusal> {
+    if size(store, branch) < BYTES_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "Branch {} is full: its names, columns, properties and lists of snapshots take {} MiB. \
+         Nothing was changed. Merge the branch, or drop it",
+        branch.name,
+        BYTES_MAX >> 20
+    );
+    Err(Refusal::new(Reason::TooLarge, message))
+}
+
+fn size(store: &dyn ReadStore, branch: &Branch) -> u64 {
+    read(store, branch.number, &SIZE.stored_key(&0)).flatten().map_or(0, |it| decoded(&it))
+}
+
+/// Adds writes to the size of a layer.
+fn count_bytes(
+    store: &mut dyn WriteStore,
+    branch: &Branch,
+    writes: &BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+) {
+    let (mut added, mut freed) = (0, 0);
+    for (key, value) in writes.iter().filter(|(key, _)| Source::of(key).is_layered()) {
+        let bytes =
+            |value: &Option<Vec<u8>>| (key.len() + value.as_ref().map_or(0, Vec::len)) as u64;
+        freed += read(store, branch.number, key).as_ref().map_or(0, bytes);
+        if value.is_some() || Source::of(key) == Source::Inherited {
+            added += bytes(value);
+        }
+    }
+    // The rows that the catalog 0.3.0 has written are not counted.
+    let new = (size(store, branch) + added).saturating_sub(freed);
+    LAYERS.put(store, &(branch.number, Tail(SIZE.stored_key(&0))), &Some(new.pack()));
 }
 
 fn index_of_grant(key: &[u8]) -> Option<Vec<u8>> {

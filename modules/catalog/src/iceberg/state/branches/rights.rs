@@ -42,6 +42,12 @@ impl<'a> Branched<'a> {
         Err(Refusal::new(Reason::Denied, message))
     }
 
+    /// Fails while a merge in steps relies on the branch.
+    pub fn check_unfrozen(&self) -> Result<(), Refusal> {
+        let now_us = self.caller.as_ref().map_or(0, |caller| caller.lake.context.time_us);
+        self.branch.check_unfrozen(self.past.present, now_us)
+    }
+
     /// Returns the value of a key that names a grant to the caller in this catalog.
     pub(super) fn grant(&self, key: &[u8]) -> Option<Grant> {
         let (on, grantee): (Securable, u64) =

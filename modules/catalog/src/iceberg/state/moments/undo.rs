@@ -68,6 +68,11 @@ pub(super) fn after(store: &dyn ReadStore, changed: &[u8], lsn: u64) -> Option<U
     near(store, changed, (lsn, false), 1).into_iter().next().map(|(_, undo)| undo)
 }
 
+/// Returns the LSN of the first change of a key after a moment that is kept.
+pub fn first_change(store: &dyn ReadStore, changed: &[u8], lsn: u64) -> Option<u64> {
+    near(store, changed, (lsn, false), 1).first().map(|(at, _)| *at)
+}
+
 /// Returns the LSN of the nearest undo row of an object that has a record, if that is of this line.
 /// A row that is too far away counts as one.
 pub(super) fn of_line(

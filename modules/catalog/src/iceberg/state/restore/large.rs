@@ -66,6 +66,8 @@ pub enum Stage {
     Cancel(Option<Refusal>),
     /// Locks a database or catalog for a merge.
     BeginMerge { merge: Merge, levels: Vec<String> },
+    /// Begins the work of an earlier publication again, whose lock has given way to a writer.
+    BeginAgain { after: u64 },
 }
 codec!(enum Stage {
     0 = Begin(restore),
@@ -74,6 +76,7 @@ codec!(enum Stage {
     3 = Settle,
     4 = Cancel(refusal),
     5 = BeginMerge { merge, levels },
+    6 = BeginAgain { after },
 });
 
 impl Large {

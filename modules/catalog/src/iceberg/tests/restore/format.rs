@@ -9,6 +9,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Named, Swap, Target};
 use crate::iceberg::state::model::Pointer;
 use crate::iceberg::state::publication::layer::{self, LAYERS};
+use crate::iceberg::state::publication::lease::{Covers, LEASES, Lease, Sequel};
 use crate::iceberg::state::publication::{
     BATCHES, Batch, Deed, Edit, LOCKS, Lock, PUBLICATIONS, Publication, Warning,
 };
@@ -110,4 +111,15 @@ fn a_large_restore_is_logged_and_stored_in_these_bytes() {
         [&b"\x01"[..], &restore.pack(), &on.pack(), b"\x02\x01\x09", counts, b"\x01\x01p\x01\x01t"]
             .concat();
     assert_golden(&Large { restore, on, cursor: to, tally, before }, &bytes);
+}
+
+#[test]
+fn the_lease_of_a_lock_is_stored_in_these_bytes() {
+    let (covers, sequel) = (Covers::Changed(2, 3), Sequel::Begun(6));
+    let lease = Lease { covers, stepped_us: 4, length_us: 5, sequel };
+    assert_golden(&lease, b"\x01\x01\x02\x03\x04\x05\x02\x06");
+    assert_golden(&vec![Covers::All, Covers::Life(7)], b"\x02\x00\x02\x07");
+    assert_golden(&vec![Sequel::None, Sequel::Possible], b"\x02\x00\x01");
+    assert_golden(&Stage::BeginAgain { after: 8 }, b"\x06\x08");
+    assert_eq!(LEASES.stored_key(&4), b"\x91\0\0\0\0\0\0\0\x04");
 }

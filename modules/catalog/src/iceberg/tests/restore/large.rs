@@ -4,16 +4,19 @@ use std::collections::BTreeSet;
 
 use quorate_guest::roles::DB_ADMIN;
 use quorate_guest::{Machine, ReadStore, errors, store};
+use serde_json::json;
 
 use super::random::try_change;
 use super::steps::{MINUTE_US, many};
-use super::{CATALOG, DAY_US, path, texts, warnings};
+use super::{CATALOG, DAY_US, path, take_in, texts, warnings};
 use crate::WholeCatalog;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::state::keys::CHANGES;
 use crate::iceberg::state::publication::layer::{self, LAYERS};
-use crate::iceberg::tests::client::{Client, JACK, LAKE, append, cell_texts, request};
+use crate::iceberg::tests::client::{Client, JACK, LAKE, append, cell_texts, request, set};
 use crate::shared::keys::{Tail, tag};
+
+mod leases;
 
 const SINGLY: &str = "ALTER CATALOG lake SET ('restore.step-size' = '1')";
 const DATABASE: &str = "RESTORE DATABASE lake.shop TO 'm'";
@@ -72,7 +75,7 @@ fn change_at_random(client: &mut Client, random: &mut Random, kinds: &[u8]) {
 
 #[test]
 fn readers_and_moments_see_all_of_a_restore_or_nothing_whatever_runs_between_its_steps() {
-    let mut layered = 0;
+    let (mut layered, mut beside) = (0, 0);
     for seed in 0..8 {
         let (random, mut client) = (&mut Random::new(&[seed; 32]), Client::with_table());
         let all = Vec::from_iter(0..19);
@@ -84,37 +87,43 @@ fn readers_and_moments_see_all_of_a_restore_or_nothing_whatever_runs_between_its
             ["0", "9d"][usize::from(seed % 2)]
         ));
         client.sql("CREATE TAG m ON CATALOG lake");
-        let then = client.content("lake");
+        let mut then = client.content("lake");
         if seed % 4 == 0 {
             client.sql("DROP DATABASE lake.shop FORCE");
         }
         (0..40).for_each(|_| change_at_random(&mut client, random, &all));
-        let before = client.content("lake");
+        let mut before = client.content("lake");
         let changed = texts(&client.sql(&format!("EXPLAIN {CATALOG}"))).len();
-        let (mut moments, mut inventories) = (vec![("lake@m".to_owned(), &then)], Vec::new());
+        let (mut moments, mut inventories) =
+            (vec![("lake@m".to_owned(), then.clone())], Vec::new());
         let mut reply = client.harness.text(CATALOG).unwrap();
         while let Some(resume) = client.harness.follow_up() {
             let (progress, [dice, chosen, ..]) = (client.progress(), random.bytes());
             let is_visible = progress.starts_with(['V', 'D']);
-            let wanted = if is_visible { &then } else { &before };
             if !progress.starts_with("DONE") {
                 change_at_random(&mut client, random, &all[..12]);
+                let now = client.content("lake");
+                if now != *if is_visible { &then } else { &before } {
+                    inventories.clear();
+                    beside += take_in(&now, is_visible, [&mut before, &mut then]);
+                }
             }
+            let wanted = if is_visible { &then } else { &before };
             inventories.extend(is_visible.then(|| client.folders()));
             match dice % 8 {
-                0 => client.pass(MINUTE_US),
+                0 => client.pass(if is_visible { MINUTE_US } else { MINUTE_US / 60 }),
                 1 => _ = client.sql("HOLD BACKUP"),
                 2 | 3 => client.delete_unlisted(),
                 _ => {
                     client.sql(&format!("CREATE TAG t{} ON CATALOG lake", moments.len()));
-                    moments.push((format!("lake@t{}", moments.len()), wanted));
+                    moments.push((format!("lake@t{}", moments.len()), wanted.clone()));
                 }
             }
             assert_eq!(&client.content("lake"), wanted, "seed {seed}: {progress}");
             if progress.starts_with("VISIBLE") {
                 layered += 1;
                 let (moment, wanted) = &moments[usize::from(chosen) % moments.len()];
-                assert_eq!(&&client.content(moment), wanted, "seed {seed}: {moment}");
+                assert_eq!(&client.content(moment), wanted, "seed {seed}: {moment}");
                 assert_eq!(client.harness.check().unwrap(), [], "seed {seed}");
             }
             reply = client.harness.text(&resume).unwrap();
@@ -123,13 +132,13 @@ fn readers_and_moments_see_all_of_a_restore_or_nothing_whatever_runs_between_its
         assert!(inventories.windows(2).all(|two| two[0] == two[1]), "seed {seed}");
         client.pass(DAY_US);
         for (moment, wanted) in moments {
-            assert_eq!(&client.content(&moment), wanted, "seed {seed}: {moment}");
+            assert_eq!(client.content(&moment), wanted, "seed {seed}: {moment}");
         }
         client.undo(&reply);
         assert_eq!(client.content("lake"), before, "seed {seed}");
         client.assert_nothing_is_left();
     }
-    assert!(layered > 15, "{layered}");
+    assert!(layered > 15 && beside > 0, "{layered} {beside}");
 }
 
 #[test]
@@ -164,10 +173,15 @@ fn a_restored_database_refuses_its_writers_while_the_others_go_on() {
     for (table, progress) in [("attic.a", "PREPARING 3 1"), ("attic.b", "VISIBLE")] {
         resume = client.run_until(&resume, progress);
         assert!(errors::CONFLICT.is(&client.harness.write(&writing).unwrap_err()));
-        assert_eq!(client.append("orders", None, 1).status, 503);
+        assert_eq!(
+            client
+                .ask("POST", &path("lake", "tables", "shop.t1"), &set(json!({ "a": "b" })))
+                .status,
+            503
+        );
         client.sql(&format!("CREATE TABLE lake.{table} (a INT)"));
         client.write_rows(table);
-        assert_eq!(client.rename(table, "shop.x"), 503);
+        assert_eq!(client.rename("shop.t1", "shop.x"), 503);
         for statement in [
             "DROP CATALOG lake FORCE",
             "ERASE TABLE lake.shop.t2 FROM HISTORY",
@@ -351,7 +365,7 @@ fn settling_adds_and_removes_no_row_that_readers_need() {
         let keys = store::range(store, &[tag::WAREHOUSES], &[u8::MAX]).map(|row| row.0[0]);
         let kinds = BTreeSet::from_iter(keys).into_iter().filter(|kind| {
             !matches!(*kind, tag::CHANGES | tag::TAGS..=tag::UNDO_ORDER | tag::RESTORE_TAGS
-                | tag::PLANS..=tag::ROUNDS | tag::LOCKS..=tag::LAYERS)
+                | tag::PLANS..=tag::ROUNDS | tag::LOCKS..=tag::LAYERS | tag::LOCK_LEASES)
         });
         let rows = kinds.flat_map(|kind| store::prefix(store, &[kind]));
         BTreeSet::from_iter(rows.map(|row| row.0))

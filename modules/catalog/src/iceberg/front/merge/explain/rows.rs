@@ -7,6 +7,7 @@ use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::branches::{Branch, Branched};
 use crate::iceberg::state::history::rows::Totals;
 use crate::iceberg::state::merge::plan::{Item, Step, Subject, is_only_maintained};
+use crate::iceberg::state::publication::lease::Covers;
 use crate::iceberg::state::restore::model::{Reach, Restore};
 use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
 use crate::iceberg::state::restore::plan::{self, Placed};
@@ -123,7 +124,7 @@ impl<'a> Rows<'a> {
         let (&Branch { warehouse, at, .. }, reach) = (self.branch, Reach::Below(Vec::new()));
         let back =
             Restore { warehouse, reach, at, user: self.access.context.caller.id, repeats: 0 };
-        let (mut plan, next) = plan::Plan::part(self.access.store, &back, from, size);
+        let (mut plan, next) = plan::Plan::part(self.access.store, &back, Covers::All, from, size);
         plan.hide(self.access);
         for plan::Item { now, is_dropped, then, .. } in &plan.items {
             let fork = Placed::live(&self.fork, warehouse, now.object.id);

@@ -4,8 +4,9 @@ use quorate_guest::{ReadStore, codec};
 
 use super::{Database, Item, Plan, Sides};
 use crate::iceberg::format::metadata::columns;
-use crate::iceberg::state::keys::{DEFINITIONS, NAMESPACES};
+use crate::iceberg::state::keys::{DEFINITIONS, NAMESPACES, OBJECTS};
 use crate::iceberg::state::moments::{Past, UNDO, undo};
+use crate::iceberg::state::publication::lease::Covers;
 use crate::iceberg::state::restore::model::Restore;
 use crate::shared::keys::{Tail, tag};
 
@@ -74,10 +75,12 @@ impl Cursor {
 
 impl Plan {
     /// Returns at most `size` differences of one pass, and the cursor after them. The moment must
-    /// be kept, and the restored part must be the same for all parts.
+    /// be kept, and the restored part must be the same for all parts. Rows that
+    /// `covers` leaves out have changed only after the restore began, and stay.
     pub(crate) fn part(
         store: &dyn ReadStore,
         restore: &Restore,
+        covers: Covers,
         mut cursor: Cursor,
         size: usize,
     ) -> (Self, Cursor) {
@@ -91,8 +94,11 @@ impl Plan {
             let Some(id) = cursor.next_id(store) else { return (plan, cursor.next_pass()) };
             cursor.after = Some(id);
             if matches!(cursor.pass, Pass::Databases | Pass::Drops) {
-                plan.databases.extend(sides.database_in(cursor.pass, top, id));
-            } else if let Some(item) = sides.item_in(cursor.pass, top, id) {
+                let is_covered = |_: &Database| covers.row(store, &NAMESPACES.stored_key(&id));
+                plan.databases.extend(sides.database_in(cursor.pass, top, id).filter(is_covered));
+            } else if let Some(item) = sides.item_in(cursor.pass, top, id)
+                && covers.row(store, &OBJECTS.stored_key(&id))
+            {
                 bytes += defined_bytes(store, id).max(defined_bytes(&past, id));
                 plan.items.push(item);
             }

@@ -6,7 +6,7 @@ use super::*;
 use crate::WholeCatalog;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::tests::client::{cell_texts, renaming};
-use crate::iceberg::tests::restore::new_query;
+use crate::iceberg::tests::restore::{new_query, take_in};
 use crate::iceberg::tests::views::view;
 use crate::shared::keys::tag;
 
@@ -37,18 +37,21 @@ fn run_until(client: &mut Client, wanted: &str) -> String {
 
 fn assert_tidy(client: &mut Client) {
     client.pass(DAY_US);
-    assert_eq!(store::range(&client.harness.store, &[tag::LOCKS], &[tag::MERGES + 1]).count(), 0);
+    assert_eq!(
+        store::range(&client.harness.store, &[tag::LOCKS], &[tag::LOCK_LEASES + 1]).count(),
+        0
+    );
     assert!(!format!("{:?}", client.sql("SHOW TAGS FROM lake")).contains("running"));
     client.check();
 }
 
-/// Tries a change on the branch. Many are refused, because their object does not exist.
-fn try_change(client: &mut Client, random: &mut Random) {
+/// Tries a change in a catalog. Many are refused, because their object does not exist.
+fn try_change(client: &mut Client, random: &mut Random, catalog: &str) {
     let ([kind, one, other, ..], lsn) = (random.bytes().map(usize::from), client.harness.lsn);
     let place =
         |at: usize| [["shop", "shop", "shop.eu", "mart"][at % 4], ["orders", "items", "t"][at % 3]];
     let [levels, name] = place(one);
-    let (database, full) = (format!("`{DEV}`.`{levels}`"), format!("{levels}.{name}"));
+    let (database, full) = (format!("`{catalog}`.`{levels}`"), format!("{levels}.{name}"));
     let statement = match kind % 16 {
         0 | 1 => format!("CREATE DATABASE {database}"),
         2..=4 => format!("CREATE TABLE {database}.{name} (id BIGINT)"),
@@ -57,16 +60,18 @@ fn try_change(client: &mut Client, random: &mut Random) {
         6 => format!("ALTER DATABASE {database} SET ('note' = '{lsn}')"),
         7 => format!("ALTER TABLE {database}.{name} ADD COLUMN c{lsn} INT"),
         8 => {
-            client.ask("POST", "/v1/lake@dev/namespaces/shop/views", &view(name));
+            client.ask("POST", &format!("/v1/{catalog}/namespaces/shop/views"), &view(name));
             let query = new_query(&format!("SELECT {lsn}"));
-            return drop(client.ask("POST", &path(DEV, "views", &full), &query));
+            return drop(client.ask("POST", &path(catalog, "views", &full), &query));
         }
         9..=12 => {
             let body = renaming(place(one), place(other));
-            return drop(client.ask("POST", "/v1/lake@dev/tables/rename", &body));
+            return drop(client.ask("POST", &format!("/v1/{catalog}/tables/rename"), &body));
         }
-        _ if client.get(&path(DEV, "tables", &full)).status == 200 => {
-            return insert(client, DEV, &full);
+        _ if client.get(&path(catalog, "tables", &full)).status == 200 => {
+            let url = path(catalog, "tables", &full);
+            let commit = insertion(client, &url);
+            return drop(client.ask("POST", &url, &commit));
         }
         _ => format!("DROP VIEW {database}.{name}"),
     };
@@ -80,7 +85,7 @@ fn readers_see_all_of_a_random_merge_or_nothing_and_a_restore_undoes_it() {
         let (random, mut client) = (&mut Random::new(&[seed; 32]), branched());
         client.sql(&SINGLY.replace('1', ["1", "2", "100"][usize::from(seed % 3)]));
         for round in 0..3 {
-            (0..30).for_each(|_| try_change(&mut client, random));
+            (0..30).for_each(|_| try_change(&mut client, random, DEV));
             let [before, wanted] = ["lake", DEV].map(|it| client.content(it));
             let changed = explained(&mut client).len();
             let mut reply = client.harness.text(MERGE).unwrap();
@@ -110,6 +115,7 @@ fn a_large_merge_stops_its_branch_and_its_database_and_jobs_end_it() {
     let mut client = changed();
     run(&mut client, "CREATE DATABASE lake.attic; CREATE TABLE lake.attic.t (a INT)");
     client.sql("CREATE BRANCH other ON CATALOG lake");
+    insert(&mut client, "lake@other", "shop.items");
     let mut resume = client.step(MERGE);
     assert_eq!(client.step(&resume.replace("MERGE", "RESTORE")), resume);
     for state in ["PREPARING 3 1 dev", "VISIBLE"] {
@@ -119,10 +125,12 @@ fn a_large_merge_stops_its_branch_and_its_database_and_jobs_end_it() {
             "DROP BRANCH dev ON CATALOG lake",
             "ALTER TABLE lake.shop.items SET ('a' = 'b')",
             "GRANT SELECT ON TABLE lake.shop.orders TO jack",
+            "CREATE TABLE lake.shop.t (a INT)",
             "MERGE BRANCH other INTO lake",
         ] {
             let failure = client.harness.text(statement).expect_err(statement);
-            assert!(failure.message.contains(LOCKED), "{statement}: {failure}");
+            let exists = state == "VISIBLE" && errors::TABLE_EXISTS.is(&failure);
+            assert!(exists || failure.message.contains(LOCKED), "{statement}: {failure}");
         }
         insert(&mut client, "lake", "attic.t");
         insert(&mut client, "lake@other", "shop.items");
@@ -132,6 +140,62 @@ fn a_large_merge_stops_its_branch_and_its_database_and_jobs_end_it() {
     assert_eq!((progress(&client), merges(&client).len()), ("DONE 3 3 dev".to_owned(), 1));
     assert_eq!(texts(&client.sql(&resume))[0][0], "3");
     insert(&mut client, DEV, "shop.t");
+    assert_tidy(&mut client);
+}
+
+#[test]
+fn random_writers_beside_a_merge_change_only_other_objects_and_keep_their_changes() {
+    let mut beside = 0;
+    for seed in 0..10 {
+        let (random, mut client) = (&mut Random::new(&[seed; 32]), branched());
+        client.sql(SINGLY);
+        (0..14).for_each(|_| try_change(&mut client, random, DEV));
+        let [mut before, mut after] = ["lake", DEV].map(|it| client.content(it));
+        client.harness.text(MERGE).unwrap();
+        while let Some(resume) = client.harness.follow_up() {
+            let is_visible = progress(&client).starts_with(['V', 'D']);
+            assert_eq!(
+                &client.content("lake"),
+                if is_visible { &after } else { &before },
+                "{seed}"
+            );
+            for _ in 0..3 {
+                try_change(&mut client, random, "lake");
+                beside += take_in(&client.content("lake"), is_visible, [&mut before, &mut after]);
+            }
+            client.harness.text(&resume).unwrap();
+        }
+        assert_tidy(&mut client);
+    }
+    assert!(beside > 20, "{beside}");
+}
+
+#[test]
+fn a_merge_whose_client_is_gone_frees_the_lake_and_resume_merges_what_was_reviewed() {
+    for (writer, is_merged) in [("lake", true), (DEV, false)] {
+        let mut client = changed();
+        let resume = run_until(&mut client, "PREPARING 3 2");
+        client.pass(5_000_000);
+        client.sql(&format!("ALTER TABLE `{writer}`.shop.items SET ('a' = 'b')"));
+        match client.harness.text_to_end(&resume) {
+            Ok(reply) => assert_eq!((is_merged, &*texts(&reply)[0][0]), (true, "3")),
+            Err(failure) => assert!(!is_merged && failure.message.contains("changed meanwhile")),
+        }
+        assert_eq!(merges(&client).len(), usize::from(is_merged));
+        merge_all(&mut client);
+        assert_tidy(&mut client);
+    }
+}
+
+#[test]
+fn another_branch_is_merged_beside_a_large_merge_of_other_tables() {
+    let mut client = changed();
+    client.sql("CREATE BRANCH other ON CATALOG lake");
+    client.sql("CREATE TABLE `lake@other`.shop.u (a INT)");
+    let resume = run_until(&mut client, "PREPARING 3 1");
+    assert_eq!(texts(&client.sql("MERGE BRANCH other INTO lake"))[0][0], "1");
+    assert_eq!(texts(&client.sql(&resume))[0][0], "3");
+    assert_eq!(client.content("lake").len(), 5);
     assert_tidy(&mut client);
 }
 

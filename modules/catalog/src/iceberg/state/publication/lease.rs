@@ -1,0 +1,93 @@
+//! The lease of a lock: the rows that the lock covers, and the time for which it stops writers.
+//!
+//! Each step renews the lease. After its end, the first writer that the lock would stop ends the
+//! publication instead. `RESUME` then begins the work again, under a new number.
+
+use quorate_guest::{ReadStore, Table, codec, versioned};
+
+use crate::iceberg::state::branches;
+use crate::iceberg::state::moments::undo;
+use crate::shared::keys::tag;
+
+/// The leases by the number of their publication, for as long as that is known.
+pub const LEASES: Table<u64, Lease> = Table::new(tag::LOCK_LEASES);
+
+/// The first length of a lease. It outlasts a failover.
+pub const LEASE_US: u64 = 5_000_000;
+/// The longest lease. Each new attempt doubles the lease, so that slow steps succeed in the end.
+const LEASE_US_MAX: u64 = 32 * LEASE_US;
+/// The time without a step after which a publication cannot be resumed.
+pub const IDLE_US: u64 = 15 * 60_000_000;
+/// The number of attempts through which the number of the first one leads.
+const ATTEMPTS_MAX: usize = 64;
+
+/// The lease of one publication.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Lease {
+    pub covers: Covers,
+    /// The time of the last step.
+    pub stepped_us: u64,
+    pub length_us: u64,
+    pub sequel: Sequel,
+}
+versioned!(struct Lease { 1 = { covers, stepped_us, length_us, sequel } });
+
+/// The tables, views, databases and names that a publication changes within its database.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Covers {
+    All,
+    /// Those that have changed after the first position, and up to the second: a restore.
+    Changed(u64, u64),
+    /// Those that the life of a branch with this number has changed: a merge.
+    Life(u64),
+}
+codec!(enum Covers { 0 = All, 1 = Changed(after, until), 2 = Life(number) });
+
+/// The attempt that follows a publication.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sequel {
+    None,
+    /// The lock has given way to a writer, and the user can begin again.
+    Possible,
+    /// The publication with this number.
+    Begun(u64),
+}
+codec!(enum Sequel { 0 = None, 1 = Possible, 2 = Begun(number) });
+
+impl Covers {
+    /// Returns whether the publication may change the row with this stored key.
+    pub fn row(self, store: &dyn ReadStore, key: &[u8]) -> bool {
+        assert!(undo::is_recorded(key), "undo rows and layers both have such a row");
+        match self {
+            Self::All => true,
+            Self::Changed(after, until) => {
+                undo::first_change(store, key, after).is_some_and(|lsn| lsn <= until)
+            }
+            Self::Life(number) => branches::layer::has(store, number, key),
+        }
+    }
+}
+
+impl Lease {
+    /// Returns the lease of a publication. One that the catalog 0.3.0 has begun has run out.
+    pub fn of(store: &dyn ReadStore, number: u64) -> Self {
+        let (covers, sequel) = (Covers::All, Sequel::None);
+        let old = Self { covers, stepped_us: 0, length_us: LEASE_US, sequel };
+        LEASES.get(store, &number).unwrap_or(old)
+    }
+
+    /// Returns the length of the next attempt's lease, if the user can begin that attempt now.
+    pub fn next_length_us(&self, now_us: u64) -> Option<u64> {
+        let is_possible = self.sequel == Sequel::Possible && now_us < self.stepped_us + IDLE_US;
+        is_possible.then_some(LEASE_US_MAX.min(2 * self.length_us))
+    }
+}
+
+/// Returns the number of the last attempt of a publication.
+pub fn latest(store: &dyn ReadStore, number: u64) -> u64 {
+    let next = |number: &u64| match Lease::of(store, *number).sequel {
+        Sequel::Begun(next) => Some(next),
+        Sequel::None | Sequel::Possible => None,
+    };
+    std::iter::successors(Some(number), next).take(ATTEMPTS_MAX).last().unwrap_or(number)
+}
