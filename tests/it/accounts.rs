@@ -36,6 +36,11 @@ fn a_new_cluster_is_closed_before_other_machines_can_reach_it() {
     let mut first = Frontend::new(&dir.path().join("fe1"), None, None);
     first.start_and_wait();
     eventually("the frontend warns", || first.log().contains(OPEN).then_some(()));
+    let shown = first.mariadb().ok("CREATE USER box IDENTIFIED BY 'x'; SHOW WARNINGS").text;
+    assert!(shown.contains("privileges restrict nobody"), "{shown}");
+    let script = "GRANT IMPERSONATE ON ALL USERS TO box; REVOKE IMPERSONATE ON ALL USERS FROM box";
+    let shown = first.mariadb().ok(&format!("{script}; SHOW WARNINGS; DROP USER box")).text;
+    assert!(shown.contains("gets its own privileges"), "{shown}");
     first.mariadb().ok(&format!("SET PASSWORD = PASSWORD('{ROOT}')"));
     wait_closed(&first);
     first.log_in("root", ROOT);

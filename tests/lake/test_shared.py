@@ -89,6 +89,17 @@ class Requests(unittest.TestCase):
         for own in [engine("plain", None), log_in("root")]:
             self.assertEqual([act(own, "ada"), act(own, "nobody")], [own, own])
 
+    def test_the_answer_says_that_the_name_has_no_effect(self) -> None:
+        own = engine("forgotten", None)
+        form = {
+            "grant_type": f"{OAUTH}grant-type:token-exchange",
+            "subject_token_type": f"{OAUTH}token-type:jwt",
+        }
+        for user, is_warned in [("ada", True), ("forgotten", False)]:
+            url, asked = URIS[1] + "/v1/oauth/tokens", form | {"subject_token": naming(user)}
+            answer = requests.post(url, asked, headers=bearer(own), timeout=TIMEOUT_SECONDS).json()
+            self.assertEqual("GRANT IMPERSONATE" in answer.get("warning", ""), is_warned)
+
     def test_administrators_strangers_and_wrong_names_are_refused(self) -> None:
         own = engine("narrow", "USER ada, root, boss")
         for user in ["root", "boss", "bob", "nobody", "company:ada", "", "ä" * 500, None, 7]:

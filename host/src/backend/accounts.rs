@@ -98,10 +98,12 @@ impl Services {
             }
             other => command(other)?,
         };
-        let warning = no_password(&command, self.cluster.machine().view().accounts());
+        let view = self.cluster.machine().view();
+        let warnings = [no_password, no_effect].map(|warn| warn(&command, view.accounts()));
+        drop(view);
         let command = HostCommand::Account(command);
         let lsn = self.cluster.run(&context.caller, command, context.deadline).await?;
-        let warnings = warning.into_iter().collect();
+        let warnings = warnings.into_iter().flatten().collect();
         Ok(Answer::new(Reply { warnings, ..Reply::done() }, lsn.0))
     }
 
@@ -176,6 +178,24 @@ fn no_password(command: &AccountCommand, accounts: &Accounts) -> Option<Warning>
             "{name} needs no password to log in. Set one with ALTER USER {name} IDENTIFIED BY '..'"
         ),
     })
+}
+
+/// Returns a warning if a command leaves a way around the privileges of users.
+fn no_effect(command: &AccountCommand, accounts: &Accounts) -> Option<Warning> {
+    let message = match command {
+        AccountCommand::CreateUser { .. } | AccountCommand::CreateLimitedUser { .. }
+            if accounts.is_open() =>
+        {
+            "root has no password, so privileges restrict nobody: a client without a login has all \
+             of them. Run SET PASSWORD FOR root = PASSWORD('..')"
+        }
+        AccountCommand::GrantImpersonate { revoke: true, .. } => {
+            "a login without any IMPERSONATE gets its own privileges for each user that it names, \
+             as Trino does. To lock those users out, also revoke the privileges of that login"
+        }
+        _ => return None,
+    };
+    Some(Warning { code: errors::OTHER.number, message: message.to_owned() })
 }
 
 /// Returns whether only callers with the privilege `GRANT` may run a statement. `own` is the

@@ -47,14 +47,14 @@ pub(super) async fn actor(
 }
 
 /// Returns the token that answers an exchange: one for the subject's user, or the actor's `own`.
-/// Records a refusal in the audit log.
+/// With the latter comes a warning if the subject is another user. Records a refusal in the audit log.
 pub(super) async fn exchange(
     sessions: &Sessions,
     peer: &Peer,
     actor: &Login,
     own: String,
     subject: Subject<'_>,
-) -> Result<String, Failure> {
+) -> Result<(String, Option<String>), Failure> {
     let logins = sessions.logins();
     let exchanged = async {
         let is_shared = logins.acts_for_others(actor).await;
@@ -70,9 +70,18 @@ pub(super) async fn exchange(
             }
             Subject::Named(_) | Subject::Earlier(_) => None,
         };
+        let name = &actor.caller.name;
+        let is_other =
+            matches!(subject, Subject::Named(jwt) if name_in(jwt).as_ref() != Some(name));
+        let warning = (is_other && user.is_none()).then(|| {
+            format!(
+                "This token has the privileges of {name}, and not those of the named user. For \
+                 those, {name} needs GRANT IMPERSONATE"
+            )
+        });
         match user {
-            Some(user) => logins.issue_for(actor, &own, user),
-            None => Ok(own),
+            Some(user) => Ok((logins.issue_for(actor, &own, user)?, warning)),
+            None => Ok((own, warning)),
         }
     };
     let name = &actor.caller.name;

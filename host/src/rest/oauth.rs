@@ -47,6 +47,13 @@ const BODY_BYTES_MAX: usize = 16 << 10;
 /// Time in which the body must arrive.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// A token, and the time for which it is valid.
+struct Issued {
+    token: String,
+    valid: Duration,
+    warning: Option<String>,
+}
+
 /// The reason why a client gets no token.
 enum Refusal {
     /// The request is malformed.
@@ -71,14 +78,17 @@ pub fn asks_for_token(request: &Parts) -> bool {
 /// Answers a request for a token.
 pub async fn answer(sessions: &Sessions, peer: &Peer, request: &Parts, body: Body) -> HttpReply {
     match issue(sessions, peer, request, body).await {
-        Ok((token, valid)) => {
-            let answer = json!({
+        Ok(Issued { token, valid, warning }) => {
+            let mut answer = json!({
                 "access_token": token,
                 "token_type": "bearer",
                 "expires_in": valid.as_secs(),
                 "issued_token_type": ACCESS_TOKEN,
                 "scope": SCOPE,
             });
+            if let Some(warning) = warning {
+                answer["warning"] = warning.into();
+            }
             reply(StatusCode::OK, &answer)
         }
         Err(refusal) => refusal.reply(),
@@ -90,7 +100,7 @@ async fn issue(
     peer: &Peer,
     request: &Parts,
     body: Body,
-) -> Result<(String, Duration), Refusal> {
+) -> Result<Issued, Refusal> {
     let body = timeout(BODY_TIMEOUT, to_bytes(body, BODY_BYTES_MAX)).await;
     let body = body.map_err(|_| Refusal::Invalid("the body did not arrive in time"))?;
     let body = body.map_err(|_| Refusal::Invalid("the body is incomplete or too long"))?;
@@ -116,8 +126,9 @@ async fn issue(
                 None => {
                     let login = log_in(sessions, peer, &request.headers).await?;
                     let (own, valid) = sessions.logins().issue(&login).await?;
-                    let token = acting::exchange(sessions, peer, &login, own, subject).await?;
-                    return Ok((token, valid));
+                    let (token, warning) =
+                        acting::exchange(sessions, peer, &login, own, subject).await?;
+                    return Ok(Issued { token, valid, warning });
                 }
             }
         }
@@ -125,7 +136,8 @@ async fn issue(
             let old = old_token(&mut form)?;
             if let Some(token) = ActingToken::parse(&old) {
                 let actor = acting::actor(sessions, peer, token).await?;
-                return Ok((old, sessions.logins().next_renewal(&actor)?));
+                let valid = sessions.logins().next_renewal(&actor)?;
+                return Ok(Issued { token: old, valid, warning: None });
             }
             Credentials::Token(old)
         }
@@ -140,9 +152,10 @@ async fn issue(
         _ => logins.issue(&login).await?,
     };
     if grant.as_deref() != Some(EXCHANGE) {
-        return Ok((own, valid));
+        return Ok(Issued { token: own, valid, warning: None });
     }
-    Ok((acting::exchange(sessions, peer, &login, own, subject).await?, valid))
+    let (token, warning) = acting::exchange(sessions, peer, &login, own, subject).await?;
+    Ok(Issued { token, valid, warning })
 }
 
 /// Returns the credentials of the client: those in the body, or else those in the header. Some
