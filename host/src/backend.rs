@@ -49,6 +49,7 @@ use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
+use crate::session::Step;
 use crate::session::{Answer, Backend, Request, Sessions, Statement, StatementContext, keep_with};
 use crate::wasm::lower_priority;
 
@@ -136,31 +137,49 @@ fn charge(memory: &Arc<Memory>, cache_bytes: u64) -> Charge {
     })
 }
 
+fn step<'a>(
+    has_written: bool,
+    answer: impl Future<Output = Result<Answer, Failure>> + Send + 'a,
+) -> BoxFuture<'a, Result<Step, Failure>> {
+    answer.map_ok(move |answer| Step::new(answer, has_written)).boxed()
+}
+
 impl Backend for Services {
     fn execute(
         &self,
         context: StatementContext,
         statement: Statement,
     ) -> BoxFuture<'_, Result<Answer, Failure>> {
-        let answer = match statement {
+        self.execute_step(context, statement).map_ok(|step| step.answer).boxed()
+    }
+
+    fn execute_step(
+        &self,
+        context: StatementContext,
+        statement: Statement,
+    ) -> BoxFuture<'_, Result<Step, Failure>> {
+        let changes = statement.may_change();
+        let step = match statement {
             Statement::Module(Request::Text(text)) => {
                 match browse::Question::of(&text, context.database.as_deref()) {
-                    Some(question) => self.browse(context, text, question).boxed(),
-                    None => self.run_module(context, Request::Text(text)).boxed(),
+                    Some(question) => step(false, self.browse(context, text, question)),
+                    None => self.run_step(context, Request::Text(text)).boxed(),
                 }
             }
-            Statement::Module(request) => self.run_module(context, request).boxed(),
-            Statement::Select(scope, sql) => self.run_select(context, scope, sql).boxed(),
-            Statement::Cluster(statement) => self.run_cluster(context, statement).boxed(),
-            Statement::Lifecycle(statement) => self.run_lifecycle(context, statement).boxed(),
-            Statement::Account(statement) => self.run_account(context, statement).boxed(),
-            Statement::Wait => self.wait(context).boxed(),
-            Statement::CheckChoice => self.check_choice(context).boxed(),
-            Statement::Kill { target, id } => self.kill(context, id, target).boxed(),
-            Statement::SetSettings(settings) => self.set_settings(context, settings).boxed(),
+            Statement::Module(request) => self.run_step(context, request).boxed(),
+            Statement::Select(scope, sql) => step(changes, self.run_select(context, scope, sql)),
+            Statement::Cluster(statement) => step(changes, self.run_cluster(context, statement)),
+            Statement::Lifecycle(statement) => {
+                step(changes, self.run_lifecycle(context, statement))
+            }
+            Statement::Account(statement) => step(changes, self.run_account(context, statement)),
+            Statement::Wait => step(changes, self.wait(context)),
+            Statement::CheckChoice => step(changes, self.check_choice(context)),
+            Statement::Kill { target, id } => step(changes, self.kill(context, id, target)),
+            Statement::SetSettings(settings) => step(changes, self.set_settings(context, settings)),
         };
-        let answer = answer.map_err(|failure| self.with_awaited_votes(failure));
-        answer.map_ok(|answer| self.with_contact_warning(answer)).boxed()
+        let step = step.map_err(|failure| self.with_awaited_votes(failure));
+        step.map_ok(|it| Step::new(self.with_contact_warning(it.answer), it.has_written)).boxed()
     }
 
     fn execute_clock(

@@ -63,6 +63,7 @@ pub use network::{
     Called, Dial, GrpcChannel, MESSAGE_BYTES_MAX, SecureTcp, Tcp, Transport, server,
 };
 pub use node::{MemberError, Node, NodeOptions, NodeStatus, StartError};
+pub(crate) use proposer::Room;
 pub use proposer::{Active, ProposeError, Proposer, Stamp};
 pub use read_index::{ReadError, ReadIndex};
 pub use route::{ROUTE_KEY, RouteCheck};

@@ -89,7 +89,7 @@ pub use services::{
 };
 pub use sessions::{CurrentQuery, RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;
-pub use steps::{FollowUp, Steps};
+pub use steps::{FollowUp, Step, Steps};
 pub use tally::Counted;
 
 use answer::Transaction;

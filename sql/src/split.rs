@@ -55,6 +55,11 @@ pub fn is_query(text: &str) -> bool {
     tokens.find(|token| token.text != "(").is_some_and(|token| token.is_any(QUERY_STARTS))
 }
 
+/// Returns whether the first word of `text` is one of these keywords.
+pub fn begins_with_any(text: &str, keywords: &[&str]) -> bool {
+    Lexer::new(text).next().is_some_and(|token| token.is_ok_and(|token| token.is_any(keywords)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

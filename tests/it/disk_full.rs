@@ -140,3 +140,30 @@ fn a_leader_without_room_hands_over_and_then_still_votes_and_replicates() {
     cluster.wait_whole();
     cluster.assert_agreement(0);
 }
+
+#[test]
+fn rights_and_state_can_be_taken_away_while_all_disks_are_full() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_in(dir.path(), 3, None);
+    let client = cluster.frontends[0].mariadb();
+    quorate_tests::lake::create(&cluster, &dir.path().join("lake"));
+    client.ok("CREATE USER box");
+    for at in 0..3 {
+        client.ok(&format!(
+            "CREATE BRANCH b{at} ON CATALOG lake; GRANT USAGE ON CATALOG `lake@b{at}` TO box"
+        ));
+    }
+    client.ok(&format!("ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '{}')", 1_u64 << 50));
+    for frontend in &cluster.frontends {
+        eventually("the disk is full", || {
+            frontend.log().contains("writes are refused").then_some(())
+        });
+    }
+    for (at, frontend) in cluster.frontends.iter().enumerate() {
+        let client = frontend.mariadb();
+        client.error("CREATE DATABASE more", "ERROR 1021");
+        client.ok(&format!("/* cure */ revoke USAGE ON CATALOG `lake@b{at}` FROM box"));
+        client.ok(&format!("DROP BRANCH b{at} ON CATALOG lake"));
+    }
+    assert_eq!(cluster.frontends[2].mariadb().ok("SHOW BRANCHES FROM lake").text, "");
+}

@@ -86,3 +86,21 @@ fn times_of_tables_are_in_the_time_zone_of_the_session_like_now() {
     assert_eq!(seen.len(), 3);
     client.error("SET time_zone = 'Mars/Base'", "ERROR 1298");
 }
+
+#[test]
+fn a_rollback_warns_after_each_write_whatever_the_write_has_answered() {
+    let (dir, cluster) = (crate::folder(), Cluster::start(1));
+    quorate_tests::lake::create(&cluster, dir.path());
+    let client = cluster.frontends[0].mariadb();
+    client.ok("CREATE BRANCH dev ON CATALOG lake; CREATE DATABASE `lake@dev`.shop");
+    for (statement, is_write) in [
+        ("EXPLAIN MERGE BRANCH dev INTO lake", false),
+        ("MERGE BRANCH dev INTO lake", true),
+        ("CREATE TOKEN", true),
+        ("CREATE DATABASE d", true),
+        ("SHOW BRANCHES FROM lake; USE d; SHOW FRONTENDS; SELECT 1", false),
+    ] {
+        let shown = client.ok(&format!("BEGIN; {statement}; ROLLBACK; SHOW WARNINGS")).text;
+        assert_eq!(shown.contains("could not be rolled back"), is_write, "{statement}: {shown}");
+    }
+}

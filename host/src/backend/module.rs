@@ -15,7 +15,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, Failure, Reply, errors};
+use quorate_sql::begins_with_any;
+use quorate_wire::{Codec, Failure, HttpRequest, Reply, errors};
 use tokio::time::{Instant, timeout_at};
 
 use self::documents::Written;
@@ -24,8 +25,8 @@ use self::stages::{PendingCommand, StagedRequest};
 use self::turns::Progress;
 use super::Services;
 use crate::cluster::Cluster;
-use crate::raft::ProposeError;
-use crate::session::{Answer, Request, StatementContext};
+use crate::raft::{ProposeError, Room};
+use crate::session::{Answer, Request, StatementContext, Step};
 use crate::types::{Action, AnyAction, Caller, Lsn, Outcome, Rejection};
 
 /// Maximum time by which an epilogue delays the answer to its request.
@@ -48,6 +49,18 @@ enum Ended {
     Refused(Failure),
 }
 
+/// Returns whether a request takes something away, in any module, and so works on a full disk.
+fn room(request: &Request) -> Room {
+    let frees = match request {
+        Request::Http(request) => {
+            HttpRequest::unpack(request).is_ok_and(|it| it.method == "DELETE")
+        }
+        Request::Text(text) => begins_with_any(text, &["DROP", "REVOKE", "ERASE", "CANCEL"]),
+        Request::Bytes(_) => false,
+    };
+    if frees { Room::Frees } else { Room::Takes }
+}
+
 /// Proposes the command of a request. An HTTP client can turn to another frontend, so it does not
 /// wait at one that is cut off, unless the command may have been sent.
 fn proposal(
@@ -57,11 +70,13 @@ fn proposal(
     deadline: Instant,
 ) -> impl Future<Output = Proposed> + use<> {
     let (cluster, caller) = (cluster.clone(), context.caller.clone());
-    let is_http = matches!(request, Request::Http(_));
+    let (is_http, room) = (matches!(request, Request::Http(_)), room(request));
     async move {
         let node = cluster.node();
         let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
-        node.proposer().propose_any(&caller, AnyAction::Plain(action), deadline, give_up).await
+        node.proposer()
+            .propose_any(&caller, AnyAction::Plain(action), room, deadline, give_up)
+            .await
     }
 }
 
@@ -73,6 +88,15 @@ impl Services {
         context: StatementContext,
         request: Request,
     ) -> Result<Answer, Failure> {
+        self.run_step(context, request).await.map(|step| step.answer)
+    }
+
+    /// Works as [`run_module`](Self::run_module), and tells whether a command has run.
+    pub(super) async fn run_step(
+        &self,
+        context: StatementContext,
+        request: Request,
+    ) -> Result<Step, Failure> {
         let mut epilogue = None;
         let answer = self.run_stages(&context, request, &mut epilogue).await;
         if let Some(statement) = epilogue {
@@ -103,7 +127,7 @@ impl Services {
         context: &StatementContext,
         request: Request,
         epilogue: &mut Option<String>,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Step, Failure> {
         let progress = Progress::default();
         let is_http = matches!(request, Request::Http(_));
         let mut stages =
@@ -111,7 +135,10 @@ impl Services {
         let mut answer = pin!(poll_fn(|waker| {
             match context.cancel.is_cancelled() && progress.withdraw() {
                 true => Poll::Ready(Err(Failure::of(errors::INTERRUPTED, "the request was ended"))),
-                false => stages.as_mut().poll(waker),
+                false => stages
+                    .as_mut()
+                    .poll(waker)
+                    .map_ok(|answer| Step::new(answer, progress.is_proposed())),
             }
         }));
         // HTTP clients can turn to another frontend. A proposed command waits for its outcome.

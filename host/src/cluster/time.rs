@@ -6,6 +6,7 @@ use quorate_wire::Failure;
 use tokio::time::Instant;
 
 use super::Cluster;
+use crate::raft::Room;
 use crate::types::timekeeping::{AHEAD_US_MIN, ClockCommand, Pause};
 use crate::types::{AnyAction, Caller, FrontendProblem, FrontendProblemKind, Lsn, format_time};
 
@@ -55,7 +56,8 @@ impl Cluster {
     ) -> Result<Lsn, Failure> {
         ClockCommand::check_level(self.machine().view().level())?;
         let (action, never) = (AnyAction::Clock(command), std::future::pending());
-        let proposed = self.node().proposer().propose_any(caller, action, deadline, never).await;
+        let proposed =
+            self.node().proposer().propose_any(caller, action, Room::Takes, deadline, never).await;
         let (lsn, outcome) = proposed.map_err(|error| error.failure())?;
         // The outcome is known already, so it is no error if this frontend applies the entry later.
         let _ = self.wait_applied(lsn, deadline).await;

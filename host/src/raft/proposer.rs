@@ -48,6 +48,14 @@ const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(2), Duration::f
 /// Such a leader transfers leadership, and the next one may accept the command.
 const NO_SPACE_PATIENCE: Duration = Duration::from_secs(2);
 
+/// The effect of a module's command on a disk that is nearly full.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Room {
+    Takes,
+    /// The command takes state away, or the right to add state.
+    Frees,
+}
+
 /// Proposes commands, and waits for their outcomes. Clones share one queue and are cheap.
 #[derive(Clone)]
 pub struct Proposer {
@@ -82,7 +90,7 @@ impl Proposer {
 
     /// Sets whether module commands are refused because this frontend's disk is nearly full. This
     /// affects the commands of its clients and, if it leads, forwarded commands too. Commands of
-    /// the host are still accepted, because they may free space.
+    /// the host are still accepted, and those for `DROP` and `REVOKE`, because they may free space.
     pub fn set_full(&self, is_full: bool) {
         self.shared.queue.set_full(is_full);
     }
@@ -112,7 +120,8 @@ impl Proposer {
         action: Action,
         deadline: Instant,
     ) -> Result<(Lsn, Outcome), ProposeError> {
-        self.propose_any(caller, AnyAction::Plain(action), deadline, std::future::pending()).await
+        let never = std::future::pending();
+        self.propose_any(caller, AnyAction::Plain(action), Room::Takes, deadline, never).await
     }
 
     /// Works as [`propose`](Self::propose). When `give_up` ends, it fails with
@@ -121,11 +130,12 @@ impl Proposer {
         &self,
         caller: &Caller,
         action: AnyAction,
+        room: Room,
         deadline: Instant,
         give_up: impl Future<Output = ()>,
     ) -> Result<(Lsn, Outcome), ProposeError> {
-        let class = ProposalClass::of(&action, true);
-        let frees_room = !class.is_of_module();
+        let mut class = ProposalClass::of(&action, true);
+        let frees_room = !class.is_of_module() || room == Room::Frees;
         if self.is_full() && !frees_room {
             return Err(ProposeError::NoSpace);
         }
@@ -142,7 +152,7 @@ impl Proposer {
         let patient_until = Instant::now() + NO_SPACE_PATIENCE;
         loop {
             leadership.mark_unchanged();
-            let class = ProposalClass { first_attempt: !unknown, ..class };
+            class.first_attempt = !unknown;
             let answer = self.shared.queue.push_own(command.clone(), class, &ticket);
             let mut answer = pin!(timeout_at(deadline, answer));
             let answer = tokio::select! {
@@ -169,7 +179,8 @@ impl Proposer {
                 },
                 Ok(Ok(Answer::NotAppended)) => {}
                 Ok(Ok(Answer::Unconfirmed)) => return Err(ProposeError::OutcomeUnknown),
-                Ok(Ok(Answer::NoSpace)) if Instant::now() < patient_until || frees_room => {}
+                Ok(Ok(Answer::NoSpace)) if frees_room => class.insists = class.is_of_module(),
+                Ok(Ok(Answer::NoSpace)) if Instant::now() < patient_until => {}
                 Ok(Ok(Answer::NoSpace)) => {
                     return Err(ProposeError::LeaderNoSpace.or_unknown(unknown));
                 }
@@ -357,8 +368,13 @@ mod tests {
         for (is_sent, expected) in [(false, Some(Err(ProposeError::NoLeader))), (true, None)] {
             let (cut_off, is_cut_off) = tokio::sync::oneshot::channel::<()>();
             let action = AnyAction::Plain(put());
-            let mut waiting =
-                pin!(proposer.propose_any(&caller, action, later(), is_cut_off.map(drop)));
+            let mut waiting = pin!(proposer.propose_any(
+                &caller,
+                action,
+                Room::Takes,
+                later(),
+                is_cut_off.map(drop)
+            ));
             assert_eq!(waiting.as_mut().now_or_never(), None);
             let _sent = is_sent.then(|| queue.pack(Origin::Here).unwrap());
             drop(cut_off);

@@ -165,6 +165,25 @@ pub trait Backend: Send + Sync + 'static {
         statement: Statement,
     ) -> BoxFuture<'_, Result<Answer, Failure>>;
 
+    /// Works as [`execute`](Self::execute), and tells whether the statement has changed something.
+    /// By default, a reply without rows and without a change of the session counts as that.
+    fn execute_step(
+        &self,
+        context: StatementContext,
+        statement: Statement,
+    ) -> BoxFuture<'_, Result<super::Step, Failure>> {
+        let answer = self.execute(context, statement);
+        Box::pin(async move {
+            let answer = answer.await?;
+            let is_done = matches!(answer.reply.body, quorate_wire::Body::Done { .. });
+            let has_written = match &answer.follow_up {
+                Some(follow_up) => follow_up.is_after_command,
+                None => is_done && answer.reply.session.is_empty(),
+            };
+            Ok(super::Step::new(answer, has_written))
+        })
+    }
+
     /// Executes a statement about the cluster's time, which is no [`Statement`].
     fn execute_clock(
         &self,

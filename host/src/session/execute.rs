@@ -41,6 +41,13 @@ pub(super) struct Ended<'a> {
     pub statement: &'a str,
 }
 
+impl Statement {
+    /// Returns false for a statement that surely only reads.
+    pub(crate) fn may_change(&self) -> bool {
+        matches!(effect(self), Effect::Possible)
+    }
+}
+
 /// Returns whether a statement may still take effect after the session stopped waiting for it.
 fn effect(statement: &Statement) -> Effect {
     match statement {
@@ -341,9 +348,6 @@ impl Session {
                 let zone = variables::text(&self.values, "time_zone");
                 Zone::or_utc(zone).localise(rows, ColumnType::Text);
             }
-            // A reply without rows means that the statement changed something. `USE` also has no
-            // rows, but it only changes the session.
-            Body::Done { .. } if reply.session.is_empty() => self.transaction.written = true,
             _ => {}
         }
         self.take_over(lsn, &reply.session);

@@ -27,13 +27,30 @@ pub struct FollowUp {
     pub is_after_command: bool,
 }
 
+/// The result of one request to the backend.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Step {
+    /// The answer.
+    pub answer: Answer,
+    /// True if a command has run, which no `ROLLBACK` undoes.
+    pub has_written: bool,
+}
+
+impl Step {
+    /// Creates the result of a request.
+    pub fn new(answer: Answer, has_written: bool) -> Self {
+        Self { answer, has_written }
+    }
+}
+
 /// The progress of a statement. It outlives the future of [`run`](Self::run), which a session
 /// drops after `KILL`.
 #[derive(Debug, Default)]
 pub struct Steps {
     /// The greatest LSN of all answers so far.
     pub lsn: u64,
-    /// True if the command of a step with a follow-up was applied.
+    /// True if the command of any step was applied.
     pub has_written: bool,
     /// The follow-up that runs or is next.
     next: Option<String>,
@@ -53,13 +70,14 @@ impl Steps {
     ) -> Result<Answer, Failure> {
         let mut pause = PAUSE_MIN;
         for _ in 0..STEPS_MAX {
-            let mut answer = sessions.backend().execute(context.clone(), statement).await?;
+            let step = sessions.backend().execute_step(context.clone(), statement).await?;
+            let Step { mut answer, has_written } = step;
+            self.has_written |= has_written;
             self.lsn = self.lsn.max(answer.lsn);
             let Some(follow_up) = answer.follow_up.take() else { return Ok(answer) };
             drop(answer);
             self.next = Some(follow_up.statement.clone());
             if follow_up.is_after_command {
-                self.has_written = true;
                 pause = PAUSE_MIN;
             } else {
                 sleep(pause.min(context.deadline.saturating_duration_since(Instant::now()))).await;

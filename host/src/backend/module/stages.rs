@@ -233,7 +233,10 @@ impl<'a> StagedRequest<'a> {
     async fn queue(&mut self, key: Bytes) -> NextStage {
         match self.services.wait_for_turn(self.context, &self.request, key, self.progress).await? {
             Waited::First(turn) => self.turn = Some(turn),
-            Waited::Served(answer) => return Err(RequestStop::Answered(answer)),
+            Waited::Served(answer) => {
+                self.progress.set_proposed(true);
+                return Err(RequestStop::Answered(answer));
+            }
         }
         Ok(RequestStage::Evaluate)
     }

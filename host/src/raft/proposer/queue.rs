@@ -71,6 +71,8 @@ pub(in crate::raft) struct ProposalClass {
     pub(super) activates: bool,
     /// True for the command with which the leader prepares to set its clock.
     pub(super) precedes_time: bool,
+    /// True for a module's command that takes state away, and that a full leader has refused.
+    pub(super) insists: bool,
 }
 
 impl ProposalClass {
@@ -99,6 +101,7 @@ impl ProposalClass {
             module: self.module.filter(|module| other.module == Some(*module)),
             activates: self.activates || other.activates,
             precedes_time: self.precedes_time && other.precedes_time,
+            insists: self.insists && other.insists,
         }
     }
 
@@ -186,6 +189,8 @@ pub(in crate::raft) struct ProposalBatch {
     pub commands: Vec<Bytes>,
     /// True if none of the commands was sent before.
     pub first_attempt: bool,
+    /// True if a leader with a full disk is to take these commands of modules.
+    pub insists: bool,
     replies: Vec<(usize, oneshot::Sender<Answer>)>,
 }
 
@@ -352,15 +357,15 @@ impl Queue {
     /// Takes the next commands that fit into one log entry. Returns `None` if there are none.
     /// Answers the commands that `origin` excludes, and drops those without a waiting proposer.
     pub(super) fn pack(&self, origin: Origin) -> Option<ProposalBatch> {
-        let mut batch =
-            ProposalBatch { commands: Vec::new(), first_attempt: true, replies: Vec::new() };
+        let (commands, replies) = Default::default();
+        let mut batch = ProposalBatch { commands, first_attempt: true, insists: false, replies };
         let mut bytes = 0;
-        let (mut of_module, now) = (None, Instant::now());
+        let (mut kind, now) = (None, Instant::now());
         let awaits_time = origin != Origin::Here && self.awaits_time.load(Ordering::Relaxed);
         let mut state = self.groups.lock();
         while let Some(group) = state.waiting.front() {
-            let is_mixed = origin == Origin::Here
-                && of_module.is_some_and(|known| known != group.class.module.is_some());
+            let own_kind = (group.class.is_of_module(), group.class.insists);
+            let is_mixed = origin == Origin::Here && kind.is_some_and(|known| known != own_kind);
             let fits = batch.commands.len() + group.commands.len() <= ENTRY_COMMANDS_MAX
                 && bytes + group.bytes <= ENTRY_BYTES_MAX
                 && !is_mixed;
@@ -391,7 +396,7 @@ impl Queue {
             }
             self.stages.queue.record(now.saturating_duration_since(group.since));
             bytes += group.bytes;
-            of_module = Some(group.class.module.is_some());
+            (kind, batch.insists) = (Some(own_kind), group.class.insists);
             batch.first_attempt &= group.class.first_attempt;
             batch.replies.push((group.commands.len(), group.reply));
             batch.commands.append(&mut group.commands);
