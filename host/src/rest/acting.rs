@@ -47,7 +47,8 @@ pub(super) async fn actor(
 }
 
 /// Returns the token that answers an exchange: one for the subject's user, or the actor's `own`.
-/// With the latter comes a warning if the subject is another user. Records a refusal in the audit log.
+/// With the latter comes a warning if the subject is another user. Records a refusal in the audit
+/// log.
 pub(super) async fn exchange(
     sessions: &Sessions,
     peer: &Peer,
