@@ -82,7 +82,7 @@ pub(super) struct Findings {
 #[derive(Clone, Copy)]
 enum Service {
     Proven,
-    /// It has committed no entry of its term yet.
+    /// It is new, and its entries have not committed yet.
     Unproven,
 }
 

@@ -34,6 +34,7 @@ impl Probes {
     pub(super) async fn lead(&self, term: u64) {
         let (mut under_way, mut next) = (FuturesUnordered::new(), Instant::now());
         let (mut waiting, mut answers) = (None, BTreeMap::new());
+        let began = Instant::now();
         self.findings.lock().starved = None;
         loop {
             tokio::select! {
@@ -49,7 +50,9 @@ impl Probes {
                 () = sleep_until(next) => {
                     next = Instant::now() + INTERVAL;
                     let commits = self.commits(&mut waiting);
-                    let service = Service::of(self.is_unproven(term));
+                    // The first entry is small. The next leader may come before a large one fails.
+                    let is_doubtful = waiting.is_some() && began.elapsed() < COMMIT_TIME_MIN;
+                    let service = Service::of(is_doubtful || self.is_unproven(term));
                     self.findings.lock().note(commits.map(|()| service));
                     let others = self.other_voters().into_iter();
                     under_way.extend(others.map(|(voter, address)| self.ask(voter, address)));
