@@ -18,6 +18,7 @@ use crate::iceberg::state::maintenance::{registration, settings};
 use crate::iceberg::state::model::{Definition, Kind, Object, Pointer};
 use crate::iceberg::state::owners::Holder;
 use crate::iceberg::state::removal::{self, Removal, STAGED_US};
+use crate::iceberg::state::rules::portrait::Portrait;
 use crate::iceberg::state::rules::{self, FullCase, Operation, Side, Switches};
 
 /// The size of the properties in a definition, in bytes, from which only essential ones are added.
@@ -26,10 +27,12 @@ const PROPERTIES_BYTES_MAX: usize = 300_000;
 impl Change<'_> {
     /// Sets the pointer of a table or view to a new document. Returns the object as it is then.
     pub(super) fn commit(&mut self, swap: Swap) -> Result<Object, Refusal> {
+        let returning = self.returning(&swap);
         let Swap { target, metadata, uuid, location, summary } = swap;
-        let is_replaced = matches!(target, Target::Replaced { .. });
-        let (object, place, old) = self.aim(target, metadata)?;
-        let before = old.as_ref().map(|old| keys::definition(self.store, old));
+        let mut is_replaced = matches!(target, Target::Replaced { .. });
+        let (mut object, place, mut old) = self.aim(target, metadata)?;
+        let is_new = old.is_none();
+        let mut before = old.as_ref().map(|old| keys::definition(self.store, old));
         let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
         let after = defined(base, &summary);
         self.judge(
@@ -40,6 +43,16 @@ impl Change<'_> {
         if settings::is_registered(&summary) {
             let at = (self.stamp.time_us, place.warehouse.id);
             registration::check(self.store, at, &object.metadata, &location)?;
+        }
+        let mut last = None;
+        if let Some(dropped) = returning {
+            let back = self.bring_back(dropped, &place, &object)?;
+            let (version, metadata) = (object.version.max(back.version + 1), object.metadata);
+            last =
+                (metadata.digest != back.metadata.digest).then(|| Portrait::of(self.store, &back));
+            before = Some(keys::definition(self.store, &back));
+            object = Object { version, metadata, ..back.clone() };
+            (old, is_replaced) = (Some(back), true);
         }
         let Self { context, seen, upkeep, .. } = *self;
         let effects = summary.effects.clone().unwrap_or_default();
@@ -60,10 +73,11 @@ impl Change<'_> {
             let who = Claimant { id, kind, place, name, uuid, effects: &effects, is_empty };
             Change::new(context, store, seen).hold(&who, Holder::Live, &new.location)
         })?;
+        last.map(|last| self.compare(Operation::Register, &last, &object)).transpose()?;
 
         let action = match (object.kind, summary.operation.as_str()) {
-            (Kind::Table, "create") if before.is_none() => "create table",
-            (Kind::View, "create") if before.is_none() => "create view",
+            (Kind::Table, "create") if is_new => "create table",
+            (Kind::View, "create") if is_new => "create view",
             (_, "create") => "replace",
             (_, operation) => operation,
         };

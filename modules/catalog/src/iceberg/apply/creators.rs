@@ -110,17 +110,18 @@ impl Change<'_> {
 
     /// Works as [`commit`](Self::commit), for the request of a client.
     pub(super) fn commit_for_caller(&mut self, swap: Swap) -> Result<Object, Refusal> {
-        if !self.is_plain_request() {
-            return self.commit(swap);
-        }
-        match swap.target {
-            Target::New { .. } if is_registered(&swap.summary) => self.commit(swap),
-            Target::New { .. } => {
+        let known = match swap.target {
+            Target::New { .. } => self.returning(&swap).map(|(_, dropped)| dropped.object.id),
+            Target::Existing { id, .. } | Target::Replaced { id, .. } => Some(id),
+        };
+        match known {
+            Some(id) if self.is_plain_request() => self.commit_guarded(id, swap),
+            Some(_) => self.commit(swap),
+            None => {
+                let grants = self.is_plain_request() && !is_registered(&swap.summary);
                 let object = self.commit(swap)?;
-                self.grant_object(&object).map(|()| object)
-            }
-            Target::Existing { id, .. } | Target::Replaced { id, .. } => {
-                self.commit_guarded(id, swap)
+                self.hear_of_namesake(&object)?;
+                if grants { self.grant_object(&object).map(|()| object) } else { Ok(object) }
             }
         }
     }

@@ -281,27 +281,19 @@ impl Change<'_> {
                     removal::unstage(self.store, id);
                 }
                 Holder::Dropped { levels, name } if other.warehouse == warehouse.id => {
-                    let is_near = levels == namespace.levels;
-                    let is_namesake = is_near && name == who.name;
+                    let is_namesake = levels == namespace.levels && name == who.name;
                     let key = (warehouse.id, Levels(levels), name, id);
                     let Some(dropped) = DROPPED.get(self.store, &key) else { continue };
                     let uses = |at: u64| self.uses_tables(warehouse.id, at);
                     let is_registered = who.effects.origin == Origin::Registered;
-                    // Registering a dropped table brings it back, as RECOVER TABLE does, but under
-                    // other privileges. So the caller must be one of its readers.
-                    let (access, on) = (self.access(), dropped.object.securable(warehouse.id));
-                    let database = Securable::database(warehouse.id, namespace.id);
                     let is_back = is_registered
-                        && dropped.object.uuid.eq_ignore_ascii_case(who.uuid)
-                        && (is_near || uses(ALL))
-                        && access.may(who.kind.creation(), database)
-                        && access.may(ObjectPrivilege::Select, on);
+                        && self.may_take(who.place, who.kind, who.uuid, (&key, &dropped));
                     let is_purged = !DEFINITIONS.contains(self.store, &id);
                     let is_trusted = uses(dropped.object.namespace)
                         || is_namesake && !is_registered && !gives_keys(warehouse);
                     if is_back {
-                        owner.folders.extend(other.folders);
-                        lifecycle::registered_again(self.store, &key, &dropped, who.id);
+                        is_alone &=
+                            lifecycle::registered_again(self.store, &key, &dropped, who.id, owner);
                     } else if UNREGISTERED.contains(self.store, &id) {
                         return Err(self.taken(url, id));
                     } else if is_namesake && !is_purged && is_trusted {

@@ -46,6 +46,13 @@ impl Change<'_> {
         let case = FullCase::of(self.store, Operation::Rename, (&place.warehouse, &object), after);
         self.hear(&FullCase { before, ..case }, (&switches, Some(&left)))?;
         lifecycle::renamed(self.store, &old_place, &old, &place, &object, &definition);
+        if old.namespace != namespace && !self.is_on_branch(&place.warehouse) {
+            self.hear_of_return(&old, [&left, &switches])?;
+        }
+        // A merge knows the predecessor.
+        if !self.hearing.get_mut().is_merge {
+            self.hear_of_namesake(&object)?;
+        }
         let Place { warehouse, namespace: to } = place;
         let old_name = format!("{}.{old_name}", warehouse.name);
         let old_name = Some(old_name.as_str());

@@ -14,6 +14,7 @@ use crate::iceberg::state::model::{Namespace, Object, Warehouse};
 use crate::iceberg::state::publication::Warning;
 use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
 use crate::iceberg::state::rules::counts::{self, Counted, Refused};
+use crate::iceberg::state::rules::json::Further;
 use crate::iceberg::state::rules::{
     FullCase, Judge, Operation, Side, Switches, expression, guards,
 };
@@ -34,7 +35,7 @@ const SETTINGS_BYTES_MAX: usize = 8 << 10;
 /// The verdicts of the rules on a command so far.
 #[derive(Default)]
 pub(super) struct Hearing {
-    judge: Judge,
+    pub judge: Judge,
     pub warnings: Vec<Warning>,
     /// The positions of the warnings whose rules gave no verdict.
     failed: Vec<usize>,
@@ -46,6 +47,8 @@ pub(super) struct Hearing {
     pub is_merge: bool,
     /// True while they are those of maintenance, which no rule judges, or were judged before.
     pub is_exempt: bool,
+    /// True while each objection is a warning.
+    pub only_warns: bool,
 }
 
 impl Hearing {
@@ -65,9 +68,11 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let hearing = &mut *self.hearing.borrow_mut();
         if hearing.is_exempt || self.is_on_branch(case.warehouse) {
+            hearing.judge.further = Further::default();
             return Ok(());
         }
-        for objection in hearing.judge.objections(self.context, case, switches) {
+        for mut objection in hearing.judge.objections(self.context, case, switches) {
+            objection.warns |= hearing.only_warns;
             let message = objection.message(case);
             if hearing.judge.is_outdated {
                 return Err(Refusal::new(Reason::Conflict, message));
@@ -84,7 +89,10 @@ impl Change<'_> {
                 hearing.refused = Some(Refused { rule, has_failed });
                 return Err(Refusal::new(Reason::Forbidden, message));
             }
-            if hearing.warnings.len() < WARNINGS_MAX {
+            // A replacement may meet the objection again that its last step has met.
+            let is_repeated = case.before.is_some()
+                && hearing.warnings.iter().any(|earlier| earlier.message == message);
+            if hearing.warnings.len() < WARNINGS_MAX && !is_repeated {
                 let (side, Warehouse { id, name, .. }) = (case.named(), case.warehouse);
                 let object = format!("{name}.{}", dotted(side.levels, Some(side.name)));
                 let on = case.object.securable(*id);

@@ -91,7 +91,7 @@ impl<'a> Check<'a> {
             tag::MAINTENANCE..=tag::ROUNDS | tag::TASK_ORDERS | tag::OFFERS => {
                 self.row_of_tasks(tag, stored, value)
             }
-            tag::BINDINGS..=tag::BEQUESTS => self.row_of_rules(tag, stored, value),
+            tag::BINDINGS..=tag::DEPARTURES => self.row_of_rules(tag, stored, value),
             tag::WEBHOOKS => decoded_key::<String>(key).and(decoded::<Webhook>(value)).map(drop),
             tag::CHANGE_WHOLES => decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop),
             tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<Run>(value)).map(drop),

@@ -19,6 +19,7 @@ use super::maintenance::{due, reach};
 use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Object, Place};
 use super::owners::{self, Holder, Owner, migration};
 use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
+use super::rules::portrait::DEPARTURES;
 use super::rules::structures::{self, STRUCTURES};
 use super::rules::{bequests, bindings, guards};
 use super::{history, moments};
@@ -242,12 +243,33 @@ pub fn recovered(
     grants::relocate(store, old.securable(to.warehouse.id), new.securable(to.warehouse.id));
 }
 
-/// Forgets a dropped table whose document was registered as the table `id`.
-pub fn registered_again(store: &mut dyn WriteStore, key: &DroppedKey, dropped: &Dropped, id: u64) {
-    assert_ne!(dropped.object.id, id, "the holds pass to another table");
+/// Gives the folders of a dropped table to the `owner` of the table `id`, as which its document was
+/// registered. Forgets the dropped one and returns true, unless a restore may need it.
+pub fn registered_again(
+    store: &mut dyn WriteStore,
+    key: &DroppedKey,
+    dropped: &Dropped,
+    id: u64,
+    owner: &mut Owner,
+) -> bool {
+    let old = dropped.object.id;
+    assert_ne!(old, id, "the holds pass to another table");
     holds::hand_on(store, key.0, dropped, id);
     reach::changed(store, id);
-    forgotten(store, key, dropped);
+    let folders = OWNERS.get(store, &old).map(|it| it.folders).unwrap_or_default();
+    let is_needed = DEFINITIONS.contains(store, &old)
+        && moments::HELD.scan_prefix(store, &old).next().is_some();
+    owner.folders.extend(folders.into_iter().map(|mut folder| {
+        folder.is_checked &= !is_needed || folder.is_path();
+        folder
+    }));
+    if is_needed {
+        holds::UNREGISTERED.delete(store, &old);
+        superseded(store, key, dropped.clone());
+    } else {
+        forgotten(store, key, dropped);
+    }
+    !is_needed
 }
 
 /// Lets a new table share the folders of a dropped one with the same name, as when a script runs
@@ -297,6 +319,7 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     assert!(!OBJECTS.contains(store, &object.id), "a dropped table does not exist");
     DEFINITIONS.delete(store, &object.id);
     STRUCTURES.delete(store, &object.id);
+    DEPARTURES.delete_prefix(store, &object.id);
     RECENT.delete(store, &object.id);
     bequests::BEQUESTS.delete(store, &object.id);
     COUNTS.delete(store, &object.id);

@@ -20,6 +20,7 @@ use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
 use self::lease::Lease;
 use super::command::{Action, Named, Swap};
 use super::merge::Merged;
+use super::model::Object;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
 use crate::shared::keys::tag;
@@ -112,6 +113,8 @@ pub enum Deed {
     Enter { levels: Vec<String>, action: Action },
     /// Commits a document with the content of a branch, to the version that the swap names.
     Merge(Box<Merged>),
+    /// Lets the rules compare this record of before with the object that has its name now.
+    Compare(Box<Object>),
 }
 codec!(enum Deed {
     0 = Run(action),
@@ -119,6 +122,7 @@ codec!(enum Deed {
     2 = Vacate(object),
     3 = Enter { levels, action },
     4 = Merge(merged),
+    5 = Compare(predecessor),
 });
 
 impl Lock {

@@ -32,6 +32,7 @@ pub(crate) mod json;
 pub(crate) mod judge;
 mod naming;
 mod no_drop;
+pub(crate) mod portrait;
 mod required;
 pub(crate) mod rows;
 pub(crate) mod structures;

@@ -46,6 +46,7 @@ impl Change<'_> {
         let action = match deed {
             Deed::Run(action) => action,
             Deed::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
+            Deed::Compare(predecessor) => return self.hear_of_heir(&predecessor),
             Deed::Commit(mut swap) => {
                 if let Target::Existing { id, version } | Target::Replaced { id, version } =
                     &mut swap.target

@@ -6,6 +6,8 @@ use super::carrier::Carried;
 use super::table::{Table, UNPARTITIONED, UNSORTED, find};
 use super::view::View;
 
+mod pairing;
+
 /// The size of the JSON of a schema, in bytes: about 2,000 fields.
 const SCHEMA_BYTES_MAX: usize = 128 << 10;
 /// The size of the JSON of a partition spec or sort order, in bytes.

@@ -7,6 +7,7 @@ use crate::iceberg::state::keys::{DEFINITIONS, Levels, NAMESPACES, OBJECTS, WARE
 use crate::iceberg::state::model::{Definition, Namespace, Object, Properties, Warehouse};
 use crate::iceberg::state::rules::bindings::{BY_PLACE, BY_RULE, Binding};
 use crate::iceberg::state::rules::counts::Objections;
+use crate::iceberg::state::rules::portrait::Portrait;
 use crate::iceberg::state::rules::{self, guards};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
@@ -26,6 +27,11 @@ impl Check<'_> {
                 ensure(self.properties(id)?.is_some(), || {
                     format!("the unknown id {id} is or has an heir")
                 })
+            }
+            tag::DEPARTURES => {
+                let ((id, _), _): ((u64, u64), Portrait) =
+                    (decoded_key(&stored[1..])?, decoded(value)?);
+                ensure(self.properties(id)?.is_some(), || format!("the unknown id {id} has moved"))
             }
             tag::OBJECTIONS => {
                 let (name, _): (String, Objections) = (decoded_key(&stored[1..])?, decoded(value)?);

@@ -14,7 +14,10 @@ pub fn of(step: &Step, swap: Option<Swap>) -> Vec<Edit> {
         Subject::Database(it) => [of_database(it.on.catalog, it).map(|edit| edit.deed), None],
         Subject::Object(item) => [swap.map(|swap| commit(item, swap)), naming(item, step.at.pass)],
     };
-    deeds.into_iter().flatten().map(|deed| Edit { heading: step.heading(), deed }).collect()
+    let heir = step.item().filter(|_| step.at.pass == Pass::Arrivals);
+    let predecessor = heir.and_then(|item| Some(Box::new(item.predecessor.clone()?.object)));
+    let deeds = deeds.into_iter().flatten().chain(predecessor.map(Deed::Compare));
+    deeds.map(|deed| Edit { heading: step.heading(), deed }).collect()
 }
 
 fn commit(item: &Item, swap: Swap) -> Deed {

@@ -7,6 +7,7 @@ use quorate_guest::Context;
 use quorate_guest::roles::{ROOT_ROLE, actor};
 
 use self::data::Data;
+pub(crate) use self::data::totals_of;
 use self::sides::Sides;
 use self::structure::Members;
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
@@ -42,6 +43,13 @@ pub(crate) struct Author<'a> {
     pub time_us: u64,
 }
 
+/// The facts about a change that neither its case nor the state has.
+#[derive(Default)]
+pub(crate) struct Further {
+    /// The totals of `main` before and after a change that is no commit.
+    pub totals: Option<[data::Totals; 2]>,
+}
+
 /// The input of a rule.
 pub(crate) struct Input {
     pub text: String,
@@ -69,12 +77,17 @@ pub(crate) fn via(context: &Context) -> String {
 
 /// Returns the input for a change.
 pub(crate) fn change(case: &FullCase<'_>, author: &Author<'_>) -> Input {
-    within(case, author, usize::MAX, BOTH)
+    within((case, &Further::default()), author, usize::MAX, BOTH)
 }
 
 /// Works as [`change`], but leaves out the structures if they have more than `room` bytes. An
 /// input without [`BOTH`] sides lacks `partial`, too.
-pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize, shown: Shown) -> Input {
+pub(crate) fn within(
+    (case, further): (&FullCase<'_>, &Further),
+    author: &Author<'_>,
+    room: usize,
+    shown: Shown,
+) -> Input {
     let unchanged = Summary::default();
     let summary = case.summary.unwrap_or(&unchanged);
     let mut evidence: Evidence = summary.carried().unwrap_or_default();
@@ -113,7 +126,7 @@ pub(crate) fn within(case: &FullCase<'_>, author: &Author<'_>, room: usize, show
     further_bytes += data.write_snapshots(&mut out, &evidence);
 
     let from = out.len();
-    data.write_effects(&mut out, moves);
+    data.write_effects(&mut out, moves, further.totals);
     out.field("time").string(&(timestamp_text(author.time_us).replace(' ', "T") + "Z"));
     out.field("via").string(author.via);
     out.field("changed").strings(sides.changed());

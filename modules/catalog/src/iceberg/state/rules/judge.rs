@@ -72,6 +72,10 @@ pub struct Judge {
     expressions: Expressions,
     /// The present change, once an expression has judged it. The other expressions share it.
     document: Option<Document>,
+    /// True if any rule has held for the last change.
+    pub(crate) has_rules: bool,
+    /// The further facts about the next change.
+    pub(crate) further: json::Further,
 }
 
 impl Judge {
@@ -102,7 +106,11 @@ impl Judge {
         }));
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
         let bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
-        self.ask_all(context, case, bound, found)
+        let is_on = |rule: FullRule| rule.setting(switches.value(own, rule.property)).is_some();
+        self.has_rules = !bound.is_empty() || super::all().any(is_on);
+        let found = self.ask_all(context, case, bound, found);
+        self.further = json::Further::default();
+        found
     }
 
     /// Adds the objections of bindings to those that were `found`.
@@ -179,7 +187,7 @@ impl Judge {
         let room = STRUCTURES_BYTES_MAX.saturating_sub(self.structure_bytes) / count;
         let author =
             json::Author { user, via: &json::via(context), roles, time_us: context.time_us };
-        let input = json::within(case, &author, room, shown);
+        let input = json::within((case, &self.further), &author, room, shown);
         self.structure_bytes += input.structure_bytes * count;
         input
     }

@@ -63,6 +63,13 @@ impl<'a> Switches<'a> {
         guards.any(|rule| rule.setting(self.value(&none, rule.property)).is_some())
     }
 
+    /// Returns whether a rule here forbids something that those of another place allow.
+    pub(crate) fn is_stricter_than(&self, other: &Switches<'_>) -> bool {
+        let none = Properties::new();
+        super::properties()
+            .any(|rule| is_weaker(rule, other.value(&none, rule), self.value(&none, rule)))
+    }
+
     /// Checks the change of the properties of a namespace.
     ///
     /// # Errors

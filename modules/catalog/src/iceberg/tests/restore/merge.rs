@@ -4,6 +4,7 @@ mod format;
 mod gate;
 mod large;
 mod names;
+mod replacements;
 
 use quorate_guest::{ErrorCode, errors};
 use serde_json::{Value, json};

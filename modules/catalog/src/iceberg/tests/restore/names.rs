@@ -97,15 +97,6 @@ fn other_databases_stay_as_they_are() {
 }
 
 #[test]
-fn a_table_whose_folder_has_another_owner_is_refused() {
-    let mut client = tagged();
-    let location = client.pointer();
-    client.sql("DROP TABLE lake.shop.orders");
-    client.register("copy", &location);
-    assert!(client.sql_refused(SHOP).contains("a registered table has its folder now"));
-}
-
-#[test]
 fn an_erased_table_is_neither_restored_nor_dropped() {
     let mut client = tagged();
     client.write_rows("shop.orders");

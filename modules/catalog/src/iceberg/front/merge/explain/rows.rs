@@ -3,11 +3,16 @@
 use quorate_guest::{Column, ReadStore, Value};
 use quorate_sql::ObjectPrivilege;
 
+use crate::iceberg::format::metadata::properties::{is_guard, may_delete_files};
 use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::rows::short;
 use crate::iceberg::state::branches::{Branch, Branched};
 use crate::iceberg::state::history::rows::Totals;
+use crate::iceberg::state::keys::DEFINITIONS;
 use crate::iceberg::state::merge::plan::{Item, Step, Subject, is_only_maintained};
 use crate::iceberg::state::publication::lease::Covers;
+use crate::iceberg::state::model::Properties;
+use crate::iceberg::state::removal;
 use crate::iceberg::state::restore::model::{Reach, Restore};
 use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
 use crate::iceberg::state::restore::plan::{self, Placed};
@@ -15,6 +20,9 @@ use crate::shared::grants::Access;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
 use crate::shared::sql::table_rows::number;
+
+/// The number of properties that a row names for each kind of change.
+const NAMES_MAX: usize = 20;
 
 /// The results of trying the steps of one object.
 #[derive(Default)]
@@ -48,6 +56,22 @@ pub fn columns() -> Vec<Column> {
         "Details",
     ];
     Columns::new(names).integers(&["RowsInLake", "RowsOnBranch"]).0
+}
+
+/// Names the properties that are set, and those that are removed.
+fn changes(old: &Properties, new: &Properties) -> Vec<String> {
+    let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
+    let removed = old.keys().filter(|name| !new.contains_key(*name));
+    let set = listed(set.map(|(name, _)| name.as_str())).map(|names| format!("sets {names}"));
+    let removed = listed(removed.map(String::as_str)).map(|names| format!("removes {names}"));
+    set.into_iter().chain(removed).collect()
+}
+
+/// Joins the first names, and counts the others.
+fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
+    let mut shown = Vec::from_iter(names.by_ref().take(NAMES_MAX).map(short));
+    shown.extend(Some(names.count()).filter(|more| *more > 0).map(|more| format!("{more} more")));
+    (!shown.is_empty()).then(|| shown.join(", "))
 }
 
 impl Findings {
@@ -88,6 +112,9 @@ impl<'a> Rows<'a> {
             (_, None) => ("drop", ""),
             _ => ("change", "properties"),
         };
+        let sides = database.now.as_ref().zip(database.wanted.as_ref());
+        let names = sides.into_iter().flat_map(|(now, wanted)| changes(&now.properties, wanted));
+        let details = Vec::from_iter([details.to_owned()].into_iter().chain(names)).join("; ");
         let mut row = vec![step.name().into(), Value::Null, "database".into(), change.into()];
         row.extend([None, None, found.conflict.clone(), found.verdict()].map(Value::from));
         row.push(details.into());
@@ -108,7 +135,34 @@ impl<'a> Rows<'a> {
             details.extend(self.in_lake(base, lake));
         }
         let lake = item.lake.as_ref().or(item.predecessor.as_ref().filter(|_| item.replaces));
+        details.extend(self.properties(item, lake, found));
+        let dropped = lake.filter(|_| item.fork.is_none() || item.replaces);
+        details.extend(
+            dropped.filter(|it| self.is_purged(it.object.id)).map(|_| {
+                format!("purges the {}files", if item.replaces { "earlier " } else { "" })
+            }),
+        );
         self.row((item.placed(), change), [lake, item.fork.as_ref()], found, details)
+    }
+
+    /// Names the properties that the branch has changed. The guarding ones stay as they are.
+    fn properties(&self, item: &Item, lake: Option<&Placed>, found: &Findings) -> Vec<String> {
+        let is_changed = item.replaces || found.parts.contains(&"properties") || !found.is_judged;
+        let sides = lake.zip(item.fork.as_ref()).filter(|_| is_changed);
+        let Some((old, new)) = sides else { return Vec::new() };
+        let of = |store: &dyn ReadStore, at: &Placed| {
+            let mut all = DEFINITIONS.get(store, &at.object.id).unwrap_or_default().properties;
+            all.retain(|name, _| !is_guard(name));
+            all
+        };
+        changes(&of(&self.fork.past, old), &of(&self.fork, new))
+    }
+
+    fn is_purged(&self, id: u64) -> bool {
+        removal::dropped(&self.fork, id).is_some_and(|(_, dropped)| dropped.purge)
+            && DEFINITIONS
+                .get(self.access.store, &id)
+                .is_some_and(|it| may_delete_files(&it.properties))
     }
 
     /// Says how the lake has changed an object since the base, apart from maintenance.

@@ -6,7 +6,7 @@ use super::Sides;
 use crate::iceberg::format::metadata::properties::is_guard;
 use crate::iceberg::state::history::notes::have_same_rows;
 use crate::iceberg::state::keys::{self, DEFINITIONS, OWNERS, RECENT, WAREHOUSES};
-use crate::iceberg::state::model::{Kind, Object, Properties};
+use crate::iceberg::state::model::{Kind, Object};
 use crate::iceberg::state::moments::{Past, refs_at};
 use crate::iceberg::state::removal;
 use crate::iceberg::state::restore::plan::Placed;
@@ -162,12 +162,8 @@ impl Sides<'_> {
             return false;
         };
         let [old, new] = [from, to].map(|at| self.switches(&warehouse, &at.levels));
-        let none = Properties::new();
-        let is_stricter =
-            |rule| rules::is_weaker(rule, old.value(&none, rule), new.value(&none, rule));
         let further = new.ids().filter(|id| !old.ids().any(|known| known == *id));
-        rules::properties().any(is_stricter)
-            || !bindings::of(self.lake, warehouse.id, further).is_empty()
+        new.is_stricter_than(&old) || !bindings::of(self.lake, warehouse.id, further).is_empty()
     }
 
     /// Finds the predecessor of an object that arrives. Fails if the object cannot have the name.

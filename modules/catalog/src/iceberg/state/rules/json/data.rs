@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use quorate_guest::ReadStore;
+
 use super::{FullCase, count};
 use crate::iceberg::format::metadata::evidence::{Evidence, Move, SNAPSHOTS_MAX};
 use crate::iceberg::format::metadata::json::Output;
@@ -9,12 +11,15 @@ use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
 use crate::iceberg::state::history;
 use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
 use crate::iceberg::state::history::rows::{self, Deleted, NewCounts};
-use crate::iceberg::state::model::Kind;
+use crate::iceberg::state::model::{Kind, Object};
 
 /// The names of the totals of a branch.
 const TOTALS: [&str; 5] = ["rows", "files", "bytes", "position-deletes", "equality-deletes"];
 /// The keys of a summary that only the catalog sets.
 const COUNTED: [&str; 2] = ["deleted-rows", "total-rows"];
+
+/// The values of [`TOTALS`].
+pub(crate) type Totals = [Option<u64>; 5];
 
 /// The snapshots of a change, and those before it.
 pub struct Data<'a> {
@@ -66,8 +71,13 @@ impl<'a> Data<'a> {
     }
 
     /// Writes the branches and tags that change, and the numbers of rows.
-    pub fn write_effects(&self, out: &mut Output, moves: Option<&[Move]>) {
-        let totals = self.totals(self.heads);
+    pub fn write_effects(
+        &self,
+        out: &mut Output,
+        moves: Option<&[Move]>,
+        known: Option<[Totals; 2]>,
+    ) {
+        let totals = known.unwrap_or_else(|| self.totals(self.heads));
         out.field("totals").open('{');
         for (side, totals) in ["before", "after"].into_iter().zip(totals) {
             out.field(side).open('{');
@@ -142,7 +152,7 @@ impl<'a> Data<'a> {
     }
 
     /// Returns the [`TOTALS`] at a snapshot before the change, and at one after it.
-    fn totals(&self, [from, to]: [Option<i64>; 2]) -> [[Option<u64>; 5]; 2] {
+    fn totals(&self, [from, to]: [Option<i64>; 2]) -> [Totals; 2] {
         let (store, history) = (self.case.store, self.case.object.history.0);
         let stored = |id: i64| {
             let counted = self.counts.get(&id).copied().filter(|_| !self.case.is_replaced);
@@ -155,7 +165,15 @@ impl<'a> Data<'a> {
     }
 }
 
-fn totals(snapshot: &SnapshotSummary, deleted: Deleted) -> [Option<u64>; 5] {
+/// Returns the totals of a table at its current snapshot.
+pub(crate) fn totals_of(store: &dyn ReadStore, table: &Object) -> Totals {
+    let Some(id) = table.current else { return [Some(0); 5] };
+    let deleted = NOTES.get(store, &(table.history.0, id)).unwrap_or_default().deleted;
+    let found = history::find(store, table.history.0, id);
+    found.map(|commit| totals(&commit.snapshot, deleted)).unwrap_or_default()
+}
+
+fn totals(snapshot: &SnapshotSummary, deleted: Deleted) -> Totals {
     let (rows, stated) = (deleted.total_rows(snapshot), deleted.stated);
     [rows, snapshot.total_files, snapshot.total_bytes, stated.positions, stated.equalities]
 }

@@ -64,7 +64,7 @@ fn a_rebuilt_table_keeps_grants_and_rules_and_a_restore_gives_them_back() {
         run(&mut client, &format!("{REBUILD}; ALTER TABLE @.shop.orders SET ('x' = '1')"));
         insert(&mut client, DEV, "shop.items");
         assert_refused(&mut client, errors::RULE_VIOLATED, "Commit rule no_x forbids");
-        run(&mut client, REBUILD);
+        run(&mut client, &REBUILD.replace("id BIGINT", "id BIGINT, name STRING"));
         let uuids =
             [DEV, "lake", DEV].map(|it| client.content(it)["shop.orders"]["uuid"][0].clone());
         let mut statement = MERGE.to_owned();

@@ -1,0 +1,107 @@
+//! Lets commit rules judge as one change what takes several steps: a table or view takes the name
+//! of another one, or comes back to a place in which rules have not seen its changes.
+
+use super::{Change, Place};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::state::keys::{self, OBJECTS};
+use crate::iceberg::state::model::Object;
+use crate::iceberg::state::removal::RECOVERABLE_US;
+use crate::iceberg::state::rules::portrait::{DEPARTURES, Portrait};
+use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches, bindings};
+
+/// The number of databases with rules that one table or view has left.
+const DEPARTURES_MAX: usize = 64;
+
+impl Change<'_> {
+    /// Judges the table or view that a merge has given the name of `predecessor`, which is the
+    /// record from before the merge. The heir has just been judged, by no fewer rules.
+    pub(super) fn hear_of_heir(&self, predecessor: &Object) -> Result<(), Refusal> {
+        if !self.hearing.borrow().judge.has_rules {
+            return Ok(());
+        }
+        let heir = keys::object(self.store, predecessor.namespace, &predecessor.name);
+        let before = &Portrait::of(self.store, predecessor);
+        heir.map_or(Ok(()), |heir| self.compare(Operation::Commit, before, &heir))
+    }
+
+    /// Warns if a table or view takes the name of one that an earlier command has dropped, and the
+    /// rules object to the two steps together. A refusal would leave the name without a table.
+    pub(super) fn hear_of_namesake(&self, new: &Object) -> Result<(), Refusal> {
+        if self.hearing.borrow().is_restore || !self.hearing.borrow().judge.has_rules {
+            return Ok(());
+        }
+        let Place { warehouse, namespace } = self.place(new.namespace)?;
+        let dropped = keys::last_dropped(self.store, warehouse.id, &namespace.levels, &new.name);
+        let recent = dropped.filter(|it| self.stamp.time_us < it.at.time_us + RECOVERABLE_US);
+        let Some(dropped) = recent else { return Ok(()) };
+        self.hearing.borrow_mut().only_warns = true;
+        let heard =
+            self.compare(Operation::Commit, &Portrait::of(self.store, &dropped.object), new);
+        self.hearing.borrow_mut().only_warns = false;
+        heard
+    }
+
+    /// Takes in that the table or view `old` has moved from the place with the switches `left`.
+    /// Judges it against what it was, if it has left its new place before.
+    pub(super) fn hear_of_return(
+        &mut self,
+        old: &Object,
+        [left, switches]: [&Switches<'_>; 2],
+    ) -> Result<(), Refusal> {
+        let new = OBJECTS.get(self.store, &old.id).expect("a move keeps the id");
+        let is_restore = self.hearing.get_mut().is_restore;
+        if let Some(mut before) = DEPARTURES.get(self.store, &(new.id, new.namespace)) {
+            DEPARTURES.delete(self.store, &(new.id, new.namespace));
+            // The move has checked the exceptions in these.
+            before.definition.properties = keys::definition(self.store, &new).properties;
+            if !is_restore && before.object.metadata != new.metadata {
+                self.compare(Operation::Commit, &before, &new)?;
+            }
+        }
+        let warehouse = self.place(new.namespace)?.warehouse.id;
+        let own = left.ids().filter(|id| switches.ids().all(|other| other != *id));
+        if bindings::of(self.store, warehouse, own).is_empty() && !left.is_stricter_than(switches) {
+            return Ok(());
+        }
+        if !is_restore
+            && DEPARTURES.scan_prefix(self.store, &new.id).nth(DEPARTURES_MAX - 1).is_some()
+        {
+            let message = format!(
+                "{} has left {DEPARTURES_MAX} databases with commit rules, more are not possible. \
+                 Copy its rows into a new table",
+                old.name
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        let mut portrait = Portrait::of(self.store, old);
+        portrait.definition.properties.clear();
+        DEPARTURES.put(self.store, &(old.id, old.namespace), &portrait);
+        Ok(())
+    }
+
+    /// Judges the step from an earlier table or view to one that the state has.
+    pub(super) fn compare(
+        &self,
+        operation: Operation,
+        before: &Portrait,
+        new: &Object,
+    ) -> Result<(), Refusal> {
+        let Place { warehouse, namespace } = self.place(new.namespace)?;
+        let levels = &namespace.levels.clone();
+        let switches = Switches::of(self.store, &warehouse, Some(namespace));
+        let after = Portrait::of(self.store, new);
+        let Object { current, history, .. } = before.object;
+        let (object, summary) =
+            (&Object { current, history, ..new.clone() }, before.summary(&after));
+        let side = Side::of(levels, new, &after.definition);
+        let case = FullCase {
+            before: Some(Side::of(levels, &before.object, &before.definition)),
+            summary: Some(&summary),
+            is_replaced: history.0 != new.history.0,
+            ..FullCase::of(self.store, operation, (&warehouse, object), side)
+        };
+        let totals = [before, &after].map(|it| it.totals[..].try_into().unwrap_or_default());
+        self.hearing.borrow_mut().judge.further.totals = Some(totals);
+        self.hear(&case, (&switches, None))
+    }
+}

@@ -1,0 +1,67 @@
+//! The registration of a table or view that was dropped or unregistered.
+//!
+//! It comes back under its id, as by `RECOVER`, and the file then replaces its history, as with
+//! `overwrite`. So its rules judge the file, and a restore finds the table of its moment.
+
+use quorate_sql::ObjectPrivilege;
+
+use super::{Change, Place};
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::command::{Swap, Target};
+use crate::iceberg::state::holds::UNREGISTERED;
+use crate::iceberg::state::keys::{self, DEFINITIONS};
+use crate::iceberg::state::maintenance::settings::is_registered;
+use crate::iceberg::state::model::{Dropped, Kind, Object};
+use crate::iceberg::state::owners::{self, Part};
+use crate::iceberg::state::removal::DroppedKey;
+use crate::iceberg::state::{lifecycle, removal};
+use crate::shared::grants::{ALL, Securable};
+
+impl Change<'_> {
+    /// Returns the dropped table or view whose file a swap registers under a free name.
+    pub(super) fn returning(&self, swap: &Swap) -> Option<(DroppedKey, Dropped)> {
+        let Target::New { kind, namespace, .. } = swap.target else { return None };
+        let place = is_registered(&swap.summary).then(|| self.place(namespace))?.ok()?;
+        let owners = owners::overlapping(self.store, Part::Locations, &swap.location, "");
+        let dropped = owners.into_iter().filter_map(|id| removal::dropped(self.store, id));
+        let same = dropped.filter(|(key, dropped)| {
+            dropped.object.kind == kind
+                && self.may_take(&place, kind, &swap.uuid, (key, dropped))
+                && DEFINITIONS.contains(self.store, &dropped.object.id)
+        });
+        same.max_by_key(|(_, dropped)| dropped.at.lsn)
+    }
+
+    /// Returns whether the caller may register a file with this UUID in the folder of a dropped
+    /// table or view. The new place may have other users, so the caller must be one of its readers.
+    pub(super) fn may_take(
+        &self,
+        Place { warehouse, namespace }: &Place,
+        kind: Kind,
+        uuid: &str,
+        ((home, levels, ..), Dropped { object, .. }): (&DroppedKey, &Dropped),
+    ) -> bool {
+        let access = self.access();
+        *home == warehouse.id
+            && object.uuid.eq_ignore_ascii_case(uuid)
+            && (levels.0 == namespace.levels || self.uses_tables(warehouse.id, ALL))
+            && access.may(kind.creation(), Securable::database(warehouse.id, namespace.id))
+            && access.may(ObjectPrivilege::Select, object.securable(warehouse.id))
+    }
+
+    /// Gives a dropped table or view the name of `new`, and returns its record.
+    pub(super) fn bring_back(
+        &mut self,
+        (key, Dropped { object: old, .. }): (DroppedKey, Dropped),
+        place: &Place,
+        new: &Object,
+    ) -> Result<Object, Refusal> {
+        self.check_recovery(old.id)?;
+        let (namespace, name) = (new.namespace, new.name.clone());
+        let back = Object { namespace, name, changed: self.stamp, ..old.clone() };
+        let definition = keys::definition(self.store, &back);
+        UNREGISTERED.delete(self.store, &old.id);
+        lifecycle::recovered(self.store, &key, &old, place, &back, &definition);
+        Ok(back)
+    }
+}

@@ -1,0 +1,106 @@
+//! The facts by which rules compare two tables or views that no commit connects: one with the one
+//! whose name it takes, or one that comes back with what it was when it left.
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 67 | id of a table or view, id of a namespace | its [`Portrait`] when it left that namespace |
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_guest::{ReadStore, Table, versioned};
+
+use super::json;
+use super::structures::STRUCTURES;
+use crate::iceberg::format::metadata::annex::RefList;
+use crate::iceberg::format::metadata::evidence::{Evidence, Move};
+use crate::iceberg::format::metadata::structure::Structure;
+use crate::iceberg::format::metadata::{Column, Effects, Extent, Summary};
+use crate::iceberg::format::rows::short;
+use crate::iceberg::state::history::notes::BRANCHES;
+use crate::iceberg::state::keys::DEFINITIONS;
+use crate::iceberg::state::model::{Definition, Kind, Object};
+use crate::shared::keys::tag;
+
+/// The tables and views that have moved out of the reach of rules, without their properties.
+pub const DEPARTURES: Table<(u64, u64), Portrait> = Table::new(tag::DEPARTURES);
+
+/// The number of dropped columns that rules get, as in a commit.
+const DROPPED_MAX: usize = 100;
+
+/// A table or view at one time.
+pub struct Portrait {
+    pub object: Object,
+    pub definition: Definition,
+    structure: Structure,
+    refs: RefList,
+    /// The totals of `main`, as rules get them.
+    pub totals: Vec<Option<u64>>,
+}
+versioned!(struct Portrait { 1 = { object, definition, structure, refs, totals } });
+
+impl Portrait {
+    /// Describes a table or view with the rows and the branch `main` that this record has.
+    pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
+        let current = object.current.filter(|_| object.kind == Kind::Table);
+        let object = Object { current, left: Vec::new(), ..object.clone() };
+        Self {
+            definition: DEFINITIONS.get(store, &object.id).unwrap_or_default(),
+            structure: STRUCTURES.get(store, &object.id).unwrap_or_default(),
+            refs: BRANCHES.get(store, &object.history.0).unwrap_or_default().list,
+            totals: json::totals_of(store, &object).to_vec(),
+            object,
+        }
+    }
+
+    /// Describes the step to `new` as a commit without snapshots. The fields of two tables are
+    /// paired by their names, and those of the same table by their ids.
+    pub fn summary(&self, new: &Self) -> Summary {
+        let mut summary = Summary { current: new.object.current, ..Summary::default() };
+        let paired = self.structure.paired(&new.structure, self.object.id != new.object.id);
+        let compared =
+            paired.filter(|[(_, old), (_, new)]| summary.compare_names(old, new, true).is_ok());
+        let [before, after] = compared.map_or_else(
+            || {
+                summary.dropped = lost_columns(&self.definition, &new.definition);
+                [self, new].map(|side| side.structure.clone())
+            },
+            |sides| sides.map(|(structure, _)| structure),
+        );
+        if before.schema != after.schema || self.definition.columns != new.definition.columns {
+            summary.columns = Some(Vec::new());
+        }
+        summary.effects = Some(Effects::default());
+        summary.add_carrier();
+        summary.carry(&after);
+        let (moves, before) = (self.moves(new), Some(before));
+        summary.carry(&Evidence { moves, before, ..Evidence::default() });
+        summary
+    }
+
+    /// Returns the branches and tags that differ, unless a side has too many of them.
+    fn moves(&self, new: &Self) -> Option<Vec<Move>> {
+        let heads = |side: &Self| {
+            let all = side.refs.clone().with_main(side.object.current).into_iter();
+            let all = all.map(|(name, one)| ((name, one.is_tag), one.snapshot));
+            (!side.refs.is_too_long).then(|| all.collect::<BTreeMap<_, _>>())
+        };
+        let (old, new) = (heads(self)?, heads(new)?);
+        let all = BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().map(|key| {
+            let [from, to] = [&old, &new].map(|side| side.get(key).copied());
+            Move { name: key.0.clone(), is_tag: key.1, from, to }
+        });
+        Some(all.filter(|one| one.from != one.to).collect())
+    }
+}
+
+/// Returns the columns that a table whose schema the state lacks may have lost, wholly or in part.
+fn lost_columns(old: &Definition, new: &Definition) -> Vec<String> {
+    let types: BTreeMap<_, _> = new.columns.iter().map(|it| (&it.name, &it.sql_type)).collect();
+    let is_lost = |Column { name, sql_type, .. }: &&Column| {
+        types.get(name).is_none_or(|new| sql_type.contains('<') && *new != sql_type)
+    };
+    let unknown = matches!(old.extent, Extent::Beginning(_))
+        .then(|| format!("{} or a later one", old.columns.len() + 1));
+    let lost = old.columns.iter().filter(is_lost).map(|column| short(&column.name));
+    lost.chain(unknown).take(DROPPED_MAX).collect()
+}
