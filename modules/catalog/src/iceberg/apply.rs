@@ -85,9 +85,8 @@ fn observed(
         _ => None,
     };
     let is_long = matches!(&command.action, Action::Restore(step) if step.last.is_some());
-    let run = |store: &mut dyn WriteStore| {
-        run_with(context, store, command, seen, Upkeep::Done).0.map_err(conflict)
-    };
+    let run =
+        |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
     match binding {
         Some(name) => rules::retaining(store, &name, run),
         None if is_long => run(&mut Cached::new(store)),
@@ -104,7 +103,7 @@ pub fn run(
     store: &mut dyn WriteStore,
     command: Command,
 ) -> Result<Reply, Refusal> {
-    run_with(context, store, command, &Observed::default(), Upkeep::Done).0
+    run_with(context, store, command, &Observed::default())
 }
 
 /// Returns the result of [`run`], for a draft that nothing reads afterwards, and the commit rule
@@ -114,14 +113,27 @@ pub(crate) fn rehearse(
     draft: &mut Draft<'_>,
     command: Command,
 ) -> (Result<Reply, Refusal>, Option<Refused>) {
+    let seen = creators::presumed(&command.action);
+    rehearse_with(context, draft, command, &seen)
+}
+
+/// Works as [`rehearse`], with the facts that the evaluation has found.
+pub(crate) fn rehearse_with(
+    context: &Context,
+    draft: &mut Draft<'_>,
+    command: Command,
+    seen: &Observed,
+) -> (Result<Reply, Refusal>, Option<Refused>) {
     let upkeep = match &command.action {
         Action::Commit(_) => Upkeep::Skipped,
         Action::Transaction { swaps, .. } if swaps.len() == 1 => Upkeep::Skipped,
         // A later step of the command could read the rows.
         _ => Upkeep::Done,
     };
-    let seen = creators::presumed(&command.action);
-    run_with(context, draft, command, &seen, upkeep)
+    let store = &mut Recorder::new(draft, Stamp::of(context));
+    let mut change = Change { upkeep, ..Change::new(context, store, seen) };
+    change.hearing.get_mut().is_rehearsal = true;
+    (run_in(&mut change, command), change.hearing.take().refused)
 }
 
 fn run_with(
@@ -129,11 +141,9 @@ fn run_with(
     store: &mut dyn WriteStore,
     command: Command,
     seen: &Observed,
-    upkeep: Upkeep,
-) -> (Result<Reply, Refusal>, Option<Refused>) {
+) -> Result<Reply, Refusal> {
     let store = &mut Recorder::new(store, Stamp::of(context));
-    let mut change = Change { upkeep, ..Change::new(context, store, seen) };
-    (run_in(&mut change, command), change.hearing.take().refused)
+    run_in(&mut Change::new(context, store, seen), command)
 }
 
 fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Result<Reply, Refusal> {

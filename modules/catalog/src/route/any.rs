@@ -259,7 +259,8 @@ pub fn evaluate(
             let warned = |command| of_batch(Batch { commands: vec![command], warnings });
             return Ok(converted(evaluation, warned));
         }
-        match observe(scope, request, &command.action) {
+        let moved = iceberg::prepare::Scope::of(scope).observe_move(command)?;
+        match moved.unwrap_or_else(|| observe(scope, request, &command.action)) {
             Ok(found) => seen = found,
             Err(unread) => return Ok(Evaluation::Read(unread)),
         }

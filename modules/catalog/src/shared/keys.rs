@@ -90,6 +90,7 @@ pub mod tag {
     pub const GUARDS: u8 = 63;
     pub const OBJECTIONS: u8 = 64;
     pub const BEQUESTS: u8 = 65;
+    pub const PROVENANCE: u8 = 66;
     pub const DEPARTURES: u8 = 67;
     pub const STRUCTURES: u8 = 68;
 

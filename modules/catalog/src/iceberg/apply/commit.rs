@@ -19,7 +19,7 @@ use crate::iceberg::state::model::{Definition, Kind, Object, Pointer};
 use crate::iceberg::state::owners::Holder;
 use crate::iceberg::state::removal::{self, Removal, STAGED_US};
 use crate::iceberg::state::rules::portrait::Portrait;
-use crate::iceberg::state::rules::{self, FullCase, Operation, Side, Switches};
+use crate::iceberg::state::rules::{self, FullCase, Operation, Side, Switches, provenance};
 
 /// The size of the properties in a definition, in bytes, from which only essential ones are added.
 const PROPERTIES_BYTES_MAX: usize = 300_000;
@@ -73,6 +73,9 @@ impl Change<'_> {
             let who = Claimant { id, kind, place, name, uuid, effects: &effects, is_empty };
             Change::new(context, store, seen).hold(&who, Holder::Live, &new.location)
         })?;
+        if is_replaced {
+            provenance::note_arrival(self.store, object.id, self.stamp.lsn);
+        }
         last.map(|last| self.compare(Operation::Register, &last, &object)).transpose()?;
 
         let action = match (object.kind, summary.operation.as_str()) {

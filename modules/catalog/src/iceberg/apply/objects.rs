@@ -6,12 +6,17 @@ use super::{Change, Event, Place};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::names::{check_name, dotted};
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::{Findings, Verdict};
 use crate::iceberg::state::command::Named;
 use crate::iceberg::state::holds::UNREGISTERED;
-use crate::iceberg::state::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, name_key};
+use crate::iceberg::state::keys::{
+    self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key,
+};
 use crate::iceberg::state::lifecycle;
 use crate::iceberg::state::model::{Dropped, Kind, Object};
-use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches};
+use crate::iceberg::state::moments::Past;
+use crate::iceberg::state::rules::rows::{Inspected, inherited, meets_checks};
+use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches, provenance};
 
 impl Change<'_> {
     pub(super) fn rename(
@@ -43,6 +48,15 @@ impl Change<'_> {
         }
         let before = Some(Side::of(&old_place.namespace.levels, &old, &definition));
         let after = Side::of(&place.namespace.levels, &object, &definition);
+        let inspected = self.hearing.get_mut().inspected.take();
+        if meets_checks(&old, &definition.properties, [&left, &switches])
+            && !self.is_on_branch(&place.warehouse)
+        {
+            let findings =
+                inspected.map_or_else(|| self.findings_on(&old, &switches), |it| Ok(Some(it)))?;
+            self.hearing.get_mut().judge.further.rows = findings;
+            provenance::note_arrival(self.store, old.id, self.stamp.lsn);
+        }
         let case = FullCase::of(self.store, Operation::Rename, (&place.warehouse, &object), after);
         self.hear(&FullCase { before, ..case }, (&switches, Some(&left)))?;
         lifecycle::renamed(self.store, &old_place, &old, &place, &object, &definition);
@@ -60,6 +74,32 @@ impl Change<'_> {
         let on = object.securable(warehouse.id);
         self.tell(on, &warehouse, &to.levels, Some(&object.name), &event);
         Ok(())
+    }
+
+    /// Returns the findings on the rows of a table that moves under the checks of `switches`, unless
+    /// these rows need no verdict now.
+    fn findings_on(
+        &self,
+        table: &Object,
+        switches: &Switches<'_>,
+    ) -> Result<Option<Findings>, Refusal> {
+        let hearing = self.hearing.borrow();
+        if let Some(moment) = hearing.judge.moment {
+            // A restore checks no rows of the moment. A table that only gives up a name has others.
+            let past = Past::new(self.store, self.place(table.namespace)?.warehouse.id, moment);
+            let then = OBJECTS.get(&past, &table.id).and_then(|then| then.current);
+            let unknown = || Verdict::Unknown("the table has changed in another database".into());
+            let findings = Findings { rows: unknown(), not_null: unknown(), ..Findings::default() };
+            return Ok((then != table.current).then_some(findings));
+        }
+        let is_fresh = |it: &&Inspected| {
+            it.version == table.version && it.findings.inherited == inherited(switches)
+        };
+        match self.seen.inspected.as_ref().filter(is_fresh) {
+            Some(inspected) => Ok(Some(inspected.findings.clone())),
+            None if hearing.is_rehearsal || hearing.is_exempt => Ok(None),
+            None => Err(Refusal::new(Reason::Conflict, "the table or its checks have changed")),
+        }
     }
 
     pub(super) fn drop(&mut self, wanted: &Named, purge: bool) -> Result<(), Refusal> {

@@ -108,6 +108,7 @@ impl Change<'_> {
         let recorder = &mut Recorder::new(&mut draft, pending);
         let mut change = Change::new(&context, recorder, self.seen);
         change.hearing.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
+        change.hearing.get_mut().judge.moment = self.hearing.borrow().judge.moment;
         change.edit(lock.warehouse, edits.clone(), Mode::Trial)?;
         let warnings = change.hearing.take().warnings;
 

@@ -120,6 +120,7 @@ impl Change<'_> {
             return Ok(answer::unchanged(warnings));
         }
         let tag = self.keep_before(warehouse.id)?;
+        self.hearing.get_mut().judge.moment = Some(restore.at.lsn);
         self.edit(warehouse.id, edits::all(&plan, swaps), Mode::Whole)?;
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));

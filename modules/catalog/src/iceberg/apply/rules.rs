@@ -7,6 +7,7 @@ use super::{Change, Event};
 use crate::iceberg::format::metadata::columns;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::Findings;
 use crate::iceberg::state::keys::{
     self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
 };
@@ -49,6 +50,10 @@ pub(super) struct Hearing {
     pub is_exempt: bool,
     /// True while each objection is a warning.
     pub only_warns: bool,
+    /// True if the evaluation tries the command, and may read the rows of a moving table afterwards.
+    pub is_rehearsal: bool,
+    /// The findings on the table that a merge moves next.
+    pub inspected: Option<Findings>,
 }
 
 impl Hearing {

@@ -31,7 +31,7 @@ impl Verdict {
 }
 
 /// The results of the checks of one change.
-#[derive(Debug, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Findings {
     /// The digest of the checks that the table has inherited in the evaluation, if any.
     pub inherited: Option<u64>,

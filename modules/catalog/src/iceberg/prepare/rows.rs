@@ -18,9 +18,11 @@ use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys::{self, NAMESPACES};
 use crate::iceberg::state::model::{Object, Properties, Warehouse};
 use crate::iceberg::state::rules::Switches;
+use crate::iceberg::state::rules::provenance::was_logged_here;
 use crate::iceberg::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid};
 
 mod inspection;
+mod moves;
 pub(super) mod shelf;
 
 /// The number of columns whose statistics rules get. Java's writers keep as many by default.
@@ -124,7 +126,8 @@ impl Scope<'_> {
         }
 
         let shelf = &mut Shelf::new(self, change);
-        if let Some(arrivals) = Inspection::of_arrivals(old, new)? {
+        let is_known = |id| change.object.is_some_and(|it| was_logged_here(self.store, it, id));
+        if let Some(arrivals) = Inspection::of_arrivals(old, new, is_known)? {
             let (tests, misfit) = tests_of(&terms, &schema);
             let described = describes.then(|| &all[..all.len().min(DESCRIBED_MAX)]);
             let groups = [tests, required(&|_| not_null)];
@@ -137,7 +140,7 @@ impl Scope<'_> {
         }
         let further = tests_of(next_terms.iter().filter(|it| !terms.contains(it)), &schema).0;
         let groups = [renamed, tightened, further, required(&|_| next_not_null && !not_null)];
-        if let Some(whole) = Inspection::of_arrivals(None, new)? {
+        if let Some(whole) = Inspection::of_arrivals(None, new, is_known)? {
             let ([rows, nulls, present_rows, present_not_null], _) =
                 whole.run(shelf, &groups, None)?;
             found.rows.add(rows);

@@ -25,6 +25,7 @@ use super::maintenance::model::Lease;
 use super::maintenance::offers::Offer;
 use super::maintenance::reach::Note;
 use super::model::Dropped;
+use super::rules::rows::Inspected;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 
@@ -112,8 +113,24 @@ pub struct Observed {
     pub writers: Vec<(i64, String)>,
     /// The ways to use the storage that the creator of a table asks for, unless it only wants keys.
     pub(crate) asked: Option<Ways>,
+    /// The rows of a table that moves under other checks.
+    pub(crate) inspected: Option<Inspected>,
 }
-versioned!(struct Observed { 1 = { empty, writers, asked } });
+versioned!(struct Observed { 2 = { empty, writers, asked, inspected }, was 1 = FirstObserved });
+
+/// The facts as release 0.3.0 has logged them.
+struct FirstObserved {
+    empty: Vec<String>,
+    writers: Vec<(i64, String)>,
+    asked: Option<Ways>,
+}
+codec!(struct FirstObserved { empty, writers, asked });
+
+impl From<FirstObserved> for Observed {
+    fn from(FirstObserved { empty, writers, asked }: FirstObserved) -> Self {
+        Self { empty, writers, asked, inspected: None }
+    }
+}
 
 /// Passes the holds of a dropped table on to the table `id`, as which it is registered again.
 pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id: u64) {

@@ -22,6 +22,7 @@ use super::command::{Action, Named, Swap};
 use super::merge::Merged;
 use super::model::Object;
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::Findings;
 use crate::shared::grants::Securable;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
@@ -115,6 +116,8 @@ pub enum Deed {
     Merge(Box<Merged>),
     /// Lets the rules compare this record of before with the object that has its name now.
     Compare(Box<Object>),
+    /// Gives the rules the findings on the rows of the table that moves next.
+    Inspected(Box<Findings>),
 }
 codec!(enum Deed {
     0 = Run(action),
@@ -123,6 +126,7 @@ codec!(enum Deed {
     3 = Enter { levels, action },
     4 = Merge(merged),
     5 = Compare(predecessor),
+    6 = Inspected(findings),
 });
 
 impl Lock {

@@ -33,6 +33,7 @@ pub(crate) mod judge;
 mod naming;
 mod no_drop;
 pub(crate) mod portrait;
+pub(crate) mod provenance;
 mod required;
 pub(crate) mod rows;
 pub(crate) mod structures;

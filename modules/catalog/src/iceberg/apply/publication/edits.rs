@@ -47,6 +47,10 @@ impl Change<'_> {
             Deed::Run(action) => action,
             Deed::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
             Deed::Compare(predecessor) => return self.hear_of_heir(&predecessor),
+            Deed::Inspected(findings) => {
+                self.hearing.get_mut().inspected = Some(*findings);
+                return Ok(());
+            }
             Deed::Commit(mut swap) => {
                 if let Target::Existing { id, version } | Target::Replaced { id, version } =
                     &mut swap.target

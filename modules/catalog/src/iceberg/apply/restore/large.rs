@@ -36,6 +36,8 @@ pub fn run(
         Stage::BeginAgain { after } => change.begin_again(number, after),
         Stage::Prepare { from, to, edits, tally } => {
             let (lock, publication, mut large) = change.large_at(number, from)?;
+            let is_restore = !MERGES.contains(change.store, &number);
+            change.hearing.get_mut().judge.moment = is_restore.then_some(large.restore.at.lsn);
             large.cursor = to;
             large.tally.add(tally);
             change.try_batch(&lock, Publication { work: large.pack(), ..publication }, edits)

@@ -161,6 +161,12 @@ impl Table<'_> {
         Ok((spec, check::find(&self.sort_orders, self.default_sort_order_id, "sort order")?))
     }
 
+    /// Returns whether the snapshot log has a snapshot. A thin table may lack the entry.
+    pub(crate) fn has_logged(&self, snapshot: i64) -> std::result::Result<bool, Cold> {
+        let is_logged = self.snapshot_log.iter().any(|(_, id)| *id == snapshot);
+        if is_logged || !self.is_thin() { Ok(is_logged) } else { Err(Cold) }
+    }
+
     /// Returns whether a branch or tag refers to a snapshot, or a branch did so earlier.
     pub(super) fn has_referred(&self, name: &str, snapshot: i64) -> bool {
         if name == MAIN && self.snapshot_log.iter().any(|(_, id)| *id == snapshot) {

@@ -8,6 +8,7 @@ use crate::iceberg::state::model::{Definition, Namespace, Object, Properties, Wa
 use crate::iceberg::state::rules::bindings::{BY_PLACE, BY_RULE, Binding};
 use crate::iceberg::state::rules::counts::Objections;
 use crate::iceberg::state::rules::portrait::Portrait;
+use crate::iceberg::state::rules::provenance::Provenance;
 use crate::iceberg::state::rules::{self, guards};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
@@ -27,6 +28,10 @@ impl Check<'_> {
                 ensure(self.properties(id)?.is_some(), || {
                     format!("the unknown id {id} is or has an heir")
                 })
+            }
+            tag::PROVENANCE => {
+                let (id, _): (u64, Provenance) = (decoded_key(&stored[1..])?, decoded(value)?);
+                ensure(self.properties(id)?.is_some(), || format!("the unknown id {id} has rules"))
             }
             tag::DEPARTURES => {
                 let ((id, _), _): ((u64, u64), Portrait) =

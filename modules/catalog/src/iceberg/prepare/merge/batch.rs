@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::iceberg::prepare::appends::DOCUMENTS_MAX;
+use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, Halt};
 use quorate_guest::ReadStore;
 
 use super::Merger;
@@ -12,10 +12,11 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::graft::{Graft, Grafted, Onto, Scion};
 use crate::iceberg::prepare::restore::batch::SNAPSHOTS_MAX;
 use crate::iceberg::prepare::{Documents, Scope};
-use crate::iceberg::state::keys::RECENT;
+use crate::iceberg::state::keys::{self, RECENT};
 use crate::iceberg::state::merge::edits;
 use crate::iceberg::state::merge::plan::{Item, Step, Subject};
-use crate::iceberg::state::publication::Edit;
+use crate::iceberg::state::publication::{Deed, Edit};
+use crate::iceberg::state::restore::plan::parts::Pass;
 use crate::shared::draft::Draft;
 
 /// The result for one step.
@@ -47,6 +48,15 @@ struct Load {
     unread: BTreeSet<String>,
 }
 
+impl Load {
+    /// Notes that a step needs these files first.
+    fn read(&mut self, scope: &Scope<'_>, wanted: Vec<String>) -> Result<Ready, Refusal> {
+        fits(scope.documents.len() + self.unread.len() + wanted.len() <= DOCUMENTS_MAX)?;
+        self.unread.extend(wanted);
+        Ok(Ready::default())
+    }
+}
+
 impl Merger<'_> {
     /// Prepares the first of the steps, and at least one. `store` has the results of earlier steps.
     pub fn batch(&self, store: &dyn ReadStore, steps: &[Step]) -> Batch {
@@ -66,6 +76,8 @@ impl Merger<'_> {
             } else if let Some(item) = step.grafted() {
                 let scope = Scope { store: &draft, ..*self.scope };
                 self.graft(&scope, (step, item), &mut load, &mut random)
+            } else if let Some(item) = step.item().filter(|_| step.at.pass == Pass::Arrivals) {
+                self.arrival(&Scope { store: &draft, ..*self.scope }, (step, item), &mut load)
             } else {
                 Ok(plain())
             };
@@ -78,6 +90,29 @@ impl Merger<'_> {
         match load.unread.is_empty() {
             true => Batch::Made(made),
             false => Batch::Read { locations: Vec::from_iter(load.unread), reached: made.len() },
+        }
+    }
+
+    /// Prepares the new name of a table or view. The result is empty while files are unread.
+    fn arrival(
+        &self,
+        scope: &Scope<'_>,
+        (step, item): (&Step, &Item),
+        load: &mut Load,
+    ) -> Result<Ready, Refusal> {
+        let to = keys::namespace_id(scope.store, self.warehouse.id, &item.placed().levels);
+        let inspected = item.lake.as_ref().zip(to).map(|(at, to)| scope.inspect(&at.object, to));
+        let mut edits = edits::of(step, None);
+        load.tables += usize::from(!matches!(inspected, None | Some(Ok(None))));
+        match inspected.transpose() {
+            Ok(inspected) => {
+                let deed = inspected.flatten().map(|it| Deed::Inspected(Box::new(it.findings)));
+                edits.splice(0..0, deed.map(|deed| Edit { heading: step.heading(), deed }));
+                Ok(Ready { edits, ..Ready::default() })
+            }
+            Err(Halt::Read(wanted)) => load.read(scope, wanted),
+            Err(Halt::Refused(why)) => Err(why),
+            Err(Halt::Cold) => unreachable!("a merge has whole metadata"),
         }
     }
 
@@ -113,11 +148,7 @@ impl Merger<'_> {
                 let message = format!("{why}. You can repeat the work on a new branch");
                 Err(Refusal::new(Reason::Conflict, message))
             }
-            Grafted::Read(wanted) => {
-                fits(scope.documents.len() + load.unread.len() + wanted.len() <= DOCUMENTS_MAX)?;
-                load.unread.extend(wanted);
-                Ok(Ready::default())
-            }
+            Grafted::Read(wanted) => load.read(scope, wanted),
             Grafted::Ready(scion) => {
                 let Scion { swap, documents, parts, warnings } = *scion;
                 load.writes += documents.len();

@@ -75,15 +75,20 @@ fn sized(manifests: &[Entry]) -> impl Iterator<Item = (&String, Option<i64>)> {
 }
 
 impl Inspection {
-    /// Returns `None` if `main` stays, is removed, goes back, or is only compacted.
-    pub fn of_arrivals(old: Option<&Table<'_>>, new: &Table<'_>) -> Result<Option<Self>, Cold> {
+    /// Returns `None` if `main` stays, is removed, is only compacted, or goes back to a head that
+    /// the rules have seen. `is_known` tells that of a snapshot in the snapshot log.
+    pub fn of_arrivals(
+        old: Option<&Table<'_>>,
+        new: &Table<'_>,
+        is_known: impl Fn(i64) -> bool,
+    ) -> Result<Option<Self>, Cold> {
         let Some(to) = new.current_snapshot_id else { return Ok(None) };
         let (mut lists, mut between) = (vec![new.snapshot(to)?.and_then(|it| it.list())], None);
         if let Some((old, from)) = old.and_then(|old| Some((old, old.current_snapshot_id?))) {
             between = steps(new, from, to)?;
             let brings_nothing = match &between {
                 Some(steps) => steps.values().all(|operation| operation == "replace"),
-                None => steps(old, to, from)?.is_some(),
+                None => steps(old, to, from)?.is_some() && old.has_logged(to)? && is_known(to),
             };
             if brings_nothing {
                 return Ok(None);

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use quorate_guest::{Index, IndexedTable, ReadStore, WriteStore, codec, rules, versioned};
 
 use super::counts::OBJECTIONS;
+use super::provenance::PROVENANCE;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
 use crate::iceberg::state::model::Properties;
@@ -147,6 +148,7 @@ pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
         true => in_warehouse(store, warehouse).collect(),
         false => BY_PLACE.keys(store, &(warehouse, place)).collect(),
     };
+    PROVENANCE.delete(store, &place);
     let gone = names.iter().filter_map(|name| remove(store, name));
     let rules: BTreeSet<_> = gone.map(|binding| binding.rule).collect();
     rules.into_iter().for_each(|rule| removal::begin(store, &Removal::Rule { rule }));

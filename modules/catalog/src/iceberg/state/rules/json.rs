@@ -48,6 +48,15 @@ pub(crate) struct Author<'a> {
 pub(crate) struct Further {
     /// The totals of `main` before and after a change that is no commit.
     pub totals: Option<[data::Totals; 2]>,
+    /// The findings on the rows of a table that moves under other checks.
+    pub rows: Option<Findings>,
+}
+
+impl Further {
+    /// Returns the findings on the rows that a change brings.
+    pub fn findings(&self, case: &FullCase<'_>) -> Findings {
+        self.rows.clone().or_else(|| case.summary?.carried()).unwrap_or_default()
+    }
 }
 
 /// The input of a rule.
@@ -131,7 +140,7 @@ pub(crate) fn within(
     out.field("via").string(author.via);
     out.field("changed").strings(sides.changed());
     out.field("updates").strings(&evidence.updates);
-    let statistics = summary.carried().and_then(|found: Findings| found.statistics);
+    let statistics = further.findings(case).statistics;
     out.field("new-rows").raw(statistics.as_deref().unwrap_or("null"));
     if shown == BOTH {
         out.field("partial").flag(lacks_members || evidence.summaries.len() < summary.added.len());

@@ -72,6 +72,8 @@ pub struct Judge {
     expressions: Expressions,
     /// The present change, once an expression has judged it. The other expressions share it.
     document: Option<Document>,
+    /// The moment to which a restore leads.
+    pub(crate) moment: Option<u64>,
     /// True if any rule has held for the last change.
     pub(crate) has_rules: bool,
     /// The further facts about the next change.
@@ -91,7 +93,7 @@ impl Judge {
         let built_in =
             |rule: FullRule| rule.objection(case, switches, switches.value(own, rule.property));
         let mut found: Vec<_> = super::all().filter_map(built_in).collect();
-        found.extend(super::rows::objections(case, (switches, left)));
+        found.extend(super::rows::objections(case, (switches, left), &self.further));
         let unknown = switches.unknown(&case.named().definition.properties);
         found.extend(unknown.into_iter().map(|(name, value)| {
             Objection {

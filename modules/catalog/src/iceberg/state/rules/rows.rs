@@ -1,6 +1,9 @@
 //! The rules about rows. `apply` reads no files, so these rules judge the [`Findings`] of the
 //! evaluation.
 
+use quorate_guest::codec;
+
+use super::json::Further;
 use super::judge::plain;
 use super::{Check, FullCase, FullRule, OFF, Objection, Operation, Switches, Values, WARN};
 use crate::iceberg::format::appends::name_of;
@@ -8,7 +11,7 @@ use crate::iceberg::format::metadata::properties::ROW_CONDITION;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::condition::parse;
 use crate::iceberg::format::rows::{Findings, Verdict};
-use crate::iceberg::state::model::{Kind, Properties};
+use crate::iceberg::state::model::{Kind, Object, Properties};
 
 /// New rows fulfil a condition.
 pub const ROWS: FullRule = FullRule {
@@ -29,6 +32,27 @@ const UNKNOWN: FullRule = switch("rule.unknown-rows", "refuse");
 /// Bound rules get the statistics of new rows.
 pub const STATISTICS: FullRule = switch("rule.row-statistics", "on");
 pub const RULES: [FullRule; 4] = [ROWS, NOT_NULL, UNKNOWN, STATISTICS];
+
+/// The findings on all rows of a table that moves.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Inspected {
+    /// The version of the table.
+    pub version: u64,
+    pub findings: Findings,
+}
+codec!(struct Inspected { version, findings });
+
+/// Returns whether a table with its `own` properties brings rows under a check of another place.
+/// An equal check in the table or in its old database may be younger than the rows.
+pub fn meets_checks(table: &Object, own: &Properties, [left, to]: [&Switches<'_>; 2]) -> bool {
+    let is_met = |rule: &FullRule| {
+        let place = to.origin(rule.property);
+        rule.value_for(to, own).is_some() && place.is_some() && place != left.origin(rule.property)
+    };
+    table.kind == Kind::Table
+        && table.current.is_some()
+        && [ROWS, NOT_NULL, STATISTICS].iter().any(is_met)
+}
 
 /// Returns a rule without a check of its own: [`objections`] judges for all four.
 const fn switch(property: &'static str, on: &'static str) -> FullRule {
@@ -88,9 +112,10 @@ pub(super) fn check_syntax(name: &str, value: &str) -> Result<(), Refusal> {
 pub(super) fn objections(
     case: &FullCase<'_>,
     (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
+    further: &Further,
 ) -> Vec<Objection> {
     let own = &case.ruling().definition.properties;
-    let found: Findings = case.summary.and_then(|summary| summary.carried()).unwrap_or_default();
+    let found = further.findings(case);
     let mut all = Vec::new();
     for (rule, mut verdict, present) in
         [(ROWS, found.rows, found.present_rows), (NOT_NULL, found.not_null, found.present_not_null)]
@@ -106,11 +131,10 @@ pub(super) fn objections(
             );
         }
         let value = switches.value(own, rule.property);
-        if let Some(left) =
-            left.filter(|_| case.object.kind == Kind::Table && case.object.current.is_some())
+        if let Some(left) = left.filter(|_| further.rows.is_some())
             && super::is_weaker(rule.property, left.value(own, rule.property), value)
         {
-            verdict = Verdict::Unknown("the table comes from a place without this rule".to_owned());
+            verdict.add(Verdict::Unknown("the table comes from a place without this rule".into()));
         }
         let setting = || rule.setting(value);
         let unknown = || UNKNOWN.setting(switches.value(own, UNKNOWN.property).or(Some(WARN)));

@@ -49,6 +49,11 @@ impl<'a> Switches<'a> {
         [own].into_iter().chain(self.around()).find_map(|all| all.get(property)).map(String::as_str)
     }
 
+    /// Returns the id of the nearest place that has a property.
+    pub(crate) fn origin(&self, property: &str) -> Option<u64> {
+        self.ids().zip(self.around()).find(|(_, all)| all.contains_key(property)).map(|(id, _)| id)
+    }
+
     /// Returns the switches that count and are on, and whose rules this catalog lacks.
     pub(crate) fn unknown<'s>(&'s self, own: &'s Properties) -> BTreeSet<(&'s str, &'s str)> {
         let all = [own].into_iter().chain(self.around()).flat_map(unknown);

@@ -6,6 +6,7 @@ use super::super::client::{REGISTER, renaming, to_schema, update};
 use super::super::rule_input::Seen;
 use super::*;
 
+mod arrivals;
 mod history;
 mod settings;
 

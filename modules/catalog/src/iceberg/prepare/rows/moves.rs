@@ -1,0 +1,66 @@
+//! Checks the rows of a table that moves under the checks of another database.
+
+use super::RowChange;
+use crate::iceberg::apply;
+use crate::iceberg::format::metadata::Table;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::prepare::appends::Halt;
+use crate::iceberg::state::command::{Action, Command};
+use crate::iceberg::state::holds::Observed;
+use crate::iceberg::state::keys::{self, NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::iceberg::state::model::Object;
+use crate::iceberg::state::rules::Switches;
+use crate::iceberg::state::rules::rows::{Inspected, meets_checks};
+use crate::shared::draft::Draft;
+
+impl Scope<'_> {
+    /// Returns the findings on all rows of a table, if a move to a namespace needs any.
+    pub(in crate::iceberg::prepare) fn inspect(
+        &self,
+        table: &Object,
+        namespace: u64,
+    ) -> Result<Option<Inspected>, Halt> {
+        let [from, to] = [table.namespace, namespace].map(|id| NAMESPACES.get(self.store, &id));
+        let warehouse = to.as_ref().and_then(|to| WAREHOUSES.get(self.store, &to.warehouse));
+        let Some(warehouse) = &warehouse else { return Ok(None) };
+        let [left, switches] = [from, to].map(|at| Switches::of(self.store, warehouse, at));
+        let own = keys::definition(self.store, table).properties;
+        if !meets_checks(table, &own, [&left, &switches]) {
+            return Ok(None);
+        }
+        let Some(json) = self.metadata(&table.metadata).map_err(Halt::Refused)? else {
+            self.hold(&table.metadata.location);
+            return Err(Halt::Read(vec![table.metadata.location.clone()]));
+        };
+        let new = &Table::parse(&json).map_err(|why| Halt::Refused(why.into()))?;
+        let (object, old) = (Some(table), None);
+        let change = RowChange { warehouse, namespace, object, old, new, lists: &[], tables: 1 };
+        Ok(Some(Inspected { version: table.version, findings: self.check_rows(&change)? }))
+    }
+
+    /// Returns the facts for a command that moves a table under checks of rows, or the need to read
+    /// files. Returns `None` for any other command.
+    ///
+    /// # Errors
+    /// Fails if the rules refuse the move with these facts.
+    pub(crate) fn observe_move(
+        &self,
+        command: &Command,
+    ) -> Result<Option<Result<Observed, Vec<String>>>, Refusal> {
+        let Action::Rename { object, namespace, .. } = &command.action else { return Ok(None) };
+        let Some(table) = OBJECTS.get(self.store, &object.id) else { return Ok(None) };
+        let seen = match self.inspect(&table, *namespace) {
+            Ok(None) => return Ok(None),
+            Ok(inspected) => Observed { inspected, ..Observed::default() },
+            Err(Halt::Read(locations)) => return Ok(Some(Err(locations))),
+            Err(Halt::Refused(why)) => return Err(why),
+            Err(Halt::Cold) => unreachable!("whole metadata has no cold items"),
+        };
+        let mut draft = Draft::new(self.store);
+        let (reply, refused) =
+            apply::rehearse_with(self.context, &mut draft, command.clone(), &seen);
+        reply.inspect_err(|_| refused.iter().for_each(|it| it.announce(self.store)))?;
+        Ok(Some(Ok(seen)))
+    }
+}
