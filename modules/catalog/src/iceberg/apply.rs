@@ -29,6 +29,7 @@ use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
 
+mod authors;
 pub(crate) mod branches;
 mod commit;
 mod creators;

@@ -85,6 +85,7 @@ impl Change<'_> {
             (_, operation) => operation,
         };
         let on = object.securable(place.warehouse.id);
+        self.note_rules(&place.warehouse, on, (before.map(|it| &it.properties), &after.properties));
         for summary in &of_requests(&summary, &effects) {
             let (table, summary) = (Some(&object), Some(&**summary));
             let event = Event { action, object: table, summary, ..Event::default() };

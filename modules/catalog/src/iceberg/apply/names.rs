@@ -128,6 +128,7 @@ impl Change<'_> {
         self.configure((warehouse.id, id), &namespace.properties, &[]);
         let event = Event { action: "create namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, id);
+        self.note_rules(&warehouse, on, (Some(&Properties::new()), &namespace.properties));
         self.tell(on, &warehouse, &namespace.levels, None, &event);
         databases::show_location(self.store, &warehouse, &mut namespace);
         Ok(namespace)
@@ -189,6 +190,7 @@ impl Change<'_> {
         self.configure((warehouse.id, namespace.id), &set, remove);
         let event = Event { action: "alter namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, namespace.id);
+        self.note_rules(&warehouse, on, (Some(&before), &namespace.properties));
         let details = Details::of_properties(set.keys().map(String::as_str).chain(removed));
         self.tell_details(on, &warehouse, &dotted(&namespace.levels, None), &event, &details);
         Ok(answer)

@@ -17,6 +17,7 @@ use crate::iceberg::state::model::{Dropped, Kind, Object};
 use crate::iceberg::state::moments::Past;
 use crate::iceberg::state::rules::rows::{Inspected, inherited, meets_checks};
 use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches, provenance};
+use crate::shared::grants::ALL;
 
 impl Change<'_> {
     pub(super) fn rename(
@@ -163,7 +164,10 @@ impl Change<'_> {
         self.check_free(to, &name, |_, taken| {
             Refusal::new(Reason::Exists, format!("Cannot recover {full}: {taken} already exists"))
         })?;
-        self.check_recovery(id)?;
+        // The plan of a restore warns of a shared folder.
+        if !(self.hearing.get_mut().is_restore && self.uses_tables(warehouse.id, ALL)) {
+            self.check_recovery(id)?;
+        }
         let version = old.version + 1;
         let object = Object { namespace, name, version, changed: self.stamp, ..old.clone() };
         let definition = keys::definition(self.store, &object);

@@ -251,6 +251,7 @@ impl Change<'_> {
             DROP => drop(bindings::remove(self.store, &name)),
             _ => BINDINGS.put(self.store, &name, &binding),
         }
+        self.note_author(found.on, &name, action != DROP);
         let text = format!("USING {}{}", binding.rule, if binding.warns { " WARN" } else { "" });
         let rule = Some([name.as_str(), text.as_str()]);
         let who = (self.stamp, self.context.caller.name.as_str());

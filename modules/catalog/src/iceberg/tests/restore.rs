@@ -9,6 +9,7 @@ mod names;
 mod random;
 mod steps;
 mod tags;
+mod writers;
 
 use std::collections::BTreeMap;
 

@@ -167,7 +167,8 @@ fn row(
     let mut details = Vec::from_iter(obstacle.cloned());
     details.extend(item.is_renamed().then(|| format!("is {} now", item.now.name())));
     details.extend(parts.filter(|parts| !parts.is_empty()).map(|parts| parts.join(", ")));
-    details.extend(then.filter(|_| item.rewinds).into_iter().flat_map(|_| columns(past, now.id)));
+    let rewound = then.filter(|_| item.rewinds).into_iter();
+    details.extend(rewound.flat_map(|then| columns(past, [now.id, then.id])));
     let is_changed = then.is_some_and(|then| then.current != now.current) || !details.is_empty();
     let change = match then {
         _ if obstacle.is_some() => "impossible",
@@ -192,8 +193,8 @@ fn row(
 }
 
 /// Names the columns that come back, that go, and that get another definition.
-fn columns(past: &Past<'_>, id: u64) -> Vec<String> {
-    let [now, then] = [past.present, past as &dyn ReadStore].map(|store| {
+fn columns(past: &Past<'_>, [now, then]: [u64; 2]) -> Vec<String> {
+    let [now, then] = [(past.present, now), (past as &dyn ReadStore, then)].map(|(store, id)| {
         let columns = DEFINITIONS.get(store, &id).unwrap_or_default().columns.into_iter();
         columns.map(|column| (column.name.clone(), column)).collect::<BTreeMap<String, Column>>()
     });

@@ -67,6 +67,11 @@ impl Former {
     }
 }
 
+/// Returns the other ids under which moments have a table.
+pub(crate) fn former_ids(store: &dyn ReadStore, id: u64) -> BTreeSet<u64> {
+    LEDGERS.get(store, &id).unwrap_or_default().former.ids
+}
+
 /// Returns the earlier documents of a table or view that backups name.
 pub(super) fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Vec<String> {
     let lsns: Vec<_> = backups(store, warehouse.created.lsn).collect();

@@ -16,19 +16,17 @@ use crate::iceberg::state::holds::UNREGISTERED;
 use crate::iceberg::state::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS};
 use crate::iceberg::state::model::{Namespace, Object, Properties};
 use crate::iceberg::state::moments::{self, ERASED, Past};
+use crate::iceberg::state::owners::databases::LOCATION;
 use crate::iceberg::state::removal;
 use crate::shared::digest::digest;
 use crate::shared::grants::{Access, Securable};
 
+mod left;
 pub(crate) mod parts;
 
 /// The number of erased tables among which those are sought that a warning names.
 const ERASED_MAX: usize = 256;
-/// The reason why a dropped table or view cannot come back.
-const LOST: &str = "it was dropped, and a registered table has its folder now. Restore the other \
-                    tables one by one";
 const WAS_ERASED: &str = "it stays as it is now, because it was erased from the history";
-const HAS_LEFT: &str = "it was unregistered, and comes back only if you register it";
 
 /// The differences between the present and a moment.
 pub struct Plan {
@@ -38,7 +36,7 @@ pub struct Plan {
     pub databases: Vec<Database>,
     /// The tables and views that may differ.
     pub items: Vec<Item>,
-    /// The tables that stay as they are, erased or unregistered, each with its warning.
+    /// The tables that stay as they are or share a folder, each with its warning.
     erased: Vec<(Placed, String)>,
 }
 
@@ -195,7 +193,11 @@ impl Plan {
         let databases = names.into_iter().filter_map(|levels| sides.database(levels)).collect();
         let is_below = matches!(restore.reach, Reach::Below(_));
         let erased = if is_below { sides.erased(levels) } else { Vec::new() };
-        Ok(Self { warehouse, databases, items, erased })
+        let new = items.iter().filter(|item| item.then.is_none());
+        let new: BTreeSet<_> = new.map(Item::id).collect();
+        let mut plan = Self { warehouse, databases, items, erased };
+        sides.spare(&mut plan, true, |id| new.contains(&id));
+        Ok(plan)
     }
 
     /// Returns whether anything changes besides the content of tables and views.
@@ -286,7 +288,7 @@ impl Sides<'_> {
         let erased = erased.filter_map(|((_, id), _)| Placed::live(self.now, self.warehouse, id));
         let left = UNREGISTERED.iter(self.now).take(ERASED_MAX);
         let left = left.filter_map(|(id, _)| Placed::live(self.past, self.warehouse, id));
-        let left = left.map(|table| (table, HAS_LEFT.to_owned()));
+        let left = left.map(|table| (table.clone(), self.way_back(&table)));
         let all = erased.map(|table| (table, WAS_ERASED.to_owned())).chain(left);
         all.filter(|(table, _)| table.levels.starts_with(top)).collect()
     }
@@ -302,7 +304,13 @@ impl Sides<'_> {
         let mut warnings = Vec::new();
         let wanted = then.map(|then| {
             let last = now.clone().or_else(|| self.past.last_of_dropped(then.id));
-            restored(&last.as_ref().unwrap_or(&then).properties, &then.properties, &mut warnings)
+            let last = last.as_ref().unwrap_or(&then);
+            let mut wanted = restored(&last.properties, &then.properties, &mut warnings);
+            if let Some(url) = self.taken_folder(last).filter(|_| now.is_none()) {
+                warnings.push(format!("it gets a default folder, because {url} is taken"));
+                wanted.remove(LOCATION);
+            }
+            wanted
         });
         let database = Database { levels, now, wanted, on, warnings };
         (database.differs() || !database.warnings.is_empty()).then_some(database)
@@ -313,12 +321,13 @@ impl Sides<'_> {
         if self.past.is_erased(id) || UNREGISTERED.contains(self.now, &id) {
             return None;
         }
-        let then = Placed::live(self.past, self.warehouse, id);
+        let then = self.then(id);
         let (now, is_dropped, obstacle) = match Placed::live(self.now, self.warehouse, id) {
             Some(now) => (now, false, None),
             None => match (then.as_ref()?, Placed::dropped(self.now, id)) {
                 (_, Some(dropped)) => (dropped, true, None),
-                (then, None) => (then.clone(), true, Some(LOST.to_owned())),
+                _ if self.new_id(id).is_some() => return None,
+                (then, None) => (then.clone(), true, Some(self.way_back(then))),
             },
         };
         let rewinds = is_dropped
@@ -343,9 +352,10 @@ impl Sides<'_> {
             let message = format!("Cannot restore table {name}: it was erased from the history");
             return Err(Refusal::new(Reason::Argument, message));
         }
-        if UNREGISTERED.contains(self.now, &id) {
-            let message =
-                format!("Cannot restore table {}: {HAS_LEFT}", dotted(levels, Some(name)));
+        let id = self.new_id(id).unwrap_or(id);
+        let is_away = UNREGISTERED.contains(self.now, &id) || !DEFINITIONS.contains(self.now, &id);
+        if let Some(then) = self.then(id).filter(|_| is_away) {
+            let message = format!("Cannot restore table {}: {}", then.name(), self.way_back(&then));
             return Err(Refusal::new(Reason::Argument, message));
         }
         let mut items: Vec<_> = self.item(id).into_iter().collect();

@@ -7,11 +7,12 @@ use quorate_guest::rules::{self, Verdict};
 
 use super::bindings::Binding;
 use super::expression::{self, Expressions};
-use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json};
+use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json, provenance};
 use crate::iceberg::format::cel::Document;
 use crate::iceberg::format::metadata::Summary;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::model::Properties;
+use crate::shared::grants::Access;
 
 /// The size of the JSON that all rules get in one call of the catalog, in bytes. The catalog pays
 /// for the fuel with which they read it.
@@ -90,8 +91,16 @@ impl Judge {
         (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Vec<Objection> {
         let own = &case.ruling().definition.properties;
-        let built_in =
-            |rule: FullRule| rule.objection(case, switches, switches.value(own, rule.property));
+        let (access, moment) = (&Access::new(context, case.store), self.moment);
+        let yields =
+            |on, rule: &str| moment.is_some_and(|at| provenance::yields(access, at, on, rule));
+        let built_in = |rule: FullRule| {
+            let objection = rule.objection(case, switches, switches.value(own, rule.property))?;
+            let own = (case.object.securable(case.warehouse.id), own);
+            let firm = switches.value_but(own, rule.property, |on| yields(on, rule.property));
+            let firm = rule.objection(case, switches, firm);
+            firm.or(Some(Objection { warns: true, ..objection }))
+        };
         let mut found: Vec<_> = super::all().filter_map(built_in).collect();
         found.extend(super::rows::objections(case, (switches, left), &self.further));
         let unknown = switches.unknown(&case.named().definition.properties);
@@ -107,7 +116,16 @@ impl Judge {
             }
         }));
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
-        let bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
+        let mut bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
+        // Such a rule is not asked, because it could use up the fuel of the restore.
+        let is_late = |(name, it): &mut (String, Binding)| {
+            let place = moment.and_then(|_| bindings::locate(case.store, it.warehouse, it.place));
+            place.is_some_and(|place| yields(place.on, name))
+        };
+        found.extend(bound.extract_if(.., is_late).map(|(rule, binding)| {
+            let reason = format!("it is not asked, because {} has bound it since", binding.user);
+            Objection { rule, reason, warns: true, has_failed: false }
+        }));
         let is_on = |rule: FullRule| rule.setting(switches.value(own, rule.property)).is_some();
         self.has_rules = !bound.is_empty() || super::all().any(is_on);
         let found = self.ask_all(context, case, bound, found);

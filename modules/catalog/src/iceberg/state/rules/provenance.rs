@@ -8,14 +8,19 @@
 use std::collections::BTreeMap;
 
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
+use quorate_sql::ObjectPrivilege;
 
 use crate::iceberg::state::history;
 use crate::iceberg::state::history::notes::NOTES;
 use crate::iceberg::state::model::Object;
+use crate::shared::grants::{Access, ObjectType, Securable};
 use crate::shared::keys::tag;
 
 /// The facts by id. Most objects have no row.
 pub const PROVENANCE: Table<u64, Provenance> = Table::new(tag::PROVENANCE);
+
+/// The author of the rules that a merge brings: any writer of the branch. No user has this number.
+pub const BRANCH: u64 = 0;
 
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Provenance {
@@ -27,6 +32,14 @@ pub struct Provenance {
 }
 versioned!(struct Provenance { 1 = { arrived, authors } });
 
+fn id_of(on: Securable) -> u64 {
+    match on.object_type {
+        ObjectType::Catalog => on.catalog,
+        ObjectType::Database => on.database,
+        _ => on.object,
+    }
+}
+
 fn amend(store: &mut dyn WriteStore, id: u64, change: impl FnOnce(&mut Provenance)) {
     let old = PROVENANCE.get(store, &id).unwrap_or_default();
     let mut new = old.clone();
@@ -36,9 +49,31 @@ fn amend(store: &mut dyn WriteStore, id: u64, change: impl FnOnce(&mut Provenanc
     }
 }
 
+/// Notes who has set a rule of an object. `None` stands for an administrator, or for its removal.
+pub fn note_author(
+    store: &mut dyn WriteStore,
+    on: Securable,
+    rule: &str,
+    author: Option<(u64, u64)>,
+) {
+    amend(store, id_of(on), |known| match author {
+        Some(author) => _ = known.authors.insert(rule.to_owned(), author),
+        None => _ = known.authors.remove(rule),
+    });
+}
+
 /// Notes that no check here has seen the earlier snapshots of a table.
 pub fn note_arrival(store: &mut dyn WriteStore, id: u64, lsn: u64) {
     amend(store, id, |known| known.arrived = lsn);
+}
+
+/// Returns whether a rule of an object gives way to the caller's restore to a moment: another
+/// writer has set it since, and the caller could end it.
+pub fn yields(access: &Access<'_>, moment: u64, on: Securable, rule: &str) -> bool {
+    let author =
+        PROVENANCE.get(access.store, &id_of(on)).and_then(|mut it| it.authors.remove(rule));
+    author.is_some_and(|(user, lsn)| lsn > moment && user != access.context.caller.id)
+        && access.may(ObjectPrivilege::Alter, on)
 }
 
 /// Returns whether a snapshot in the snapshot log of a table got there by a commit in its present

@@ -49,6 +49,21 @@ impl<'a> Switches<'a> {
         [own].into_iter().chain(self.around()).find_map(|all| all.get(property)).map(String::as_str)
     }
 
+    /// Works as [`value`](Self::value), but passes over the places whose values do not count.
+    pub(crate) fn value_but<'s>(
+        &'s self,
+        own: (Securable, &'s Properties),
+        property: &str,
+        is_void: impl Fn(Securable) -> bool,
+    ) -> Option<&'s str> {
+        let Warehouse { id, properties, .. } = self.warehouse;
+        let around =
+            self.namespaces.iter().map(|it| (Securable::database(*id, it.id), &it.properties));
+        let mut all = [own].into_iter().chain(around);
+        let near = all.find_map(|(on, all)| all.get(property).filter(|_| !is_void(on)));
+        near.or_else(|| properties.get(property)).map(String::as_str)
+    }
+
     /// Returns the id of the nearest place that has a property.
     pub(crate) fn origin(&self, property: &str) -> Option<u64> {
         self.ids().zip(self.around()).find(|(_, all)| all.contains_key(property)).map(|(id, _)| id)

@@ -191,6 +191,7 @@ impl Change<'_> {
         table.default_spec_id = then.default_spec_id;
         table.default_sort_order_id = then.default_sort_order_id;
         let wanted = later::schema(table, then, other, warnings)?;
+        later::free_partition_names(table, then, &wanted, warnings)?;
         let is_kept = table.schemas.iter().any(|item| {
             item.id == then.current_schema_id
                 && Schema::parse(&item.json).is_ok_and(|own| own == wanted)

@@ -89,9 +89,12 @@ impl Plan {
         let sides = Sides { now: store, past: &past, warehouse };
         let erased = if cursor == Cursor::default() { sides.erased(top) } else { Vec::new() };
         let mut plan = Self { warehouse, databases: Vec::new(), items: Vec::new(), erased };
-        let mut bytes = 0;
+        let (mut bytes, is_survey) = (0, cursor.pass == Pass::Survey);
         for _ in 0..VISITED_MAX {
-            let Some(id) = cursor.next_id(store) else { return (plan, cursor.next_pass()) };
+            let Some(id) = cursor.next_id(store) else {
+                cursor = cursor.next_pass();
+                break;
+            };
             cursor.after = Some(id);
             if matches!(cursor.pass, Pass::Databases | Pass::Drops) {
                 let is_covered = |_: &Database| covers.row(store, &NAMESPACES.stored_key(&id));
@@ -106,6 +109,8 @@ impl Plan {
                 break;
             }
         }
+        let goes = |id| sides.item_in(Pass::Survey, top, id).is_some_and(|it| it.then.is_none());
+        sides.spare(&mut plan, is_survey, goes);
         (plan, cursor)
     }
 

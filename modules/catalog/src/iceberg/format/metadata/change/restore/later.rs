@@ -11,7 +11,9 @@ use crate::iceberg::format::metadata::json::find_number;
 use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
 use crate::iceberg::format::metadata::schema::{Index, Narrower, Schema};
 use crate::iceberg::format::metadata::streaming::writer;
-use crate::iceberg::format::metadata::{Field, PartitionSpec, Table, Transform, Type, sources};
+use crate::iceberg::format::metadata::{
+    Field, PartitionField, PartitionSpec, Table, Transform, Type, sources,
+};
 
 /// The number of columns or writers that one warning names, and the characters of each name.
 const NAMES_MAX: usize = 8;
@@ -92,10 +94,11 @@ fn with_needed(
     for name in used.iter().filter_map(name) {
         warnings.push(format!("column {name} stays, because a later partition spec uses it"));
     }
-    graft(&mut schema.fields, &present.fields, &used)?;
+    // Engines cannot do without such a column, so it takes another name if its own is taken.
+    graft(&mut schema.fields, &present.fields, &used, true)?;
     if let Some(names) = listed(identifiers.iter().filter_map(name)) {
         let mut fields = schema.fields.clone();
-        if graft(&mut fields, &present.fields, &identifiers).is_ok() {
+        if graft(&mut fields, &present.fields, &identifiers, false).is_ok() {
             schema.fields = fields;
             warnings.push(format!("column {names} stays, because writers may delete rows by it"));
         } else {
@@ -109,17 +112,22 @@ fn with_needed(
 }
 
 /// Copies the fields with the wanted ids, and the structs around them, as optional fields.
-fn graft(fields: &mut Vec<Field>, from: &[Field], wanted: &BTreeSet<i32>) -> Result<()> {
+fn graft(
+    fields: &mut Vec<Field>,
+    from: &[Field],
+    wanted: &BTreeSet<i32>,
+    renames: bool,
+) -> Result<()> {
     for field in from {
         let mut kind = field.kind.clone();
         if let Type::Struct(inner) = &field.kind {
             let own = fields.iter_mut().find(|own| own.id == field.id);
             if let Some(Field { kind: Type::Struct(own), .. }) = own {
-                graft(own, inner, wanted)?;
+                graft(own, inner, wanted, renames)?;
                 continue;
             }
             let mut own = Vec::new();
-            graft(&mut own, inner, wanted)?;
+            graft(&mut own, inner, wanted, renames)?;
             if own.is_empty() {
                 continue;
             }
@@ -127,11 +135,44 @@ fn graft(fields: &mut Vec<Field>, from: &[Field], wanted: &BTreeSet<i32>) -> Res
         } else if !wanted.contains(&field.id) {
             continue;
         }
+        let is_free = |name: &str| fields.iter().all(|own| !own.name.eq_ignore_ascii_case(name));
         let name = &field.name;
-        ensure(fields.iter().all(|own| !own.name.eq_ignore_ascii_case(name)), || {
-            format!("a later partition spec uses another column with the name {name}")
-        })?;
-        fields.push(Field::new(field.id, name, false, kind));
+        ensure(renames || is_free(name), || format!("another column has the name {name}"))?;
+        fields.push(Field::new(field.id, &free_name(name, field.id, is_free), false, kind));
+    }
+    Ok(())
+}
+
+/// Returns the first free one of a name, the name with an id, and that with more and more `_`.
+fn free_name(name: &str, id: i32, is_free: impl Fn(&str) -> bool) -> String {
+    let others = (0..).map(|count| format!("{name}_{id}{}", "_".repeat(count)));
+    [name.to_owned()].into_iter().chain(others).find(|it| is_free(it)).unwrap_or_default()
+}
+
+/// Renames the fields of the partition specs since the moment that have the name of another column
+/// in `schema`. Java's library cannot load such a table. Files name the fields by their ids.
+pub(super) fn free_partition_names(
+    table: &mut Table<'_>,
+    then: &Table<'_>,
+    schema: &Schema,
+    warnings: &mut Vec<String>,
+) -> Result<()> {
+    let (last, index) = (then.partition_specs.iter().map(|it| it.id).max(), Index::new(schema)?);
+    for item in table.partition_specs.iter_mut().filter(|it| Some(it.id) > last) {
+        let mut spec = PartitionSpec::parse(&item.json)?;
+        for at in 0..spec.fields.len() {
+            let PartitionField { name, source_id, .. } = spec.fields[at].clone();
+            if index.find(&name).is_none_or(|id| id == source_id) {
+                continue;
+            }
+            let is_free = |name: &str| {
+                index.find(name).is_none() && spec.fields.iter().all(|other| other.name != name)
+            };
+            let new = free_name(&name, source_id, is_free);
+            warnings.push(format!("the later partition field {name} is called {new} now"));
+            spec.fields[at].name = new;
+            item.json = spec.to_json().into();
+        }
     }
     Ok(())
 }

@@ -1,0 +1,87 @@
+//! The tables and databases whose folders have passed to others since the moment.
+
+use super::{Item, Placed, Plan, Sides};
+use crate::iceberg::format::folders;
+use crate::iceberg::state::holds::former::former_ids;
+use crate::iceberg::state::keys::{DEFINITIONS, OWNERS, WAREHOUSES};
+use crate::iceberg::state::model::Namespace;
+use crate::iceberg::state::moments::newest;
+use crate::iceberg::state::owners::{self, Part, databases};
+use crate::iceberg::state::removal;
+
+impl Sides<'_> {
+    /// Returns the record of a table at the moment. Earlier releases have given a dropped table a
+    /// new id when it was registered.
+    pub(super) fn then(&self, id: u64) -> Option<Placed> {
+        let then = |id| Placed::live(self.past, self.warehouse, id);
+        let is_forgotten = |id: &u64| !DEFINITIONS.contains(self.now, id);
+        then(id)
+            .or_else(|| former_ids(self.now, id).into_iter().filter(is_forgotten).find_map(then))
+    }
+
+    /// Returns the id that such a table of the moment has now.
+    pub(super) fn new_id(&self, id: u64) -> Option<u64> {
+        let forgotten = (!DEFINITIONS.contains(self.now, &id)).then_some(id);
+        let then = Placed::live(self.past, self.warehouse, forgotten?)?;
+        owners::at(self.now, Part::Locations, &then.object.location).find(|other| {
+            DEFINITIONS.contains(self.now, other)
+                && self.then(*other).is_some_and(|it| it.object.id == id)
+        })
+    }
+
+    /// Returns the folder that a dropped database has chosen, if something else has it now.
+    pub(super) fn taken_folder(&self, database: &Namespace) -> Option<String> {
+        let url = folders::resolve(database.properties.get(databases::LOCATION)?).ok()?;
+        let warehouse = WAREHOUSES.get(self.now, &self.warehouse)?;
+        databases::obstacle(self.now, &warehouse, database, &url).map(|_| url)
+    }
+
+    /// Returns the reason why an unregistered or forgotten table of the moment stays away.
+    pub(super) fn way_back(&self, then: &Placed) -> String {
+        match removal::dropped(self.now, then.object.id) {
+            Some((_, left)) => format!(
+                "it was unregistered, and another catalog may have it now. If not, register {} \
+                 and restore again",
+                left.object.metadata.location
+            ),
+            None => format!(
+                "it was dropped, and its files were registered as another table. Copy its rows \
+                 from the moment, or register {} with overwrite",
+                newest(self.now, &then.object).metadata.location
+            ),
+        }
+    }
+
+    /// Leaves out the forgotten tables of a plan, with a warning if `warns`. Also warns of the
+    /// tables that come back into a folder of one that stays, as it does unless it `goes`.
+    pub(super) fn spare(&self, plan: &mut Plan, warns: bool, goes: impl Fn(u64) -> bool) {
+        let is_forgotten = |item: &mut Item| {
+            item.is_dropped
+                && item.obstacle.is_some()
+                && !DEFINITIONS.contains(self.now, &item.id())
+        };
+        let lost = Vec::from_iter(plan.items.extract_if(.., is_forgotten));
+        if !warns {
+            return;
+        }
+        plan.erased
+            .extend(lost.into_iter().map(|item| (item.now, item.obstacle.unwrap_or_default())));
+        for item in plan.items.iter().filter(|item| item.is_dropped) {
+            let folders = OWNERS.get(self.now, &item.id()).into_iter().flat_map(|it| it.folders);
+            let mut shared =
+                folders.filter(|one| !one.is_path() && !one.is_checked).map(|it| it.url);
+            let stays =
+                |id: &u64| Placed::live(self.now, self.warehouse, *id).is_some() && !goes(*id);
+            let url = shared.find(|url| {
+                owners::overlapping(self.now, Part::Locations, url, "").iter().any(stays)
+            });
+            plan.erased.extend(url.map(|url| {
+                let text = format!(
+                    "it shares its folder {url} with another table, and the users of each reach \
+                     the files of both. See quorate.warehouse_folders, and drop the other one"
+                );
+                (item.then.clone().unwrap_or_else(|| item.now.clone()), text)
+            }));
+        }
+    }
+}
