@@ -234,6 +234,7 @@ impl Change {
         }
         gate::granted(context, store, on, self.revoke.then_some(self.grantee))?;
         if new.privileges.is_empty() {
+            crate::iceberg::state::merge::keys::revoked(context, store, on);
             GRANTS.delete(store, &key);
             return Ok(());
         }

@@ -104,8 +104,9 @@ pub mod tag {
     pub const BATCHES: u8 = 142;
     pub const LAYERS: u8 = 143;
 
-    // The table in `iceberg/state/merge.rs`.
+    // The tables of `iceberg/state/merge.rs`.
     pub const MERGES: u8 = 144;
+    pub const REVOKED_BRANCHES: u8 = 157;
 
     // The table in `iceberg/state/publication.rs`.
     pub const LOCK_LEASES: u8 = 145;

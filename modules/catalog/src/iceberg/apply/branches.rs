@@ -16,6 +16,7 @@ use crate::iceberg::state::command::Swap;
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::maintenance::settings::Settings;
+use crate::iceberg::state::merge::keys::REVOKED;
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::{TAGS, Tag};
 use crate::iceberg::state::outcome::LIFETIME_US;
@@ -232,6 +233,7 @@ impl Change<'_> {
     pub(super) fn end_branch(&mut self, branch: &Branch) {
         self.end_life(branch, 0);
         BRANCHES.delete(self.store, &branch.key());
+        REVOKED.delete(self.store, &branch.id);
         grants::removal::begin(self.store, &branch.securable().content());
     }
 

@@ -93,7 +93,9 @@ impl<'a> Check<'a> {
             }
             tag::BINDINGS..=tag::DEPARTURES => self.row_of_rules(tag, stored, value),
             tag::WEBHOOKS => decoded_key::<String>(key).and(decoded::<Webhook>(value)).map(drop),
-            tag::CHANGE_WHOLES => decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop),
+            tag::CHANGE_WHOLES | tag::REVOKED_BRANCHES => {
+                decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop)
+            }
             tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<Run>(value)).map(drop),
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),

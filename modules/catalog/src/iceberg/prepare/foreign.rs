@@ -62,7 +62,7 @@ impl Scope<'_> {
 }
 
 /// Returns the folder of a file in normal form, as an engine finds it that follows `.` and `..`.
-fn folder_of(file: &str) -> Option<String> {
+pub(super) fn folder_of(file: &str) -> Option<String> {
     let file = file.split(['?', '#']).next()?;
     let (start, path) = file.split_at(file.find("://").map_or(0, |at| at + "://".len()));
     let mut parts = Vec::new();
@@ -74,5 +74,8 @@ fn folder_of(file: &str) -> Option<String> {
             _ => parts.push(part),
         }
     }
-    folders::resolve(&format!("{start}{}", parts.join("/"))).ok()
+    // A folder that no table could have lies in one that a table may have.
+    let url = format!("{start}{}", parts.join("/"));
+    let around = std::iter::successors(Some(&*url), |inner| Some(folders::parent(inner)));
+    around.take_while(|it| !it.is_empty()).find_map(|it| folders::resolve(it).ok())
 }

@@ -30,6 +30,7 @@ use crate::iceberg::state::moments::newest;
 use crate::iceberg::state::rules::Switches;
 use crate::iceberg::state::rules::rows::RULES;
 
+mod files;
 mod new;
 mod replay;
 
@@ -124,10 +125,17 @@ impl Graft<'_> {
         let switches = Switches::of(store, self.warehouse, NAMESPACES.get(store, &namespace));
         let is_checked = RULES.iter().any(|rule| rule.value_for(&switches, &properties).is_some());
         let has_moved = then.as_ref().zip(present).is_some_and(|(a, b)| a.metadata != b.metadata);
+        let inherited = then.map(|then| then.history.1);
+        let snapshots = self.fork.history.1.saturating_sub(inherited.unwrap_or(0));
         if !is_checked && !has_moved {
-            return 2;
+            // Each side has a document and a list.
+            let sides = 1 + usize::from(inherited.is_some());
+            return if snapshots == 0 {
+                2
+            } else {
+                2 * sides + snapshots.min(MANIFESTS_MAX) as usize
+            };
         }
-        let snapshots = self.fork.history.1.saturating_sub(then.map_or(0, |then| then.history.1));
         5 + (snapshots * MANIFESTS_PER_SNAPSHOT).min(MANIFESTS_MAX) as usize
     }
 }
@@ -232,9 +240,10 @@ impl Scope<'_> {
         }
         let Restored { document, needs, warnings, parts } =
             sides.merged(route, &now.metadata.location)?;
-        let scion = Scion { swap: None, documents, parts, warnings };
+        let mut scion = Scion { swap: None, documents, parts, warnings };
         let Some(mut new) = document else { return Ok(scion) };
         let change = RowChange { old: Some(&old), new: &new, lists: &scion.documents, ..place };
+        scion.warnings.extend(self.check_files(graft, &change)?);
         let findings = self.check_rows(&change)?;
         new.keep_documents(lake, || pinned(self.store, warehouse, now));
         // The document loses nothing, so no later tag can make the document wrong.

@@ -11,7 +11,7 @@ use crate::iceberg::apply;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches::Branch;
 use crate::iceberg::state::merge::plan::{Plan, Step};
-use crate::iceberg::state::merge::{Merge, Whole};
+use crate::iceberg::state::merge::{Merge, Whole, keys};
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::publication::Edit;
 use crate::iceberg::state::publication::layer::Layered;
@@ -50,7 +50,8 @@ impl Merger<'_> {
         if made.len() < steps.len() {
             return Err(too_large());
         }
-        let (edits, Tally { changed, warnings, left_out, .. }) = sum(steps, &made);
+        let (edits, Tally { changed, warnings, left_out, .. }) =
+            sum(steps, &made, self.warning(plan));
         let (merge, generation) = (Merge::of(self.branch, self.with_appends), generation(store));
         let (plan, warnings) = (plan.digest(), (warnings, left_out));
         let whole = Whole { merge, plan, edits, changed, warnings, generation };
@@ -75,7 +76,7 @@ impl Merger<'_> {
     pub fn next(
         &self,
         number: u64,
-        &Large { ref restore, cursor: from, .. }: &Large,
+        &Large { ref restore, cursor: from, tally: ref told, .. }: &Large,
         is_alone: bool,
     ) -> Result<Evaluation<LargeStep>, Refusal> {
         let store = self.scope.store;
@@ -101,7 +102,10 @@ impl Merger<'_> {
         };
         let writing = loop {
             plan.shorten(made.len());
-            let (edits, tally) = sum(&plan.steps, &made);
+            let warning = self
+                .warning(&plan)
+                .filter(|_| from.pass == Pass::Survey && told.warnings.is_empty());
+            let (edits, tally) = sum(&plan.steps, &made, warning);
             match attempt(Stage::Prepare { from, to: plan.next, edits, tally }) {
                 Err(why) if why.reason == Reason::TooLarge && made.len() > 1 => {
                     made.truncate(made.len() / 2);
@@ -110,6 +114,11 @@ impl Merger<'_> {
             }
         };
         Ok(Evaluation::Write(Writing { documents: self.documents(made), ..writing }))
+    }
+
+    /// Returns the warning about the merge as a whole.
+    pub fn warning(&self, plan: &Plan) -> Option<String> {
+        keys::warning((self.scope.context, self.scope.store), (self.warehouse, self.branch), plan)
     }
 
     fn step_size(&self) -> usize {
@@ -141,8 +150,8 @@ fn all_ready(steps: &[Step], made: Vec<Result<Ready, Refusal>>) -> Result<Vec<Re
 }
 
 /// Returns the edits and the findings of steps.
-fn sum(steps: &[Step], made: &[Ready]) -> (Vec<Edit>, Tally) {
-    let mut tally = Tally::default();
+fn sum(steps: &[Step], made: &[Ready], warning: Option<String>) -> (Vec<Edit>, Tally) {
+    let mut tally = Tally { warnings: Vec::from_iter(warning), ..Tally::default() };
     for (step, ready) in steps.iter().zip(made) {
         let count =
             if step.at.pass == Pass::Survey { &mut tally.found } else { &mut tally.prepared };

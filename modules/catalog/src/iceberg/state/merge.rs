@@ -19,6 +19,7 @@ use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::tag;
 
 pub mod edits;
+pub mod keys;
 pub mod plan;
 
 /// The publications that are merges, by number.

@@ -51,7 +51,7 @@ pub fn evaluate(merger: &Merger<'_>) -> Result<Evaluation<Whole>, Refusal> {
         Batch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
         Batch::Made(made) => made,
     };
-    let mut warnings = Vec::new();
+    let mut warnings = Vec::from_iter(merger.warning(&plan));
     if made.len() < plan.steps.len() {
         warnings.push("The merge is large. Rows without a verdict may have conflicts, too".into());
     }

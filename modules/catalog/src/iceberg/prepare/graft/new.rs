@@ -39,7 +39,9 @@ impl Scope<'_> {
             Metadata::Table(table) => {
                 *table = table.transplanted(graft.donor(), self.now_ms())?;
                 // The manifests are in the location on the branch.
-                findings = self.check_rows(&RowChange::creating(place, table, 1))?;
+                let change = RowChange::creating(place, table, 1);
+                scion.warnings.extend(self.check_files(graft, &change)?);
+                findings = self.check_rows(&change)?;
                 table.location = location;
                 scion.documents = empty_folders(&table.location);
             }

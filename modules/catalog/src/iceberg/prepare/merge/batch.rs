@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, Halt};
-use quorate_guest::ReadStore;
+use quorate_guest::{ReadStore, parts};
 
 use super::Merger;
 use crate::iceberg::apply::merge::rehearse;
@@ -18,6 +18,9 @@ use crate::iceberg::state::merge::plan::{Item, Step, Subject};
 use crate::iceberg::state::publication::{Deed, Edit};
 use crate::iceberg::state::restore::plan::parts::Pass;
 use crate::shared::draft::Draft;
+
+/// The size of the lists and manifests that several tables of a batch decode, in bytes.
+const MANIFEST_BYTES_MAX: u64 = 32 << 20;
 
 /// The result for one step.
 #[derive(Default)]
@@ -45,6 +48,8 @@ struct Load {
     /// The estimated number of reads, and the number of writes.
     reads: usize,
     writes: usize,
+    /// The size of the lists and manifests that the request has read.
+    bytes: u64,
     unread: BTreeSet<String>,
 }
 
@@ -61,7 +66,9 @@ impl Merger<'_> {
     /// Prepares the first of the steps, and at least one. `store` has the results of earlier steps.
     pub fn batch(&self, store: &dyn ReadStore, steps: &[Step]) -> Batch {
         let (mut draft, mut random) = (Draft::new(store), self.scope.random());
-        let (mut load, mut made) = (Load::default(), Vec::new());
+        let manifests = self.scope.documents.iter().filter(|one| one.location.ends_with(".avro"));
+        let bytes = manifests.filter_map(|one| parts::size(self.scope.store, &one.location)).sum();
+        let (mut load, mut made) = (Load { bytes, ..Load::default() }, Vec::new());
         for step in steps {
             let plain = || Ready { edits: edits::of(step, None), ..Ready::default() };
             let result = if let Some(why) = &step.conflict {
@@ -142,7 +149,8 @@ impl Merger<'_> {
         load.tables += 1;
         load.snapshots += in_lake + item.snapshots;
         load.reads += graft.reads(scope.store);
-        fits(load.tables == 1 || load.snapshots <= SNAPSHOTS_MAX && load.reads <= DOCUMENTS_MAX)?;
+        let is_light = load.snapshots <= SNAPSHOTS_MAX && load.bytes <= MANIFEST_BYTES_MAX;
+        fits(load.tables == 1 || is_light && load.reads <= DOCUMENTS_MAX)?;
         match scope.graft(&graft, random)? {
             Grafted::Conflict(why) => {
                 let message = format!("{why}. You can repeat the work on a new branch");

@@ -71,6 +71,11 @@ impl FullRule {
     }
 }
 
+/// Returns whether an unknown verdict refuses a change of a table with its `own` properties.
+pub fn is_strict(switches: &Switches<'_>, own: &Properties) -> bool {
+    UNKNOWN.setting(switches.value(own, UNKNOWN.property)).is_some_and(|it| !it.warns)
+}
+
 /// Returns a digest of the checks that tables inherit in a place, if any is on.
 pub fn inherited(switches: &Switches<'_>) -> Option<u64> {
     let none = Properties::new();

@@ -8,6 +8,7 @@ use super::*;
 
 mod backups;
 mod deletes;
+mod files;
 mod gates;
 mod parts;
 

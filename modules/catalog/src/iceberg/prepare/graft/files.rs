@@ -1,0 +1,257 @@
+//! Finds out in whose folders the files lie that a merge gives to a table.
+//!
+//! A merge copies no data. So whoever can write a file after the review can change the lake's rows,
+//! and the purge of another table or the end of another branch deletes the file.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_avro::lists;
+use quorate_avro::manifests::{self, DELETED};
+use quorate_sql::ObjectPrivilege;
+
+use self::homes::{Home, Homes};
+use super::{Graft, Stop};
+use crate::iceberg::format::appends::name_of;
+use crate::iceberg::format::metadata::{Error, Table};
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::short;
+use crate::iceberg::prepare::Scope;
+use crate::iceberg::prepare::rows::RowChange;
+use crate::iceberg::prepare::rows::shelf::{Shelf, file_name};
+use crate::iceberg::state::keys::NAMESPACES;
+use crate::iceberg::state::rules::Switches;
+use crate::iceberg::state::rules::rows::is_strict;
+
+mod homes;
+
+/// The number of new snapshots whose lists are read, and of those that they continue.
+const LISTS_MAX: usize = 32;
+const PARENTS_MAX: usize = 8;
+/// The number of manifests that are noted of these lists, and the length of a path in bytes.
+const MANIFESTS_MAX: usize = 256;
+const PATH_BYTES_MAX: usize = 2048;
+/// The number of manifests and files that are remembered as inherited, by their digests.
+const INHERITED_MAX: usize = 500_000;
+
+/// A list or a manifest.
+struct Source {
+    path: String,
+    bytes: Option<i64>,
+    /// True if a branch or tag of the table has it.
+    is_current: bool,
+}
+
+/// The files so far that are not in the table's own folders.
+#[derive(Default)]
+struct Found {
+    foreign: Option<String>,
+    /// The first file outside of all folders, and the number of these.
+    outside: Option<(String, u64)>,
+    /// The first reason why files are unknown. One about a branch or tag comes first.
+    doubt: Option<(String, bool)>,
+}
+
+impl Found {
+    fn add(&mut self, path: &str, home: Home, is_current: bool) {
+        match home {
+            Home::Own => {}
+            Home::Foreign => _ = self.foreign.get_or_insert_with(|| path.to_owned()),
+            Home::Nobody => self.outside.get_or_insert_with(|| (path.to_owned(), 0)).1 += 1,
+            Home::Unknown => self.doubt("they lie in too many other folders", is_current),
+        }
+    }
+
+    fn doubt(&mut self, why: &str, is_current: bool) {
+        if self.doubt.as_ref().is_none_or(|(_, known)| is_current && !known) {
+            self.doubt = Some((why.to_owned(), is_current));
+        }
+    }
+}
+
+impl Scope<'_> {
+    /// Checks the files of the snapshots that a change adds. Returns the warnings.
+    pub(super) fn check_files(
+        &self,
+        graft: &Graft<'_>,
+        change: &RowChange<'_>,
+    ) -> Result<Vec<String>, Stop> {
+        let mut found = Found::default();
+        let (lists, parents) = snapshots(change, &mut found)?;
+        if lists.is_empty() && found.doubt.is_none() {
+            return Ok(Vec::new());
+        }
+        let (shelf, homes) = (&mut Shelf::new(self, change), &mut Homes::new(self, graft));
+        homes.locations().for_each(|folder| shelf.allow(folder));
+        shelf.fetch(sized(&parents).chain(sized(&lists)))?;
+        let (new, mut gone) = difference(shelf, (&lists, &parents), &mut found);
+        shelf.fetch(sized(&new))?;
+        let mut inherited = BTreeSet::new();
+        let (mut all, mut has_others) = (Found::default(), false);
+        visit(shelf, &new, &mut all, |path, _, _| has_others |= homes.of(path) != Home::Own);
+        if has_others {
+            // A manifest that an engine has rewritten names the older files too.
+            gone.retain(|one| homes.of(&one.path) == Home::Own);
+            shelf.fetch(sized(&gone))?;
+            visit(shelf, &gone, &mut Found::default(), |path, _, _| {
+                inherited.extend((inherited.len() < INHERITED_MAX).then(|| name_of(path)));
+            });
+            visit(shelf, &new, &mut found, |path, is_current, found| {
+                if !inherited.contains(&name_of(path)) {
+                    found.add(path, homes.of(path), is_current);
+                }
+            });
+        }
+        all.doubt.into_iter().for_each(|(why, is_current)| found.doubt(&why, is_current));
+        lists
+            .iter()
+            .chain(&new)
+            .for_each(|it| found.add(&it.path, homes.of(&it.path), it.is_current));
+        Ok(self.verdict(graft, change, found)?)
+    }
+
+    fn verdict(
+        &self,
+        graft: &Graft<'_>,
+        change: &RowChange<'_>,
+        Found { foreign, outside, doubt }: Found,
+    ) -> Result<Vec<String>, Refusal> {
+        // The folders may contain the values of partitions.
+        let on = change.object.unwrap_or(graft.fork).securable(graft.warehouse.id);
+        let reads = change.object.is_none() || self.access().may(ObjectPrivilege::Select, on);
+        let shown = |path: &str| if reads { short(path) } else { file_name(path) };
+        if let Some(path) = foreign {
+            let message = format!(
+                "its new file {} lies in the folder of another table or branch, whose users can \
+                 still change or delete it. Write these rows into the table on a new branch",
+                shown(&path)
+            );
+            return Err(Refusal::new(Reason::Argument, message));
+        }
+        let outside = outside.map(|(path, count)| {
+            format!(
+                "{count} new files lie outside of the folders of all tables, such as {}. Whoever \
+                 can write there can change the table's rows",
+                shown(&path)
+            )
+        });
+        let Some((why, is_current)) = doubt else { return Ok(Vec::from_iter(outside)) };
+        let text = format!("the folders of some new files cannot be checked: {why}");
+        let switches = Switches::of(
+            self.store,
+            change.warehouse,
+            NAMESPACES.get(self.store, &change.namespace),
+        );
+        if is_current && is_strict(&switches, &change.old.unwrap_or(change.new).properties) {
+            let message = format!("rule.unknown-rows refuses the merge, because {text}");
+            return Err(Refusal::new(Reason::Forbidden, message));
+        }
+        Ok(outside.into_iter().chain([text]).collect())
+    }
+}
+
+fn sized(all: &[Source]) -> impl Iterator<Item = (&String, Option<i64>)> {
+    all.iter().map(|one| (&one.path, one.bytes))
+}
+
+/// Returns the lists that together have the files of all new snapshots, the heads first, and those
+/// of the older snapshots that these continue. An append has the files of its parent.
+fn snapshots(
+    change: &RowChange<'_>,
+    found: &mut Found,
+) -> Result<(Vec<Source>, Vec<Source>), Error> {
+    let RowChange { old, new, .. } = *change;
+    let ids = |table: &Table<'_>| BTreeSet::from_iter(table.snapshots.iter().map(|one| one.id));
+    let known = old.map(ids).unwrap_or_default();
+    let heads: BTreeSet<_> = new.refs.values().map(|one| one.snapshot_id).collect();
+    let (mut tips, mut continued, mut parents) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    for one in new.snapshots.iter().rev().filter(|one| !known.contains(&one.id)) {
+        let facts = one.facts()?;
+        if heads.contains(&one.id) || !continued.contains(&one.id) {
+            tips.push((one, heads.contains(&one.id)));
+        }
+        continued.extend(facts.parent().filter(|_| facts.operation() == "append"));
+        let parent = facts.parent().or(old.and_then(|old| old.current_snapshot_id));
+        parents.extend(parent.filter(|id| known.contains(id)));
+    }
+    tips.sort_by_key(|(one, is_head)| (Some(one.id) != new.current_snapshot_id, !is_head));
+    let mut lists = Vec::new();
+    for (one, is_current) in tips {
+        match one.list() {
+            None => found.doubt("a snapshot is encrypted, or has no manifest list", is_current),
+            Some(path) if lists.len() < LISTS_MAX => {
+                lists.push(Source { path, bytes: None, is_current })
+            }
+            Some(_) => found.doubt("the branch has too many snapshots", is_current),
+        }
+    }
+    let parents = parents.into_iter().filter_map(|id| new.list_of(id)).take(PARENTS_MAX);
+    Ok((lists, parents.map(|path| Source { path, bytes: None, is_current: false }).collect()))
+}
+
+/// Returns the manifests that only the new lists have, and those that some new list lacks.
+fn difference(
+    shelf: &mut Shelf<'_>,
+    (new, old): (&[Source], &[Source]),
+    found: &mut Found,
+) -> (Vec<Source>, Vec<Source>) {
+    let mut read = |list: &Source, each: &mut dyn FnMut(&lists::Entry)| {
+        shelf.decode(&list.path, |file, budget| {
+            lists::read(file, budget, |entry| {
+                each(entry);
+                Ok(())
+            })
+        })
+    };
+    let fits =
+        |all: &[Source], path: &str| all.len() < MANIFESTS_MAX && path.len() <= PATH_BYTES_MAX;
+    // The number of new lists with each older manifest. That of an unreadable list counts as new.
+    let mut older = BTreeMap::new();
+    for list in old {
+        _ = read(list, &mut |it| {
+            older.extend((older.len() < INHERITED_MAX).then(|| (name_of(&it.path), 0)))
+        });
+    }
+    let (mut added, mut gone) = (Vec::<Source>::new(), Vec::new());
+    for list @ &Source { is_current, .. } in new {
+        let result = read(list, &mut |entry| match older.get_mut(&name_of(&entry.path)) {
+            Some(count) => *count += 1,
+            None if added.iter().any(|one| one.path == entry.path) => {}
+            None if fits(&added, &entry.path) => {
+                added.push(Source { path: entry.path.clone(), bytes: entry.bytes, is_current });
+            }
+            None => found.doubt("the branch has too many new manifests", is_current),
+        });
+        result.unwrap_or_else(|why| found.doubt(&why, is_current));
+    }
+    for list in old.iter().filter(|_| older.values().any(|count| *count < new.len())) {
+        _ = read(list, &mut |entry| {
+            if older.get(&name_of(&entry.path)) < Some(&new.len()) && fits(&gone, &entry.path) {
+                gone.push(Source {
+                    path: entry.path.clone(),
+                    bytes: entry.bytes,
+                    is_current: false,
+                });
+            }
+        });
+    }
+    (added, gone)
+}
+
+/// Visits the live files in fetched manifests, whatever these say about their age and their rows.
+fn visit(
+    shelf: &mut Shelf<'_>,
+    all: &[Source],
+    found: &mut Found,
+    mut each: impl FnMut(&str, bool, &mut Found),
+) {
+    for &Source { ref path, is_current, .. } in all {
+        let read = shelf.decode(path, |content, budget| {
+            manifests::read(content, budget, &BTreeSet::new(), |file| {
+                if file.status != Some(DELETED) {
+                    each(&file.path, is_current, found);
+                }
+            })
+        });
+        read.unwrap_or_else(|why| found.doubt(&why, is_current));
+    }
+}
