@@ -15,7 +15,7 @@ use crate::iceberg::front::holds;
 use crate::iceberg::front::maintenance::{engines, parts};
 use crate::iceberg::front::merge;
 use crate::iceberg::front::restore::large::{self, Way};
-use crate::iceberg::front::rules::admission;
+use crate::iceberg::front::rules::{admission, doubts};
 use crate::iceberg::front::sql::rollback;
 use crate::iceberg::front::webhooks;
 use crate::iceberg::front::{branches, http, sql};
@@ -246,15 +246,19 @@ pub fn evaluate(
     }
     let (evaluation, mut seen) = (super::evaluate(scope, request)?, Observed::default());
     if let (Request::Text(text), Evaluation::Command(command)) = (request, &evaluation)
-        && let Some(warning) = hints::warning(scope, text, std::slice::from_ref(command))
+        && let warnings = hints::warnings(scope, text, std::slice::from_ref(command))
+        && !warnings.is_empty()
     {
-        let warned = |command| Batch { commands: vec![command], warnings: vec![warning] };
+        let warned = |command| Batch { commands: vec![command], warnings };
         return Ok(converted(evaluation, |command| of_batch(warned(command))));
     }
     if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
         &evaluation
     {
-        let warnings = admission::check(scope, command)?.warnings;
+        let mut warnings = admission::check(scope, command)?.warnings;
+        if matches!(request, Request::Text(_)) {
+            warnings.extend(doubts::of_action(&scope.access(), &command.action));
+        }
         if !warnings.is_empty() {
             let warned = |command| of_batch(Batch { commands: vec![command], warnings });
             return Ok(converted(evaluation, warned));

@@ -24,7 +24,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Batch
     let Some(parts) = place_grants(text).map_err(unparsed)? else { return Ok(None) };
     let mut batch =
         grants::evaluate_all(scope, parts).map_err(|why| hints::explained(scope, text, why))?;
-    batch.warnings.extend(hints::warning(scope, text, &batch.commands));
+    batch.warnings.extend(hints::warnings(scope, text, &batch.commands));
     let mut draft = Draft::new(scope.store);
     let reply = apply(scope.context, &mut draft, batch.clone())?;
     Ok(Some(match draft.is_unchanged() {

@@ -4,11 +4,12 @@
 
 use quorate_guest::{Evaluation, Failure, Listing, RelationName, Reply, Value, errors};
 use quorate_sql::{
-    CatalogStatement, CreateOf, DatabaseName, GrantTarget, ObjectName, Show, ShowTables,
-    catalog_statement, catalog_statement_in, place_grants, quote_ident, tokens,
+    CatalogStatement, CreateOf, DatabaseName, GrantTarget, ObjectName, ObjectPrivilege, Show,
+    ShowTables, catalog_statement, catalog_statement_in, place_grants, quote_ident, tokens,
 };
 
 use super::Command;
+use crate::iceberg::front::rules::doubts;
 use crate::iceberg::front::sql::names::namespace;
 use crate::iceberg::state::keys::{self, WAREHOUSES};
 use crate::iceberg::state::model::Warehouse;
@@ -18,6 +19,8 @@ use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Answer;
 use crate::starrocks;
 
+/// The number of objects of a `GRANT` among which a commit rule is sought.
+const GRANTED_MAX: usize = 64;
 /// The number of Iceberg catalogs that are searched for a hint.
 const CATALOGS_MAX: usize = 16;
 
@@ -34,6 +37,19 @@ fn general(scope: &Scope<'_>) -> Option<String> {
         "The statement went to {CATALOG}, which query engines do not see. For Iceberg tables, run \
          SET CATALOG {name} first"
     ))
+}
+
+/// Returns the warnings for a statement that stands for these commands.
+pub fn warnings(scope: &Scope<'_>, text: &str, commands: &[Command]) -> Vec<String> {
+    let granted = commands.iter().flat_map(|command| match command {
+        Command::Grant(it) if !it.revoke && it.privileges.has(ObjectPrivilege::Alter) => {
+            &it.objects[..]
+        }
+        _ => &[],
+    });
+    let exposed =
+        granted.take(GRANTED_MAX).find_map(|(on, _)| doubts::of_grant(&scope.access(), *on));
+    warning(scope, text, commands).into_iter().chain(exposed).collect()
 }
 
 /// Returns the warning for a statement that creates something in the internal catalog, or grants

@@ -1,12 +1,18 @@
 //! Notes who sets a rule of a table, view or database, so that it stops no restore of their work.
+//! Tells them if the rule is no obstacle to others.
 
 use quorate_sql::ObjectPrivilege;
 
 use super::Change;
+use crate::iceberg::state::branches;
 use crate::iceberg::state::given::given;
 use crate::iceberg::state::model::{Properties, Warehouse};
-use crate::iceberg::state::rules::{self, provenance};
-use crate::shared::grants::Securable;
+use crate::iceberg::state::rules::{self, Switches, provenance};
+use crate::shared::grants::{ObjectType, Securable};
+use crate::shared::keys::GRANTS;
+
+/// The number of grants on an object, and on each set with it, that are read for a warning.
+const GRANTS_MAX: usize = 256;
 
 impl Change<'_> {
     /// Takes in the new properties of a table, view or database.
@@ -24,6 +30,38 @@ impl Change<'_> {
             let is_given =
                 before.is_none() && given(warehouse).iter().any(|all| all.get(rule) == new);
             self.note_author(on, rule, new.is_some() && !is_given);
+            if let Some(branch) = branches::of(self.store, warehouse) {
+                // The ids of a branch's own objects follow its number.
+                self.notes.extend((provenance::id_of(on) < branch.number).then(|| {
+                    format!(
+                        "{rule} has no effect on a branch, and is not merged. Set it in the lake"
+                    )
+                }));
+            } else if let Some(new) = new.filter(|_| !is_given)
+                && Switches::above(self.store, warehouse, on).lacks(rule, new)
+            {
+                self.note_exposure(on, rule);
+            }
+        }
+    }
+
+    /// Warns if other users can end a new rule of a table, view or database.
+    pub(super) fn note_exposure(&mut self, on: Securable, rule: &str) {
+        let (store, caller) = (&*self.store, self.context.caller.id);
+        let has_others = |set: &Securable| {
+            let mut grants = GRANTS.scan_prefix(store, set).take(GRANTS_MAX);
+            grants.any(|((_, id), it)| id != caller && it.privileges.has(ObjectPrivilege::Alter))
+        };
+        let (kind, above) = match on.object_type {
+            ObjectType::Catalog => return,
+            ObjectType::Database => ("database", "the catalog"),
+            _ => ("table or view", "its database or the catalog"),
+        };
+        if on.sets().iter().any(has_others) {
+            self.notes.push(format!(
+                "Other users have ALTER on this {kind}, and so can end the commit rule {rule}. Put \
+                 a rule that must hold on {above}"
+            ));
         }
     }
 

@@ -28,7 +28,8 @@ const JUDGED_MAX: usize = 1000;
 /// The number of bindings on one object, and in one warehouse.
 const PLACE_BINDINGS_MAX: usize = 16;
 const WAREHOUSE_BINDINGS_MAX: usize = 1000;
-/// The action of a dropped binding in `quorate.changes`.
+/// The actions of a new and of a dropped binding in `quorate.changes`.
+const CREATE: &str = "create commit rule";
 const DROP: &str = "drop commit rule";
 /// The size of the settings of a binding, in bytes.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
@@ -209,7 +210,7 @@ impl Change<'_> {
             (Edit::Create { rule, warehouse, place, settings, warns }, None) => {
                 self.check_bindings(warehouse, place)?;
                 let new = Binding { rule, warehouse, place, settings, warns, user, changed };
-                ("create commit rule", new)
+                (CREATE, new)
             }
             (_, None) => {
                 let message = format!("Unknown commit rule '{name}'. See SHOW COMMIT RULES");
@@ -252,6 +253,9 @@ impl Change<'_> {
             _ => BINDINGS.put(self.store, &name, &binding),
         }
         self.note_author(found.on, &name, action != DROP);
+        if action == CREATE {
+            self.note_exposure(found.on, &name);
+        }
         let text = format!("USING {}{}", binding.rule, if binding.warns { " WARN" } else { "" });
         let rule = Some([name.as_str(), text.as_str()]);
         let who = (self.stamp, self.context.caller.name.as_str());

@@ -3,10 +3,12 @@
 use quorate_sql::is_catalog_property;
 use quorate_sql::limits::NEAR_CHARS_MAX;
 
+use crate::iceberg::format::maintenance::{SLIPS_MAX, is_near};
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::given::{for_tables, switches_on};
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
 use crate::iceberg::state::owners::databases::{LOCATION, is_folder};
+use crate::iceberg::state::rules;
 
 /// The maximum number of warnings about the properties of one statement, as in MySQL.
 const WARNINGS_MAX: usize = 64;
@@ -38,12 +40,36 @@ pub(super) fn of(action: &Action) -> Vec<String> {
 
 /// Returns the warning for a property of a database, table or view.
 fn inner(name: &str, value: &str) -> Option<String> {
-    Doubt::of(name, value, false).map(|doubt| doubt.warning(name))
+    misspelt_rule(name, value).or_else(|| Some(Doubt::of(name, value, false)?.warning(name)))
+}
+
+/// Returns the warning for a name that is almost that of a rule. An unknown name with the right
+/// beginning is refused.
+fn misspelt_rule(name: &str, value: &str) -> Option<String> {
+    let plain = name.trim().to_ascii_lowercase().replace(['_', ' '], "-");
+    let is_meant = |rule: &&str| {
+        let own = &rule[rules::PREFIX.len()..];
+        is_near(plain.as_bytes(), rule.as_bytes(), SLIPS_MAX)
+            || plain.ends_with(rule)
+            || own.contains('-') && plain == own
+    };
+    let advice = match rules::properties().find(is_meant) {
+        _ if name.starts_with(rules::PREFIX) || value.is_empty() => return None,
+        Some(rule) => format!("did you mean {rule}?"),
+        None if plain.starts_with("rules.") || plain.starts_with(rules::PREFIX) => {
+            format!("the commit rules are {}", Vec::from_iter(rules::properties()).join(", "))
+        }
+        None => return None,
+    };
+    let name: String = name.chars().take(NEAR_CHARS_MAX).collect();
+    Some(format!("Property '{name}' is kept but has no effect: {advice}"))
 }
 
 /// Returns the warning for a property of a catalog.
 fn outer(key: &str, value: &str) -> Option<String> {
-    if let Some(doubt) = Doubt::of(key, value, true) {
+    if let Some(warning) = misspelt_rule(for_tables(key).unwrap_or(key), value) {
+        return Some(warning);
+    } else if let Some(doubt) = Doubt::of(key, value, true) {
         return Some(doubt.warning(key));
     }
     let why = match for_tables(key) {

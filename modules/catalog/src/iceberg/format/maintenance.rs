@@ -22,7 +22,7 @@ pub const OF_CATALOG: [&str; 4] = [CLEAN_INTERVAL, SEARCH_INTERVAL, FILE_AGE, LO
 /// The properties that decide which snapshots expire.
 pub const OF_EXPIRY: [&str; 4] = [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE, LONGEST_PAUSE];
 /// The number of wrong letters up to which a name is taken for that of a setting.
-const SLIPS_MAX: usize = 2;
+pub(crate) const SLIPS_MAX: usize = 2;
 
 /// Returns the setting that a name spells or misspells.
 pub(crate) fn resembled(name: &str) -> Option<&'static str> {
@@ -36,7 +36,7 @@ pub(crate) fn resembled(name: &str) -> Option<&'static str> {
 
 /// Returns whether at most so many wrong, missing, extra or swapped letters make the difference.
 /// Each commit asks this many times, and the whole edit distance would cost more than the commit.
-fn is_near(name: &[u8], right: &[u8], slips: usize) -> bool {
+pub(crate) fn is_near(name: &[u8], right: &[u8], slips: usize) -> bool {
     if name.len().abs_diff(right.len()) > slips {
         return false;
     }

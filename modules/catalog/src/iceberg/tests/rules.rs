@@ -1,6 +1,7 @@
 //! Commit rules over HTTP.
 
 mod counts;
+mod doubts;
 mod trial;
 
 use quorate_guest::errors;

@@ -96,6 +96,11 @@ impl Term {
         short(&self.path.join("."))
     }
 
+    /// Returns whether the term is about this top-level column, or a field in it.
+    pub fn begins_with(&self, column: &str) -> bool {
+        self.path.first().is_some_and(|name| name.eq_ignore_ascii_case(column))
+    }
+
     /// Finds the column. The case of a name matters only if several columns would fit.
     pub fn field<'s>(&self, schema: &'s Schema) -> Option<&'s Field> {
         let (mut fields, mut found) = (&schema.fields[..], None);

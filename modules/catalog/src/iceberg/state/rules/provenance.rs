@@ -32,7 +32,8 @@ pub struct Provenance {
 }
 versioned!(struct Provenance { 1 = { arrived, authors } });
 
-fn id_of(on: Securable) -> u64 {
+/// Returns the id of a catalog, database, table or view.
+pub fn id_of(on: Securable) -> u64 {
     match on.object_type {
         ObjectType::Catalog => on.catalog,
         ObjectType::Database => on.database,

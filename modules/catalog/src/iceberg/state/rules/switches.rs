@@ -9,8 +9,9 @@ use super::{FULL_RULES, OFF, PREFIX, is_weaker, lineage, switches_in, unknown};
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::iceberg::state::keys::NAMESPACES;
 use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
-use crate::shared::grants::{Access, Securable};
+use crate::shared::grants::{Access, ObjectType, Securable};
 
 /// The namespaces around a table or namespace, the nearest first, and their warehouse.
 pub struct Switches<'a> {
@@ -22,6 +23,20 @@ impl<'a> Switches<'a> {
     /// Reads the switches for something in a namespace, or directly in the warehouse.
     pub fn of(store: &dyn ReadStore, warehouse: &'a Warehouse, inner: Option<Namespace>) -> Self {
         Self { warehouse, namespaces: lineage(store, inner) }
+    }
+
+    /// Reads the switches around a namespace, table or view.
+    pub(crate) fn above(store: &dyn ReadStore, warehouse: &'a Warehouse, on: Securable) -> Self {
+        let mut switches = Self::of(store, warehouse, NAMESPACES.get(store, &on.database));
+        switches
+            .namespaces
+            .retain(|it| on.object_type != ObjectType::Database || it.id != on.database);
+        switches
+    }
+
+    /// Returns whether a value of a rule forbids something that is allowed here.
+    pub(crate) fn lacks(&self, property: &str, value: &str) -> bool {
+        is_weaker(property, self.value(&Properties::new(), property), Some(value))
     }
 
     /// Returns the nearest namespace with the rules that it inherits among its properties.

@@ -1,0 +1,229 @@
+//! Warnings for a statement after which a rule does less than it seems to. They come from the
+//! evaluation, which looks at the tables below the rule.
+
+use quorate_guest::ReadStore;
+use quorate_sql::RuleUse;
+
+use crate::iceberg::format::metadata::{Schema, columns};
+use crate::iceberg::format::names::dotted;
+use crate::iceberg::format::rows::condition::{Term, parse};
+use crate::iceberg::state::command::Action;
+use crate::iceberg::state::given::for_tables;
+use crate::iceberg::state::keys::{
+    self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSES,
+};
+use crate::iceberg::state::model::{Definition, Kind, Namespace, Properties, Warehouse};
+use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Edit};
+use crate::iceberg::state::rules::rows::{ROWS, STATISTICS};
+use crate::iceberg::state::rules::structures::STRUCTURES;
+use crate::iceberg::state::rules::{self, Switches, expression};
+use crate::shared::grants::{ALL, Access, ObjectType, Securable};
+
+/// The number of databases, tables and views that a statement looks at, and the size of their
+/// columns and properties in bytes.
+const VISITED_MAX: usize = 1000;
+const VISITED_BYTES_MAX: usize = 2 << 20;
+/// The number of terms of one condition that get a warning.
+const TERMS_MAX: usize = 8;
+
+/// A database, table or view that the caller sees.
+struct Seen {
+    id: u64,
+    on: Securable,
+    name: String,
+    definition: Definition,
+}
+
+/// The first databases, tables and views in a catalog or database.
+#[derive(Default)]
+struct Content {
+    all: Vec<Seen>,
+    is_cut: bool,
+}
+
+impl Content {
+    fn of(access: &Access<'_>, warehouse: u64, top: u64) -> Self {
+        let (store, mut content, mut places) = (access.store, Self::default(), vec![top]);
+        let (mut count, mut bytes) = (0, 0);
+        while let Some(place) = places.pop() {
+            let levels = NAMESPACES.get(store, &place).map(|it| it.levels).unwrap_or_default();
+            let objects = OBJECT_NAMES.scan_prefix(store, &place).map(|(key, it)| {
+                (it.id, Securable::object(warehouse, place, it.kind, it.id), key.2)
+            });
+            let nested = NAMESPACE_NAMES.scan_prefix(store, &(warehouse, place));
+            let nested = nested.map(|(key, id)| (id, Securable::database(warehouse, id), key.2));
+            for (id, on, name) in objects.chain(nested) {
+                count += 1;
+                if count > VISITED_MAX || bytes > VISITED_BYTES_MAX {
+                    return Self { is_cut: true, ..content };
+                } else if !access.sees(on) {
+                    content.is_cut = true;
+                    continue;
+                }
+                places.extend((on.object_type == ObjectType::Database).then_some(id));
+                let seen = Seen::of(store, (id, on), dotted(&levels, Some(&name)));
+                let Definition { columns, properties, .. } = &seen.definition;
+                bytes += columns::bytes(columns);
+                bytes += properties.iter().map(|(name, it)| name.len() + it.len()).sum::<usize>();
+                content.all.push(seen);
+            }
+        }
+        content
+    }
+
+    /// Returns the warnings for the terms of a condition that fit no table.
+    fn misfits(&self, store: &dyn ReadStore, key: &str, condition: &str) -> Vec<String> {
+        let terms = parse(condition.strip_prefix("warn:").unwrap_or(condition)).unwrap_or_default();
+        let mut open: Vec<(Term, Option<String>)> =
+            terms.into_iter().map(|it| (it, None)).collect();
+        let mut tables = self.all.iter().filter(|it| it.on.object_type == Kind::Table.into());
+        while let Some(table) = tables.next().filter(|_| !open.is_empty()) {
+            let schema = STRUCTURES.get(store, &table.id).and_then(|it| it.schema);
+            let schema = schema.and_then(|text| Schema::parse(&text).ok());
+            open.retain_mut(|(term, misfit)| match schema.as_ref().map(|it| term.field(it)) {
+                None => table.definition.columns.iter().all(|it| !term.begins_with(&it.name)),
+                Some(None) => true,
+                Some(Some(field)) => term.test(field).map_err(|why| *misfit = Some(why)).is_err(),
+            });
+        }
+        let among = if self.is_cut { " among those that were examined" } else { "" };
+        let texts = open.into_iter().map(|(term, misfit)| match misfit {
+            Some(why) => format!("A term of {key} fits no table{among}: {why}"),
+            None => format!(
+                "A term of {key} checks nothing yet: no table has the column {}{among}. Correct \
+                 the name, unless such a table is still to come",
+                term.column()
+            ),
+        });
+        let mut texts = Vec::from_iter(texts);
+        texts.dedup();
+        texts.truncate(TERMS_MAX);
+        texts
+    }
+
+    /// Returns the warning if something below keeps an exception from a new value of a rule.
+    fn exception(&self, rule: &str, value: &str) -> Option<String> {
+        let is_weaker = |it: &&Seen| {
+            let own = it.definition.properties.get(rule);
+            own.is_some_and(|own| rules::is_weaker(rule, Some(own), Some(value)))
+        };
+        let Seen { name, .. } = self.all.iter().find(is_weaker)?;
+        Some(format!(
+            "{name} has a weaker value of {rule}, and the nearest value counts. Change it there, \
+             unless the exception is meant"
+        ))
+    }
+}
+
+impl Seen {
+    fn of(store: &dyn ReadStore, (id, on): (u64, Securable), name: String) -> Self {
+        let properties = || NAMESPACES.get(store, &id).map(|it| it.properties).unwrap_or_default();
+        let of_database = || Definition { properties: properties(), ..Definition::default() };
+        Self { id, on, name, definition: DEFINITIONS.get(store, &id).unwrap_or_else(of_database) }
+    }
+
+    /// Returns the switches around it.
+    fn switches<'w>(&self, store: &dyn ReadStore, warehouse: &'w Warehouse) -> Switches<'w> {
+        Switches::above(store, warehouse, self.on)
+    }
+
+    /// Returns a rule that holds only because of its own properties or bindings.
+    fn own_rule(&self, store: &dyn ReadStore, warehouse: &Warehouse) -> Option<String> {
+        let own = &self.definition.properties;
+        let mut set = rules::properties().filter_map(|rule| Some((rule, own.get(rule)?)));
+        let found = set.find(|(rule, value)| self.switches(store, warehouse).lacks(rule, value));
+        found
+            .map(|(rule, _)| rule.to_owned())
+            .or_else(|| BY_PLACE.first(store, &(warehouse.id, self.id)))
+    }
+}
+
+/// Returns the warnings for the command of a statement.
+pub(crate) fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
+    let store = access.store;
+    let (set, place) = match action {
+        Action::CreateWarehouse { properties, .. } | Action::CreateNamespace { properties, .. } => {
+            (properties, None)
+        }
+        Action::AlterWarehouse { warehouse, set }
+        | Action::AmendWarehouse { warehouse, set, .. } => {
+            (set, Some((warehouse.id, warehouse.id)))
+        }
+        Action::SetProperties { namespace, set, .. } => {
+            let found = keys::live_namespace(store, *namespace);
+            (set, found.map(|Namespace { warehouse, id, .. }| (warehouse, id)))
+        }
+        Action::Bind { name, edit } => return Vec::from_iter(of_binding(access, name, edit)),
+        _ => return Vec::new(),
+    };
+    let name = |key: &'_ String| for_tables(key).unwrap_or(key).to_owned();
+    let set = Vec::from_iter(set.iter().filter(|(key, _)| name(key).starts_with(rules::PREFIX)));
+    let place = place.filter(|_| !set.is_empty());
+    let content =
+        place.map(|(warehouse, top)| Content::of(access, warehouse, top)).unwrap_or_default();
+    let mut warnings = Vec::new();
+    for (key, value) in set {
+        if name(key) == ROWS.property {
+            warnings.extend(content.misfits(store, key, value));
+        }
+        warnings.extend(content.exception(key, value));
+    }
+    warnings
+}
+
+/// Returns the warning for an expression that waits for statistics which no table gives.
+fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String> {
+    let (store, old) = (access.store, BINDINGS.get(access.store, name));
+    let (rule, settings, warehouse, id) = match (edit, &old) {
+        (Edit::Create { rule, settings, warehouse, place, .. }, _) => {
+            (rule, settings, *warehouse, *place)
+        }
+        (Edit::Alter { rule, settings, .. }, Some(old)) => {
+            (rule.as_ref().unwrap_or(&old.rule), settings, old.warehouse, old.place)
+        }
+        _ => return None,
+    };
+    settings
+        .get(RuleUse::CHECK)
+        .filter(|text| rule == expression::RULE && text.contains("new_rows"))?;
+    let (at, warehouse) =
+        (bindings::locate(store, warehouse, id)?, WAREHOUSES.get(store, &warehouse)?);
+    let place = Seen::of(store, (id, at.on), String::new());
+    let switches = place.switches(store, &warehouse);
+    let is_on = |own: &Properties| STATISTICS.value_for(&switches, own).is_some();
+    let below = || Content::of(access, warehouse.id, id).all;
+    (!is_on(&place.definition.properties)
+        && !below().iter().any(|it| is_on(&it.definition.properties)))
+    .then(|| {
+        format!(
+            "Commit rule {name} sees no rows: new_rows is null until you set '{}' = 'on' for {}",
+            STATISTICS.property,
+            at.full_name()
+        )
+    })
+}
+
+/// Returns the warning for a `GRANT` of `ALTER` that lets its grantee end a rule.
+pub(crate) fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
+    let (store, warehouse) = (access.store, WAREHOUSES.get(access.store, &on.catalog)?);
+    let id = match on.object_type {
+        ObjectType::Catalog => return None,
+        ObjectType::Database => on.database,
+        _ => on.object,
+    };
+    let all = match (id, on.database) {
+        (ALL, ALL) => Content::of(access, warehouse.id, warehouse.id).all,
+        (ALL, database) => Content::of(access, warehouse.id, database).all,
+        _ => {
+            let at = bindings::locate(store, warehouse.id, id).filter(|_| access.sees(on))?;
+            vec![Seen::of(store, (id, on), dotted(&at.levels, at.name.as_deref()))]
+        }
+    };
+    all.iter().filter(|it| it.on.sets().contains(&on)).find_map(|it| {
+        let (rule, name) = (it.own_rule(store, &warehouse)?, &it.name);
+        Some(format!(
+            "With ALTER on {name}, the grantee can end its commit rule {rule}. Put a rule that \
+             must hold on a database around it or on the catalog"
+        ))
+    })
+}
