@@ -242,8 +242,8 @@ class History:
                     self.forget_other_histories(uuid)
 
     def erase(self, name):
-        for known in self.model.erase(name):
-            self.cluster.once(f"ERASE TABLE lake.db.{known} FROM HISTORY")
+        self.model.erase(name)
+        self.cluster.once(f"ERASE TABLE lake.db.{name} FROM HISTORY")
 
     def discard(self, table):
         """Removes a ruined table, without the others that were dropped under its name."""

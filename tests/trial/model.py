@@ -31,7 +31,7 @@ class Table(NamedTuple):
     name: str
     rows: frozenset
     format: int
-    # A table that leaves the catalog and is registered again gets a new entry, with the same UUID.
+    # A table that a restored cluster lacks is registered as a new entry, with the same UUID.
     entry: str = ""
 
     def holding(self, rows):
@@ -105,8 +105,6 @@ class Model:
         self.own_folders = {}
         # For each table that was registered, the moments and backups with another history of it.
         self.registered = {}
-        # UUID and last name of each dropped table that was registered again.
-        self.aliases = []
         # The tables that have no promise any more, with the exception; None after ERASE.
         self.ruined = {}
         # The tables that had lost files before their ERASE, by an engine or by an earlier cluster.
@@ -136,7 +134,6 @@ class Model:
         self.excepted[exception] += 1
 
     def erase(self, name):
-        """Returns the names under which the catalog has the erased tables."""
         gone = [table.uuid for table in self.dropped.values() if table.name == name]
         self.damaged |= self.ruined.keys() & gone
         self.ruined = dict.fromkeys(gone) | self.ruined
@@ -144,7 +141,6 @@ class Model:
         self.moments = [one._replace(tables=without(one.tables, *gone)) for one in self.moments]
         for key, (life, base, tables) in self.branches.items():
             self.branches[key] = Branch(life, without(base, *gone), without(tables, *gone))
-        return [name, *(alias for uuid, alias in self.aliases if uuid in gone)]
 
 
 def without(items, *keys):

@@ -65,10 +65,9 @@ def register_again(history):
     """A table is dropped, and comes back with the same name, UUID and metadata file."""
     table, model, alias = history.table(), history.model, history.fresh("former")
     read_everywhere(history)
-    # Moments keep the dropped table. Under a name of its own, no ERASE of another table hits it.
+    # Other dropped tables may have had its name.
     history.cluster.once(f"ALTER TABLE lake.db.{table.name} RENAME {alias}")
     insist(f"DROP TABLE IF EXISTS lake.db.{alias}")
-    model.aliases.append((table.uuid, alias))
     # Maintenance may have committed since the last load.
     dropped = insist(f"SELECT * FROM quorate.warehouse_tables WHERE Name = 'lake.db.{alias}'")
     if not dropped:
@@ -81,7 +80,6 @@ def register_again(history):
             send(history.frontend, "POST", "lake/namespaces/db/register", json=body)
 
     persist(register)
-    model.adopt(model.having(table._replace(entry=alias)))
     model.change_history(table.uuid)
     write_at(history, history.frontend + 1, table.uuid)
     read_everywhere(history)

@@ -187,7 +187,8 @@ def register(history, table, version):
         ended.check_returncode()
 
     persist(command)
-    model.adopt(model.having(table._replace(name=name, entry=known.entry if known else name)))
+    earlier = known or model.dropped.get(table.uuid)
+    model.adopt(model.having(table._replace(name=name, entry=earlier.entry if earlier else name)))
     model.change_history(table.uuid)
     if table.uuid in model.own_folders:
         history.cluster.once(f"ALTER TABLE lake.db.{name} EXECUTE own_folders()")

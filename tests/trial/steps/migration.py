@@ -20,9 +20,7 @@ from steps.cluster import read_version
 def unregister(history: History, table: Table) -> str:
     """Returns the last metadata file of the table."""
     alias, key = history.fresh("former"), {"Idempotency-Key": str(uuid.uuid4())}
-    # Moments keep the table. Under a name of its own, no ERASE of another table hits it.
     history.cluster.once(f"ALTER TABLE lake.db.{table.name} RENAME {alias}")
-    history.model.aliases.append((table.uuid, alias))
     path = f"{history.db.path}/{alias}/unregister"
     return persist(lambda: send(history.frontend, "POST", path, headers=key))["metadata-location"]
 
@@ -78,7 +76,7 @@ def leave_and_return(history: History) -> None:
     clean_all(history)
     read_elsewhere(history, table, file)
     import_list(history, table.name, file)
-    model.adopt(model.having(table._replace(entry=history.fresh("entry"))))
+    model.adopt(model.having(table))
     model.change_history(table.uuid)
     if table.uuid in model.own_folders:
         insist(f"ALTER TABLE lake.db.{table.name} EXECUTE own_folders()")

@@ -77,8 +77,8 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Returns the findings on the rows of a table that moves under the checks of `switches`, unless
-    /// these rows need no verdict now.
+    /// Returns the findings on the rows of a table that moves under the checks of `switches`,
+    /// unless these rows need no verdict now.
     fn findings_on(
         &self,
         table: &Object,

@@ -3,10 +3,13 @@
 
 use super::{Change, Place};
 use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::format::rows::{Findings, Verdict};
 use crate::iceberg::state::keys::{self, OBJECTS};
-use crate::iceberg::state::model::Object;
+use crate::iceberg::state::model::{Kind, Object};
 use crate::iceberg::state::removal::RECOVERABLE_US;
+use crate::iceberg::state::rules::json::Further;
 use crate::iceberg::state::rules::portrait::{DEPARTURES, Portrait};
+use crate::iceberg::state::rules::rows::ROWS;
 use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches, bindings};
 
 /// The number of databases with rules that one table or view has left.
@@ -101,7 +104,12 @@ impl Change<'_> {
             ..FullCase::of(self.store, operation, (&warehouse, object), side)
         };
         let totals = [before, &after].map(|it| it.totals[..].try_into().unwrap_or_default());
-        self.hearing.borrow_mut().judge.further.totals = Some(totals);
+        let condition = ROWS.value_for(&switches, &after.definition.properties);
+        let lost = condition
+            .filter(|_| new.kind == Kind::Table)
+            .and_then(|it| before.lost_column(&after, it));
+        let rows = lost.map(|name| Findings { rows: Verdict::lost(&name), ..Findings::default() });
+        self.hearing.borrow_mut().judge.further = Further { totals: Some(totals), rows };
         self.hear(&case, (&switches, None))
     }
 }

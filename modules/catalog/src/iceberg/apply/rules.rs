@@ -51,7 +51,7 @@ pub(super) struct Hearing {
     pub is_exempt: bool,
     /// True while each objection is a warning.
     pub only_warns: bool,
-    /// True if the evaluation tries the command, and may read the rows of a moving table afterwards.
+    /// True if the evaluation tries the command, before it reads the rows of a moving table.
     pub is_rehearsal: bool,
     /// The findings on the table that a merge moves next.
     pub inspected: Option<Findings>,

@@ -22,6 +22,14 @@ pub enum Verdict {
 codec!(enum Verdict { 0 = Holds, 1 = Unknown(why), 2 = Broken(why) });
 
 impl Verdict {
+    /// Returns the verdict on a table that loses a column which its condition names.
+    pub fn lost(column: &str) -> Self {
+        Self::Broken(format!(
+            "the condition names column {column}. Change the condition before you drop or rename \
+             the column, or in the same commit"
+        ))
+    }
+
     /// Takes in the verdict on further rows or conditions. The first of the worst verdicts stays.
     pub fn add(&mut self, other: Self) {
         if matches!((&*self, &other), (Self::Holds, _) | (Self::Unknown(_), Self::Broken(_))) {

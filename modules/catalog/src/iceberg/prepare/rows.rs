@@ -191,13 +191,7 @@ fn keeps_columns(
     let is_lost = |term: &&Term| {
         id(term, old).is_some_and(|had| checked.contains(&had) && id(term, new) != Some(had))
     };
-    next_terms.iter().find(is_lost).map_or(Verdict::Holds, |term| {
-        Verdict::Broken(format!(
-            "the condition names column {}. Change the condition before you drop or rename the \
-             column, or in the same commit",
-            term.column()
-        ))
-    })
+    next_terms.iter().find(is_lost).map_or(Verdict::Holds, |term| Verdict::lost(&term.column()))
 }
 
 /// Returns the columns whose older rows need no check when a table gets the schema `new`: the

@@ -128,9 +128,10 @@ impl Scope<'_> {
             return Err(Refusal::new(Reason::Argument, message));
         }
         let outside = outside.map(|(path, count)| {
+            let files = if count == 1 { "file lies" } else { "files lie" };
             format!(
-                "{count} new files lie outside of the folders of all tables, such as {}. Whoever \
-                 can write there can change the table's rows",
+                "{count} new {files} outside of the folders of all tables, first {}. Whoever can \
+                 write there can change the table's rows",
                 shown(&path)
             )
         });

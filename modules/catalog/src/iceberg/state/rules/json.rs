@@ -48,7 +48,7 @@ pub(crate) struct Author<'a> {
 pub(crate) struct Further {
     /// The totals of `main` before and after a change that is no commit.
     pub totals: Option<[data::Totals; 2]>,
-    /// The findings on the rows of a table that moves under other checks.
+    /// The findings on a table that moves under other checks, or replaces another one.
     pub rows: Option<Findings>,
 }
 

@@ -14,7 +14,8 @@ use super::structures::STRUCTURES;
 use crate::iceberg::format::metadata::annex::RefList;
 use crate::iceberg::format::metadata::evidence::{Evidence, Move};
 use crate::iceberg::format::metadata::structure::Structure;
-use crate::iceberg::format::metadata::{Column, Effects, Extent, Summary};
+use crate::iceberg::format::metadata::{Column, Effects, Extent, Schema, Summary};
+use crate::iceberg::format::rows::condition::{Term, parse};
 use crate::iceberg::format::rows::short;
 use crate::iceberg::state::history::notes::BRANCHES;
 use crate::iceberg::state::keys::DEFINITIONS;
@@ -75,6 +76,18 @@ impl Portrait {
         let (moves, before) = (self.moves(new), Some(before));
         summary.carry(&Evidence { moves, before, ..Evidence::default() });
         summary
+    }
+
+    /// Returns a column that a condition for rows names, and that `new` has lost.
+    pub fn lost_column(&self, new: &Self, condition: &str) -> Option<String> {
+        let [old, new] = [self, new].map(|side| {
+            let schema = side.structure.schema.as_deref().and_then(|it| Schema::parse(it).ok());
+            move |term: &Term| match &schema {
+                Some(schema) => term.field(schema).is_some(),
+                None => side.definition.columns.iter().any(|it| term.begins_with(&it.name)),
+            }
+        });
+        parse(condition).ok()?.iter().find(|term| old(term) && !new(term)).map(Term::column)
     }
 
     /// Returns the branches and tags that differ, unless a side has too many of them.

@@ -9,7 +9,7 @@ use crate::iceberg::state::branches::Branched;
 use crate::iceberg::state::keys::{FOLDER_OWNERS, OWNERS};
 use crate::iceberg::state::owners::{self, Folder, Part};
 
-/// The number of searches in the index of folders for one table. One serves a whole tree of folders.
+/// The number of searches in the index of folders for one table. One serves a tree of folders.
 const SEARCHES_MAX: usize = 256;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -116,6 +116,16 @@ fn equal_columns_are_no_change_of_the_schema() {
 }
 
 #[test]
+fn a_replacement_keeps_the_columns_that_a_check_of_rows_names() {
+    let mut client = branched();
+    run(&mut client, "ALTER DATABASE lake.shop SET ('rule.rows' = 'name IS NOT NULL AND x > 0')");
+    run(&mut client, REBUILD);
+    assert_refused(&mut client, errors::RULE_VIOLATED, "the condition names column name");
+    run(&mut client, &REBUILD.replace("id BIGINT", "Name STRING"));
+    merge_all(&mut client);
+}
+
+#[test]
 fn a_view_in_the_place_of_a_table_loses_its_rows() {
     let mut client = branched();
     run(&mut client, &format!("{NO_LOSS}; DROP TABLE @.shop.orders"));
