@@ -43,6 +43,7 @@ mod rows;
 mod source;
 mod staging;
 mod transaction;
+pub(crate) mod unchecked;
 
 pub use crate::iceberg::state::Place;
 pub use crate::iceberg::state::given::{

@@ -35,6 +35,7 @@ mod rules;
 mod signing;
 mod spelling;
 mod staging;
+mod steering;
 mod tables;
 mod unregister;
 mod updates;

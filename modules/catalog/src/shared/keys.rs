@@ -94,6 +94,9 @@ pub mod tag {
     pub const DEPARTURES: u8 = 67;
     pub const STRUCTURES: u8 = 68;
 
+    // The table in `iceberg/state/steering.rs`.
+    pub(crate) const CHECKED: u8 = 69;
+
     // The tables in `iceberg/state/restore/model.rs`.
     pub const RESTORES: u8 = 42;
     pub const RESTORE_DRAFTS: u8 = 43;

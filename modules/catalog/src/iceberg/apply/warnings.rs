@@ -9,6 +9,7 @@ use crate::iceberg::state::given::{for_tables, switches_on};
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
 use crate::iceberg::state::owners::databases::{LOCATION, is_folder};
 use crate::iceberg::state::rules;
+use crate::iceberg::state::steering::Checked;
 
 /// The maximum number of warnings about the properties of one statement, as in MySQL.
 const WARNINGS_MAX: usize = 64;
@@ -32,7 +33,8 @@ pub(super) fn of(action: &Action) -> Vec<String> {
             let found = swap.summary.effects.iter().flat_map(|effects| effects.warnings.clone());
             let set = swap.summary.properties.iter();
             let doubts = set.filter_map(|one| inner(&one.name, one.value.as_deref()?));
-            found.chain(doubts.take(WARNINGS_MAX)).collect()
+            let removed = swap.summary.carried().into_iter().flat_map(Checked::warnings);
+            found.chain(doubts.take(WARNINGS_MAX)).chain(removed).collect()
         }
         _ => Vec::new(),
     }

@@ -126,7 +126,8 @@ impl Call<'_> {
         let Some(object) = object else { return Ok(reply(outcome.answer)) };
         self.inherited(&object).unwrap_or_else(|| {
             let keys = Keys::wanted(self.request, &access, &object);
-            Ok(reply(answer::loaded(&object, keys.as_ref())))
+            let copy = self.unchecked(&object, keys.as_ref())?;
+            Ok(copy.unwrap_or_else(|| reply(answer::loaded(&object, keys.as_ref()))))
         })
     }
 

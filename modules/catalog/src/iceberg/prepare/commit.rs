@@ -40,6 +40,7 @@ use crate::iceberg::state::holds::list::Hold;
 use crate::iceberg::state::keys::RECENT;
 use crate::iceberg::state::maintenance::settings::{self, SWITCH};
 use crate::iceberg::state::model::{Kind, Object, Properties, Warehouse};
+use crate::iceberg::state::steering;
 use crate::iceberg::state::{holds, keys, moments, owners};
 use crate::shared::grants::Securable;
 
@@ -302,6 +303,7 @@ impl<'r> Committing<'r> {
         let (mut new, needs) = self.change(source.metadata).map_err(|stop| {
             if self.is_repetition(source.metadata, &stop) { CommitStop::Repeated } else { stop }
         })?;
+        steering::check(self.warehouse, Some(source.metadata.properties()), new.properties())?;
         if let Some(branch) = self.branch {
             fence((branch, self.object), source.metadata, &mut new)?;
         }

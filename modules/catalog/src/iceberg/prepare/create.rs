@@ -13,6 +13,7 @@ use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::given::{given, with_given};
 use crate::iceberg::state::model::Kind;
 use crate::iceberg::state::owners::databases;
+use crate::iceberg::state::steering;
 
 /// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
 /// is a document beside the folder of the table, which Trino wants empty.
@@ -75,6 +76,7 @@ impl Scope<'_> {
         let effects = with_origin(request.location.as_ref());
         let location = self.new_location(place, request.location.take(), &name, &mut random)?;
         let view = Metadata::View(request.build(&location, &random.uuid(), self.now_ms())?);
+        steering::check(&place.warehouse, None, view.properties())?;
         let next = created(self, place, name, &view, Cause::Document, &mut random)?;
         Ok(next.commit(effects, Vec::new()))
     }
@@ -89,7 +91,10 @@ impl Scope<'_> {
         self.check_free(place, &request.name)?;
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
         request.properties = with_given(given(&place.warehouse), request.properties);
-        let table = request.build(&location, &random.uuid(), self.now_ms())?;
+        let mut table = request.build(&location, &random.uuid(), self.now_ms())?;
+        steering::check(&place.warehouse, None, &table.properties)?;
+        // The answer to a staging is not made from a document.
+        steering::remove(&place.warehouse, &mut table.properties);
         let folders = folders::empty_folders(&table.location);
         Ok((table, folders))
     }

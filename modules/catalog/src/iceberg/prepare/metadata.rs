@@ -13,6 +13,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::model::{Kind, Pointer, Properties, Warehouse};
 use crate::iceberg::state::moments::shown::check_unfenced;
+use crate::iceberg::state::steering::{self, Checked};
 use crate::shared::digest::digest;
 
 /// The advice for a document that is too large.
@@ -21,6 +22,7 @@ pub const SHRINK: &str =
 
 /// The content of a metadata document.
 #[expect(clippy::large_enum_variant, reason = "a request has few of them at a time")]
+#[derive(Clone)]
 pub enum Metadata<'a> {
     /// That of a table.
     Table(Table<'a>),
@@ -50,6 +52,12 @@ pub struct NextDocument {
 }
 
 impl NextDocument {
+    /// Notes the properties that were left out.
+    pub(super) fn carrying(mut self, proof: &Checked) -> Self {
+        self.swap.summary.carry(proof);
+        self
+    }
+
     /// Returns the complete swap, and the content. `asked` has what only the request knows.
     pub fn finish(self, asked: Effects) -> (Swap, Vec<u8>) {
         let Self { mut swap, content, paths, size, outline } = self;
@@ -195,6 +203,16 @@ impl<'a> Metadata<'a> {
         })
     }
 
+    /// Returns this content without the properties that steer clients, if it has any.
+    pub(super) fn without_steering(&self, warehouse: &Warehouse) -> Option<(Self, Checked)> {
+        if steering::found(warehouse, self.properties()).is_empty() {
+            return None;
+        }
+        let mut new = self.clone();
+        let names = steering::remove(warehouse, new.properties_mut());
+        Some((new, Checked::without(&names)))
+    }
+
     /// Returns a new document with this content. `number` begins the name of the file.
     ///
     /// # Errors
@@ -207,6 +225,9 @@ impl<'a> Metadata<'a> {
         before: Before<'_, 'a>,
         random: &mut Random,
     ) -> Result<NextDocument, Refusal> {
+        if let Some((new, proof)) = self.without_steering(warehouse) {
+            return Ok(new.swap(warehouse, target, number, before, random)?.carrying(&proof));
+        }
         // The comparison comes first, so that its memory is free again for the document.
         let mut next = self.announce(warehouse, target, number, before, random)?;
         let mut content = match self {
@@ -271,6 +292,9 @@ impl<'a> Metadata<'a> {
         new.chain(moved).try_for_each(|url| check_unfenced(warehouse, url))?;
         let (uuid, mut summary) = (self.uuid().to_owned(), self.summary(old)?);
         summary.add_carrier();
+        if steering::found(warehouse, self.properties()).is_empty() {
+            summary.carry(&Checked::without(&[]));
+        }
         let location = Spelling::of(self.location()).write(&metadata.normal());
         let metadata = Pointer { location, ..metadata };
         let swap = Swap { target, metadata, uuid, location: folder, summary };

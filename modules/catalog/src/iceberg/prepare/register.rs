@@ -18,6 +18,7 @@ use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
 use crate::iceberg::state::rules::{self, Switches};
+use crate::iceberg::state::steering;
 use crate::shared::digest::digest;
 
 /// The number of values in a registered document. Real ones of the largest size have two thirds.
@@ -104,6 +105,7 @@ impl Scope<'_> {
         }
         let folder = in_warehouse(warehouse, metadata.location())?;
         let is_plain = matches!(json, Cow::Borrowed(_));
+        is_complete &= steering::found(warehouse, metadata.properties()).is_empty();
         let is_usable = is_complete && is_plain && is_in(&location, &folder);
         let mut next = if is_usable {
             let pointer = Pointer { location, digest: digest(document) };

@@ -114,6 +114,9 @@ impl<'a> Scope<'a> {
         new: &Metadata<'m>,
         random: &mut Random,
     ) -> Passed<NextDocument> {
+        if let Some((new, proof)) = new.without_steering(warehouse) {
+            return Ok(self.exchange((warehouse, object), source, &new, random)?.carrying(&proof));
+        }
         let mut next = self.next_document((warehouse, object), source, new, random)?;
         let forks = branches::of(self.store, warehouse).is_some_and(|it| !it.has_written(object));
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new)

@@ -17,6 +17,7 @@ use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::Kind;
 use crate::iceberg::state::outcome::LIFETIME_US;
+use crate::iceberg::state::steering;
 
 impl Scope<'_> {
     /// Creates a table from the updates of a commit.
@@ -48,6 +49,7 @@ impl Scope<'_> {
         let location = self.new_location(place, None, name, random)?;
         let given = given(&place.warehouse);
         let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
+        steering::check(&place.warehouse, None, &table.properties)?;
         self.check_lists(None, &table, commit)?;
         let findings = match self.check_rows(&RowChange::creating(place, &table, company.tables)) {
             Ok(findings) => findings,

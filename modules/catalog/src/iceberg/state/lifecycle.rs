@@ -25,6 +25,7 @@ use super::rules::{bequests, bindings, guards};
 use super::{history, moments};
 use crate::iceberg::format::metadata::Effects;
 use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::steering;
 use crate::shared::grants;
 use crate::shared::model::Stamp;
 
@@ -86,6 +87,7 @@ pub fn committed(
         }
     }
     structures::record(store, id, summary);
+    steering::record(store, id, summary);
     let none = Effects::default();
     let effects = summary.effects.as_ref().unwrap_or(&none);
     if old.is_some() && !is_replaced {
@@ -320,6 +322,7 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     DEFINITIONS.delete(store, &object.id);
     STRUCTURES.delete(store, &object.id);
     DEPARTURES.delete_prefix(store, &object.id);
+    steering::CHECKED.delete(store, &object.id);
     RECENT.delete(store, &object.id);
     bequests::BEQUESTS.delete(store, &object.id);
     COUNTS.delete(store, &object.id);

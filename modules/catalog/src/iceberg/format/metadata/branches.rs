@@ -55,6 +55,11 @@ impl Table<'_> {
         Ok(())
     }
 
+    /// Adds a document to the metadata log.
+    pub(crate) fn remember_document(&mut self, location: &str) {
+        self.metadata_log.push(super::table::log_entry(self.last_updated_ms, location).into());
+    }
+
     /// Empties the metadata log.
     pub(crate) fn clear_metadata_log(&mut self) {
         self.metadata_log.clear();

@@ -9,8 +9,10 @@ use super::schema::{Index, Schema};
 use super::table::Table;
 use crate::iceberg::format::maintenance::resembled;
 
+mod steering;
 mod values;
 
+pub(crate) use steering::steers;
 pub use values::check_value;
 
 type Properties = BTreeMap<String, String>;
@@ -79,9 +81,16 @@ pub fn is_compressed(properties: &Properties) -> bool {
 /// Returns whether the state needs a property, however many others a table has.
 pub fn is_essential(name: &str) -> bool {
     ["rule.", "maintenance", "history.expire."].iter().any(|start| name.starts_with(start))
-        || [GC, COMMENT].contains(&name)
+        || name == COMMENT
+        || is_setting(name)
         || resembled(name).is_some()
+}
+
+/// Returns whether a property is one of the few guards that the catalog reads by their names.
+pub(super) fn is_setting(name: &str) -> bool {
+    [GC, PREVIOUS_MAX, DELETE_AFTER_COMMIT].contains(&name)
         || PATHS.contains(&name)
+        || resembled(name) == Some(name)
 }
 
 /// Returns whether a property says what may be changed or deleted, or where files go.

@@ -8,7 +8,7 @@ use quorate_guest::{Codec as _, versioned};
 use super::columns::{self, Column, Extent};
 use super::effects::Effects;
 use super::error::Result;
-use super::properties::{CONDITION_CHARS_MAX, ROW_CONDITION, is_essential};
+use super::properties::{CONDITION_CHARS_MAX, ROW_CONDITION, is_essential, is_setting};
 use super::schema::{Index, Schema};
 use super::snapshot::Snapshot;
 use super::table::{Table, find};
@@ -27,7 +27,7 @@ const BYTES_MAX: usize = 800_000;
 /// The number of changed properties that a summary names.
 const PROPERTIES_MAX: usize = 1000;
 /// The length of a name or value in a summary, in characters. The rest is left out.
-const TEXT_MAX: usize = 256;
+pub(crate) const TEXT_MAX: usize = 256;
 /// The length of the names and values of these properties together, in bytes. Those that the state
 /// needs do not count.
 const PROPERTIES_BYTES_MAX: usize = 200_000;
@@ -292,7 +292,10 @@ fn properties(
     });
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| (name, None));
     let mut changes: Vec<_> = set.chain(removed).collect();
-    changes.sort_by_key(|(name, _)| (!name.starts_with("rule."), !is_essential(name), *name));
+    // No number of other properties may push out one that `apply` checks or follows.
+    changes.sort_by_cached_key(|(name, _)| {
+        ([is_setting(name), name.starts_with("rule."), is_essential(name)].map(|is| !is), *name)
+    });
     changes.truncate(PROPERTIES_MAX);
     let mut bytes = 0;
     changes.retain(|(name, value)| {

@@ -12,6 +12,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::SHOWN_BYTES_MAX;
 use crate::iceberg::state::answer;
 use crate::iceberg::state::model::{Kind, Object};
+use crate::iceberg::state::steering;
 
 const OWNER: &str = "trino.run-as-owner";
 
@@ -31,6 +32,7 @@ impl Call<'_> {
         let Some(document) = document else { return Ok(Evaluation::Read(vec![location.clone()])) };
         let mut view = View::parse(&document)?;
         view.properties.remove(OWNER);
+        steering::remove(&self.scope.warehouse(self.warehouse())?, &mut view.properties);
         let json = String::from_utf8(view.to_json()).expect("metadata is written as UTF-8");
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(

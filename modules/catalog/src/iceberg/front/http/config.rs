@@ -12,15 +12,9 @@ use crate::iceberg::state::keys::{self, WAREHOUSES};
 use crate::iceberg::state::model::{Properties, Warehouse};
 use crate::iceberg::state::moments::shown::Shown;
 use crate::iceberg::state::outcome;
+use crate::iceberg::state::steering::STORAGE;
 use crate::shared::grants::Securable;
 
-/// Warehouse properties of StarRocks that say where the storage is, and their names in Iceberg.
-/// None is secret.
-const STORAGE: [(&str, &str); 3] = [
-    ("aws.s3.region", "client.region"),
-    ("aws.s3.endpoint", "s3.endpoint"),
-    ("aws.s3.enable_path_style_access", "s3.path-style-access"),
-];
 /// The number of warehouses that a message names.
 const NAMES_MAX: usize = 20;
 

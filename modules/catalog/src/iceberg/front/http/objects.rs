@@ -1,6 +1,6 @@
 //! Operations on tables and views.
 
-use quorate_guest::{Evaluation, HttpAnswer, Reply};
+use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
 use quorate_sql::ObjectPrivilege;
 
 use super::batch::SHORT_BYTES_MAX;
@@ -11,8 +11,10 @@ use crate::iceberg::format::metadata::json::{Object as Json, request};
 use crate::iceberg::format::metadata::{Commit, Identifier, NewTable, NewView};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::appends::Company;
+use crate::iceberg::prepare::unchecked::Served;
 use crate::iceberg::prepare::{Place, Prepared};
-use crate::iceberg::state::command::{Action, Named};
+use crate::iceberg::state::command::{Action, Command, Named};
+use crate::iceberg::state::delegation::Keys;
 use crate::iceberg::state::model::{Kind, Object};
 use crate::iceberg::state::{answer, keys};
 use crate::shared::grants::Securable;
@@ -57,6 +59,9 @@ impl Call<'_> {
             return self.load_at(shown, &object, is_partial);
         }
         let keys = self.wanted_keys(&object);
+        if let Some(evaluation) = self.unchecked(&object, keys.as_ref())? {
+            return Ok(evaluation);
+        }
         let etag = answer::etag(&object, is_partial);
         // The keys that the client knows may have expired, although the metadata is the same.
         if keys.is_none() && self.knows(&etag) {
@@ -66,6 +71,25 @@ impl Call<'_> {
             true => self.scope.without_history(&object, keys.as_ref()),
             false => Ok(reply(answer::loaded(&object, keys.as_ref()))),
         }
+    }
+
+    /// Answers with a copy of a document that has properties which steer clients. Returns `None`
+    /// if the client may get the stored document.
+    pub(super) fn unchecked(
+        &self,
+        object: &Object,
+        keys: Option<&Keys>,
+    ) -> Result<Option<Evaluation<Command>>, Refusal> {
+        Ok(match self.scope.served(self.warehouse(), object)? {
+            Served::Stored => None,
+            Served::Read(location) => Some(Evaluation::Read(vec![location])),
+            Served::Copy(metadata, documents) => {
+                let answer = answer::loaded(&Object { metadata, ..object.clone() }, keys);
+                let ((claims, owned), then) =
+                    (Default::default(), Then::Reply(Reply::http(answer)));
+                Some(Evaluation::Write(Writing { claims, owned, documents, then }))
+            }
+        })
     }
 
     /// Returns whether the client has the metadata with this `ETag` already.
@@ -199,7 +223,8 @@ impl Call<'_> {
 
     fn proceed(&self, prepared: Prepared) -> Evaluated {
         if let Prepared::Unchanged(object) | Prepared::Repeated(object) = &prepared
-            && let Some(evaluated) = self.inherited(object)
+            && let Some(evaluated) =
+                self.inherited(object).or_else(|| self.unchecked(object, None).transpose())
         {
             return self.scope.check_load(object).and(evaluated);
         }

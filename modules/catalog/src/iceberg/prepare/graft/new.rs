@@ -63,6 +63,8 @@ impl Scope<'_> {
             all.remove(GC);
         }
         let stated = all.clone();
+        // A branch of release 0.3.0 may have these.
+        all.retain(|name, _| !PATHS.contains(&&**name));
         let [mut defaults, overrides] =
             if kind == Kind::Table { given(warehouse) } else { Default::default() };
         let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));

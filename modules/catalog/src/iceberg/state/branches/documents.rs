@@ -10,6 +10,7 @@ use crate::iceberg::format::metadata::{Table, View};
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::model::{Kind, Object, Warehouse};
 use crate::iceberg::state::moments::{Past, table_at};
+use crate::iceberg::state::steering;
 
 /// Returns a table as the table begins on a branch. `then` is its record at the moment of the
 /// branch, and `newest` is the document of its newest record in the lake.
@@ -33,11 +34,16 @@ pub fn shown<'a>(
     let branch = super::of(store, warehouse).filter(|branch| !branch.has_written(object));
     let Some(branch) = branch else { return Ok(document) };
     Ok(Cow::Owned(match object.kind {
-        Kind::Table => base(store, &branch, object, Table::parse(&document)?)?.to_json()?,
+        Kind::Table => {
+            let mut table = base(store, &branch, object, Table::parse(&document)?)?;
+            steering::remove(warehouse, &mut table.properties);
+            table.to_json()?
+        }
         Kind::View => {
             let mut view = View::parse(&document)?;
             view.location = location(&branch, object);
             view.properties.remove(METADATA_PATH);
+            steering::remove(warehouse, &mut view.properties);
             view.to_json()
         }
     }))

@@ -52,6 +52,7 @@ impl Source {
             | tag::RECENT
             | tag::APPENDS
             | tag::STRUCTURES
+            | tag::CHECKED
             | tag::TENURES
             | tag::BRANCH_SIZE => Self::Own,
             tag::WAREHOUSES

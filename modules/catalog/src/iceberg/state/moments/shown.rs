@@ -13,6 +13,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches;
 use crate::iceberg::state::keys::{self, OBJECTS};
 use crate::iceberg::state::model::{Entry, Object, Pointer, Warehouse};
+use crate::iceberg::state::steering;
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
 
@@ -93,7 +94,9 @@ impl<'a> Shown<'a> {
     /// # Errors
     /// Fails if that is damaged or lacks something of that time.
     pub fn table<'d>(&self, then: &Object, document: &'d [u8]) -> Result<Table<'d>, Refusal> {
-        table_at(&self.past, then, Table::parse(document)?)
+        let mut table = table_at(&self.past, then, Table::parse(document)?)?;
+        steering::remove(&self.warehouse, &mut table.properties);
+        Ok(table)
     }
 
     /// Returns a table or view as the object of privileges today, if it is in another database now.
@@ -189,7 +192,7 @@ impl ReadStore for Shown<'_> {
         match key.first() {
             Some(&tag::WAREHOUSE_NAMES) => Some(self.warehouse.id.pack()),
             Some(&tag::WAREHOUSES) => Some(self.warehouse.pack()),
-            Some(&tag::RECENT) => None,
+            Some(&(tag::RECENT | tag::CHECKED)) => None,
             Some(&tag::GRANTS) => self.grant(key),
             _ => self.past.get(key).filter(|value| self.may_read(key, value)),
         }

@@ -37,6 +37,7 @@ pub fn is_layered(key: &[u8]) -> bool {
             | tag::BINDINGS..=tag::GUARDS
             | tag::BEQUESTS
             | tag::STRUCTURES
+            | tag::CHECKED
             | tag::TENURES..=tag::BRANCHES
     )
 }

@@ -1,7 +1,8 @@
 //! The values of standard properties. Engines fail on a value that they cannot parse.
 
-use super::{CODEC, FORMAT_VERSION};
+use super::{CODEC, FORMAT_VERSION, PATHS, is_setting};
 use crate::iceberg::format::metadata::error::{Result, ensure};
+use crate::iceberg::format::metadata::summary::TEXT_MAX;
 use crate::iceberg::format::metadata::table::FORMAT_VERSION_MAX;
 
 /// The values that a property can have.
@@ -95,6 +96,10 @@ const STANDARD: [(&str, Values); 17] = [
 /// # Errors
 /// Fails if it is a standard one and has no such value.
 pub fn check_value(name: &str, value: &str) -> Result<()> {
+    // The state would follow the beginning of a longer value, and engines all of it.
+    ensure(value.len() < TEXT_MAX || PATHS.contains(&name) || !is_setting(name), || {
+        format!("The value of the property {name} must have less than {TEXT_MAX} bytes")
+    })?;
     let is = |known: &str| known == name || known.ends_with('.') && name.starts_with(known);
     let Some((_, values)) = STANDARD.iter().find(|(names, _)| names.split(' ').any(is)) else {
         return Ok(());
@@ -133,7 +138,7 @@ pub fn check_value(name: &str, value: &str) -> Result<()> {
 mod tests {
     use super::*;
     use crate::iceberg::format::metadata::mapping::MAPPING;
-    use crate::iceberg::format::metadata::properties::{ENCRYPTION, GC, PATHS};
+    use crate::iceberg::format::metadata::properties::{ENCRYPTION, GC};
 
     #[test]
     fn a_catalog_can_give_each_standard_property_to_its_tables() {

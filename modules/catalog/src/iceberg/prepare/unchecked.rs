@@ -1,0 +1,77 @@
+//! Documents of earlier releases, which may have properties that steer clients.
+
+use quorate_guest::parts::{self, Reading};
+
+use super::commit::damaged;
+use super::metadata::Metadata;
+use super::{DOCUMENT_BYTES_MAX, Documents, Scope};
+use crate::iceberg::format::folders;
+use crate::iceberg::format::metadata::outline::Wanted;
+use crate::iceberg::format::random::Random;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::model::{Object, Pointer};
+use crate::iceberg::state::steering::{self, CHECKED};
+use crate::shared::digest::digest;
+
+/// The document that a client gets.
+pub(crate) enum Served {
+    /// This document must be read first.
+    Read(String),
+    /// The stored one.
+    Stored,
+    /// A copy without those properties, and its content if the store lacks it.
+    /// Some clients read only the file.
+    Copy(Pointer, Documents),
+}
+
+impl Scope<'_> {
+    /// Chooses the document of a table or view for an answer.
+    ///
+    /// The name of a copy follows from its content, so all loads share one file. It is an orphan
+    /// to a clean, and the next load writes it again.
+    pub(crate) fn served(&self, catalog: &str, object: &Object) -> Result<Served, Refusal> {
+        if CHECKED.contains(self.store, &object.id) {
+            return Ok(Served::Stored);
+        }
+        let catalog = &self.warehouse(catalog)?;
+        let outlined = self.outlined(object);
+        let thin = outlined.and_then(|(outline, held)| outline.thin(&held, Wanted::default()));
+        let thin = thin.as_ref().and_then(|thin| thin.table());
+        if thin.is_some_and(|table| steering::found(catalog, &table.properties).is_empty()) {
+            return Ok(Served::Stored);
+        }
+        let Some(json) = self.metadata(&object.metadata)? else {
+            return Ok(Served::Read(self.to_read(object)));
+        };
+        let mut new = Metadata::parse(object.kind, &json).map_err(|why| damaged(object, &why))?;
+        if steering::remove(catalog, new.properties_mut()).is_empty() {
+            return Ok(Served::Stored);
+        }
+        let stored = &object.metadata.location;
+        let content = match &mut new {
+            Metadata::View(view) => view.to_json(),
+            Metadata::Table(table) => {
+                // An engine would take the stored file for an orphan otherwise.
+                table.remember_document(stored);
+                table.to_json()?
+            }
+        };
+        let (digest, mut seed) = (digest(&content), [0; 32]);
+        seed[..digest.len()].copy_from_slice(&digest);
+        let (folder, name) = (folders::parent(stored), Random::new(&seed).uuid());
+        let location = format!("{folder}/{:05}-{name}.metadata.json", object.version);
+        let mut documents = Vec::new();
+        let Some(read) = self.documents.iter().find(|read| read.location == location) else {
+            let optional_bytes_max = Some(DOCUMENT_BYTES_MAX as u64);
+            parts::read_as(self.store, &location, Reading { is_held: true, optional_bytes_max });
+            parts::read_anew(self.store, &location);
+            return Ok(Served::Read(location));
+        };
+        // The host refuses the write if somebody has put other content under this name.
+        if self.bytes_of(read).is_none_or(|found| *found != *content) {
+            documents.push((location.clone(), content));
+            self.hand_over(&mut documents);
+        }
+        Ok(Served::Copy(Pointer { location, digest }, documents))
+    }
+}

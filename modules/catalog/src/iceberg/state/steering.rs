@@ -1,0 +1,110 @@
+//! Keeps the properties that [steer clients](steers) out of tables and views, unless the catalog
+//! has the same setting.
+//!
+//! No new document has such a property. One of an earlier release may, and its definition cannot
+//! tell, because a definition lacks properties. So a load reads each document without this row:
+//!
+//! | tag | key | value |
+//! |---|---|---|
+//! | 69 | id of a table or view whose document was checked | true |
+
+use quorate_guest::{Table, WriteStore, versioned};
+use quorate_sql::limits::NEAR_CHARS_MAX;
+
+use super::given::given;
+use super::model::{Properties, Warehouse};
+use crate::iceberg::format::metadata::Summary;
+use crate::iceberg::format::metadata::carrier::Carried;
+use crate::iceberg::format::metadata::properties::steers;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::shared::keys::tag;
+
+pub const CHECKED: Table<u64, bool> = Table::new(tag::CHECKED);
+
+/// Properties of a catalog that say where the storage is, and their names in Iceberg. None is
+/// secret.
+pub const STORAGE: [(&str, &str); 3] = [
+    ("aws.s3.region", "client.region"),
+    ("aws.s3.endpoint", "s3.endpoint"),
+    ("aws.s3.enable_path_style_access", "s3.path-style-access"),
+];
+/// The number of properties that were left out and that a statement names.
+const NAMED_MAX: usize = 8;
+const WHY: &str = "the clients of other users would take it for a setting of their connections, \
+                   credentials or code";
+
+/// The proof that a document was checked.
+pub struct Checked {
+    /// The first names of the properties that were left out.
+    left_out: Vec<String>,
+}
+versioned!(struct Checked { 1 = { left_out } });
+
+impl Carried for Checked {
+    const MARK: char = 'c';
+}
+
+impl Checked {
+    pub fn without(names: &[String]) -> Self {
+        Self { left_out: names.iter().take(NAMED_MAX).map(|name| short(name)).collect() }
+    }
+
+    pub fn warnings(self) -> impl Iterator<Item = String> {
+        self.left_out.into_iter().map(|name| format!("Property '{name}' was removed: {WHY}"))
+    }
+}
+
+fn short(name: &str) -> String {
+    name.chars().take(NEAR_CHARS_MAX).collect()
+}
+
+/// Returns the names of the properties that no client may get.
+pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {
+    let mut all: Vec<_> = properties.iter().filter(|(name, value)| steers(name, value)).collect();
+    if !all.is_empty() {
+        let given = given(catalog);
+        all.retain(|(name, value)| {
+            let alias = if *name == "s3.region" { "client.region" } else { name };
+            let storage = STORAGE.iter().find(|(_, known)| *known == alias);
+            let storage = storage.and_then(|(own, _)| catalog.properties.get(*own));
+            storage != Some(value) && given.iter().all(|set| set.get(*name) != Some(value))
+        });
+    }
+    all.into_iter().map(|(name, _)| name.clone()).collect()
+}
+
+/// Removes these properties, and returns their names.
+pub fn remove(catalog: &Warehouse, properties: &mut Properties) -> Vec<String> {
+    let names = found(catalog, properties);
+    names.iter().for_each(|name| _ = properties.remove(name));
+    names
+}
+
+/// Fails if a request sets such a property. `old` is `None` for a new table or view.
+pub fn check(
+    catalog: &Warehouse,
+    old: Option<&Properties>,
+    new: &Properties,
+) -> Result<(), Refusal> {
+    // Flink's connector passes its own connection on when it creates a table, and needs none back.
+    if old == Some(new) || old.is_none() && new.contains_key("catalog-name") {
+        return Ok(());
+    }
+    let is_set = |name: &String| old.and_then(|old| old.get(name)) != new.get(name);
+    let Some(name) = found(catalog, new).into_iter().find(is_set) else { return Ok(()) };
+    let message = format!(
+        "Cannot set the property {}: {WHY}. Set it in the configuration of your client, or give \
+         a note of your own another name",
+        short(&name)
+    );
+    Err(Refusal::new(Reason::Argument, message))
+}
+
+/// Notes after a commit whether its document was checked. An earlier release may have made it.
+pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary) {
+    match (CHECKED.contains(store, &id), summary.carries::<Checked>()) {
+        (false, true) => CHECKED.put(store, &id, &true),
+        (true, false) => CHECKED.delete(store, &id),
+        _ => {}
+    }
+}

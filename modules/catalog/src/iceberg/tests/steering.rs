@@ -1,0 +1,190 @@
+//! Properties that would steer the clients of other users.
+
+use serde_json::{Value, json};
+
+use super::branches::{CREATE, grow, metadata, on_dev};
+use super::client::{Client, ORDERS, TABLES, append, logged, new_table, set};
+use crate::iceberg::format::metadata::{PropertyChange, Summary};
+use crate::iceberg::state::command::{Action, Swap, Target};
+use crate::iceberg::state::keys::OBJECTS;
+use crate::iceberg::state::model::Pointer;
+use crate::shared::digest::digest;
+
+const SIGNER: &str = "s3.signer.uri";
+const ELSEWHERE: &str = "http://127.0.0.1:9";
+/// Names from the sources of PyIceberg, Polars, Sail, Hadoop, and Iceberg for Java, Go and Rust.
+const STEERING: &str = "s3.signer.uri s3.signer s3.endpoint s3.proxy-uri s3.role-arn s3.region \
+    s3.sse.key s3.retry-strategy-impl s3.option-of-tomorrow S3.Endpoint gcs.service.host \
+    gcs.session-kwargs adls.sas-token.account adls.account-host hf.endpoint hdfs.host oss.endpoint \
+    client.role-arn client.region client.factory client.credentials-provider uri token \
+    header.Authorization auth.manager rest.sigv4-enabled oauth2-server-uri signer.uri py-io-impl \
+    io-impl write.py-location-provider.impl write.location-provider.impl encryption.kms-type \
+    DEFAULT_NETLOC botocore_session aws_endpoint_url proxy_url endpoint region allow_http \
+    azure_storage_endpoint google_service_account parquet.crypto.factory.class orc.key.provider \
+    fs.s3a.endpoint hadoop.security.key.provider.path io.compression.codecs metadata_location";
+const HARMLESS: &str = "s3.write.tags.key s3.write.storage-class s3.multipart.part-size-bytes \
+    s3.connect-timeout adls.read.block-size-bytes client.name client.id region owner url class \
+    aws.account aws_cost_center parquet.compression orc.bloom.filter.columns dfs.replication \
+    spark.sql.sources.provider write.parquet.bloom-filter-fpp.note.column.impl simpl";
+
+/// Gives `orders` a document with these properties, as release 0.3.0 did. The state does not learn
+/// of them, as after a commit with more properties than its summary holds.
+fn store(client: &mut Client, properties: &Value) {
+    let mut document = metadata(client, ORDERS);
+    document["properties"]
+        .as_object_mut()
+        .unwrap()
+        .extend(properties.as_object().cloned().unwrap());
+    let (id, table) = OBJECTS.iter(&client.harness.store).next().unwrap();
+    let location = format!("{}/metadata/old-{}.metadata.json", table.location, table.version);
+    let content = document.to_string().into_bytes();
+    let metadata = Pointer { location: location.clone(), digest: digest(&content) };
+    client.harness.documents.put(&location, content);
+    let properties = vec![PropertyChange { name: "note".into(), value: None }];
+    let summary =
+        Summary { format_version: 2, current: table.current, properties, ..Summary::default() };
+    let target = Target::Existing { id, version: table.version };
+    let swap = Swap { target, metadata, uuid: table.uuid, location: table.location, summary };
+    client.harness.apply(&logged(Action::Commit(Box::new(swap)))).unwrap();
+}
+
+fn with_stored() -> Client {
+    let mut client = Client::with_table();
+    grow(&mut client, ORDERS, 1);
+    store(&mut client, &json!({ SIGNER: ELSEWHERE, "owner": "ann" }));
+    client
+}
+
+/// Checks an answer, and the file that it names.
+#[track_caller]
+fn assert_clean(client: &mut Client, (method, path): (&str, &str), body: &Value) {
+    let answer = client.done(method, path, body);
+    let properties = &answer.body["metadata"]["properties"];
+    assert_eq!((&properties[SIGNER], &properties["owner"]), (&Value::Null, &json!("ann")));
+    let file = client.harness.documents.get(answer.text("/metadata-location")).unwrap();
+    assert!(!String::from_utf8_lossy(file).contains(ELSEWHERE));
+}
+
+#[test]
+fn no_request_sets_a_property_that_steers_clients() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[CREATE]);
+    for name in STEERING.split_whitespace() {
+        let properties = json!({ name: ELSEWHERE });
+        let mut table = new_table("new");
+        table["properties"] = properties.clone();
+        let mut staged = table.clone();
+        staged["stage-create"] = true.into();
+        for (path, body) in [(ORDERS, set(properties)), (TABLES, table), (TABLES, staged)] {
+            for path in [path.to_owned(), on_dev(path)] {
+                let (status, _, message) = client.refused("POST", &path, &body);
+                assert!(status == 400 && message.contains(name), "{message}");
+                assert!(!message.contains(ELSEWHERE), "the value may be a secret");
+            }
+        }
+    }
+    let statement = format!("ALTER TABLE `lake@dev`.shop.orders SET ('{SIGNER}' = '{ELSEWHERE}')");
+    assert!(client.sql_refused(&statement).contains(SIGNER));
+}
+
+#[test]
+fn harmless_properties_with_such_beginnings_stay() {
+    let mut client = Client::with_table();
+    for name in HARMLESS.split_whitespace() {
+        client.done("POST", ORDERS, &set(json!({ name: "emea" })));
+        assert_eq!(metadata(&mut client, ORDERS)["properties"][name], "emea");
+    }
+}
+
+#[test]
+fn the_settings_of_a_catalog_stay() {
+    const PROVIDER: &str = "write.location-provider.impl";
+    let mut client = Client::with_table();
+    client.run_as_root(&[&format!(
+        "ALTER CATALOG lake SET ('table-default.{PROVIDER}' = 'a.B', 'aws.s3.region' = 'eu-west-1')"
+    )]);
+    client.create("new");
+    let new = format!("{TABLES}/new");
+    client.done("POST", &new, &set(json!({ "s3.region": "eu-west-1" })));
+    client.run_as_root(&[CREATE]);
+    for path in [on_dev(&new), new] {
+        let properties = metadata(&mut client, &path)["properties"].take();
+        assert_eq!([&properties[PROVIDER], &properties["s3.region"]], ["a.B", "eu-west-1"]);
+        assert_eq!(client.refused("POST", &path, &set(json!({ PROVIDER: "c.D" }))).0, 400);
+    }
+}
+
+#[test]
+fn a_table_of_flinks_connector_is_created_without_the_connection() {
+    let mut client = Client::with_table();
+    let mut table = new_table("new");
+    table["properties"] = json!({ "catalog-name": "c", "uri": ELSEWHERE, "owner": "ann" });
+    assert_clean(&mut client, ("POST", TABLES), &table);
+}
+
+#[test]
+fn a_stored_property_reaches_no_client_and_goes_with_the_next_commit() {
+    let mut client = with_stored();
+    let stored = OBJECTS.iter(&client.harness.store).next().unwrap().1.metadata.location;
+    for path in [ORDERS.to_owned(), format!("{ORDERS}?snapshots=refs")] {
+        assert_clean(&mut client, ("GET", &path), &Value::Null);
+    }
+    assert_clean(&mut client, ("POST", ORDERS), &json!({ "requirements": [], "updates": [] }));
+    let log = metadata(&mut client, ORDERS)["metadata-log"].take();
+    let last = log.as_array().unwrap().last().unwrap();
+    assert_eq!(last["metadata-file"], stored, "no engine takes the stored file for an orphan");
+    let files = client.harness.documents.clone();
+    client.get(ORDERS);
+    assert!(files == client.harness.documents, "all loads share one copy");
+    assert_clean(&mut client, ("POST", ORDERS), &append(Some(1), 2));
+    assert_clean(&mut client, ("GET", ORDERS), &Value::Null);
+}
+
+#[test]
+fn moments_branches_merges_and_restores_bring_no_stored_property_back() {
+    let mut client = with_stored();
+    client.run_as_root(&["CREATE TAG old ON CATALOG lake", CREATE]);
+    let (dev, old) = (on_dev(ORDERS), ORDERS.replace("/lake/", "/lake@old/"));
+    for path in [&dev, &old] {
+        assert_eq!(metadata(&mut client, path)["properties"][SIGNER], Value::Null);
+    }
+    assert_clean(&mut client, ("POST", &dev), &append(Some(1), 2));
+    for statement in ["MERGE BRANCH dev INTO lake", "RESTORE CATALOG lake TO 'old'"] {
+        client.run_as_root(&[statement]);
+        assert_clean(&mut client, ("GET", ORDERS), &Value::Null);
+        assert_eq!(metadata(&mut client, &old)["properties"][SIGNER], Value::Null);
+    }
+}
+
+#[test]
+fn a_registration_takes_a_copy_without_such_properties() {
+    let mut client = Client::with_table();
+    let mut document = metadata(&mut client, ORDERS);
+    document["properties"] = json!({ SIGNER: ELSEWHERE, "owner": "ann" });
+    let file = client.pointer().replace("00000", "00007");
+    client.harness.documents.put(&file, document.to_string().into_bytes());
+    client.overwrite(&file);
+    assert_clean(&mut client, ("GET", ORDERS), &Value::Null);
+    client.check();
+}
+
+#[test]
+fn many_properties_hide_no_guard_from_its_check() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[CREATE]);
+    let padded = |name: &str, value: &str| {
+        let mut all = json!({ name: value });
+        (0..1000).for_each(|at| all[format!("history.expire.a{at}")] = "".into());
+        all
+    };
+    let mut table = new_table("new");
+    table["properties"] = padded("write.data.path", "s3://bucket/lake/shop/hive");
+    let (status, _, message) = client.refused("POST", &on_dev(TABLES), &table);
+    assert!(status == 400 && message.contains("write.data.path"), "{message}");
+
+    client.run_for_jack(&["GRANT ALTER, SELECT ON TABLE lake.shop.orders TO USER jack"]);
+    assert_eq!(client.refused("POST", ORDERS, &set(padded("maintenance", "on"))).0, 403);
+    let long = format!("{}1", "0".repeat(300));
+    let body = set(json!({ "history.expire.max-snapshot-age-ms": long }));
+    assert_eq!(client.refused("POST", ORDERS, &body).0, 400);
+}
