@@ -20,6 +20,7 @@ pub const DELETED: i64 = 2;
 
 /// The ids of the record that describes the file, and of its maps from columns to statistics.
 const DATA_FILE: i64 = 2;
+const VALUES: i64 = 109;
 const NULLS: i64 = 110;
 const NANS: i64 = 137;
 const LOWER: i64 = 125;
@@ -51,6 +52,8 @@ pub struct File {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub struct Metrics {
+    /// The number of values, with NULLs and NaNs.
+    pub values: Option<i64>,
     /// The number of NULLs.
     pub nulls: Option<i64>,
     /// The number of NaNs.
@@ -107,7 +110,10 @@ impl<F> Reader<'_, F> {
                 (Some(100), Type::Bytes) => self.file.path = input.text()?,
                 (Some(143), Type::Bytes) => self.file.target = Some(input.text()?),
                 (Some(DATA_FILE), _) if is_outer => self.fields(schema, input, of, false)?,
-                (Some(map @ (NULLS | NANS | LOWER | UPPER)), Type::List { key: None, item }) => {
+                (
+                    Some(map @ (VALUES | NULLS | NANS | LOWER | UPPER)),
+                    Type::List { key: None, item },
+                ) => {
                     while let (count @ 1.., _) = input.block()? {
                         (0..count).try_for_each(|_| self.pair(schema, input, *item, map))?;
                     }
@@ -137,6 +143,7 @@ impl<F> Reader<'_, F> {
         }
         let metrics = self.file.columns.entry(column).or_default();
         match (map, schema.get(value)) {
+            (VALUES, Type::Int) => metrics.values = Some(input.long()?),
             (NULLS, Type::Int) => metrics.nulls = Some(input.long()?),
             (NANS, Type::Int) => metrics.nans = Some(input.long()?),
             (LOWER | UPPER, Type::Bytes) => {
@@ -170,7 +177,7 @@ pub fn sketch(files: &[File]) -> anyhow::Result<Vec<u8>> {
     };
     let mut fields = Vec::from([0, 1, 3, 103].map(|id| field(id, "long".into())));
     fields.extend([100, 143].map(|id| field(id, "string".into())));
-    fields.extend([NULLS, NANS].map(|id| map(id, "long")));
+    fields.extend([VALUES, NULLS, NANS].map(|id| map(id, "long")));
     fields.extend([LOWER, UPPER].map(|id| map(id, "bytes")));
     let out = &mut Vec::new();
     for file in files {
@@ -180,11 +187,12 @@ pub fn sketch(files: &[File]) -> anyhow::Result<Vec<u8>> {
         for text in [Some(&file.path), file.target.as_ref()] {
             output::optional(out, text.map(String::as_bytes), output::bytes);
         }
-        for map in [NULLS, NANS, LOWER, UPPER] {
-            for (column, Metrics { nulls, nans, bounds: [lower, upper] }) in &file.columns {
+        for map in [VALUES, NULLS, NANS, LOWER, UPPER] {
+            for (column, Metrics { values, nulls, nans, bounds: [lower, upper] }) in &file.columns {
                 output::length(out, 1);
                 output::long(out, *column);
                 match map {
+                    VALUES => output::optional(out, *values, output::long),
                     NULLS => output::optional(out, *nulls, output::long),
                     NANS => output::optional(out, *nans, output::long),
                     LOWER => output::optional(out, lower.as_deref(), output::bytes),

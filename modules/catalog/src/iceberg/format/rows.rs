@@ -76,36 +76,39 @@ pub struct Leaf {
     /// The beginning of the full name.
     pub name: String,
     pub kind: Primitive,
-    /// True if the field and all structs around the field are required. Writers count a NULL struct
-    /// as a NULL in each of its fields.
+    /// True if the field and all structs around the field are required.
     pub is_required: bool,
+    /// True if a struct around the field may be NULL. Some writers do not count such a row at all.
+    pub may_lack_struct: bool,
     /// True if the field has a value in files that lack the field.
     pub has_default: bool,
 }
 
 impl Leaf {
-    fn new(field: &Field, name: String, kind: &Primitive, is_required: bool) -> Self {
+    fn new(field: &Field, name: String, kind: &Primitive, may_lack_struct: bool) -> Self {
+        let (id, is_required) = (field.id.into(), field.required && !may_lack_struct);
         let has_default = field.others.iter().any(|it| it.0 == "initial-default" && it.1 != "null");
-        Self { id: field.id.into(), name, kind: kind.clone(), is_required, has_default }
+        Self { id, name, kind: kind.clone(), is_required, may_lack_struct, has_default }
     }
 }
 
 /// Returns the leaves of a schema, in its order.
 pub fn leaves(schema: &Schema) -> Vec<Leaf> {
-    fn collect(fields: &[Field], start: &str, is_required: bool, all: &mut Vec<Leaf>) {
+    fn collect(fields: &[Field], start: &str, may_lack: bool, all: &mut Vec<Leaf>) {
         for field in fields {
             let name = short(&format!("{start}{}", field.name));
-            let is_required = is_required && field.required;
             match &field.kind {
-                Type::Struct(inner) => collect(inner, &format!("{name}."), is_required, all),
+                Type::Struct(inner) => {
+                    collect(inner, &format!("{name}."), may_lack || !field.required, all)
+                }
                 Type::Primitive(kind) if *kind != Primitive::Variant => {
-                    all.push(Leaf::new(field, name, kind, is_required));
+                    all.push(Leaf::new(field, name, kind, may_lack));
                 }
                 _ => {}
             }
         }
     }
     let mut all = Vec::new();
-    collect(&schema.fields, "", true, &mut all);
+    collect(&schema.fields, "", false, &mut all);
     all
 }

@@ -128,7 +128,7 @@ impl Term {
             )),
         });
         let limit = limit.transpose()?;
-        Ok(Test { leaf: Leaf::new(field, name, kind, false), limit })
+        Ok(Test { leaf: Leaf::new(field, name, kind, self.path.len() > 1), limit })
     }
 }
 

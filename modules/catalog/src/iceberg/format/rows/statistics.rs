@@ -32,8 +32,20 @@ impl Spread {
 
     pub fn of(file: &File, leaf: &Leaf) -> Self {
         let Some(metrics) = file.columns.get(&leaf.id) else { return Self::UNKNOWN };
-        let (nulls, nans) = (count(metrics.nulls), count(metrics.nans));
-        let has_values = count(file.rows) != Some(nulls.unwrap_or(0) + nans.unwrap_or(0));
+        let (rows, mut nulls, nans) = (count(file.rows), count(metrics.nulls), count(metrics.nans));
+        let is_all = |nulls: Option<u64>| rows == Some(nulls.unwrap_or(0) + nans.unwrap_or(0));
+        let mut has_values = !is_all(nulls);
+        if leaf.may_lack_struct {
+            nulls = match rows.zip(count(metrics.values)) {
+                Some((rows, values)) if values < rows => {
+                    Some((rows - values + nulls.unwrap_or(0)).min(rows))
+                }
+                Some(_) => nulls,
+                None => nulls.filter(|nulls| *nulls > 0),
+            };
+            let is_empty = metrics.values == Some(0) && metrics.nulls == Some(0);
+            has_values &= !(is_empty || is_all(nulls) && metrics.bounds == [None, None]);
+        }
         let bounds = metrics.bounds.each_ref().map(|it| Value::of_bound(it.as_ref()?, &leaf.kind));
         let [min, max] = match bounds {
             [Some(min), Some(max)] if min > max => [None; 2],

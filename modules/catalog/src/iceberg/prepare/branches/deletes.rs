@@ -17,6 +17,7 @@ use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::appends::{Halt, list_header};
 use crate::iceberg::prepare::rows::RowChange;
+use crate::iceberg::prepare::rows::shelf::KEPT_BYTES_MAX;
 use crate::iceberg::prepare::rows::shelf::{Shelf, file_name};
 use crate::iceberg::prepare::{Documents, Scope};
 use crate::iceberg::state::branches::Branch;
@@ -109,8 +110,8 @@ impl Copier<'_> {
         self.fetch(&added.iter().map(|(_, list)| (list.clone(), None)).collect())?;
         let mut manifests = BTreeMap::new();
         for (_, list) in added {
-            let all = self.shelf.list(list).map_err(|why| refused(&why))?.into_iter();
-            let new = all.filter(|one| !one.is_data() && is_new(one.snapshot));
+            let new = self.shelf.list(list, |one| !one.is_data() && is_new(one.snapshot));
+            let new = new.map_err(|why| refused(&why))?.into_iter();
             manifests.extend(new.map(|one| (one.path.clone(), one)));
         }
         self.fetch(&manifests.values().map(|one| (one.path.clone(), one.bytes)).collect())?;
@@ -121,14 +122,18 @@ impl Copier<'_> {
         };
         // DuckDB gives the id of the new snapshot also to old files, so the id tells nothing.
         let first = added.iter().map(|(one, _)| one.sequence_number).min();
-        let mut files = Sizes::new();
+        let (mut files, mut bytes) = (Sizes::new(), 0);
         for manifest in manifests.values() {
             let read = self.shelf.files(manifest, &BTreeSet::new(), |file| {
                 if (file.status == Some(ADDED) || file.sequence >= first) && !is_safe(&file.path) {
-                    files.insert(file.path, file.bytes);
+                    bytes += size_of_val(&file) + file.path.len();
+                    files.extend((bytes <= KEPT_BYTES_MAX).then_some((file.path, file.bytes)));
                 }
             });
             read.map_err(|why| refused(&why))?;
+            if bytes > KEPT_BYTES_MAX {
+                return Err(refused("it has too many delete files").into());
+            }
         }
         Ok((manifests.into_values().collect(), files))
     }

@@ -17,6 +17,7 @@ use crate::iceberg::prepare::rows::RowChange;
 use crate::iceberg::prepare::rows::shelf::Shelf;
 use crate::iceberg::prepare::{Documents, Scope, documents};
 use crate::iceberg::state::model::Object;
+use crate::shared::digest::digest;
 
 /// The number of manifests that a replay copies. One request reads and writes them.
 const MANIFESTS_MAX: usize = 192;
@@ -104,14 +105,19 @@ fn new_manifests(
     shelf: &mut Shelf<'_>,
     Replay { lists: [_, base, fork], .. }: &Replay,
 ) -> Result<(Vec<Entry>, Option<i128>), String> {
-    let base = base.as_ref().map_or(Ok(Vec::new()), |list| shelf.list(list))?;
     let rows = |one: &Entry| if one.is_data() { one.live_rows().map(i128::from) } else { Some(0) };
-    let mut gain: Option<i128> = base.iter().map(|one| Some(-rows(one)?)).sum();
-    let known: BTreeSet<_> = base.iter().map(|one| &one.path).collect();
+    let (mut gain, mut known) = (Some(0), BTreeSet::new());
+    if let Some(list) = base {
+        shelf.list(list, |one| {
+            gain = gain.zip(rows(one)).map(|(sum, rows)| sum - rows);
+            known.insert(digest(one.path.as_bytes()));
+            false
+        })?;
+    }
     let (mut new, mut deletes) = (Vec::new(), false);
     visit(shelf, fork.as_ref(), |one| {
         gain = gain.zip(rows(one)).map(|(sum, rows)| sum + rows);
-        if has_files(one) && !known.contains(&one.path) {
+        if has_files(one) && !known.contains(&digest(one.path.as_bytes())) {
             deletes |= one.files[if one.is_data() { 2 } else { 0 }] > Some(0);
             new.extend((one.is_data() && new.len() <= MANIFESTS_MAX).then(|| one.clone()));
         }

@@ -135,12 +135,14 @@ impl Inspection {
     fn difference(&self, shelf: &mut Shelf<'_>) -> Result<Difference, String> {
         let lists =
             self.lists.as_ref().ok_or("a snapshot is encrypted, or has no manifest list")?;
-        let mut new = shelf.list(&lists[0])?;
-        let mut gone = lists.get(1).map_or(Ok(Vec::new()), |list| shelf.list(list))?;
-        let [after, before]: [BTreeSet<_>; 2] =
-            [&new, &gone].map(|all| all.iter().map(|one| name_of(&one.path)).collect());
-        new.retain(|one| !before.contains(&name_of(&one.path)));
-        gone.retain(|one| one.is_data() && !after.contains(&name_of(&one.path)));
+        let before = lists.get(1).map(|list| shelf.names(list)).transpose()?.unwrap_or_default();
+        let mut left = before.clone();
+        let new = shelf.list(&lists[0], |one| {
+            let name = name_of(&one.path);
+            !left.remove(&name) && !before.contains(&name)
+        })?;
+        let is_gone = |one: &Entry| one.is_data() && left.contains(&name_of(&one.path));
+        let gone = if left.is_empty() { Vec::new() } else { shelf.list(&lists[1], is_gone)? };
         let (mut data, deletes): (Vec<_>, _) = new.into_iter().partition(Entry::is_data);
         // If not all manifests can be read, those with added files matter most.
         data.sort_by_key(|one| one.files[0] == Some(0));

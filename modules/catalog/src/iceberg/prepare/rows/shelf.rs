@@ -11,6 +11,7 @@ use quorate_avro::manifests::{self, DELETED, File};
 use quorate_guest::parts::{self, Reading};
 
 use super::RowChange;
+use crate::iceberg::format::appends::name_of;
 use crate::iceberg::format::folders::{self, is_in};
 use crate::iceberg::format::metadata::properties::METADATA_PATH;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -31,6 +32,9 @@ const PLAIN_BYTES_MAX: u64 = 512 << 20;
 const SLACK_BYTES: u64 = 256 << 10;
 /// The number of entries in a list.
 const ENTRIES_MAX: usize = 200_000;
+/// The memory of the entries and paths that a request keeps, in bytes. Compression makes a list
+/// with long paths small.
+pub(in crate::iceberg::prepare) const KEPT_BYTES_MAX: usize = 16 << 20;
 /// The number of late files that are read again. Only the host limits the size of such a read.
 const LATE_MAX: usize = 2;
 
@@ -43,6 +47,7 @@ pub(in crate::iceberg::prepare) struct Shelf<'a> {
     count: usize,
     bytes: u64,
     budget: Budget,
+    kept_bytes: usize,
     /// By location, the normal form of each fetched file, or the reason why the file is not read.
     fetched: BTreeMap<String, Result<String, &'static str>>,
 }
@@ -62,7 +67,7 @@ impl<'a> Shelf<'a> {
         let count = (FILES_MAX / change.tables).saturating_sub(FILES_OF_OTHERS);
         let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
         let (budget, fetched) = (Budget::small(plain), BTreeMap::new());
-        Self { scope, change, owned, count, bytes, budget, fetched }
+        Self { scope, change, owned, count, bytes, budget, kept_bytes: 0, fetched }
     }
 
     /// Counts a further folder as the table's.
@@ -164,21 +169,42 @@ impl<'a> Shelf<'a> {
         read(&content, &mut self.budget).map_err(|_| fail("is damaged, encrypted or too large"))
     }
 
-    /// Returns the manifests with live files in a fetched list.
-    pub fn list(&mut self, location: &str) -> Result<Vec<Entry>, String> {
-        let mut entries = Vec::new();
+    /// Returns those manifests with live files in a fetched list that `keeps` chooses.
+    pub fn list(
+        &mut self,
+        location: &str,
+        mut keeps: impl FnMut(&Entry) -> bool,
+    ) -> Result<Vec<Entry>, String> {
+        let (mut entries, mut count, mut bytes) = (Vec::new(), 0, self.kept_bytes);
         self.decode(location, |file, budget| {
             lists::read(file, budget, |entry| {
-                if entry.files[..2] != [Some(0); 2] && entries.len() <= ENTRIES_MAX {
+                let is_live = entry.files[..2] != [Some(0); 2];
+                count += usize::from(is_live);
+                if is_live && count <= ENTRIES_MAX && bytes <= KEPT_BYTES_MAX && keeps(entry) {
+                    bytes += size_of::<Entry>() + entry.path.len();
                     entries.push(Entry { partitions: Default::default(), ..entry.clone() });
                 }
                 Ok(())
             })
         })?;
-        match entries.len() <= ENTRIES_MAX {
-            true => Ok(entries),
-            false => Err(format!("a snapshot has more than {ENTRIES_MAX} manifests")),
+        if count > ENTRIES_MAX {
+            return Err(format!("a snapshot has more than {ENTRIES_MAX} manifests"));
         }
+        if bytes > KEPT_BYTES_MAX {
+            return Err("the change has too many new or replaced manifests. Split it".to_owned());
+        }
+        self.kept_bytes = bytes;
+        Ok(entries)
+    }
+
+    /// Returns the digests of the paths of the manifests with live files in a fetched list.
+    pub fn names(&mut self, location: &str) -> Result<BTreeSet<u64>, String> {
+        let mut names = BTreeSet::new();
+        self.list(location, |entry| {
+            names.insert(name_of(&entry.path));
+            false
+        })?;
+        Ok(names)
     }
 
     /// Visits the live files with rows in a fetched manifest, with the numbers that they inherit.

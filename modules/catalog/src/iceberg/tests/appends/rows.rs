@@ -8,6 +8,7 @@ use super::*;
 
 mod arrivals;
 mod history;
+mod nested;
 mod settings;
 
 const HOLDS: &str = "holds";
