@@ -24,6 +24,9 @@ const HEADERS: &str = "api-version content-sha256 copy-source decoded-content-le
 /// The beginnings of further ones.
 const HEADER_FAMILIES: [&str; 3] = ["checksum-", "copy-source-", "server-side-encryption"];
 
+/// The headers of an upload that AWS and Ceph want signed too.
+const CONTENT_HEADERS: [&str; 2] = ["content-md5", "content-type"];
+
 /// The effect of an operation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Effect {
@@ -94,8 +97,12 @@ pub fn parse(body: &[u8]) -> Result<S3Request, Refusal> {
             return Err(invalid(&format!("it has the parameter {name} twice")));
         }
     }
-    request.headers = covered_headers(&json["headers"])?;
+    request.headers = covered_headers(&json["headers"], is_upload(&request))?;
     Ok(request)
+}
+
+fn is_upload(request: &S3Request) -> bool {
+    ["PUT", "POST"].contains(&&*request.method)
 }
 
 fn decoded(text: &str) -> Result<String, Refusal> {
@@ -104,12 +111,14 @@ fn decoded(text: &str) -> Result<String, Refusal> {
 }
 
 /// Returns the headers that S3 wants signed. Others, such as `Range`, may change afterwards.
-fn covered_headers(all: &Value) -> Result<BTreeMap<String, String>, Refusal> {
+fn covered_headers(all: &Value, is_upload: bool) -> Result<BTreeMap<String, String>, Refusal> {
     let mut covered = BTreeMap::new();
     for (name, values) in all.as_object().ok_or_else(|| invalid("it has no headers"))? {
         let name = name.to_ascii_lowercase();
-        let Some(rest) = name.strip_prefix("x-amz-") else { continue };
-        let is_known = HEADERS.split(' ').any(|known| known == rest)
+        let content = (is_upload && CONTENT_HEADERS.contains(&&*name)).then_some("");
+        let Some(rest) = name.strip_prefix("x-amz-").or(content) else { continue };
+        let is_known = content.is_some()
+            || HEADERS.split(' ').any(|known| known == rest)
             || HEADER_FAMILIES.iter().any(|start| rest.starts_with(start));
         if !is_known || !rest.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
             return Err(denied(&format!("the header {name} is not allowed. Leave it out")));
@@ -138,6 +147,11 @@ pub fn touches(request: &S3Request, bucket: &str) -> Result<Vec<Touch>, Refusal>
         Effect::Write => vec![touch((bucket, key), true)?],
         Effect::List => vec![touch((bucket, &request.parameters["prefix"]), false)?],
     };
+    // Readers would take the properties of a replaced file for their own settings.
+    let is_document = [".metadata.json", ".metadata.json.gz"].iter().any(|end| key.ends_with(end));
+    if is_document && is_upload(request) {
+        return Err(denied("only the catalog writes metadata files. Send it a commit"));
+    }
     if let Some(source) = request.headers.get(COPY_SOURCE) {
         // The engine sends this header as it is, and stores read these characters differently.
         if source.contains(['?', '#', '+', ' ']) {

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::client::{Client, LAKE, NAMESPACES, ORDERS, TABLES, new_table, placed, request};
 
 mod branches;
+mod headers;
 mod random;
 
 const STORE: &str = "http://localhost:9000";
