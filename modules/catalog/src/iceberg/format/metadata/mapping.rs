@@ -95,6 +95,18 @@ impl Mapping {
         Ok(())
     }
 
+    /// Works as [`extend`](Self::extend) at all depths, for a change from `old` to `new` fields.
+    pub(super) fn follow(&mut self, [old, new]: [&[Field]; 2], has_files: bool) -> Result<()> {
+        let [before, after] =
+            [old, new].map(|all| BTreeMap::from_iter(all.iter().map(|one| (one.id, one))));
+        let is_named = |one: &&Field| before.get(&one.id).is_none_or(|old| old.name != one.name);
+        self.extend(&Vec::from_iter(new.iter().filter(is_named)), has_files)?;
+        self.0.iter_mut().try_for_each(|mapped| {
+            let both = mapped.id.and_then(|id| before.get(&id).zip(after.get(&id)));
+            both.map_or(Ok(()), |(old, new)| mapped.follow([&old.kind, &new.kind], has_files))
+        })
+    }
+
     /// Returns the mapping with the present names of fields.
     pub(super) fn of(fields: &[Field]) -> Self {
         Self(fields.iter().map(|field| Mapped::of(field.id, &field.name, &field.kind)).collect())
@@ -151,6 +163,23 @@ impl Mapping {
 }
 
 impl Mapped {
+    fn follow(&mut self, kinds: [&Type; 2], has_files: bool) -> Result<()> {
+        let parts = match kinds {
+            [Type::Struct(old), Type::Struct(new)] => {
+                return self.fields.follow([old, new], has_files);
+            }
+            [Type::List(old), Type::List(new)] => vec![(old, new)],
+            [Type::Map(key, value), Type::Map(new_key, new_value)] => {
+                vec![(key, new_key), (value, new_value)]
+            }
+            _ => Vec::new(),
+        };
+        parts.into_iter().try_for_each(|(old, new)| {
+            let mapped = self.fields.0.iter_mut().find(|one| one.id == Some(new.id));
+            mapped.map_or(Ok(()), |mapped| mapped.follow([&old.kind, &new.kind], has_files))
+        })
+    }
+
     fn of(id: i32, name: &str, kind: &Type) -> Self {
         let fields = match kind {
             Type::Primitive(_) => Vec::new(),

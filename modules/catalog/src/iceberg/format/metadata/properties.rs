@@ -57,6 +57,17 @@ const CODEC: &str = "write.metadata.compression-codec";
 const ENCRYPTION: [&str; 2] = ["encryption.key-id", "encryption.data-key-length"];
 /// The beginning of the properties that say which statistics the files have for a column.
 pub const COLUMN_METRICS: &str = "write.metadata.metrics.column.";
+/// The beginnings of the properties whose names end with a column.
+pub(crate) const OF_COLUMN: [&str; 5] = [
+    COLUMN_METRICS,
+    "write.parquet.bloom-filter-enabled.column.",
+    "write.parquet.bloom-filter-fpp.column.",
+    "write.parquet.bloom-filter-ndv.column.",
+    "write.parquet.stats-enabled.column.",
+];
+/// The properties whose values are columns, separated by commas.
+pub(crate) const COLUMN_LISTS: [&str; 2] =
+    ["write.orc.bloom.filter.columns", "orc.bloom.filter.columns"];
 
 /// Returns a flag as Iceberg's Java library reads it: each value but `true` is false.
 fn flag(properties: &Properties, name: &str) -> Option<bool> {

@@ -7,6 +7,7 @@ use super::super::client::update;
 use super::*;
 
 mod backups;
+mod columns;
 mod deletes;
 mod files;
 mod gates;

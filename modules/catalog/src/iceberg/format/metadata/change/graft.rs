@@ -15,6 +15,7 @@ use crate::iceberg::format::metadata::json::{Output, find_number};
 use crate::iceberg::format::metadata::snapshot::MAIN;
 use crate::iceberg::format::metadata::{Snapshot, SnapshotFacts, SnapshotRef};
 
+mod columns;
 mod parts;
 mod replay;
 
@@ -136,6 +137,7 @@ impl<'s, 'a> Sides<'s, 'a> {
         new.properties = parts::properties(self.each(|it| &it.properties), &mut warnings)?;
         let facts = added.iter().map(Snapshot::facts).collect::<Result<Vec<_>>>()?;
         self.take_layout(&mut new, &facts)?;
+        self.follow_columns(&mut new)?;
         self.check_row_ids(&new, &facts)?;
         let is_moved = new.current_snapshot_id != lake.current_snapshot_id;
         new.receive(&added, is_moved, (self.branch, self.now_ms))?;

@@ -6,23 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_guest::Failure;
 
 use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
-use crate::iceberg::format::metadata::properties::COLUMN_METRICS;
+use crate::iceberg::format::metadata::properties::{COLUMN_LISTS, COLUMN_METRICS, OF_COLUMN};
 use crate::iceberg::format::metadata::{self, Field, PartitionSpec, Schema, Table};
 use crate::iceberg::front::sql::paths::{self, Path};
 use crate::iceberg::front::sql::{broken, layout, types};
 use crate::iceberg::state::model::Properties;
 use crate::shared::refusal;
-
-/// The beginnings of the properties whose names end with a column.
-const OF_COLUMN: [&str; 5] = [
-    COLUMN_METRICS,
-    "write.parquet.bloom-filter-enabled.column.",
-    "write.parquet.bloom-filter-fpp.column.",
-    "write.parquet.bloom-filter-ndv.column.",
-    "write.parquet.stats-enabled.column.",
-];
-/// The properties whose values are columns, separated by commas.
-const COLUMN_LISTS: [&str; 2] = ["write.orc.bloom.filter.columns", "orc.bloom.filter.columns"];
 
 /// Checks the change from the schema `old` to `new`, and changes the properties with it.
 ///

@@ -1,0 +1,51 @@
+//! Lets the properties that one side has set follow the columns that the other side has changed.
+
+use std::collections::BTreeMap;
+
+use super::{Sides, conflict};
+use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
+use crate::iceberg::format::metadata::properties::{COLUMN_LISTS, OF_COLUMN};
+use crate::iceberg::format::metadata::schema::Index;
+use crate::iceberg::format::metadata::{Result, Table};
+
+impl Sides<'_, '_> {
+    /// Changes the properties of `new` as if the change of the columns had come last.
+    pub(super) fn follow_columns(&self, new: &mut Table<'_>) -> Result<()> {
+        let Self { lake, base, fork, .. } = *self;
+        if lake.current_schema_id == fork.current_schema_id {
+            return Ok(());
+        }
+        let changer = if lake.current_schema_id == new.current_schema_id { lake } else { fork };
+        let (old, now) = (base.schema()?, new.schema()?);
+        let (before, after) = (Index::new(&old)?, Index::new(&now)?);
+        // Returns `None` for a dropped column.
+        let renamed = |name: &str| {
+            let Some(id) = before.find(name).filter(|id| after.find(name) != Some(*id)) else {
+                return Some(name.to_owned());
+            };
+            Some(after.get(id)?.name.clone())
+        };
+        let (kept, late): (BTreeMap<_, _>, BTreeMap<_, _>) = std::mem::take(&mut new.properties)
+            .into_iter()
+            .partition(|(name, value)| changer.properties.get(name) == Some(value));
+        new.properties = kept;
+        for (mut name, mut value) in late {
+            if name == MAPPING {
+                let mut mapping = Mapping::parse(&value)?;
+                let has_files = !(lake.snapshots.is_empty() && fork.snapshots.is_empty());
+                mapping.follow([&old.fields, &now.fields], has_files)?;
+                value = mapping.to_json();
+            } else if COLUMN_LISTS.contains(&&*name) {
+                value =
+                    Vec::from_iter(value.split(',').filter_map(|it| renamed(it.trim()))).join(",");
+            } else if let Some(start) = OF_COLUMN.iter().find(|start| name.starts_with(*start)) {
+                let Some(column) = renamed(&name[start.len()..]) else { continue };
+                name = format!("{start}{column}");
+            }
+            if new.properties.insert(name.clone(), value.clone()).is_some_and(|it| it != value) {
+                return conflict(format!("the lake and the branch have both changed {name}"));
+            }
+        }
+        Ok(())
+    }
+}
