@@ -27,6 +27,7 @@ pub(crate) mod readable;
 pub mod removal;
 pub mod restore;
 pub mod rules;
+pub(crate) mod sql_names;
 pub(crate) mod steering;
 pub(crate) mod times;
 pub(crate) mod webhooks;

@@ -91,7 +91,8 @@ impl Change<'_> {
         }
         self.renew_branch(&branch, self.stamp);
         let reach = Reach::Below(plan.reach().unwrap_or_default());
-        let reply = restore::answer::ended((&warehouse.name, &reach), changed, before, warnings);
+        let reply =
+            restore::answer::ended(((self.store, &warehouse), &reach), changed, before, warnings);
         Ok(self.warned(reply, true))
     }
 

@@ -125,7 +125,7 @@ impl Change<'_> {
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
         self.tell_restore(warehouse, restore, &plan, [&moment, &before]);
-        Ok(answer::restored((&warehouse.name, &restore.reach, &plan), before, tag, warnings))
+        Ok(answer::checked(((self.store, warehouse), &restore.reach, &plan), before, tag, warnings))
     }
 
     /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the tag, if it takes one.

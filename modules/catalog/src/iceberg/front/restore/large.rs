@@ -130,7 +130,7 @@ pub(crate) fn proceed(
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
             let Large { restore, tally, before, .. } = large;
             let (place, warnings) =
-                ((&*warehouse.name, &restore.reach), (tally.warnings, tally.left_out));
+                (((scope.store, &warehouse), &restore.reach), (tally.warnings, tally.left_out));
             let reply = answer::ended(place, tally.changed, before, warnings);
             return Ok(Evaluation::Reply(publication.warnings.into_iter().fold(reply, warn)));
         }

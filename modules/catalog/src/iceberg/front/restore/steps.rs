@@ -19,6 +19,7 @@ use crate::iceberg::state::moments::{self, Past};
 use crate::iceberg::state::restore::model::{DRAFTS, End, Reach, Restore, Rewound, Step};
 use crate::iceberg::state::restore::plan::{Item, Plan};
 use crate::iceberg::state::restore::{self, CHANGED_MAX, answer, too_large, unknown};
+use crate::iceberg::state::sql_names::meanings;
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal;
@@ -81,6 +82,13 @@ pub(super) fn begin(
         scope.check_writable(&database)?;
         let past = Past::new(scope.store, warehouse.id, at.lsn);
         let found = names::namespace(&past, warehouse.id, &database);
+        // The `Undo` that named a new database must not drop a later one.
+        if found.is_none() && meanings(scope.store, warehouse.id, &database).nth(1).is_some() {
+            return Err(refusal::invalid(format!(
+                "The name {database} means several databases, none of which existed at this \
+                 moment. Drop the wrong tables instead, or restore the catalog"
+            )));
+        }
         let found = found.or_else(|| names::namespace(scope.store, warehouse.id, &database));
         let unknown = || refusal::unknown_database(&format!("{catalog}.{database}"));
         levels = found.ok_or_else(unknown)?.levels;

@@ -7,18 +7,13 @@
 use quorate_guest::ReadStore;
 
 use super::catalogs::check_name;
-use crate::iceberg::state::keys;
 use crate::iceberg::state::model::Namespace;
+use crate::iceberg::state::sql_names::{meanings, split};
 use crate::shared::grants::{Names, Securable};
-
-/// The maximum number of dots in a name for which both meanings are tried. All others separate
-/// levels. Each dot doubles the number of reads for a name that does not exist.
-const DOTS_MAX: usize = 6;
 
 /// Returns the namespace that SQL calls `name`.
 pub fn namespace(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Namespace> {
-    let dots = name.matches('.').count().min(DOTS_MAX);
-    (0..1 << dots).find_map(|kept| keys::namespace(store, warehouse, &split(name, kept)))
+    meanings(store, warehouse, name).next()
 }
 
 /// Returns whether a statement with these names means this object. The names at a moment do not
@@ -34,24 +29,10 @@ pub fn levels(name: &str) -> Vec<String> {
     split(name, 0)
 }
 
-/// Splits a name at its dots, except at those whose bit is set in `kept`.
-fn split(name: &str, kept: usize) -> Vec<String> {
-    let mut levels: Vec<String> = Vec::new();
-    for (at, part) in name.split('.').enumerate() {
-        match levels.last_mut() {
-            Some(level) if at <= DOTS_MAX && kept >> (at - 1) & 1 == 1 => {
-                level.push('.');
-                level.push_str(part);
-            }
-            _ => levels.push(part.to_owned()),
-        }
-    }
-    levels
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::iceberg::state::sql_names::DOTS_MAX;
 
     #[test]
     fn a_name_is_split_at_the_dots_that_are_not_kept() {

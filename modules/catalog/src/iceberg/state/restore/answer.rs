@@ -1,11 +1,14 @@
 //! The answer to a restore, which says how to undo it.
 
-use quorate_guest::{Reply, Value, errors};
+use quorate_guest::{ReadStore, Reply, Value, errors};
 use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
 
 use super::model::Reach;
 use super::plan::{Item, Placed, Plan};
 use crate::iceberg::format::names::dotted;
+use crate::iceberg::state::model::Warehouse;
+use crate::iceberg::state::moments::Past;
+use crate::iceberg::state::sql_names::meanings;
 use crate::shared::sql::answer::Columns;
 
 /// The number of warnings in an answer, and the length of each in characters.
@@ -17,6 +20,9 @@ pub fn unchanged(warnings: Vec<String>) -> Reply {
     with_warnings(reply(0, [None, None, None]), warnings)
 }
 
+/// The state after a restore or merge, and its catalog.
+type After<'a> = (&'a dyn ReadStore, &'a Warehouse);
+
 /// Returns the answer to a restore. `before` is the position before it, which `tag` may keep.
 pub fn restored(
     (catalog, reach, plan): (&str, &Reach, &Plan),
@@ -24,49 +30,102 @@ pub fn restored(
     tag: Option<String>,
     warnings: Vec<String>,
 ) -> Reply {
-    let texts = way_back(targets(catalog, reach, &plan.items), (before, tag));
+    let texts = statements(catalog, targets(reach, &plan.items), (before, tag));
+    with_warnings(reply(plan.len() as u64, texts), warnings)
+}
+
+/// Works as [`restored`], and checks that the `Undo` names the right databases.
+pub(crate) fn checked(
+    (after, reach, plan): (After<'_>, &Reach, &Plan),
+    before: String,
+    tag: Option<String>,
+    mut warnings: Vec<String>,
+) -> Reply {
+    let texts = way_back(after, targets(reach, &plan.items), (before, tag), &mut warnings);
     with_warnings(reply(plan.len() as u64, texts), warnings)
 }
 
 /// Returns the answer to a merge or a large restore. `left_out` counts further warnings.
 pub(crate) fn ended(
-    (catalog, reach): (&str, &Reach),
+    (after, reach): (After<'_>, &Reach),
     changed: u64,
     before: Option<(String, Option<String>)>,
-    (warnings, left_out): (Vec<String>, u64),
+    (mut warnings, left_out): (Vec<String>, u64),
 ) -> Reply {
-    let texts = before.map(|before| way_back(targets(catalog, reach, &[]), before));
+    let texts = before.map(|before| way_back(after, targets(reach, &[]), before, &mut warnings));
     warned(reply(changed, texts.unwrap_or_default()), warnings, left_out)
 }
 
-/// Returns the position before a restore, its tag, and the statements that lead there.
+/// Returns the position before a restore, its tag, and the statements that lead there. There are
+/// none if SQL would take the name of a database for another one.
 fn way_back(
-    targets: Vec<RestoreTarget>,
+    (store, catalog): After<'_>,
+    targets: Vec<Target<'_>>,
+    (before, tag): (String, Option<String>),
+    warnings: &mut Vec<String>,
+) -> [Option<String>; 3] {
+    let moment = tag.as_ref().unwrap_or(&before);
+    let lsn = before.rsplit(':').next().and_then(|lsn| lsn.parse().ok());
+    let past = Past::new(store, catalog.id, lsn.expect("a position ends with its LSN"));
+    let is_meant = |levels: &[String]| {
+        let name = dotted(levels, None);
+        if !name.contains('.') {
+            return true;
+        }
+        let mut all = meanings(&past, catalog.id, &name).take(1).collect::<Vec<_>>();
+        if all.is_empty() {
+            all.extend(meanings(store, catalog.id, &name));
+        }
+        matches!(&all[..], [one] if one.levels == levels)
+    };
+    if let Some((levels, _)) = targets.iter().find(|(levels, _)| !is_meant(levels)) {
+        let warning = format!(
+            "There is no Undo, because SQL cannot tell the database {levels:?} from another one. \
+             RESTORE CATALOG {} TO '{moment}' also takes back all later changes in the catalog",
+            catalog.name
+        );
+        warnings.insert(0, warning);
+        return [Some(before), tag, None];
+    }
+    statements(&catalog.name, targets, (before, tag))
+}
+
+fn statements(
+    catalog: &str,
+    targets: Vec<Target<'_>>,
     (before, tag): (String, Option<String>),
 ) -> [Option<String>; 3] {
     let moment = tag.as_ref().unwrap_or(&before);
-    let statement = |target| {
+    let statement = |(levels, table): Target<'_>| {
+        let (own, database) = (Some(catalog.to_owned()), dotted(levels, None));
+        let target = match table {
+            _ if levels.is_empty() => RestoreTarget::Catalog(catalog.to_owned()),
+            None => RestoreTarget::Database(DatabaseName { catalog: own, name: database }),
+            Some(name) => RestoreTarget::Table(ObjectName {
+                catalog: own,
+                database: Some(database),
+                name: name.to_owned(),
+            }),
+        };
         RestoreStatement::Begin { target, moment: moment.clone(), explain: false }.to_string()
     };
     let undo: Vec<_> = targets.into_iter().map(statement).collect();
     [Some(before), tag, Some(undo.join("; "))]
 }
 
+/// The levels of a database, and perhaps a table in it. Without levels, it is the catalog.
+type Target<'a> = (&'a [String], Option<&'a str>);
+
 /// Returns what must be restored to undo a restore. A table is named as it was before.
-fn targets(catalog: &str, reach: &Reach, items: &[Item]) -> Vec<RestoreTarget> {
-    let table = |item: &Item| {
+fn targets<'a>(reach: &'a Reach, items: &'a [Item]) -> Vec<Target<'a>> {
+    let table = |item: &'a Item| {
         let then = item.then.as_ref().filter(|_| item.is_dropped);
         let Placed { object, levels } = then.unwrap_or(&item.now);
-        let (catalog, database) = (Some(catalog.to_owned()), Some(dotted(levels, None)));
-        RestoreTarget::Table(ObjectName { catalog, database, name: object.name.clone() })
+        (&levels[..], Some(&*object.name))
     };
     let mut targets = match reach {
         Reach::Table { .. } => items.iter().map(table).collect(),
-        Reach::Below(levels) if levels.is_empty() => vec![RestoreTarget::Catalog(catalog.into())],
-        Reach::Below(levels) => {
-            let (catalog, name) = (Some(catalog.to_owned()), dotted(levels, None));
-            vec![RestoreTarget::Database(DatabaseName { catalog, name })]
-        }
+        Reach::Below(levels) => vec![(&levels[..], None)],
     };
     targets.dedup();
     targets

@@ -5,6 +5,7 @@ mod gate;
 mod large;
 mod names;
 mod replacements;
+mod undo;
 
 use quorate_guest::{ErrorCode, errors};
 use serde_json::{Value, json};
