@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{ALL, Access, INTERNAL, ObjectType, Securable};
-use crate::shared::keys::GRANTS_OF;
+use crate::shared::keys::{GRANTS_OF, tag};
 
 /// The number of tables and views in a database whose privileges are read at once. If a caller has
 /// more, the privileges of each are looked up when the list passes its name.
@@ -31,6 +31,10 @@ impl Access<'_> {
         sets.extend((catalog == INTERNAL).then_some(ObjectType::Materialized));
         let types = sets.len();
         sets.retain(|of| self.sees(Securable::object(catalog, database, *of, ALL)));
+        // On a branch, a table has the privileges of the database that it has in the lake today.
+        if !self.is_full() && !sets.is_empty() && self.store.get(&[tag::CURRENT_BRANCH]).is_some() {
+            return Visible { access: self, catalog, database, sets: Vec::new(), ids: None };
+        }
         let ids = match sets.len() == types {
             true => Some(BTreeSet::new()),
             false => self.ids(catalog, database),

@@ -144,3 +144,14 @@ fn no_snapshot_names_a_list_in_the_fork_of_another_table() {
     }
     client.done("POST", &on_dev(WAGES), &commit);
 }
+
+#[test]
+fn a_table_that_has_moved_to_a_hidden_database_is_in_no_list() {
+    let mut client = jack(&["GRANT READER ON DATABASE lake.shop TO jack"]);
+    client.run_as_root(&[]);
+    client.done("POST", RENAME, &renaming(["shop", "wages"], ["open", "wages"]));
+    client.run_for_jack(&[]);
+    assert_eq!(column(&mut client, "SHOW TABLES FROM `lake@dev`.shop", 0), ["orders"]);
+    let listed = client.get(&on_dev(TABLES)).body["identifiers"].take();
+    assert_eq!(listed, json!([{ "namespace": ["shop"], "name": "orders" }]));
+}
