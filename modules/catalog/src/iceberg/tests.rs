@@ -32,6 +32,7 @@ mod relations;
 mod restore;
 mod rule_input;
 mod rules;
+mod shares;
 mod signing;
 mod spelling;
 mod staging;

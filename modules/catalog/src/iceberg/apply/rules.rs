@@ -20,6 +20,7 @@ use crate::iceberg::state::rules::{
     FullCase, Judge, Operation, Side, Switches, expression, guards,
 };
 use crate::iceberg::state::{changes, removal};
+use crate::shared::grants::Securable;
 
 /// The number of warnings of one command.
 pub(super) const WARNINGS_MAX: usize = 64;
@@ -28,6 +29,10 @@ const JUDGED_MAX: usize = 1000;
 /// The number of bindings on one object, and in one warehouse.
 const PLACE_BINDINGS_MAX: usize = 16;
 const WAREHOUSE_BINDINGS_MAX: usize = 1000;
+/// The number of those that one user has, and that all such users have, without `ALTER` on the
+/// warehouse.
+const USER_BINDINGS_MAX: usize = 400;
+const USERS_BINDINGS_MAX: usize = 900;
 /// The actions of a new and of a dropped binding in `quorate.changes`.
 const CREATE: &str = "create commit rule";
 const DROP: &str = "drop commit rule";
@@ -264,12 +269,32 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Checks that a place can have another binding.
-    fn check_bindings(&self, warehouse: u64, place: u64) -> Result<(), Refusal> {
-        if BY_PLACE.keys(self.store, &(warehouse, place)).count() < PLACE_BINDINGS_MAX
-            && bindings::in_warehouse(self.store, warehouse).count() < WAREHOUSE_BINDINGS_MAX
+    /// Checks that the caller leaves room to others in a warehouse with so many bindings.
+    fn check_share(&self, warehouse: u64, count: usize) -> Result<(), Refusal> {
+        let is_own = |name: &String| {
+            BINDINGS.get(self.store, name).is_some_and(|it| it.user == self.context.caller.name)
+        };
+        let own = || bindings::in_warehouse(self.store, warehouse).filter(is_own).count();
+        if count < USER_BINDINGS_MAX
+            || self.access().may(ObjectPrivilege::Alter, Securable::catalog(warehouse))
+            || count < USERS_BINDINGS_MAX && own() < USER_BINDINGS_MAX
         {
             return Ok(());
+        }
+        let message = format!(
+            "Without ALTER on the catalog, a user can have {USER_BINDINGS_MAX} commit rules in it, \
+             until it has {USERS_BINDINGS_MAX} in all. Drop one, or bind one rule to the database"
+        );
+        Err(Refusal::new(Reason::TooLarge, message))
+    }
+
+    /// Checks that a place can have another binding.
+    fn check_bindings(&self, warehouse: u64, place: u64) -> Result<(), Refusal> {
+        let count = bindings::in_warehouse(self.store, warehouse).count();
+        if BY_PLACE.keys(self.store, &(warehouse, place)).count() < PLACE_BINDINGS_MAX
+            && count < WAREHOUSE_BINDINGS_MAX
+        {
+            return self.check_share(warehouse, count);
         }
         let message = format!(
             "An object can have {PLACE_BINDINGS_MAX} commit rules, and a catalog \

@@ -17,6 +17,8 @@ use crate::shared::sql::answer::Columns;
 /// The number of all webhooks, and of those that a user creates without being an administrator.
 const WEBHOOKS_MAX: usize = 100;
 const OWN_MAX: usize = 10;
+/// The number of webhooks that only an administrator can create.
+const RESERVED: usize = 10;
 const LEASE_US: u64 = 30 * SECOND_US;
 /// The pause after a failure is a second, and doubles so many times.
 const DOUBLINGS_MAX: u64 = 7;
@@ -79,18 +81,21 @@ fn check_new(access: &Access<'_>, name: &String, new: &Subscription) -> Result<(
              roles only while they are logged in. An administrator can add FOR USER name",
         ));
     }
-    if WEBHOOKS.contains(access.store, name) {
+    if let Some(old) = WEBHOOKS.get(access.store, name) {
+        let is_like = old.subscription.is_like(new);
+        let rest = if is_like { "" } else { " for another object or user. Choose another name" };
         return Err(Failure::of(
             errors::ALREADY_EXISTS,
-            format!("Webhook '{name}' already exists"),
+            format!("Webhook '{name}' already exists{rest}"),
         ));
     }
     let owners = Vec::from_iter(WEBHOOKS.iter(access.store).map(|(_, it)| it.subscription.owner));
     let own = owners.iter().filter(|owner| **owner == new.owner).count();
-    if owners.len() >= WEBHOOKS_MAX || own >= OWN_MAX && !access.is_full() {
+    let has_share = own < OWN_MAX && owners.len() < WEBHOOKS_MAX - RESERVED;
+    if owners.len() >= WEBHOOKS_MAX || !has_share && !access.is_full() {
         return Err(invalid(format!(
             "A cluster can have {WEBHOOKS_MAX} webhooks, and a user without db_admin {OWN_MAX}. \
-             Drop one first"
+             The last {RESERVED} need db_admin. Drop one first"
         )));
     }
     Ok(())

@@ -92,3 +92,13 @@ codec!(struct Report { cursor, delivered, gaps, failure });
 pub fn next_change(store: &dyn ReadStore) -> u64 {
     NEXT_ID.get(store, &CHANGE_COUNTER).unwrap_or(0)
 }
+
+impl Subscription {
+    /// Returns whether another subscription has the same object and the same owner.
+    pub fn is_like(&self, other: &Self) -> bool {
+        let [own, other] = [self, other].map(|Self { owner, filter, .. }| {
+            (owner, &filter.catalog, &filter.object, filter.is_table)
+        });
+        own == other
+    }
+}

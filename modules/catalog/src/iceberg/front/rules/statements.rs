@@ -36,10 +36,12 @@ pub fn evaluate(
         RuleStatement::Create { name, if_not_exists, using, warns } => {
             let RuleUse { rule, on, properties } = using;
             let (name, (warehouse, place)) = (key(&name)?, find(&access, &qualified(scope, on)?)?);
-            if BINDINGS.contains(scope.store, &name) {
-                let message = format!("Commit rule '{name}' already exists");
+            if let Some(old) = BINDINGS.get(scope.store, &name) {
+                let is_here = (old.warehouse, old.place) == (warehouse, place);
+                let rest = if is_here { "" } else { " for another object. Choose another name" };
+                let message = format!("Commit rule '{name}' already exists{rest}");
                 let failure = Failure::of(errors::ALREADY_EXISTS, message);
-                return noted_if(if_not_exists, failure).map(Evaluation::Reply);
+                return noted_if(if_not_exists && is_here, failure).map(Evaluation::Reply);
             }
             check_rule(&rule)?;
             (name, Edit::Create { rule, warehouse, place, settings: settings(properties), warns })

@@ -72,6 +72,10 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
         owner = scope.context.find_user(&user, &host).unwrap_or(u64::MAX);
     }
     let subscription = Subscription { receiver, owner, filter };
+    let may_exist = may_exist
+        && WEBHOOKS
+            .get(scope.store, &name)
+            .is_some_and(|it| it.subscription.is_like(&subscription));
     match log(scope, tokens, &name, Step::Create { subscription }) {
         Ok(command) => {
             continue_with(scope.store, &format!("AWAIT WEBHOOK '{name}'"));
