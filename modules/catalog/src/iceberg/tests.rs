@@ -33,6 +33,7 @@ mod restore;
 mod rule_input;
 mod rules;
 mod shares;
+mod shortened;
 mod signing;
 mod spelling;
 mod staging;

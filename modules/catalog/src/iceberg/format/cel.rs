@@ -21,7 +21,7 @@ mod value;
 
 pub(crate) use checker::Scrutiny;
 pub(crate) use types::{Members, Shape};
-pub(crate) use value::Lazy as Document;
+pub(crate) use value::{Correction, Lazy as Document};
 
 /// The number of characters of an expression or of a value that an error shows.
 const SHOWN_CHARS_MAX: usize = 40;

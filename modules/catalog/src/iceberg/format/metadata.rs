@@ -33,6 +33,7 @@ mod gzip;
 mod heads;
 mod holds;
 pub(in crate::iceberg) mod json;
+pub(crate) mod long_values;
 pub(in crate::iceberg) mod mapping;
 mod needs;
 mod order;
@@ -46,7 +47,7 @@ mod shapes;
 mod snapshot;
 mod streaming;
 pub(crate) mod structure;
-mod summary;
+pub(crate) mod summary;
 mod table;
 #[cfg(test)]
 mod tests;

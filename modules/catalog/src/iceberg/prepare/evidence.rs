@@ -64,6 +64,7 @@ impl Scope<'_> {
             }
             evidence.before = old.filter(|_| !is_stored).map(|old| old.parts().structure());
             summary.carry(&evidence);
+            summary.carry_values(old.map(Metadata::properties), new.properties());
         }
     }
 

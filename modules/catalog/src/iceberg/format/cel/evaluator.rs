@@ -121,7 +121,9 @@ impl Evaluator<'_> {
             Value::List(items) => Ok(items),
             Value::Map(entries) => {
                 self.steps.take(ITEM_STEPS * entries.len())?;
-                Ok(entries.iter().map(|(key, _)| Lazy::of(Value::Text(key.clone()))).collect())
+                let keys = entries.iter().map(|(key, _)| Lazy::of(Value::Text(key.clone())));
+                let rest = value::rest(&entries).cloned();
+                Ok(keys.take(entries.len() - usize::from(rest.is_some())).chain(rest).collect())
             }
             other => Err(other.is_no("a list or a map").at(node.at)),
         }

@@ -80,6 +80,9 @@ pub(super) fn call(name: &str, arguments: &[Value], steps: &mut Steps) -> Result
     let wrong = || misuse(name, arguments.iter().map(Value::type_name));
     let bytes = |argument: &Value| if let Text(text) = argument { text.len() } else { 0 };
     steps.take_bytes(2 * arguments.iter().map(bytes).sum::<usize>())?;
+    if ["size", "+"].contains(&name) {
+        arguments.iter().try_for_each(Value::check_whole)?;
+    }
     Ok(match (name, arguments) {
         ("==" | "!=", [a, b]) => Bool(a.equals(b, steps)? == (name == "==")),
         ("<" | "<=" | ">" | ">=", [a, b]) => Bool(match a.compare(b).ok_or_else(wrong)? {

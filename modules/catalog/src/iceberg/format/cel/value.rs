@@ -109,8 +109,20 @@ impl Value {
         }
     }
 
+    /// Fails for a list or map that may have further items.
+    pub fn check_whole(&self) -> Result<()> {
+        match self {
+            Self::List(items) => check_whole(items.last()),
+            Self::Map(entries) => check_whole(rest(entries)),
+            _ => Ok(()),
+        }
+    }
+
     pub fn equals(&self, other: &Self, steps: &mut Steps) -> Result<bool> {
         steps.take(1)?;
+        if let (Self::List(_), Self::List(_)) | (Self::Map(_), Self::Map(_)) = (self, other) {
+            self.check_whole().and(other.check_whole())?;
+        }
         match (self, other) {
             (Self::Null, Self::Null) => {}
             (Self::Text(a), Self::Text(b)) => return steps.take_bytes(a.len()).map(|()| a.is(b)),
@@ -146,10 +158,42 @@ pub(super) fn find<'a>(
         compared += 1 + if name.1.len() == key.len() { key.len() } else { 0 };
         name.is(key)
     });
-    steps.take_bytes(compared).map(|()| found.map(|(_, value)| value))
+    steps.take_bytes(compared)?;
+    if found.is_none() {
+        check_whole(rest(entries))?;
+    }
+    Ok(found.map(|(_, value)| value))
 }
 
-/// A value, or the JSON from which the value is read once, one level deep.
+/// The key of the entry that stands for the further entries of a map.
+const REST: &str = "\0";
+
+/// Returns that entry.
+pub(super) fn rest(entries: &[(Text, Lazy)]) -> Option<&Lazy> {
+    entries.last().filter(|(key, _)| key.is(REST)).map(|(_, rest)| rest)
+}
+
+/// Fails for the last item of a list or map that stands for further, unknown ones.
+fn check_whole(last: Option<&Lazy>) -> Result<()> {
+    let is_unknown = last.is_some_and(|it| it.json.is_none() && it.value.get().is_none());
+    if !is_unknown {
+        return Ok(());
+    }
+    Err(Error::new("the rule gets only a part of this, because it is too large; split the change"))
+}
+
+/// The truth about a value of which a document has only the beginning.
+pub(crate) enum Correction {
+    /// The text is this one.
+    Whole(String),
+    /// The text is not known.
+    Unknown,
+    /// The list or map may have further items.
+    Incomplete,
+}
+
+/// A value, or the JSON from which the value is read once, one level deep. Without both, the value
+/// is unknown, and reading it is an error.
 #[derive(Clone)]
 pub(crate) struct Lazy {
     json: Option<Text>,
@@ -159,6 +203,30 @@ pub(crate) struct Lazy {
 impl Lazy {
     pub fn of_json(json: &str) -> Self {
         Self::unread(json.trim_ascii().into())
+    }
+
+    /// Corrects the value at a path. An expression then fails if its result depends on an unknown.
+    pub fn correct(&mut self, path: &[String], correction: &Correction) {
+        let unknown = || Self { json: None, value: OnceLock::new() };
+        let Ok(value) = self.get(&mut Steps(usize::MAX)) else { return };
+        *self = match (path, value, correction) {
+            ([key, rest @ ..], Value::Map(entries), _) => {
+                let mut entries = entries.to_vec();
+                let found = entries.iter_mut().filter(|(name, _)| name.is(key));
+                found.for_each(|(_, value)| value.correct(rest, correction));
+                Self::of(Value::Map(entries.into()))
+            }
+            ([_, ..], ..) => return,
+            ([], _, Correction::Whole(text)) => Self::of(Value::text(text)),
+            ([], Value::List(items), Correction::Incomplete) => {
+                Self::of(Value::List(items.iter().cloned().chain([unknown()]).collect()))
+            }
+            ([], Value::Map(entries), Correction::Incomplete) => {
+                let rest = (Text::from(REST), unknown());
+                Self::of(Value::Map(entries.iter().cloned().chain([rest]).collect()))
+            }
+            ([], ..) => unknown(),
+        };
     }
 
     pub(super) fn of(value: Value) -> Self {
@@ -173,6 +241,7 @@ impl Lazy {
         if let Some(value) = self.value.get() {
             return Ok(value);
         }
+        check_whole(Some(self))?;
         let json = self.json.as_ref().expect("a value that is not read has its JSON");
         steps.take_bytes(json.len())?;
         let value = read(json).map_err(|error| Error::new(format!("unreadable JSON: {error}")));

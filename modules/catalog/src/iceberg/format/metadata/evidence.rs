@@ -6,6 +6,7 @@ use quorate_guest::{Codec, codec, versioned};
 
 use super::carrier::Carried;
 use super::holds::is_reserved;
+use super::long_values::LongValues;
 use super::snapshot::{MAIN, SnapshotRef};
 use super::structure::Structure;
 use super::summary::cut;
@@ -105,6 +106,9 @@ impl Summary {
     pub(crate) fn lighten(&mut self) {
         if self.carries::<Structure>() {
             self.carry(&Structure::default());
+        }
+        if self.carries::<LongValues>() {
+            self.carry(&LongValues::default());
         }
         if let Some(Evidence { updates, moves, .. }) = self.carried() {
             self.carry(&Evidence { updates, moves, ..Evidence::default() });

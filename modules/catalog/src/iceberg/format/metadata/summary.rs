@@ -32,7 +32,7 @@ pub(crate) const TEXT_MAX: usize = 256;
 /// needs do not count.
 const PROPERTIES_BYTES_MAX: usize = 200_000;
 /// The number of dropped, of renamed and of irregular names in a summary.
-const NAMES_MAX: usize = 100;
+pub(crate) const NAMES_MAX: usize = 100;
 
 /// A change of a table or view, in comparison with its previous document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

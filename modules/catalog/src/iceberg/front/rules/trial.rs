@@ -307,7 +307,7 @@ impl<'a> Trial<'a> {
         let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
         let time_us = change.map_or(self.access.context.time_us, |change| change.at.time_us);
         let input = json::change(case, &json::Author { user, via: "", roles: &[], time_us });
-        let verdict = match judge.ask(case, &input.text, rule, settings) {
+        let verdict = match judge.ask(case, &input, rule, settings) {
             Verdict::Accepted => Verdict::Accepted,
             Verdict::Refused(reason) => Verdict::Refused(plain(&reason)),
             Verdict::Failed(why) => Verdict::Failed(format!("{rule} failed: {}", plain(&why))),

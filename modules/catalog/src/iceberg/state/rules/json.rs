@@ -11,8 +11,11 @@ pub(crate) use self::data::totals_of;
 use self::sides::Sides;
 use self::structure::Members;
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
-use crate::iceberg::format::metadata::evidence::Evidence;
+use crate::iceberg::format::cel::Correction;
+use crate::iceberg::format::metadata::evidence::{Evidence, SNAPSHOTS_MAX};
 use crate::iceberg::format::metadata::json::Output;
+use crate::iceberg::format::metadata::long_values::{LongValues, may_be_cut};
+use crate::iceberg::format::metadata::summary::{NAMES_MAX, TEXT_MAX};
 use crate::iceberg::format::metadata::{Column, Extent, Summary};
 use crate::iceberg::format::rows::Findings;
 use crate::shared::calendar::timestamp_text;
@@ -68,6 +71,8 @@ pub(crate) struct Input {
     pub further_bytes: usize,
     /// The size of the structures, in bytes, also if they had no room.
     pub structure_bytes: usize,
+    /// The paths of the members of which the text has only a part.
+    pub corrections: Vec<(Vec<String>, Correction)>,
 }
 
 /// Returns the names of the caller's active roles.
@@ -107,7 +112,10 @@ pub(crate) fn within(
     let moves = evidence.moves.as_deref().or(case.summary.is_none().then_some(&[]));
     let (mut lacks_members, mut further_bytes) = (moves.is_none(), 0);
 
-    let mut out = Output::default();
+    let (mut out, mut corrections) = (Output::default(), Vec::new());
+    let mut correct = |path: &[&str], correction| {
+        corrections.push((path.iter().map(|key| (*key).to_owned()).collect(), correction));
+    };
     out.open('{');
     heading(&mut out, case, author);
     let named = [("before", case.before), ("after", case.after)];
@@ -118,7 +126,13 @@ pub(crate) fn within(
             continue;
         };
         out.field(field).open('{');
-        definition(&mut out, side, summary);
+        let is_short = definition(&mut out, side, summary);
+        for (member, _) in ["properties", "columns"].into_iter().zip(is_short).filter(|it| it.1) {
+            correct(&[field, member], Correction::Incomplete);
+        }
+        for (name, correction) in cut_values(summary, side, field == "before") {
+            correct(&[field, "properties", name], correction);
+        }
         let from = out.len();
         members.write(&mut out);
         further_bytes += out.len() - from;
@@ -130,6 +144,13 @@ pub(crate) fn within(
         out.field("from").string(from);
         out.field("to").string(to);
     });
+    for (member, is_short) in [
+        ("dropped-columns", summary.dropped.len() >= NAMES_MAX),
+        ("renamed-columns", summary.renamed.len() >= NAMES_MAX),
+        ("snapshots", summary.added.len() > SNAPSHOTS_MAX),
+    ] {
+        is_short.then(|| correct(&[member], Correction::Incomplete));
+    }
     out.field("rollback").flag(append_only::jumps(summary));
     let data = Data::of(case, summary);
     further_bytes += data.write_snapshots(&mut out, &evidence);
@@ -147,7 +168,7 @@ pub(crate) fn within(
     }
     out.close('}');
     further_bytes += out.len() - from;
-    Input { text: out.finish(), lacks_members, further_bytes, structure_bytes }
+    Input { text: out.finish(), lacks_members, further_bytes, structure_bytes, corrections }
 }
 
 fn heading(out: &mut Output, case: &FullCase<'_>, &Author { user, roles, .. }: &Author<'_>) {
@@ -171,7 +192,26 @@ fn heading(out: &mut Output, case: &FullCase<'_>, &Author { user, roles, .. }: &
     out.field("name").string(case.named().name);
 }
 
-fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
+/// Returns the changed properties of one side whose values may be cut. The values that stay were
+/// judged when they were set.
+fn cut_values<'s>(
+    summary: &'s Summary,
+    side: Side<'s>,
+    is_before: bool,
+) -> impl Iterator<Item = (&'s str, Correction)> {
+    let LongValues { before, after } = summary.carried().unwrap_or_default();
+    let mut whole = if is_before { before } else { after };
+    let changed = summary.properties.iter();
+    let changed = changed.filter_map(|it| side.definition.properties.get_key_value(&it.name));
+    let cut = changed.filter(|(name, value)| may_be_cut(name, value));
+    // More of them do not fit into the text.
+    cut.take(PROPERTIES_BYTES_MAX / TEXT_MAX).map(move |(name, _)| {
+        (&**name, whole.remove(name).map_or(Correction::Unknown, Correction::Whole))
+    })
+}
+
+/// Returns whether it has left out properties, and columns.
+fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) -> [bool; 2] {
     let definition = side.definition;
     out.field("database").strings(side.levels);
     out.field("name").string(side.name);
@@ -193,6 +233,7 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     }
     out.close('}');
     count(out.field("omitted-properties"), omitted);
+    let lacks_properties = omitted > 0;
 
     let mut omitted = match definition.extent {
         Extent::Beginning(columns) => columns,
@@ -219,6 +260,7 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) {
     }
     out.close(']');
     count(out.field("omitted-columns"), omitted);
+    [lacks_properties, omitted > 0]
 }
 
 fn count(out: &mut Output, count: u64) {

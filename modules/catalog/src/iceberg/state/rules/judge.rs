@@ -168,7 +168,7 @@ impl Judge {
                 let verdict = match self.failed.get(&name) {
                     Some(why) => Verdict::Failed(why.clone()),
                     None if is_read => self.evaluate(&binding.settings),
-                    None => self.ask(case, &input.text, &binding.rule, &binding.settings),
+                    None => self.ask(case, input, &binding.rule, &binding.settings),
                 };
                 if shown == needed || !matches!(verdict, Verdict::Failed(_)) {
                     break (verdict, input.lacks_members);
@@ -216,7 +216,7 @@ impl Judge {
     pub(crate) fn ask(
         &mut self,
         case: &FullCase<'_>,
-        change: &str,
+        json::Input { text: change, corrections, .. }: &json::Input,
         rule: &str,
         settings: &Properties,
     ) -> Verdict {
@@ -225,7 +225,8 @@ impl Judge {
             return Verdict::Failed(TOO_LARGE.to_owned());
         }
         if rule == expression::RULE {
-            self.document = Some(Document::of_json(change));
+            let document = self.document.insert(Document::of_json(change));
+            corrections.iter().for_each(|(path, correction)| document.correct(path, correction));
             return self.evaluate(settings);
         }
         let settings: Vec<_> = settings.clone().into_iter().collect();
