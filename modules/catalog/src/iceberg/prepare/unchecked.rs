@@ -5,10 +5,10 @@ use quorate_guest::parts::{self, Reading};
 use super::commit::damaged;
 use super::metadata::Metadata;
 use super::{DOCUMENT_BYTES_MAX, Documents, Scope};
-use crate::iceberg::format::folders;
 use crate::iceberg::format::metadata::outline::Wanted;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::format::{branches, folders};
 use crate::iceberg::state::model::{Object, Pointer};
 use crate::iceberg::state::steering::{self, CHECKED};
 use crate::shared::digest::digest;
@@ -30,6 +30,11 @@ impl Scope<'_> {
     /// The name of a copy follows from its content, so all loads share one file. It is an orphan
     /// to a clean, and the next load writes it again.
     pub(crate) fn served(&self, catalog: &str, object: &Object) -> Result<Served, Refusal> {
+        // The credentials of a sandbox can replace the file that its reviewer loads.
+        if branches::is_within(&object.location) && self.metadata(&object.metadata)?.is_none() {
+            parts::read_anew(self.store, &object.metadata.location);
+            return Ok(Served::Read(self.to_read(object)));
+        }
         if CHECKED.contains(self.store, &object.id) {
             return Ok(Served::Stored);
         }
