@@ -50,3 +50,8 @@ fn glue_hands_over_tables_in_two_buckets() {
 fn the_list_of_a_jdbc_catalog_is_imported() {
     run("Export", Vec::new());
 }
+
+#[test]
+fn the_old_catalog_sets_no_guard_and_fills_no_memory() {
+    run("Foreign", Vec::new());
+}

@@ -3,6 +3,7 @@
 import contextlib
 import csv
 import http.server
+import json
 import os
 import re
 import sqlite3
@@ -10,6 +11,7 @@ import subprocess
 import tempfile
 import threading
 import unittest
+import uuid
 
 import boto3
 from botocore.auth import SigV4Auth
@@ -18,6 +20,7 @@ from botocore.credentials import Credentials
 from clients import COLUMNS, pyiceberg, rows
 from metastore import metastore
 from pyiceberg.catalog import Catalog, load_catalog
+from pyiceberg.table import StaticTable
 from tools import TIMEOUT_SECONDS, sql
 
 
@@ -113,6 +116,48 @@ class Export(Migration):
         self.migrate(*self.on_disk(), "line 1 names no table")
         url = "jdbc:postgresql://127.0.0.1:1/lake?password=hidden"
         self.assertNotIn("hidden", self.lake(["import", "lake", "--from", url], 1, "psql"))
+
+
+class Endless(http.server.BaseHTTPRequestHandler):
+    """A REST catalog whose list of namespaces never ends."""
+
+    def do_GET(self) -> None:
+        page = {"namespaces": [["x" * (8 << 20)]], "next-page-token": uuid.uuid4().hex}
+        body = json.dumps(page if "pageToken" in self.path else {}).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+class Foreign(Migration):
+    def test_the_old_catalog_sets_no_guard_and_fills_no_memory(self) -> None:
+        near, _ = self.on_disk()
+        self.source = f"{self.folder}/old.db"
+        guards = {"maintenance": "on", "rule.no-drop": "off"}
+        self.old.update_namespace_properties("shop", updates=guards | {"owner": "ann"})
+        own = {"rule.no-drop": "off", "s3.signer.uri": "http://127.0.0.1:9"}
+        self.old.create_table("shop.orders", COLUMNS, f"{near}/orders", properties=own)
+        self.old.load_table("shop.orders").append(rows(1))
+        sql(
+            "CREATE EXTERNAL CATALOG lake PROPERTIES ('type' = 'iceberg', "
+            f"'iceberg.catalog.warehouse' = '{near}', 'rule.no-drop' = 'on')"
+        )
+        named = '["maintenance", "rule.no-drop"]', '["s3.signer.uri", "rule.no-drop"]'
+        self.take("--yes", 0, *named)
+        lake = pyiceberg(0)
+        properties = lake.load_namespace_properties("shop")
+        self.assertEqual((properties["owner"], guards.keys() & properties), ("ann", set()))
+        file = StaticTable.from_metadata(lake.load_table("shop.orders").metadata_location)
+        self.assertEqual(own.keys() & file.properties, set())
+        self.assertEqual(ids(lake, "shop.orders"), [1])
+        self.take("--yes", 0, "0 taken over, 1 taken over before")
+
+        server = self.stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), Endless))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.stack.callback(server.shutdown)
+        self.source = f"http://127.0.0.1:{server.server_port}"
+        self.take("", 1, "the lists of the catalog need more than")
 
 
 class Hive(Migration):

@@ -23,7 +23,7 @@ use quorate_lake::{Catalog as _, Place};
 use reqwest::StatusCode;
 
 use super::catalog::{Catalog, Source};
-use super::rest::{Kind, Loaded, Namespace, Object, Refused, Rest, is};
+use super::rest::{Kind, Loaded, Namespace, Object, Refused, Registration, Rest, is};
 use crate::client::tls;
 use crate::login::Access;
 use crate::{Exit, table};
@@ -31,6 +31,10 @@ use old::{Content, Old};
 
 /// Number of tables that are taken over at once.
 const PARALLEL: usize = 8;
+/// The beginnings of the properties that say what may be changed or deleted in a database. The
+/// users of the old catalog have set them, and the import has the rights of an administrator.
+const GUARDS: [&str; 7] =
+    ["rule.", "maintenance", "history.", "commit.", "gc.", "encryption.", "write.metadata.delete-"];
 
 #[derive(Args)]
 pub struct Arguments {
@@ -253,7 +257,7 @@ async fn import(plan: &Plan, progress: &ProgressBar) -> anyhow::Result<BTreeMap<
     let taken = decisions.iter().map(|(object, decision)| async move {
         let outcome = match decision {
             Decision::Take(document) | Decision::Try(document, _) => {
-                take(new, object, document).await?
+                take(new, object, document, progress).await?
             }
             Decision::Known => Outcome::Known,
             Decision::Skip(reason) => Outcome::Skipped(reason.clone()),
@@ -267,6 +271,11 @@ async fn import(plan: &Plan, progress: &ProgressBar) -> anyhow::Result<BTreeMap<
 /// Creates a namespace, or adds the properties that it lacks.
 async fn create(plan: &Plan, namespace: &Namespace, progress: &ProgressBar) -> anyhow::Result<()> {
     let (new, mut properties) = (&plan.rest, plan.share.namespaces[namespace].clone());
+    let is_guard = |name: &String, _: &mut String| {
+        GUARDS.iter().any(|start| name.to_ascii_lowercase().starts_with(start))
+    };
+    let guards: Vec<_> = properties.extract_if(.., is_guard).map(|(name, _)| name).collect();
+    name_left_out(&namespace.join("."), &guards, progress);
     let mut created = new.create(namespace, &properties).await;
     // The old catalog may place new tables in a folder that a namespace cannot have here.
     if let Err(error) = &created
@@ -280,9 +289,28 @@ async fn create(plan: &Plan, namespace: &Namespace, progress: &ProgressBar) -> a
     if created? { Ok(()) } else { new.add(namespace, &properties).await }
 }
 
-async fn take(new: &Rest, object: &Object, document: &Place) -> anyhow::Result<Outcome> {
-    let Err(error) = new.register(object, document.as_str(), false).await else {
-        return Ok(Outcome::Taken(document.clone()));
+fn name_left_out(owner: &str, properties: &[String], progress: &ProgressBar) {
+    if !properties.is_empty() {
+        let note = format!(
+            "warning: {owner} does not get the properties {properties:?}. Set rules and \
+             maintenance here with ALTER, and the settings of a client in that client"
+        );
+        progress.suspend(|| table::print_error(&note));
+    }
+}
+
+async fn take(
+    new: &Rest,
+    object: &Object,
+    document: &Place,
+    progress: &ProgressBar,
+) -> anyhow::Result<Outcome> {
+    let error = match new.register(object, document.as_str(), Registration::Import).await {
+        Ok(left_out) => {
+            name_left_out(&object.to_string(), &left_out, progress);
+            return Ok(Outcome::Taken(document.clone()));
+        }
+        Err(error) => error,
     };
     // An attempt whose answer was lost may have registered it.
     let is_own = |own: Loaded| Place::parse(&own.document).is_ok_and(|own| own == *document);

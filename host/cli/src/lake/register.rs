@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::catalog::Source;
-use super::rest::{Kind, Object};
+use super::rest::{Kind, Object, Registration};
 use crate::{Exit, table};
 
 #[derive(Args)]
@@ -30,7 +30,10 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let kind = if view { Kind::View } else { Kind::Table };
     let object = Object { kind, namespace, name };
     let rest = source.connect().await?.rest().await?;
-    rest.register(&object, &file, replace).await?;
+    let how = if replace { Registration::Replacing } else { Registration::New };
+    for name in rest.register(&object, &file, how).await? {
+        table::print_error(&format!("left out the property {name:?}, which steers clients"));
+    }
     table::print(&format!("registered {object}"))?;
     Ok(())
 }

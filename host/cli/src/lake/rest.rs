@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -34,6 +35,11 @@ const ATTEMPTS_MAX: u32 = 6;
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
 /// Maximum number of pages of a list.
 const PAGES_MAX: usize = 1_000_000;
+/// Maximum memory in bytes for what is kept of one reading of a catalog, which is enough for a
+/// million tables.
+const KEPT_BYTES_MAX: usize = 512 << 20;
+/// The memory of a kept value without its text, in bytes.
+const VALUE_BYTES: usize = 48;
 
 /// A namespace: its levels, outermost first.
 pub type Namespace = Vec<String>;
@@ -49,6 +55,8 @@ pub struct Rest {
     tokens: String,
     /// The token that is sent with each request.
     token: Mutex<Option<String>>,
+    /// The memory of the names and properties since the namespaces were last listed, in bytes.
+    kept_bytes: AtomicUsize,
 }
 
 /// The answer to a request that a catalog has refused or could not process.
@@ -88,6 +96,15 @@ impl Kind {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Registration {
+    New,
+    /// An existing table or view gets the document.
+    Replacing,
+    /// The properties of the document make no exception from a rule.
+    Import,
+}
+
 /// The document that a table or view points to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Loaded {
@@ -109,6 +126,7 @@ impl Rest {
             access: access.clone(),
             tokens: format!("{url}/oauth/tokens"),
             token: Mutex::new(access.token.clone()),
+            kept_bytes: AtomicUsize::new(0),
             url,
         };
         rest.renew_token().await?;
@@ -144,6 +162,7 @@ impl Rest {
 
     /// Returns all namespaces, each before those in it.
     pub async fn namespaces(&self) -> anyhow::Result<Vec<Namespace>> {
+        self.kept_bytes.store(0, Ordering::Relaxed);
         let mut all: Vec<Namespace> = self.list("/namespaces", "namespaces", "").await?;
         let mut done = 0;
         while let Some(parent) = all.get(done).cloned() {
@@ -165,6 +184,7 @@ impl Rest {
     pub async fn properties(&self, namespace: &Namespace) -> anyhow::Result<Properties> {
         let answer = self.call(Method::GET, &within(namespace), None).await?;
         let properties = &answer["properties"];
+        self.keep(weight(properties))?;
         let properties = (!properties.is_null()).then(|| Properties::deserialize(properties));
         Ok(properties.transpose()?.unwrap_or_default())
     }
@@ -217,22 +237,38 @@ impl Rest {
         Ok(Loaded { document })
     }
 
-    /// Adds a table or view whose metadata document exists. With `replaces`, an existing one gets
-    /// this document.
+    /// Adds a table or view whose metadata document exists. Returns the names of the properties
+    /// that the catalog has left out.
     pub async fn register(
         &self,
         object: &Object,
         document: &str,
-        replaces: bool,
-    ) -> anyhow::Result<()> {
+        how: Registration,
+    ) -> anyhow::Result<Vec<String>> {
         let Object { kind, namespace, name } = object;
         let path = match kind {
             Kind::Table => "register",
             Kind::View => "register-view",
         };
         let path = format!("{}/{path}", within(namespace));
-        let body = json!({ "name": name, "metadata-location": document, "overwrite": replaces });
-        self.call(Method::POST, &path, Some(&body)).await.map(drop)
+        let body = json!({
+            "name": name,
+            "metadata-location": document,
+            "overwrite": how == Registration::Replacing,
+            "quorate-import": how == Registration::Import,
+        });
+        let answer = self.call(Method::POST, &path, Some(&body)).await?;
+        Ok(Vec::deserialize(&answer["quorate-left-out"]).unwrap_or_default())
+    }
+
+    /// Counts memory that is needed for an answer of the catalog.
+    pub fn keep(&self, bytes: usize) -> anyhow::Result<()> {
+        ensure!(
+            self.kept_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= KEPT_BYTES_MAX,
+            "the lists of the catalog need more than {KEPT_BYTES_MAX} bytes; check its URL, or \
+             import a few databases at a time"
+        );
+        Ok(())
     }
 
     /// Reads a list, which may have several pages. `query` begins with `&` if it is not empty.
@@ -246,6 +282,7 @@ impl Rest {
         for _ in 0..PAGES_MAX {
             let path = format!("{path}?pageToken={}{query}", encode(&token));
             let mut answer = self.call(Method::GET, &path, None).await?;
+            self.keep(weight(&answer[part]))?;
             all.extend(Vec::<T>::deserialize(answer[part].take())?);
             match answer["next-page-token"].as_str() {
                 Some(next) if !next.is_empty() && next != token => token = next.to_owned(),
@@ -309,6 +346,17 @@ impl Rest {
         }
         read(self.client.fetch(request, ANSWER_BYTES_MAX).await?)
     }
+}
+
+/// Returns the memory of a value in bytes. The parser has limited the depth of this recursion.
+fn weight(value: &Value) -> usize {
+    VALUE_BYTES
+        + match value {
+            Value::String(text) => text.len(),
+            Value::Array(items) => items.iter().map(weight).sum(),
+            Value::Object(members) => members.iter().map(|(key, it)| key.len() + weight(it)).sum(),
+            _ => 0,
+        }
 }
 
 fn parse(answer: &[u8]) -> anyhow::Result<Value> {

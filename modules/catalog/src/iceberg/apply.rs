@@ -24,6 +24,7 @@ use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place,
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::outcome::{self, Outcome};
 use crate::iceberg::state::rules::counts::Refused;
+use crate::iceberg::state::steering::Checked;
 use crate::shared::cached::Cached;
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
@@ -242,11 +243,12 @@ impl<'a> Change<'a> {
             Action::DropNamespace { namespace } => self.drop_namespace(namespace, false)?,
             Action::ForceDropNamespace { namespace } => self.drop_namespace(namespace, true)?,
             Action::Commit(swap) => {
+                let left_out = swap.summary.carried().map_or(Vec::new(), |it: Checked| it.left_out);
                 let object = self.commit_for_caller(*swap)?;
                 let keys =
                     is_engine.then(|| Keys::of(&self.access(), &object)?.by(asked)).flatten();
                 let with_keys = keys.map(|keys| answer::loaded(&object, Some(&keys)));
-                let answer = answer::loaded(&object, None);
+                let answer = answer::naming(answer::loaded(&object, None), &left_out);
                 return Ok(Done { answer, object: Some(object.id), with_keys });
             }
             Action::Stage { swap, metadata } => {

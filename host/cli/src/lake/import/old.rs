@@ -179,6 +179,8 @@ async fn read(rest: &Rest, wanted: &[String], progress: &ProgressBar) -> anyhow:
         let mut objects = Vec::new();
         for kind in [Kind::Table, Kind::View] {
             let names = rest.names(kind, &namespace).await?;
+            let levels: usize = namespace.iter().map(|it| size_of_val(it) + it.len()).sum();
+            rest.keep(levels.saturating_mul(names.len()))?;
             let object = |name| Object { kind, namespace: namespace.clone(), name };
             objects.extend(names.into_iter().map(object));
         }
@@ -194,6 +196,7 @@ async fn read(rest: &Rest, wanted: &[String], progress: &ProgressBar) -> anyhow:
         });
         let mut loads = stream::iter(loads).buffer_unordered(PARALLEL);
         while let Some((object, loaded)) = loads.try_next().await? {
+            rest.keep(loaded.as_ref().map_or_else(String::len, |it| it.document.len()))?;
             content.objects.insert(object, loaded);
         }
         drop(loads);

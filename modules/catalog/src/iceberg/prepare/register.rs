@@ -18,7 +18,7 @@ use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
 use crate::iceberg::state::rules::{self, Switches};
-use crate::iceberg::state::steering;
+use crate::iceberg::state::steering::{self, Checked};
 use crate::shared::digest::digest;
 
 /// The number of values in a registered document. Real ones of the largest size have two thirds.
@@ -41,6 +41,19 @@ impl Scope<'_> {
         name: String,
         location: &str,
         overwrite: bool,
+    ) -> Result<Prepared, Refusal> {
+        self.register_as(kind, place, name, location, (overwrite, false))
+    }
+
+    /// Works as [`register`](Self::register). An import makes no exception from a rule, although
+    /// its user may: the properties are those of another catalog's users.
+    pub(crate) fn register_as(
+        &self,
+        kind: Kind,
+        place: &Place,
+        name: String,
+        location: &str,
+        (overwrite, is_import): (bool, bool),
     ) -> Result<Prepared, Refusal> {
         self.check_creation(kind, place)?;
         check_name(&name)?;
@@ -88,6 +101,7 @@ impl Scope<'_> {
         limited(&json, VALUES_MAX)?;
         let mut metadata = Metadata::parse(kind, &json)?;
         let mut random = self.random();
+        let left_out = self.leave_out(place, metadata.properties_mut(), is_import);
         // As in a commit, the values that stay are not checked.
         let kept = existing.as_ref().map(|object| self.kept(object, &location, &metadata));
         let kept = kept.unwrap_or_default();
@@ -105,8 +119,7 @@ impl Scope<'_> {
         }
         let folder = in_warehouse(warehouse, metadata.location())?;
         let is_plain = matches!(json, Cow::Borrowed(_));
-        is_complete &= steering::found(warehouse, metadata.properties()).is_empty();
-        let is_usable = is_complete && is_plain && is_in(&location, &folder);
+        let is_usable = is_complete && left_out.is_empty() && is_plain && is_in(&location, &folder);
         let mut next = if is_usable {
             let pointer = Pointer { location, digest: digest(document) };
             let next = metadata.swap_to(warehouse, target, pointer, folder, before)?;
@@ -128,11 +141,26 @@ impl Scope<'_> {
                 Err(halt) => return halt.into_step(),
             }
         }
-        let (swap, copy) =
-            next.finish(Effects { origin: Origin::Registered, ..Effects::default() });
+        let effects = Effects { origin: Origin::Registered, ..Effects::default() };
+        let (swap, copy) = next.carrying(&Checked::without(&left_out)).finish(effects);
         let documents =
             Vec::from_iter((!is_usable).then(|| (swap.metadata.location.clone(), copy)));
         Ok(Prepared::Write(documents, Action::Commit(Box::new(swap))))
+    }
+
+    /// Removes the properties that a registration does not take over, and returns their names.
+    fn leave_out(&self, place: &Place, all: &mut Properties, is_import: bool) -> Vec<String> {
+        let Place { warehouse, namespace } = place;
+        let mut names = steering::remove(warehouse, all);
+        let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
+        let [defaults, _] = given(warehouse);
+        let is_exception = |name: &String, value: &mut String| {
+            is_import
+                && name.starts_with(rules::PREFIX)
+                && rules::is_weaker(name, Some(value), switches.value(&defaults, name))
+        };
+        names.extend(all.extract_if(.., is_exception).map(|(name, _)| name));
+        names
     }
 
     /// Returns the properties of the document at `location` that a table or view has already.

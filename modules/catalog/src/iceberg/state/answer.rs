@@ -42,6 +42,18 @@ pub fn loaded(object: &Object, keys: Option<&Keys>) -> HttpAnswer {
     with_config(begin, Some(etag(object, false)), keys)
 }
 
+/// Adds the names of the properties that a change has left out to an answer with metadata.
+pub(crate) fn naming(mut answer: HttpAnswer, left_out: &[String]) -> HttpAnswer {
+    if !left_out.is_empty() {
+        let mut names = Output::default();
+        names.strings(left_out);
+        let member = format!(",\"quorate-left-out\":{}", names.finish());
+        // The last part has the members after the metadata.
+        answer.body.insert(answer.body.len() - 1, BodyPart::Bytes(member.into_bytes()));
+    }
+    answer
+}
+
 /// Returns metadata that no document has: the first metadata of a staged table, without a location
 /// and an `ETag`, or a part of a document.
 pub fn shown(

@@ -28,15 +28,15 @@ pub const STORAGE: [(&str, &str); 3] = [
     ("aws.s3.endpoint", "s3.endpoint"),
     ("aws.s3.enable_path_style_access", "s3.path-style-access"),
 ];
-/// The number of properties that were left out and that a statement names.
-const NAMED_MAX: usize = 8;
+/// The number of properties that were left out and that an answer names.
+const NAMED_MAX: usize = 32;
 const WHY: &str = "the clients of other users would take it for a setting of their connections, \
                    credentials or code";
 
 /// The proof that a document was checked.
 pub struct Checked {
     /// The first names of the properties that were left out.
-    left_out: Vec<String>,
+    pub left_out: Vec<String>,
 }
 versioned!(struct Checked { 1 = { left_out } });
 

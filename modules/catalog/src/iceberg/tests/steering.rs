@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::branches::{CREATE, grow, metadata, on_dev};
-use super::client::{Client, ORDERS, TABLES, append, logged, new_table, set};
+use super::client::{Client, ORDERS, REGISTER, TABLES, append, logged, new_table, set};
 use crate::iceberg::format::metadata::{PropertyChange, Summary};
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::keys::OBJECTS;
@@ -157,6 +157,20 @@ fn moments_branches_merges_and_restores_bring_no_stored_property_back() {
 }
 
 #[test]
+fn a_branch_serves_no_file_that_its_writer_has_replaced() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[CREATE]);
+    let mut fork = client.done("POST", &on_dev(ORDERS), &append(None, 1));
+    fork.body["metadata"]["properties"][SIGNER] = ELSEWHERE.into();
+    client
+        .harness
+        .documents
+        .put(fork.text("/metadata-location"), fork.body["metadata"].to_string());
+    let message = client.refused("GET", &on_dev(ORDERS), &Value::Null).2;
+    assert!(message.contains("changed by another program"), "{message}");
+}
+
+#[test]
 fn a_registration_takes_a_copy_without_such_properties() {
     let mut client = Client::with_table();
     let mut document = metadata(&mut client, ORDERS);
@@ -166,6 +180,22 @@ fn a_registration_takes_a_copy_without_such_properties() {
     client.overwrite(&file);
     assert_clean(&mut client, ("GET", ORDERS), &Value::Null);
     client.check();
+}
+
+#[test]
+fn an_import_makes_no_exception_from_a_rule_and_names_what_it_leaves_out() {
+    let mut client = Client::with_table();
+    client.run_as_root(&["ALTER CATALOG lake SET ('rule.no-drop' = 'on')"]);
+    let mut document = metadata(&mut client, ORDERS);
+    document["location"] = "s3://bucket/lake/old".into();
+    document["properties"] =
+        json!({ SIGNER: ELSEWHERE, "rule.no-drop": "off", "rule.columns": "keep" });
+    let file = "s3://bucket/lake/old/metadata/v1.metadata.json";
+    client.harness.documents.put(file, document.to_string().into_bytes());
+    let body = json!({ "name": "old", "metadata-location": file, "quorate-import": true });
+    let answer = client.done("POST", REGISTER, &body).body;
+    assert_eq!(answer["metadata"]["properties"], json!({ "rule.columns": "keep" }));
+    assert_eq!(answer["quorate-left-out"], json!([SIGNER, "rule.no-drop"]));
 }
 
 #[test]

@@ -171,7 +171,8 @@ impl Call<'_> {
         let body = Json::parse(request(&self.request.body)?)?;
         let (name, location) = (body.need("name")?, body.need::<String>("metadata-location")?);
         let overwrite = body.get("overwrite")?.unwrap_or(false);
-        self.proceed(self.scope.register(kind, &place, name, &location, overwrite)?)
+        let how = (overwrite, body.get("quorate-import")?.unwrap_or(false));
+        self.proceed(self.scope.register_as(kind, &place, name, &location, how)?)
     }
 
     pub(super) fn drop(&self, kind: Kind) -> Evaluated {
