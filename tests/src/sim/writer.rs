@@ -330,13 +330,16 @@ async fn send(
     key: Option<&str>,
     body: &str,
 ) -> Option<(u16, Value)> {
-    let header = |key: &str| Header { name: "idempotency-key".to_owned(), value: key.to_owned() };
+    let header = |name: &str, value: &str| Header { name: name.into(), value: value.into() };
+    // Like Java's library, these engines load a table again before they delete files.
+    let mut headers = vec![header("quorate-expiry", "partial")];
+    headers.extend(key.map(|key| header("idempotency-key", key)));
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
     let request = HttpRequest {
         method: method.to_owned(),
         path: path.to_owned(),
         query: query.to_owned(),
-        headers: key.map(header).into_iter().collect(),
+        headers,
         body: body.as_bytes().to_vec(),
     };
     let request = Request::Http(request.pack());

@@ -343,6 +343,8 @@ impl Rest {
         }
         if let Some(body) = body {
             request = request.header(CONTENT_TYPE, "application/json").body(body.to_owned());
+            // This program deletes no file after a commit.
+            request = request.header("quorate-expiry", "partial");
         }
         read(self.client.fetch(request, ANSWER_BYTES_MAX).await?)
     }

@@ -1,5 +1,6 @@
 //! Tests of the catalog over HTTP, as clients use it.
 
+mod answers;
 mod appends;
 mod branches;
 mod client;

@@ -21,6 +21,7 @@ const LISTS = {
   "created-tags": "new tag",
   "moved-refs": "moved",
   "dropped-refs": "dropped the branch or tag",
+  "held-snapshots": "a hold has kept the snapshot",
 };
 
 /**

@@ -45,6 +45,7 @@ mod requirement;
 mod schema;
 mod shapes;
 mod snapshot;
+pub(crate) mod stayed;
 mod streaming;
 pub(crate) mod structure;
 pub(crate) mod summary;

@@ -8,7 +8,7 @@
 //! 4. `change` checks the requirements and applies the updates.
 //! 5. `check` looks at the manifest lists of new snapshots, and `check_rows` at their manifests.
 //!    On a branch, `copy_deletes` takes delete files out of the lake's folders.
-//! 6. `keep` takes back what moments and backups need.
+//! 6. `keep` takes back what moments and backups need, if the client will notice that.
 //! 7. `write` makes the document and the command. Only a `write` that succeeds asks the host to
 //!    splice or delete a file, so the stages from 3 on can run again.
 
@@ -20,6 +20,7 @@ use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 use super::appends::{self, Appends, Checked, Company, Halt, Merged};
 use super::branches::{deletes, fence, no_removal};
 use super::evidence::Cause;
+use super::expiry::stayed;
 use super::metadata::Metadata;
 use super::rows::RowChange;
 use super::source::Source;
@@ -321,6 +322,7 @@ impl<'r> Committing<'r> {
         let findings = self.scope.check_rows(&self.row_change(old, table, &lists))?;
         lists.extend(self.copy_deletes(old, table, random)?);
         let earlier = self.keep(old, table)?;
+        let stayed = stayed(self.object, self.commit, table)?;
         let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
         let is_repartitioned =
             old.default_spec_id != table.default_spec_id || last(old) < last(table);
@@ -328,6 +330,7 @@ impl<'r> Committing<'r> {
         let mut prepared = self.write(source, &new, lists, (effects, findings), random)?;
         if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
             swap.summary.attach_listed(&checked.deletes);
+            stayed.iter().for_each(|stayed| swap.summary.carry(stayed));
         }
         Ok(prepared)
     }

@@ -1,4 +1,4 @@
-//! The commits with which the catalog itself expires snapshots.
+//! The catalog's own expiry of snapshots, and the result of a client's.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -10,10 +10,11 @@ use super::metadata::Metadata;
 use super::source::Source;
 use super::{Place, Scope, appends};
 use crate::iceberg::format::metadata::properties::may_delete_files;
+use crate::iceberg::format::metadata::stayed::Stayed;
 use crate::iceberg::format::metadata::{
     Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
 };
-use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::former::pinned;
 use crate::iceberg::state::holds::ledger::Ledger;
 use crate::iceberg::state::maintenance::model::{Order, Round};
@@ -28,6 +29,28 @@ const ROUND_REFS: usize = 5000;
 
 /// A round of an expiry, and the documents to write for it.
 type Planned = (Round, Vec<(String, Vec<u8>)>);
+
+/// Returns the snapshots that are still in `new` although a commit removes them, if there are any.
+/// Fails then for a client that may delete their files.
+pub(super) fn stayed(
+    table: &Object,
+    commit: &Commit<'_>,
+    new: &Table<'_>,
+) -> Result<Option<Stayed>, Refusal> {
+    let stayed = Stayed::of(commit, new);
+    let Some(id) = stayed.ids.first() else { return Ok(None) };
+    if !commit.is_blind {
+        return Ok(Some(stayed));
+    }
+    let message = format!(
+        "Cannot remove snapshot {id} of {}: a tag, a branch, a backup or history.retention of the \
+         catalog needs its files: see quorate.holds. Nothing was changed. Expire only older \
+         snapshots, or run ALTER TABLE .. EXECUTE expire_snapshots() in Quorate's SQL. A client \
+         that deletes no file of a snapshot that stays can send the header Quorate-Expiry: partial",
+        table.name
+    );
+    Err(Refusal::new(Reason::Argument, message))
+}
 
 impl Scope<'_> {
     /// Prepares one round of an expiry. Checks no privilege. Returns `None` until the host has read

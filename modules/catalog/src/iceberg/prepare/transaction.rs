@@ -29,10 +29,14 @@ impl Scope<'_> {
         let mut random = self.random();
         let (mut missing, mut swaps, mut documents) = (Vec::new(), Vec::new(), Vec::new());
         let (mut unchanged, mut refusal) = (Vec::new(), None);
-        let mut is_repeated = false;
+        // After a success, a client deletes the files of the snapshots that it has removed.
+        let (mut is_repeated, mut expires) = (false, false);
         for (table, commit) in commits {
             let table = (warehouse, &table.namespace[..], table.name.as_str());
-            match self.commit_with(Kind::Table, table, commit, &mut random, company) {
+            let prepared = self.commit_with(Kind::Table, table, commit, &mut random, company);
+            let is_done = matches!(prepared, Ok(Prepared::Unchanged(_) | Prepared::Repeated(_)));
+            expires |= !is_done && commit.removes_snapshots();
+            match prepared {
                 Ok(Prepared::Read(locations)) => missing.extend(locations),
                 Ok(Prepared::Unchanged(object)) => match self.check_load(&object) {
                     Ok(()) => unchanged.push((object.id, object.version)),
@@ -57,9 +61,10 @@ impl Scope<'_> {
             let message = "The tables of the transaction have too many columns; split it";
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+        let adds = swaps.iter().any(|swap| !swap.summary.added.is_empty());
         Ok(match (missing.is_empty(), refusal) {
             (false, _) => Some(Prepared::Read(missing)),
-            (true, _) if is_repeated && swaps.iter().any(|swap| !swap.summary.added.is_empty()) => {
+            (true, _) if is_repeated && (adds || expires) => {
                 let message = "Only some tables of the transaction have its snapshots already";
                 return Err(Refusal::new(Reason::Argument, message));
             }

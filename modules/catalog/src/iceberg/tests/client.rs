@@ -134,8 +134,9 @@ impl Client {
         Answer { status: answer.status, body, headers: answer.headers }
     }
 
+    /// Sends a request as a client that deletes no files.
     pub fn ask(&mut self, method: &str, path: &str, body: &Value) -> Answer {
-        self.send(&request(method, path, body, &[]))
+        self.send(&request(method, path, body, &[("quorate-expiry", "partial")]))
     }
 
     pub fn get(&mut self, path: &str) -> Answer {

@@ -63,6 +63,8 @@ pub struct Commit<'a> {
     pub(super) updates: Vec<Update<'a>>,
     /// The digest of the request; in a transaction, of all its commits.
     digest: [u8; 16],
+    /// True if the client may delete the files of all snapshots that it names, after any success.
+    pub(crate) is_blind: bool,
 }
 
 /// The name of a table or view.
@@ -139,7 +141,8 @@ impl<'a> Commit<'a> {
             let json = update.fields.need_raw("snapshot");
             update.snapshot = Some(Box::new(json.and_then(NewSnapshot::parse)));
         }
-        Ok(Self { requirements: requirements.collect::<Result<_>>()?, updates, digest })
+        let requirements = requirements.collect::<Result<_>>()?;
+        Ok(Self { requirements, updates, digest, is_blind: false })
     }
 
     /// Returns a number that is equal if the same user sends the same request again.
@@ -251,8 +254,13 @@ impl<'a> Commit<'a> {
 
     /// Returns whether the request names a snapshot to remove, which the table need not have.
     pub(crate) fn removes_snapshots(&self) -> bool {
-        let mut all = self.all("remove-snapshots").map(|it| it.need::<Vec<i64>>("snapshot-ids"));
-        all.any(|ids| ids.is_ok_and(|ids| !ids.is_empty()))
+        self.removed_snapshots().next().is_some()
+    }
+
+    /// Returns the ids of these snapshots.
+    pub(super) fn removed_snapshots(&self) -> impl Iterator<Item = i64> {
+        let all = self.all("remove-snapshots").map(|it| it.need::<Vec<i64>>("snapshot-ids"));
+        all.flat_map(Result::unwrap_or_default)
     }
 
     /// Returns whether a table is as the updates would leave it.

@@ -231,7 +231,8 @@ const BRANCH: &str = "The branch keeps its own files, and all tables as they wer
     beginning. DROP BRANCH or the expiry of the branch ends that.";
 const SAVED_BRANCH: &str = "The branch was merged or dropped, but a backup has its earlier state. \
     The hold ends with that of the backup.";
-const RETENTION: &str = "history.retention keeps each state of all tables since this time.";
+const RETENTION: &str = "history.retention keeps each state of all tables since this time, so no \
+    expiry removes their snapshots. ALTER CATALOG .. SET ('history.retention' = 'off') ends that.";
 const BACKUP: &str = "The backup with this LSN needs all tables as they were. The hold ends when \
     the schedule deletes the backup, at its time, or with RELEASE BACKUP.";
 const TAKE_OVER: &str = "The catalog may lack commits from before the take-over, and keeps their \

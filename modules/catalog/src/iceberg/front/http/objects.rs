@@ -136,7 +136,8 @@ impl Call<'_> {
                 _ => {}
             }
         }
-        let commit = Commit::parse(&self.request.body)?;
+        let mut commit = Commit::parse(&self.request.body)?;
+        commit.is_blind = self.is_blind();
         let object = (self.warehouse(), &self.levels()[..], self.name());
         self.with_waiting(
             |body| Commit::parse(body).ok(),
@@ -144,10 +145,22 @@ impl Call<'_> {
         )
     }
 
+    /// Returns whether the client may take the success of an expiry for the end of all snapshots
+    /// that it has named. Java's library loads the table again, and PyIceberg deletes no file.
+    fn is_blind(&self) -> bool {
+        let header = |name| self.request.header(name).unwrap_or_default();
+        !(["Apache Iceberg", "PyIceberg"]
+            .iter()
+            .any(|it| header("x-client-version").starts_with(it))
+            || header("user-agent").starts_with("PyIceberg")
+            || header("quorate-expiry").eq_ignore_ascii_case("partial"))
+    }
+
     pub(super) fn commit_transaction(&self) -> Evaluated {
         let on = Securable::catalog(self.warehouse_id()?);
         self.scope.access().check_seen(on, self.warehouse())?;
-        let commits = Commit::parse_transaction(&self.request.body)?;
+        let mut commits = Commit::parse_transaction(&self.request.body)?;
+        commits.iter_mut().for_each(|(_, commit)| commit.is_blind = self.is_blind());
         let run = |company: &Company<'_>| {
             let prepared = self.scope.transaction(self.warehouse(), &commits, company)?;
             prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))

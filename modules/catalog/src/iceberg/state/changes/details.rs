@@ -6,6 +6,7 @@ use quorate_guest::ReadStore;
 
 use super::NAMES_MAX;
 use crate::iceberg::format::metadata::annex::RefList;
+use crate::iceberg::format::metadata::stayed::Stayed;
 use crate::iceberg::format::metadata::{Column, Extent, Summary, columns};
 use crate::iceberg::state::history::find;
 use crate::iceberg::state::history::notes::BRANCHES;
@@ -48,6 +49,9 @@ impl Details {
                 let deleted = details.counts.get(&id).copied().unwrap_or_default();
                 deleted.total_rows(&find(store, history, id)?.snapshot)
             });
+        }
+        for id in summary.carried::<Stayed>().unwrap_or_default().ids {
+            details.add("held-snapshots", &id.to_string());
         }
         // To compare a long list would take too much of the fuel.
         if let Some(new) = summary.columns.as_ref().filter(|new| !columns::is_long(new))

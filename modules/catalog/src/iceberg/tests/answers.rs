@@ -1,0 +1,3 @@
+//! Answers are safe for a client of which the catalog knows nothing.
+
+mod expiry;
