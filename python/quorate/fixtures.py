@@ -8,14 +8,20 @@ from quorate.lake import Lake, start
 
 
 @pytest.fixture
-def quorate_lake() -> Iterator[Lake]:
+def quorate_retention() -> str | None:
+    """The retention of the catalogs. Override it with "off" to let an expiry remove snapshots."""
+    return None
+
+
+@pytest.fixture
+def quorate_lake(quorate_retention: str | None) -> Iterator[Lake]:
     """An empty Iceberg REST catalog, with `.catalog` for PyIceberg and `.duckdb`."""
-    with start() as lake:
+    with start(retention=quorate_retention) as lake:
         yield lake
 
 
 @pytest.fixture
-def quorate_sample() -> Iterator[Lake]:
+def quorate_sample(quorate_retention: str | None) -> Iterator[Lake]:
     """An Iceberg REST catalog with the sample database `shop`."""
-    with start(sample=True) as lake:
+    with start(sample=True, retention=quorate_retention) as lake:
         yield lake

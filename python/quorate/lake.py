@@ -62,9 +62,15 @@ class Lake:
 
 
 @contextmanager
-def start(*, sample: bool = False) -> Iterator[Lake]:
-    """Starts a catalog on free ports. The end of the block deletes the catalog and its tables."""
-    with program.serve(["--sample"] if sample else []) as addresses, ExitStack() as ending:
+def start(*, sample: bool = False, retention: str | None = None) -> Iterator[Lake]:
+    """Starts a catalog on free ports. The end of the block deletes the catalog and its tables.
+
+    The catalog keeps all states for the `retention`, by default "7d". An expiry removes their
+    snapshots only with "off".
+    """
+    flags = ["--sample"] if sample else []
+    flags += [] if retention is None else [f"--retention={retention}"]
+    with program.serve(flags) as addresses, ExitStack() as ending:
         yield Lake(addresses, ending)
 
 

@@ -26,6 +26,18 @@ def test_a_refused_statement_raises_an_error(quorate_lake):
         quorate_lake.sql("DROP DATABASE missing")
 
 
+@pytest.mark.parametrize(("quorate_retention", "left"), [(None, 2), ("off", 1)])
+def test_an_expiry_removes_snapshots_only_without_a_retention(quorate_lake, left):
+    quorate_lake.sql("CREATE DATABASE web")
+    rows = pa.table({"visits": [120]})
+    table = quorate_lake.catalog.create_table("web.pages", rows.schema)
+    table.append(rows)
+    first = table.current_snapshot().snapshot_id
+    table.append(rows)
+    table.maintenance.expire_snapshots().by_id(first).commit()
+    assert len(table.refresh().snapshots()) == left
+
+
 def test_parallel_catalogs_share_nothing_and_ignore_the_users_settings(monkeypatch):
     monkeypatch.setenv("QUORATE_PASSWORD", "of-another-cluster")
     monkeypatch.setenv("PATH", "")

@@ -59,6 +59,10 @@ pub struct Arguments {
     /// Create a small shop with rows and four weeks of history, unless lake.shop exists
     #[arg(long, conflicts_with = "module")]
     sample: bool,
+    /// Time for which the catalog lake keeps all earlier states, or "off". No expiry removes their
+    /// snapshots (default: 7d for a new catalog)
+    #[arg(long, value_name = "DURATION", conflicts_with = "module")]
+    retention: Option<String>,
     /// Number of frontends that vote
     #[arg(long, default_value_t = 3)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(EACH_KIND_MAX)))]

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use anyhow::Context;
+use quorate_sql::quote_string;
 
 use super::{Arguments, Member, SETUP_TIMEOUT, sample};
 use crate::client::{Client, Connector, execute, rows};
@@ -12,8 +13,8 @@ use crate::table;
 
 /// The name of the catalog and of its folder.
 pub const NAME: &str = "lake";
-/// The properties of a new catalog. With a retention, the first accident can be undone.
-const CARE: &str = r#""maintenance" = "on", "history.retention" = "7d""#;
+/// The default retention of a new catalog. With it, the first accident can be undone.
+const RETENTION: &str = "7d";
 /// The file by which frontends mark a folder as theirs.
 const MARKER: &str = ".quorate.json";
 
@@ -32,7 +33,10 @@ pub(super) async fn prepare(
     connector: &Connector,
 ) -> anyhow::Result<Contents> {
     let mut client = first.connect(connector).await?;
-    let is_needed = arguments.sample || (arguments.json && arguments.module.is_none());
+    let wanted = arguments.retention.as_deref();
+    let is_needed =
+        arguments.sample || wanted.is_some() || (arguments.json && arguments.module.is_none());
+    let retention = format!("'history.retention' = {}", quote_string(wanted.unwrap_or(RETENTION)));
     let catalogs = match rows(&mut client, "SHOW CATALOGS", SETUP_TIMEOUT).await {
         // Other modules have no catalogs.
         Err(_) if !is_needed => return Ok(Contents::NoLake),
@@ -43,7 +47,7 @@ pub(super) async fn prepare(
         if arguments.module.is_some() {
             return Ok(Contents::NoLake);
         }
-        let created = create(&mut client, &arguments.dir).await;
+        let created = create(&mut client, &arguments.dir, &retention).await;
         match created.context("there is no catalog for Iceberg tables") {
             Err(error) if !is_needed => {
                 table::print_error(&format!("{error:#}"));
@@ -51,6 +55,9 @@ pub(super) async fn prepare(
             }
             created => created?,
         }
+    } else if wanted.is_some() {
+        let statement = format!("ALTER CATALOG {NAME} SET ({retention})");
+        execute(&mut client, &statement, SETUP_TIMEOUT).await.context("cannot use --retention")?;
     }
     if !arguments.sample {
         return Ok(Contents::Lake);
@@ -64,7 +71,7 @@ pub(super) async fn prepare(
 
 /// Creates the catalog, with a folder in `dir`. One statement does so, because a start can be
 /// interrupted.
-async fn create(client: &mut Client, dir: &Path) -> anyhow::Result<()> {
+async fn create(client: &mut Client, dir: &Path, retention: &str) -> anyhow::Result<()> {
     let folder = std::path::absolute(dir.join(NAME))?;
     std::fs::create_dir_all(&folder)
         .with_context(|| format!("cannot create {}", folder.display()))?;
@@ -72,7 +79,7 @@ async fn create(client: &mut Client, dir: &Path) -> anyhow::Result<()> {
     let url = format!("file://{folder}").replace('\\', "\\\\").replace('"', "\\\"");
     let statement = format!(
         "CREATE EXTERNAL CATALOG IF NOT EXISTS {NAME} PROPERTIES (\"type\" = \"iceberg\", \
-         \"iceberg.catalog.warehouse\" = \"{url}\", {CARE})"
+         \"iceberg.catalog.warehouse\" = \"{url}\", \"maintenance\" = \"on\", {retention})"
     );
     execute(client, &statement, SETUP_TIMEOUT).await.map(drop)
 }
