@@ -22,6 +22,8 @@ pub const MISSING: &str = "missing:";
 pub const MEANWHILE: &str = "meanwhile:";
 /// The prefix by which [`read_anew`] names a location to the host.
 pub const ANEW: &str = "anew:";
+/// The name by which [`write_if_possible`] tells the host.
+const IF_POSSIBLE: &str = "if-possible:";
 
 /// The way in which the host reads a document. The default is an ordinary read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -77,6 +79,13 @@ pub fn read_meanwhile(store: &dyn ReadStore, location: &str) {
 /// its memory. A host before release 0.3.0 ignores this.
 pub fn read_anew(store: &dyn ReadStore, location: &str) {
     read_as(store, &format!("{ANEW}{location}"), Reading::default());
+}
+
+/// Lets the host send the reply of the [`Writing`](crate::Writing) that this call returns, even if
+/// the documents cannot be written. It has no effect on a command. A host before release 0.4.0
+/// ignores this.
+pub fn write_if_possible(store: &dyn ReadStore) {
+    read_as(store, IF_POSSIBLE, Reading::default());
 }
 
 /// Returns the number of bytes of a document that was read for this request, unless it is absent.

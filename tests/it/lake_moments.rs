@@ -31,6 +31,15 @@ fn expiry_and_cleaning_remove_only_what_no_tag_needs() {
 }
 
 #[test]
+fn an_observer_gives_readers_metadata_files_that_go_with_their_tag_or_branch() {
+    let (warehouse, mut cluster) = (crate::folder(), Cluster::start(1));
+    cluster.add_prepared("OBSERVER", 0, |_| {});
+    cluster.wait_whole();
+    lake::create(&cluster, warehouse.path());
+    run(&Python::of(&cluster).with(lake::tools(&cluster)), &["test_copies.Copies"]);
+}
+
+#[test]
 fn engines_read_and_write_restored_tables() {
     let warehouse = crate::folder();
     let (cluster, python) = start(warehouse.path());

@@ -17,6 +17,7 @@ use anyhow::bail;
 use futures_util::{StreamExt, stream};
 
 use crate::alive::{Alive, Sightings};
+use crate::copies::Copies;
 use crate::metadata::is_document;
 use crate::survey::Survey;
 use crate::{Catalog, Doubt, Kept, Listed, Place, Progress, Store};
@@ -149,10 +150,12 @@ pub(crate) async fn clean_within(
         }
     }
     let (mut old, mut listed, mut seen) = (Spool::new()?, 0, Sightings::new(&holds));
+    let mut copies = Copies::default();
     let see = &mut |file: &Listed| {
         listed += 1;
         (observer.progress)(Progress::Files(listed));
         seen.add(&alive, file);
+        copies.add(file);
         if alive.contains(&file.place) {
             return Ok(());
         } else if !scope.allows(&file.place) || alive.is_of_branch(file) {
@@ -174,6 +177,9 @@ pub(crate) async fn clean_within(
     let folders = scope.listed().unwrap_or_else(|| vec![(wanted.warehouse.clone(), true)]);
     let survey = Survey::take_in(&alive.reader, within, &folders, &alive.heads, see).await?;
     catch_up(&mut alive, catalog).await?;
+    if !copies.is_empty() {
+        alive.keep_copies(copies.needed(&catalog.moments().await?));
+    }
     let releases = wanted.unknown_tables && !holds.is_taken_over(&wanted.warehouse);
     let unknown_tables = alive.learn(survey, releases).await?;
     alive.attempted_merges().for_each(|folder| scope.pass_over(folder));

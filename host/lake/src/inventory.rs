@@ -1,6 +1,6 @@
 //! The warehouses, tables and folders that a cluster knows.
 
-use crate::{HoldList, Place};
+use crate::{HoldList, KeptMoments, Place};
 
 /// The catalogs of a cluster.
 pub trait Catalog {
@@ -18,6 +18,15 @@ pub trait Catalog {
     /// If the answer could be old or incomplete.
     fn holds(&mut self) -> impl Future<Output = anyhow::Result<HoldList>> + Send {
         std::future::ready(Ok(HoldList::default()))
+    }
+
+    /// Returns the moments that the catalog of the cleaned warehouse keeps. A run asks only if it
+    /// has found metadata files of moments.
+    ///
+    /// # Errors
+    /// If the answer could be incomplete.
+    fn moments(&mut self) -> impl Future<Output = anyhow::Result<KeptMoments>> + Send {
+        std::future::ready(Ok(KeptMoments::default()))
     }
 }
 

@@ -23,6 +23,7 @@ pub mod avro;
 mod branches;
 pub mod check;
 pub mod clean;
+mod copies;
 mod forks;
 mod holds;
 pub mod import;
@@ -46,6 +47,7 @@ pub mod webhooks;
 pub mod worker;
 
 pub use alive::{Doubt, Kept};
+pub use copies::KeptMoments;
 pub use holds::HoldList;
 pub use inventory::{Catalog, Folder, Inventory, Role, State, Table};
 pub use place::Place;

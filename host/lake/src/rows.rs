@@ -8,7 +8,7 @@ use quorate_sql::quote_string;
 use quorate_wire::errors;
 
 use crate::statements::{self, Reading, Statements, failure_in, is_error, is_transient, wording};
-use crate::{Folder, HoldList, Inventory, Place, Role, State, Table, branches};
+use crate::{Folder, HoldList, Inventory, KeptMoments, Place, Role, State, Table, branches};
 
 /// The rows that every catalog has. `Detail` is the document of a table, or the role of a folder.
 const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS State, Location, \
@@ -85,6 +85,29 @@ pub async fn holds(client: &dyn Statements) -> anyhow::Result<HoldList> {
         ensure!(last > from, "a table has more than {HOLDS_MAX} holds; use a newer program");
         from = last;
     }
+}
+
+/// Returns the moments that a catalog keeps.
+///
+/// # Errors
+/// If the frontend refuses the query, or sends only a part of the rows.
+pub async fn moments(client: &dyn Statements, catalog: &str) -> anyhow::Result<KeptMoments> {
+    let query = format!(
+        "SELECT Kind, TIMESTAMPDIFF(SECOND, '1970-01-01 00:00:00', Since) AS Seconds \
+         FROM quorate.holds WHERE `Catalog` = {} AND Scope = 'CATALOG' \
+         AND Kind IN ('TAG', 'BACKUP', 'RETENTION') AND Since IS NOT NULL",
+        quote_string(catalog)
+    );
+    let mut moments = KeptMoments::default();
+    for [kind, seconds] in uncut(client, &query, ["Kind", "Seconds"]).await? {
+        let time_us = i64::from(seconds.parse::<u32>().context("the time of a hold")?) * 1_000_000;
+        match kind.as_str() {
+            "RETENTION" => moments.retained_us = Some(time_us),
+            _ => moments.tags.push(time_us),
+        }
+    }
+    moments.tags.sort_unstable();
+    Ok(moments)
 }
 
 /// The part that the folder of a table or view has in a task.

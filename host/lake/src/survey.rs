@@ -11,6 +11,7 @@ use futures_util::{StreamExt, stream};
 
 use crate::alive::LastLists;
 use crate::branches::Life;
+use crate::copies::is_copy;
 use crate::forks::LostCommits;
 use crate::holds::{Fork, HoldList};
 use crate::memory::strays::Strays;
@@ -175,8 +176,9 @@ impl Survey {
                 }
                 survey.other_formats.extend(other_format(place, warehouse));
                 see(&file)?;
-                // The document of a branch is neither an unknown table nor a newer version.
-                if is_document(place.name()) && !heads.names(place) && Life::of(place).is_none() {
+                // That of a branch or moment is neither an unknown table nor a newer version.
+                let is_of_lake = || Life::of(place).is_none() && !is_copy(place);
+                if is_document(place.name()) && !heads.names(place) && is_of_lake() {
                     let is_young = file.created_us >= young_us;
                     documents.push((file, is_young));
                 }

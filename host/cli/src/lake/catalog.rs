@@ -122,6 +122,10 @@ impl quorate_lake::Catalog for Catalog {
         self.is_undecided = holds.is_taken_over(&self.warehouse);
         Ok(holds)
     }
+
+    async fn moments(&mut self) -> anyhow::Result<quorate_lake::KeptMoments> {
+        rows::moments(&self.statements(), &self.name).await
+    }
 }
 
 impl Catalog {

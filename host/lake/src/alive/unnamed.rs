@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::orphan_commits::{LastLists, OrphanLists};
 use super::{Alive, Holds, Kept, Tree};
+use crate::copies::is_copy;
 use crate::holds::{HoldList, OwnerHolds, Pending};
 use crate::metadata::is_document;
 use crate::paths::Digests;
@@ -109,6 +110,14 @@ impl Alive<'_> {
         self.heads.add_forks(list);
         (self.branches.lives, self.branches.before_us) = (list.lives(self.warehouse), before_us);
         self.holds[2] = holds;
+    }
+
+    /// Marks the metadata files of moments, unless their tables are purged.
+    pub fn keep_copies(&mut self, copies: Vec<&Place>) {
+        let known = self.inventory.tables.iter().filter(|table| table.state != State::Purged);
+        let folders: BTreeSet<_> = known.flat_map(|table| self.owners.of(table)).collect();
+        let is_known = |file: &&Place| file.ancestors().any(|folder| folders.contains(folder));
+        copies.into_iter().filter(is_known).for_each(|file| self.names.insert(file.as_str()));
     }
 
     fn await_commits(&mut self, folders: &[Place], writers: &[Pending]) {
@@ -243,7 +252,7 @@ impl Alive<'_> {
     pub(super) fn keeps_orphan(&self, listed: &Listed, folder: &Place) -> Option<Kept> {
         let (Unnamed { dead, folders, known_documents, .. }, file) = (&self.unnamed, &listed.place);
         let is_own_document = folders.contains(folder)
-            && known_documents.contains(file.as_str())
+            && (known_documents.contains(file.as_str()) || is_copy(file))
             && !self.unnamed.last_lists.is_orphan(file, &self.unnamed.orphan_lists);
         if is_own_document || dead.contains(file.as_str()) {
             None

@@ -7,6 +7,7 @@ use crate::testing::{Lake, Looks, at, manifest_list_of, manifest_of, run};
 use crate::{Role, Table};
 
 mod branches;
+mod copies;
 mod holds;
 
 const MANIFEST: &str = "t/metadata/t-3-m.avro";

@@ -13,6 +13,7 @@ use quorate_sql::quote_string;
 use super::index::{ITEMS_MAX, Index, Row, View};
 use super::{TABLES_MAX, TOO_MANY, again};
 use crate::branches::{Life, Lives, table_folder};
+use crate::copies::is_copy;
 use crate::metadata::{Metadata, is_document};
 use crate::owners::Owners;
 use crate::paths::Digests;
@@ -258,6 +259,7 @@ impl<'a> Examiner<'a> {
             if let Entry::File(file) = entry
                 && is_document(file.place.name())
                 && Life::of(&file.place).is_none()
+                && !is_copy(&file.place)
                 && !known.contains(file.place.as_str())
                 && let Some(folder) = file.place.parent()
                 && (Some(file.created_us) >= covered_us || !known.contains(folder.as_str()))

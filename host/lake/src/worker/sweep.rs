@@ -19,7 +19,7 @@ use crate::parts::{NeedsSearch, Part, Parts, Remains};
 use crate::rows::Permit;
 use crate::statements::{Reading, Statements, is_transient};
 use crate::store::PRECISION_US;
-use crate::{Catalog, Doubt, HoldList, Inventory, Kept, Listed, Place, rows};
+use crate::{Catalog, Doubt, HoldList, Inventory, Kept, KeptMoments, Listed, Place, rows};
 
 /// Maximum number of attempts to read the inventory from a cluster that does not answer.
 const READS_MAX: usize = 5;
@@ -285,6 +285,10 @@ impl Catalog for &Sweep<'_> {
             found.remains = Remains::new(lives, self.before_us);
         }
         Ok(holds)
+    }
+
+    async fn moments(&mut self) -> anyhow::Result<KeptMoments> {
+        self.patiently(|| rows::moments(&*self.worker.parts.cluster, &self.task.catalog)).await
     }
 
     async fn look(&mut self) -> anyhow::Result<Inventory> {

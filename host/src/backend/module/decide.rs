@@ -25,6 +25,9 @@ const ROUNDS_MAX: usize = 8;
 /// The prefix with which a module names a location to read during a tentative write.
 const MEANWHILE: &str = "meanwhile:";
 
+/// The name by which a module asks for its reply even if its documents cannot be written.
+const IF_POSSIBLE: &str = "if-possible:";
+
 /// The prefix with which a module names an epilogue in the place of a follow-up.
 const EPILOGUE: &str = "epilogue:";
 
@@ -217,7 +220,18 @@ impl Services {
                 // Storage keeps the old data while the view exists. The old documents need no
                 // memory while the new ones are written.
                 drop((view, reading));
-                let mut written = Box::pin(self.write(context, &writing, begun)).await?;
+                let may_fail = matches!(writing.then, Then::Reply(_))
+                    && asked.readings.contains_key(IF_POSSIBLE);
+                let mut written = match Box::pin(self.write(context, &writing, begun)).await {
+                    Err(failure) if may_fail => {
+                        tracing::warn!(
+                            target: "quorate::server::backend::module::decide",
+                            "an answer names a file that is not written: {}", failure.message
+                        );
+                        Default::default()
+                    }
+                    written => written?,
+                };
                 written.sources.extend(sources);
                 let optional =
                     asked.readings.into_iter().filter(|(_, how)| how.optional_bytes_max.is_some());

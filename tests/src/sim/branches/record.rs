@@ -76,7 +76,9 @@ impl Record {
         // After a late answer, the first file of a life may come when that life is swept already.
         // A life with a metadata file is not, because such files do not age among the faults.
         let document = table["metadata-location"].as_str().unwrap_or_default();
-        if is_of_branch(folder) && document.starts_with(folder) {
+        // The file that a load writes, with a UUID of version 8, may be late too.
+        let is_committed = document.rsplit('-').nth(2).is_some_and(|part| part.starts_with('4'));
+        if is_of_branch(folder) && document.starts_with(folder) && is_committed {
             self.mortal.extend([file.clone(), document.to_owned()]);
         }
         self.files.insert(file, marks);

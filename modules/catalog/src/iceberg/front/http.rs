@@ -28,6 +28,7 @@ mod acting;
 mod batch;
 pub(crate) mod branches;
 mod config;
+mod copies;
 mod delegation;
 mod files;
 mod moments;

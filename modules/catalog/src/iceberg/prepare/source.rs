@@ -177,7 +177,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Passes large documents to the host at once, which saves their copy in the result.
-    pub(super) fn hand_over(&self, documents: &mut [(String, Vec<u8>)]) {
+    pub(crate) fn hand_over(&self, documents: &mut [(String, Vec<u8>)]) {
         for (location, content) in documents {
             if content.len() as u64 >= LARGE_BYTES {
                 parts::splice(self.store, location, vec![Part::Bytes(std::mem::take(content))]);

@@ -1,3 +1,4 @@
 //! Answers are safe for a client of which the catalog knows nothing.
 
 mod expiry;
+mod files;

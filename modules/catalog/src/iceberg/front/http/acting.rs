@@ -6,6 +6,7 @@
 use quorate_guest::Evaluation;
 use quorate_guest::roles::actor;
 
+use super::branches::copy_of_base;
 use super::{Call, Evaluated, reply};
 use crate::iceberg::format::metadata::View;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -41,6 +42,11 @@ impl Call<'_> {
                 object.name
             );
             return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        if self.branch.is_some_and(|branched| !branched.branch.has_written(object)) {
+            return self.with_copy(copy_of_base(object, json.into_bytes()), |copy| {
+                answer::shown(Some(&copy.location), &copy.json, None, None)
+            });
         }
         Ok(reply(answer::shown(Some(location), &json, None, None)))
     }

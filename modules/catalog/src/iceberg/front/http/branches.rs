@@ -1,11 +1,11 @@
 //! Requests on a branch. Most are answered as for the lake, from another store.
 
-use quorate_guest::{Evaluation, HttpAnswer, HttpRequest, Reply, Then, Writing};
+use quorate_guest::{Evaluation, HttpAnswer, HttpRequest, Reply};
 
+use super::copies::MetadataCopy;
 use super::routes::{self, Operation};
-use super::{Call, Evaluated, answered, path, reply};
+use super::{Call, Evaluated, answered, path};
 use crate::iceberg::format::folders::empty_folders;
-use crate::iceberg::format::metadata::Table;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::front::branches::confined;
 use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
@@ -14,7 +14,6 @@ use crate::iceberg::state::branches::{self, Branched};
 use crate::iceberg::state::delegation::Ways;
 use crate::iceberg::state::model::{Kind, Object};
 use crate::iceberg::state::{answer, keys};
-use crate::shared::digest;
 
 /// Answers a request whose prefix names a branch. Returns `None` for any other.
 pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<BranchCommand>> {
@@ -72,25 +71,22 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
-        let etag = format!("\"{}\"", digest::text(&digest::digest(&json)));
-        let keys = self.wanted_keys(object);
-        let answer = if keys.is_none() && self.request.method == "GET" && self.knows(&etag) {
-            HttpAnswer::new(304).with_header("etag", etag)
-        } else {
-            let origin = branched.origin(object.id).expect("an unwritten table is the lake's");
-            // As at a moment, the manifest list stands for a document that the lake has replaced.
-            let head = object.current.filter(|_| origin.metadata != object.metadata);
-            let list = head.and_then(|id| Table::parse(&json).ok()?.list_of(id));
-            let location = list.unwrap_or(origin.metadata.location);
-            let json = str::from_utf8(&json).expect("metadata is written as UTF-8");
-            answer::shown(Some(&location), json, Some(etag), keys.as_ref())
-        };
+        let (mut copy, keys) = (copy_of_base(object, json.into_owned()), self.wanted_keys(object));
         // An engine writes its files before the first commit.
-        let documents = empty_folders(&object.location);
-        if documents.is_empty() || object.kind == Kind::View || branched.check_open().is_err() {
-            return Ok(reply(answer));
+        if object.kind == Kind::Table && branched.check_open().is_ok() {
+            copy.folders = empty_folders(&object.location);
         }
-        let ((claims, owned), then) = (Default::default(), Then::Reply(Reply::http(answer)));
-        Ok(Evaluation::Write(Writing { claims, owned, documents, then }))
+        self.with_copy(copy, |copy| {
+            let etag = copy.etag.clone();
+            match keys.is_none() && self.request.method == "GET" && self.knows(&etag) {
+                true => HttpAnswer::new(304).with_header("etag", etag),
+                false => answer::shown(Some(&copy.location), &copy.json, Some(etag), keys.as_ref()),
+            }
+        })
     }
+}
+
+/// Names the file for a table or view that a branch has not written.
+pub(super) fn copy_of_base(object: &Object, json: Vec<u8>) -> MetadataCopy {
+    MetadataCopy::new(object, &object.metadata.spelling().write(&object.location), json)
 }

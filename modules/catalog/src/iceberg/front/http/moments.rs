@@ -2,15 +2,16 @@
 
 use quorate_guest::{Evaluation, HttpAnswer};
 
+use super::copies::MetadataCopy;
 use super::routes::Operation;
-use super::{Call, Evaluated, reply};
+use super::{Call, Evaluated};
+use crate::iceberg::format::folders::Spelling;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
 use crate::iceberg::state::answer;
 use crate::iceberg::state::delegation::Keys;
 use crate::iceberg::state::model::Object;
-use crate::iceberg::state::moments::shown::{Shown, fence, read_only};
-use crate::shared::digest;
+use crate::iceberg::state::moments::shown::{Shown, fence, fence_folder, read_only};
 
 impl Call<'_> {
     /// Answers a request whose prefix names a moment. Returns `None` for any other.
@@ -48,13 +49,7 @@ impl Call<'_> {
         };
         let mut table = shown.table(then, &document)?;
         fence(&mut table);
-        // Java's library asks the store for the length of this file, and some engines read it. The
-        // newest document has other rows. That of the moment may be gone, and a table that is
-        // registered from it takes all later files for orphans. But the manifest list stays as long
-        // as the moment, and no engine can read it as metadata.
-        let list = table.current_snapshot_id.filter(|_| source != then.metadata);
-        let list = list.and_then(|id| table.list_of(id));
-        let location = list.unwrap_or_else(|| then.metadata.location.clone());
+        let folder = Spelling::of(&table.location).write(&fence_folder(&then.location));
         let whole = (!is_partial).then(|| table.to_json()).transpose()?;
         // An unchanged table can be read at any size, as in the present.
         let whole = whole.filter(|json| json.len() <= SHOWN_BYTES_MAX || source != then.metadata);
@@ -67,12 +62,13 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
-        let mark = digest::text(&digest::digest(&json));
-        let (etag, keys) = (format!("\"{mark}\""), self.wanted_keys(then));
-        if keys.is_none() && self.knows(&etag) {
-            return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
-        }
-        let json = String::from_utf8(json).expect("a table is written as UTF-8");
-        Ok(reply(answer::of_moment(&location, &json, etag, keys.as_ref())))
+        let keys = self.wanted_keys(then);
+        self.with_copy(MetadataCopy::new(then, &folder, json), |copy| {
+            let etag = copy.etag.clone();
+            match keys.is_none() && self.knows(&etag) {
+                true => HttpAnswer::new(304).with_header("etag", etag),
+                false => answer::of_moment(&copy.location, &copy.json, etag, keys.as_ref()),
+            }
+        })
     }
 }

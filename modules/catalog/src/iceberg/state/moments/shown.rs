@@ -14,6 +14,7 @@ use crate::iceberg::state::branches;
 use crate::iceberg::state::keys::{self, OBJECTS};
 use crate::iceberg::state::model::{Entry, Object, Pointer, Warehouse};
 use crate::iceberg::state::steering;
+use crate::iceberg::state::overlay::host_of;
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
 
@@ -139,9 +140,14 @@ impl<'a> Shown<'a> {
 /// a commit, and all later files are orphans to them. Spark obeys the property, and Trino lists the
 /// location. An unchanged table needs this too: it may change while an engine has it in its cache.
 pub(crate) fn fence(table: &mut Table<'_>) {
-    table.location = format!("{}/{FENCE}", table.location);
+    table.location = fence_folder(&table.location);
     table.properties.retain(|name, _| !PATHS.contains(&name.as_str()));
     table.properties.insert(GC.to_owned(), "false".to_owned());
+}
+
+/// Returns the location that moments show in the place of a table's own.
+pub(crate) fn fence_folder(location: &str) -> String {
+    format!("{location}/{FENCE}")
 }
 
 /// Checks that a new folder is not the location of a table at a moment, which a user may have
@@ -207,4 +213,6 @@ impl ReadStore for Shown<'_> {
         page.pairs.retain(|(key, value)| self.may_read(key, value));
         page
     }
+
+    host_of!(past.present);
 }

@@ -1,6 +1,6 @@
 //! The metadata of a moment leads no engine to files of the present.
 
-use super::super::client::{LAKE, NAMESPACES, placed};
+use super::super::client::{LAKE, placed};
 use super::*;
 
 #[test]
@@ -38,25 +38,6 @@ fn no_table_puts_its_files_where_a_moment_has_its_location() {
         assert!(status == 400 && message.contains("read a moment"), "{message}");
     }
     client.create("quorate-moment");
-}
-
-#[test]
-fn the_metadata_location_of_a_moment_is_a_file_that_gives_no_other_rows() {
-    let (mut client, list) = (with_snapshots(1), format!("{LAKE}/manifests/1.avro"));
-    client.harness.documents.put(&list, "Obj\u{1}");
-    let file = |client: &mut Client, path: &str| client.get(path).body["metadata-location"].take();
-    let empty = client.create("empty").body["metadata-location"].take();
-    client.run_as_root(&[TAG]);
-    assert_eq!(file(&mut client, &at("t", "orders")), file(&mut client, ORDERS));
-    grow(&mut client, 2..=2);
-    client.append("empty", None, 7);
-    assert_eq!(file(&mut client, &at("t", "empty")), empty);
-    assert_eq!(file(&mut client, &at("t", "orders")), list);
-    for (location, wanted) in [(json!(list), "JSON"), (empty, "folder of table empty")] {
-        let body = json!({ "name": "copy", "metadata-location": location });
-        let (.., message) = client.refused("POST", &format!("{NAMESPACES}/shop/register"), &body);
-        assert!(message.contains(wanted), "{message}");
-    }
 }
 
 #[test]

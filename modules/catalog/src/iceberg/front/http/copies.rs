@@ -1,0 +1,82 @@
+//! Gives a file to metadata that no commit has written: that of a moment, and the base on a branch.
+//!
+//! Some clients ignore the metadata in an answer, and read `metadata-location`. So a load writes a
+//! *copy* of that metadata, unless the store has it. The name follows from the content, so all
+//! frontends agree on it without a command, and anybody may delete a copy.
+
+use quorate_guest::parts::{self, Reading};
+use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
+
+use super::{Call, Evaluated, reply};
+use crate::iceberg::format::folders::Spelling;
+use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::iceberg::prepare::SHOWN_BYTES_MAX;
+use crate::iceberg::state::model::Object;
+use crate::shared::digest;
+
+/// The metadata of an answer, and its file.
+pub(super) struct MetadataCopy {
+    pub json: String,
+    pub etag: String,
+    /// The URL of the file, in the spelling of the table.
+    pub location: String,
+    /// The empty folders that the answer needs too.
+    pub folders: Vec<(String, Vec<u8>)>,
+}
+
+impl MetadataCopy {
+    /// Names the file for the metadata of `object`. `folder` is the location in that metadata.
+    ///
+    /// The name has a UUID of version 8, which begins with the time of the object's last change in
+    /// milliseconds. A clean tells by this time which tags need the file.
+    pub fn new(object: &Object, folder: &str, json: Vec<u8>) -> Self {
+        let mark = digest::text(&digest::digest(&json));
+        let time = format!("{:012x}", object.changed.time_us / 1000 % (1 << 48));
+        let (high, low) = time.split_at(8);
+        let uuid = format!("{high}-{low}-8{}-8{}-{}", &mark[..3], &mark[3..6], &mark[6..18]);
+        Self {
+            json: String::from_utf8(json).expect("metadata is written as UTF-8"),
+            etag: format!("\"{mark}\""),
+            location: format!("{folder}/metadata/{:05}-{uuid}.metadata.json", object.version),
+            folders: Vec::new(),
+        }
+    }
+}
+
+impl Call<'_> {
+    /// Answers once the store has the file of a copy.
+    pub(super) fn with_copy(
+        &self,
+        mut copy: MetadataCopy,
+        answer: impl FnOnce(&MetadataCopy) -> HttpAnswer,
+    ) -> Evaluated {
+        let (scope, url) = (&self.scope, Spelling::undo(&copy.location));
+        let Some(read) = scope.documents.iter().find(|read| read.location == url) else {
+            let optional_bytes_max = Some(SHOWN_BYTES_MAX as u64);
+            parts::read_as(scope.store, &url, Reading { is_held: true, optional_bytes_max });
+            // A frontend may remember a file that was deleted.
+            parts::read_anew(scope.store, &url);
+            return Ok(Evaluation::Read(vec![url]));
+        };
+        let is_same = scope.bytes_of(read).map(|found| *found == *copy.json.as_bytes());
+        if is_same == Some(false) {
+            let message = format!(
+                "The metadata file was changed by another program: {url}. Delete the file, and \
+                 the next load writes it again"
+            );
+            return Err(Refusal::new(Reason::Damaged, message));
+        }
+        let (answer, mut documents) = (answer(&copy), std::mem::take(&mut copy.folders));
+        if is_same.is_none() {
+            // A full store, or that of another cluster, can still be read by all other clients.
+            parts::write_if_possible(scope.store);
+            documents.push((url, copy.json.into_bytes()));
+        }
+        if documents.is_empty() {
+            return Ok(reply(answer));
+        }
+        scope.hand_over(&mut documents);
+        let ((claims, owned), then) = (Default::default(), Then::Reply(Reply::http(answer)));
+        Ok(Evaluation::Write(Writing { claims, owned, documents, then }))
+    }
+}
