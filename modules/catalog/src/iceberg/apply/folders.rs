@@ -25,7 +25,7 @@ use crate::iceberg::state::owners::databases::{self, LOCATION};
 use crate::iceberg::state::owners::{
     self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration,
 };
-use crate::iceberg::state::{lifecycle, removal};
+use crate::iceberg::state::{branches, lifecycle, removal};
 use crate::shared::grants::{ALL, Securable};
 use crate::shared::keys::Tail;
 
@@ -374,9 +374,11 @@ impl Change<'_> {
         namespace: &Namespace,
     ) -> Result<(), Refusal> {
         migration::finish(self.store)?;
-        let Some(wanted) =
-            namespace.properties.get(LOCATION).filter(|text| databases::is_folder(text))
-        else {
+        let branch = branches::of(self.store, warehouse);
+        let counts = |text: &&String| {
+            databases::is_folder(text) && !branch.as_ref().is_some_and(|it| it.is_of_lake(text))
+        };
+        let Some(wanted) = namespace.properties.get(LOCATION).filter(counts) else {
             let message = "The default folder of the database is taken. Give it a location";
             let url = databases::choose(self.store, warehouse, namespace);
             let url = url.ok_or_else(|| Refusal::new(Reason::Argument, message))?;

@@ -8,10 +8,11 @@ use crate::iceberg::apply::branches::run::check_properties;
 use crate::iceberg::format::branches::life_of;
 use crate::iceberg::format::folders;
 use crate::iceberg::format::metadata::Commit;
+use crate::iceberg::format::metadata::properties::PATHS;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches::{self, Branch, layer};
 use crate::iceberg::state::keys::SNAPSHOTS;
-use crate::iceberg::state::model::{Object, Warehouse};
+use crate::iceberg::state::model::{Object, Properties, Warehouse};
 
 pub(super) mod deletes;
 
@@ -24,6 +25,19 @@ impl<'a> Scope<'a> {
     ) -> Result<Option<Cow<'a, [u8]>>, Refusal> {
         let shown = |document| branches::shown(self.store, (warehouse, object), document);
         self.metadata(&object.metadata)?.map(shown).transpose()
+    }
+
+    /// Takes the folders of the lake out of the request for a new table or view on a branch. That
+    /// then gets a folder of the branch, which the answer names.
+    pub(super) fn keep_to_branch(
+        &self,
+        warehouse: &Warehouse,
+        location: &mut Option<String>,
+        properties: &mut Properties,
+    ) {
+        let Some(branch) = branches::of(self.store, warehouse) else { return };
+        location.take_if(|location| branch.is_of_lake(location));
+        properties.retain(|name, url| !(PATHS.contains(&&**name) && branch.is_of_lake(url)));
     }
 
     /// Returns whether a merge has brought all snapshots of a commit into the lake. The document on

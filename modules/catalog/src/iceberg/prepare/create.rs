@@ -25,7 +25,8 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the request contradicts itself, or if name or location are invalid.
-    pub fn create_table(&self, place: &Place, request: NewTable) -> Result<Prepared, Refusal> {
+    pub fn create_table(&self, place: &Place, mut request: NewTable) -> Result<Prepared, Refusal> {
+        self.keep_to_branch(&place.warehouse, &mut request.location, &mut request.properties);
         let (name, is_staged, mut random) =
             (request.name.clone(), request.is_staged, self.random());
         let effects = with_origin(request.location.as_ref());
@@ -72,6 +73,7 @@ impl Scope<'_> {
         mut request: NewView<'_>,
     ) -> Result<Prepared, Refusal> {
         self.check_creation(Kind::View, place)?;
+        self.keep_to_branch(&place.warehouse, &mut request.location, &mut request.properties);
         let (name, mut random) = (request.name.clone(), self.random());
         let effects = with_origin(request.location.as_ref());
         let location = self.new_location(place, request.location.take(), &name, &mut random)?;

@@ -48,8 +48,14 @@ impl Scope<'_> {
         self.check_free(place, name)?;
         let location = self.new_location(place, None, name, random)?;
         let given = given(&place.warehouse);
-        let table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
+        let mut table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
         steering::check(&place.warehouse, None, &table.properties)?;
+        // The files of a snapshot are written already, and cannot move to a branch.
+        if !commit.adds_snapshots() {
+            let mut wanted = Some(std::mem::take(&mut table.location));
+            self.keep_to_branch(&place.warehouse, &mut wanted, &mut table.properties);
+            table.location = wanted.unwrap_or_else(|| location.clone());
+        }
         self.check_lists(None, &table, commit)?;
         let findings = match self.check_rows(&RowChange::creating(place, &table, company.tables)) {
             Ok(findings) => findings,

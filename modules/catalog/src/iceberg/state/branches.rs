@@ -19,7 +19,7 @@ use super::keys::{self, WAREHOUSES};
 use super::model::{Object, Warehouse};
 use super::publication::Lock;
 use crate::iceberg::format::branches as folders;
-use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::folders::{is_in, resolve};
 use crate::iceberg::format::names::is_possible;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
@@ -115,6 +115,12 @@ impl Branch {
     /// Returns the location that a table or view of the lake has on the branch.
     pub fn fork_folder(&self, object: &Object) -> String {
         format!("{}/{}", folders::of_table(&self.home, object.id, &object.uuid), self.life)
+    }
+
+    /// Returns whether a client names a folder that only the lake could give out.
+    pub fn is_of_lake(&self, location: &str) -> bool {
+        let is_free = |url: &str| folders::check_outside(&self.home, url).is_ok();
+        resolve(location).is_ok_and(|url| is_in(&url, &self.home) && is_free(&url))
     }
 
     /// Returns whether the branch has written the document of a table or view.

@@ -2,3 +2,4 @@
 
 mod expiry;
 mod files;
+mod places;

@@ -110,17 +110,16 @@ fn lake_and_branch_cannot_choose_each_others_folders() {
     client.run_as_root(&[&given]);
     assert_fenced(&client.done("POST", &tables, &new_table("young")).body["metadata"], "new");
     let mut with_path = new_table("t");
-    with_path["properties"] = json!({ "write.data.path": format!("{LAKE}/shop/t") });
     let fork = client.get(&on_dev(ORDERS)).text("/metadata/location").to_owned();
+    with_path["properties"] = json!({ "write.data.path": fork });
     let database = |url: &str| json!({ "namespace": ["d"], "properties": { "location": url } });
     let wages = client.create("wages").text("/metadata/location").to_owned();
     let mut theft = append(Some(1), 2);
     theft["updates"][0]["snapshot"]["manifest-list"] = format!("{wages}/metadata/1.avro").into();
     for (path, body) in [
-        (&*tables, placed("t", &format!("{LAKE}/shop/t"))),
-        (&tables, placed("t", &fork)),
+        (&*tables, placed("t", &fork)),
         (&tables, with_path),
-        (&on_dev(NAMESPACES), database(&format!("{LAKE}/d"))),
+        (&on_dev(NAMESPACES), database(&fork)),
         (&on_dev(ORDERS), theft),
         (TABLES, placed("t", &fork)),
         (ORDERS, set(json!({ "write.data.path": fork }))),

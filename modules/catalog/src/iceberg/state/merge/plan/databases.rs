@@ -86,7 +86,8 @@ impl Sides<'_> {
         let wanted = wanted.insert(now.clone().map(|now| now.properties).unwrap_or_default());
         for name in BTreeSet::from_iter(base.keys().chain(fork.keys())) {
             let (old, new) = (base.get(name), fork.get(name));
-            if new == old || new == wanted.get(name) || name == LOCATION {
+            let is_own = name == LOCATION && !new.is_some_and(|url| self.branch.is_of_lake(url));
+            if new == old || new == wanted.get(name) || is_own {
                 continue;
             }
             if is_guard(name) && !(now.is_none() && self.tightens(levels, name, new)) {
