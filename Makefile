@@ -23,7 +23,7 @@ component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules
 author_tests = ((test(/^module_guide::/) or test(/^module_loop::(a_crate|the_bindings)/)) - $(component_tests))
 slow_tests = ($(package_tests) or $(author_tests) or test(~outwait_a_compilation) or test(/^processors::/))
 defect_tests = test(a_defect_put_in_on_purpose)
-engine_tests = test(/^(spark|trino)::/) or test(/^lake_import::hive_/)
+engine_tests = test(/^(spark|trino|lake_clients)::/) or test(/^lake_import::hive_/)
 streaming_tests = test(/^flink::/)
 tests = not ($(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
 quick_tests = $(tests) and not binary_id(quorate-tests::it)
@@ -140,12 +140,12 @@ trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside 
 	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
 		$(if $(MINUTES),--minutes $(MINUTES)) $(args)
 
-test-engines:     ## Spark, Trino, PyIceberg and DuckDB on the same tables, in a folder and on MinIO
+test-engines:     ## Spark, Trino, Sail, dlt and other clients on the same tables, in a folder and on MinIO
 ifeq ($(shell command -v micromamba),)
 	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
 else
 	@$(MAKE) --no-print-directory test-build
-	@xtask/setup.sh lake engines spark hive provider >/dev/null
+	@xtask/setup.sh lake lake-clients iceberg-go engines spark hive provider >/dev/null
 	@$(nextest) -E '$(engine_tests)'
 endif
 

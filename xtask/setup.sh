@@ -33,6 +33,9 @@
 #              MB installed). Prints their folder
 #   s3fs       the files of PyIceberg for remote signing. Prints their folder
 #   lake-tools the same with the compactor, dbt and Polars; needs Python 3.11. Prints their folder
+#   lake-clients  the same with Polars' own planner, Sail and dlt; needs Python 3.11. Prints their
+#              folder
+#   iceberg-go the program of tests/go. Needs Go, or else micromamba. Prints its path
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
 #   provider   an OpenID Connect provider, for tests of logins. Prints the path of its script
@@ -428,23 +431,24 @@ print(f".duckdb/extensions/{version}/{platform}")') || die "DuckDB does not star
     printf '%s\n' "$folder"
 }
 
-# Installs the packages of xtask/lake-tools.txt into an environment that also sees those of
-# setup_lake. Its `quorate-compact` runs the code of the clone whose folder `python` is in PYTHONPATH.
-setup_lake_tools() {
-    local pins="$root/xtask/lake-tools.txt" lake folder
+# Installs the packages of xtask/lake-$1.txt, which are $2, into an environment that also sees those
+# of setup_lake. Its `quorate-compact` runs the code of the clone whose folder `python` is in
+# PYTHONPATH.
+setup_beside_lake() {
+    local pins="$root/xtask/lake-$1.txt" lake folder
     lake=$(setup_lake) || exit
     "$lake/bin/python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
-        die "the tests of compaction need Python 3.11 or later. Install it with venv" \
+        die "$2 need Python 3.11 or later. Install it with venv" \
             "(apt-get install python3.11-venv), delete $lake, and run this again"
-    folder=${lake%/*}/tools-${lake##*/}-$(sha256sum "$pins" | cut -c 1-12)
+    folder=${lake%/*}/$1-${lake##*/}-$(sha256sum "$pins" | cut -c 1-12)
     exec 9>"$folder.lock"
     flock 9
     if [ ! "$folder/complete" -nt "$lake/complete" ]; then
-        say "installing Zamboni, dbt and Polars"
+        say "installing $2"
         "$lake/bin/python" -m venv --clear --without-pip "$folder"
         echo "$lake"/lib/python3*/site-packages >"$(echo "$folder"/lib/python3*/site-packages)/lake.pth"
         "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --no-input --no-deps \
-            --only-binary :all: -r "$pins" >&2 || die "pip could not install xtask/lake-tools.txt"
+            --only-binary :all: -r "$pins" >&2 || die "pip could not install xtask/lake-$1.txt"
         printf '#!%s -B\nfrom quorate.compact import main\nmain()\n' "$folder/bin/python" \
             >"$folder/bin/quorate-compact"
         chmod +x "$folder/bin/quorate-compact"
@@ -452,6 +456,21 @@ setup_lake_tools() {
     fi
     flock -u 9
     printf '%s\n' "$folder"
+}
+
+# Builds the program of tests/go, into a folder that all clones share.
+setup_iceberg_go() {
+    local source="$root/tests/go" folder go=go
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/iceberg-go-$(cat "$source"/* | sha256sum | cut -c 1-12)
+    if [ ! -x "$folder/iceberg-go" ]; then
+        # Since 1.21, Go fetches the version that a module needs.
+        go version 2>/dev/null | grep -qE 'go1\.(2[1-9]|[3-9][0-9])' ||
+            go=$(setup_conda go-1.26 "Go and its libraries" go-nocgo=1.26)/bin/go || exit
+        say "building a client with iceberg-go"
+        CGO_ENABLED=0 "$go" -C "$source" build -buildvcs=false -o "$folder/iceberg-go" >&2 ||
+            die "Go could not build tests/go"
+    fi
+    printf '%s\n' "$folder/iceberg-go"
 }
 
 # Installs the packages of xtask/s3fs.txt into a folder of their own: they need an older botocore.
@@ -692,7 +711,9 @@ for part in "${parts[@]}"; do
     pods) install_packages dnsmasq-base ;;
     lake) setup_lake ;;
     s3fs) setup_s3fs ;;
-    lake-tools) setup_lake_tools ;;
+    lake-tools) setup_beside_lake tools "Zamboni, dbt and Polars" ;;
+    lake-clients) setup_beside_lake clients "Polars, Sail and dlt" ;;
+    iceberg-go) setup_iceberg_go ;;
     azurite) setup_azurite ;;
     provider) setup_provider ;;
     seaweedfs) setup_seaweedfs ;;

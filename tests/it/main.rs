@@ -47,6 +47,7 @@ mod joining;
 mod lake;
 mod lake_alter;
 mod lake_care;
+mod lake_clients;
 mod lake_faults;
 mod lake_guide;
 mod lake_import;
