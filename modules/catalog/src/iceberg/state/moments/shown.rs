@@ -13,8 +13,8 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches;
 use crate::iceberg::state::keys::{self, OBJECTS};
 use crate::iceberg::state::model::{Entry, Object, Pointer, Warehouse};
-use crate::iceberg::state::steering;
 use crate::iceberg::state::overlay::host_of;
+use crate::iceberg::state::steering;
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
 

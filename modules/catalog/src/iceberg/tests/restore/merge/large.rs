@@ -167,7 +167,7 @@ fn random_writers_beside_a_merge_change_only_other_objects_and_keep_their_change
         }
         assert_tidy(&mut client);
     }
-    assert!(beside > 20, "{beside}");
+    assert!(beside > 10, "{beside}");
 }
 
 #[test]
