@@ -146,7 +146,7 @@ fn moments_branches_merges_and_restores_bring_no_stored_property_back() {
     client.run_as_root(&["CREATE TAG old ON CATALOG lake", CREATE]);
     let (dev, old) = (on_dev(ORDERS), ORDERS.replace("/lake/", "/lake@old/"));
     for path in [&dev, &old] {
-        assert_eq!(metadata(&mut client, path)["properties"][SIGNER], Value::Null);
+        assert_clean(&mut client, ("GET", path), &Value::Null);
     }
     assert_clean(&mut client, ("POST", &dev), &append(Some(1), 2));
     for statement in ["MERGE BRANCH dev INTO lake", "RESTORE CATALOG lake TO 'old'"] {
@@ -209,6 +209,10 @@ fn many_properties_hide_no_guard_from_its_check() {
     };
     let mut table = new_table("new");
     table["properties"] = padded("write.data.path", "s3://bucket/lake/shop/hive");
+    let created = client.done("POST", &on_dev(TABLES), &table).body;
+    assert_eq!(created["metadata"]["properties"]["write.data.path"], Value::Null);
+    table["name"] = "far".into();
+    table["properties"] = padded("write.data.path", "s3://other/hive");
     let (status, _, message) = client.refused("POST", &on_dev(TABLES), &table);
     assert!(status == 400 && message.contains("write.data.path"), "{message}");
 
