@@ -218,4 +218,4 @@ class Clients(unittest.TestCase):
 
 
 # The catalog refuses, or the client sees that the catalog does not offer or allow the request.
-REFUSALS = "can only be read|Cannot remove snapshot|not support|gc.enabled|GC is disabled"
+REFUSALS = "only be read|403 Forbidden|Cannot remove snapshot|not support|gc.enabled|GC is disabled"

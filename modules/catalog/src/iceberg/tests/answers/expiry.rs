@@ -69,7 +69,7 @@ fn a_client_that_looks_again_expires_the_rest_and_the_changes_name_what_has_stay
         assert_eq!(post(&mut client, ORDERS, &removal(&[1, 2]), &[header]).status, 200);
         assert_eq!(snapshots(&mut client, ORDERS), [2, 3]);
         let changes = client.harness.rows("quorate.changes", &[]).unwrap();
-        let last = format!("{:?}", changes.last().unwrap()).replace('\\', "");
+        let last = format!("{:?}", changes[0]).replace('\\', "");
         assert!(last.contains(r#""held-snapshots":["2"]"#), "{last}");
         client.check();
     }
