@@ -93,7 +93,7 @@ pub async fn holds(client: &dyn Statements) -> anyhow::Result<HoldList> {
 /// If the frontend refuses the query, or sends only a part of the rows.
 pub async fn moments(client: &dyn Statements, catalog: &str) -> anyhow::Result<KeptMoments> {
     let query = format!(
-        "SELECT Kind, TIMESTAMPDIFF(SECOND, '1970-01-01 00:00:00', Since) AS Seconds \
+        "SELECT Kind, UNIX_TIMESTAMP(Since) AS Seconds \
          FROM quorate.holds WHERE `Catalog` = {} AND Scope = 'CATALOG' \
          AND Kind IN ('TAG', 'BACKUP', 'RETENTION') AND Since IS NOT NULL",
         quote_string(catalog)
