@@ -2,6 +2,7 @@
 //! request in bytes gets the same rows from the relations of the catalog, at one LSN.
 
 use catalog::WholeCatalog;
+use quorate::types::format_time;
 use quorate_guest::{Context, Machine, ReadStore};
 use quorate_wire::{Column, Failure, RelationName, Rows, Value, unpack_rows};
 
@@ -18,6 +19,8 @@ pub(super) enum Query {
     Folders,
     /// The documents of live tables, among which a merge finds its own.
     Documents,
+    /// The times of the moments that a catalog keeps.
+    Moments,
 }
 
 impl Query {
@@ -29,6 +32,9 @@ impl Query {
         if sql.starts_with("SELECT Location, MetadataLocation") {
             return Some(Self::Documents);
         }
+        if sql.contains("FROM quorate.holds") {
+            return Some(Self::Moments);
+        }
         if sql.contains("warehouse_holds") {
             return Some(Self::Holds);
         }
@@ -38,7 +44,8 @@ impl Query {
 
     /// Returns the query that a request asks for.
     pub fn of_request(bytes: &[u8]) -> Option<Self> {
-        let all = [Self::Counts, Self::Inventory, Self::Holds, Self::Folders, Self::Documents];
+        use Query::{Counts, Documents, Folders, Holds, Inventory, Moments};
+        let all = [Counts, Inventory, Holds, Folders, Documents, Moments];
         all.into_iter().find(|query| query.request() == bytes)
     }
 
@@ -57,6 +64,13 @@ impl Query {
             let rows = scan(context, store, "warehouse_tables")?;
             let live = rows.iter().filter(|row| row[3] == Value::from("LIVE"));
             return Ok(live.map(|row| row[4..6].to_vec()).collect());
+        }
+        if self == Self::Moments {
+            let kinds = ["TAG", "BACKUP", "RETENTION"].map(Value::from);
+            let rows = scan(context, store, "holds")?;
+            let kept = rows.iter().filter(|row| kinds.contains(&row[3]) && row[1] == Value::Null);
+            let time = |row: &Vec<Value>| Some(vec![row[3].clone(), seconds(&row[5])?.into()]);
+            return Ok(kept.filter_map(time).collect());
         }
         if self == Self::Counts {
             return scan(context, store, "maintenance_counts");
@@ -94,6 +108,7 @@ impl Query {
     pub fn result(self, packed: &[u8]) -> Rows {
         let names = match self {
             Self::Folders => "Catalog Name Type State Role Location Total",
+            Self::Moments => "Kind Seconds Total",
             Self::Documents => "Location MetadataLocation Total",
             Self::Counts => "Catalog Kind Due Running Failing Done Failed Files Bytes NextMs Total",
             Self::Holds => "Part Type Name Location Detail State Total",
@@ -105,6 +120,14 @@ impl Query {
         rows.iter_mut().for_each(|row| row.push(total.clone()));
         Rows { columns, rows }
     }
+}
+
+/// Returns the seconds since 1970 of a timestamp, whose text sorts as the time does.
+fn seconds(timestamp: &Value) -> Option<i64> {
+    let Value::Text(text) = timestamp else { return None };
+    let is_reached = |seconds: i64| format_time(seconds * 1_000_000)[..text.len()] <= text[..];
+    let bits = (0..u32::BITS).rev().map(|bit| 1 << bit);
+    Some(bits.fold(0, |found, bit| if is_reached(found + bit) { found + bit } else { found }))
 }
 
 /// Returns all rows of a relation of the database `quorate`.

@@ -143,7 +143,11 @@ impl Station {
             Some(query) => Request::Bytes(query.request().to_vec()),
             None => Request::Text(sql.to_owned()),
         };
+        let (context, began_ms) = (&self.client.context, self.client.context.now_ms());
         let answer = self.client.ask(request, reading == Reading::Latest).await;
+        if Duration::from_millis(context.now_ms() - began_ms) > LEASE / 3 {
+            context.say(&format!("{} has waited since {began_ms} ms for {sql:.40}", self.name));
+        }
         let result = answer.context("no frontend answers")?;
         let body = result.map_err(|failure| refusal(&failure))?.body;
         let mut found = match (body, query) {
