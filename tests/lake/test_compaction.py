@@ -149,8 +149,11 @@ class Kinds(Tables):
         table.manage_snapshots().create_branch(head, "side").commit()
         folder = Path(table.location().removeprefix("file://"))
         before = set(folder.rglob("*"))
-        code = "'py-io-impl' = 'no.Files', 'write.py-location-provider.impl' = 'no.Places'"
-        sql(f"ALTER TABLE lake.{self.name('t')} SET ({code})")
+        # A table can have such a property only if its catalog gives it.
+        for name in ["py-io-impl", "write.py-location-provider.impl"]:
+            sql(f"ALTER CATALOG lake SET ('table-default.{name}' = 'no.Code')")
+            self.addCleanup(sql, f"ALTER CATALOG lake SET ('table-default.{name}' = '')")
+            sql(f"ALTER TABLE lake.{self.name('t')} SET ('{name}' = 'no.Code')")
         self.assert_keeps_rows("compacted 2 files into 1")
         self.assertLess(before, set(folder.rglob("*")))
         url = f"{URIS[0]}/v1/lake/namespaces/{self.space}/tables/t"
