@@ -74,6 +74,7 @@ versioned!(struct Estate { 1 = { take_overs, trusts_names } });
 
 /// A command that concerns the holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "a request has one command")]
 pub enum Care {
     /// Runs a change with the facts that its evaluation has found.
     Observed { command: Command, seen: Observed },

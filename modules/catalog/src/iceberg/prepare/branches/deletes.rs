@@ -132,7 +132,7 @@ impl Copier<'_> {
             });
             read.map_err(|why| refused(&why))?;
             if bytes > KEPT_BYTES_MAX {
-                return Err(refused("it has too many delete files").into());
+                return Err(refused("it has too many delete files"));
             }
         }
         Ok((manifests.into_values().collect(), files))
