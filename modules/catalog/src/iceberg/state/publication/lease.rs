@@ -36,9 +36,9 @@ versioned!(struct Lease { 1 = { covers, stepped_us, length_us, sequel } });
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Covers {
     All,
-    /// Those that have changed after the first position, and up to the second: a restore.
+    /// A restore locks the rows that have changed after the first LSN, and up to the second.
     Changed(u64, u64),
-    /// Those that the life of a branch with this number has changed: a merge.
+    /// A merge locks the rows that its branch has changed in the life with this number.
     Life(u64),
 }
 codec!(enum Covers { 0 = All, 1 = Changed(after, until), 2 = Life(number) });
