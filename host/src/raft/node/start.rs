@@ -5,6 +5,10 @@ use std::sync::atomic::AtomicU64;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use openraft::StorageError;
+use openraft::errors::Fatal;
+use openraft::storage::RaftLogStorage;
+use openraft::type_config::TypeConfigExt;
 use parking_lot::Mutex;
 use tokio::sync::watch::channel;
 use tokio::time::Instant;
@@ -32,6 +36,7 @@ use crate::raft::snapshot::{Receiver, Transfer};
 use crate::raft::state_machine::{ApplyStatus, StateMachine};
 use crate::raft::turns::Turns;
 use crate::storage::{Log, Snapshots};
+use crate::types::{LogId, TypeConfig};
 
 impl Node {
     /// Starts with the existing log and state. Does not wait until committed entries are applied,
@@ -62,6 +67,7 @@ impl Node {
         let route = Arc::new(RouteCheck::new(cluster, generation, id));
         let round_trips = Arc::new(RoundTrips::new(timing));
         let peers = Arc::new(Peers::new(dial.clone(), route.clone(), round_trips));
+        finish_installation(log.clone(), apply.applied().0).await?;
         let (state_machine, applying) =
             StateMachine::start(apply, options.execution_mode, log.clone(), snapshots.clone())?;
         let transfer = Transfer::new(snapshots.clone(), options.snapshot_rate);
@@ -193,4 +199,16 @@ fn probes(
         unanswered: Arc::default(),
         findings: Mutex::new(Findings::new()),
     })
+}
+
+/// Purges the entries that a snapshot has replaced, if a crash has come between the installation
+/// and the purge. openraft compares terms first. So it would keep a shorter log that ends with an
+/// uncommitted entry of a later term, and could then append nothing.
+async fn finish_installation(mut log: Log, applied: Option<LogId>) -> Result<(), StartError> {
+    let (Some(last), Some(applied)) = (log.positions().last, applied) else { return Ok(()) };
+    if last.index < applied.index {
+        let failed = |error| StorageError::write_logs(TypeConfig::err_from_error(&error));
+        log.purge(applied).await.map_err(failed).map_err(Fatal::from)?;
+    }
+    Ok(())
 }

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -151,6 +152,7 @@ impl Receiver {
         if let Some(answer) = self.answer(&vote, &manifest)? {
             return Ok(answer);
         }
+        self.remove_conflicts(vote, manifest.last).await?;
         let installed = self.raft.install_full_snapshot(vote, described(received)).await;
         let installed = installed.map_err(|error| Status::unavailable(error.to_string()))?;
         if installed.vote != vote {
@@ -164,6 +166,19 @@ impl Receiver {
         }
         tracing::info!(snapshot = manifest.name(), "installed a snapshot");
         Ok(installed.vote)
+    }
+
+    /// If the log has another entry at the index of `last`, removes that entry and all later ones.
+    /// An append without entries does this.
+    ///
+    /// Otherwise openraft would cut the log back to the last commit that this frontend knows,
+    /// before the snapshot is durable. A crash would then lose entries that this frontend has
+    /// acknowledged, and that a leader has committed.
+    async fn remove_conflicts(&self, vote: Vote, last: LogId) -> Result<(), Status> {
+        let (prev_log_id, entries) = (Some(last), Vec::new());
+        let request = AppendEntriesRequest { vote, prev_log_id, entries, leader_commit: None };
+        let appended = self.raft.append_entries(request).await;
+        appended.map(drop).map_err(|error| Status::unavailable(error.to_string()))
     }
 
     fn vote(&self) -> Vote {

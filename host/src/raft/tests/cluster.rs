@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::EntryPayload::Blank;
+use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -16,7 +18,9 @@ use super::proxy::Proxy;
 use crate::raft::{Node, NodeOptions, Profile, Timing, server};
 use crate::storage::log::SimLogDevice;
 use crate::storage::{Log, LogOptions};
-use crate::types::{Caller, ClusterId, Generation, Lsn, NodeId, Outcome};
+use crate::types::{
+    Caller, ClusterId, Entry, Generation, LeaderId, LogId, Lsn, NodeId, Outcome, Vote,
+};
 
 /// Longest wait for an expected event.
 pub(super) const PATIENCE: Duration = Duration::from_secs(30);
@@ -110,6 +114,26 @@ impl Member {
         self.proxy.cut();
         self.node.halt().await;
         log.close().unwrap();
+    }
+
+    /// Returns the last entry in the log of this running member.
+    pub fn last_entry(&self) -> Option<LogId> {
+        self.running.as_ref().unwrap().0.positions().last
+    }
+
+    /// Changes the log of this killed member: it gets `count` more entries of `leader_id`.
+    pub async fn append_uncommitted(&self, leader_id: LeaderId, count: u64) {
+        let mut log = Log::open(self.disk.clone(), LogOptions::default()).unwrap();
+        let first = log.positions().last.map_or(0, |last| last.index + 1);
+        let blank = |index| Entry { log_id: LogId { leader_id, index }, payload: Blank };
+        log.save_vote(&Vote { leader_id, committed: true }).await.unwrap();
+        log.blocking_append((first..first + count).map(blank)).await.unwrap();
+        log.close().unwrap();
+    }
+
+    /// Gives this killed member an empty log.
+    pub fn replace_log(&mut self) {
+        self.disk = Arc::default();
     }
 
     /// Makes each fsync of the member's log take this time.

@@ -9,7 +9,7 @@ use crate::proto::peer::snapshot_part::Part;
 use crate::proto::peer::snapshot_reply::Reply;
 use crate::proto::peer::{SnapshotHeader, SnapshotPart, Vote};
 use crate::raft::Profile;
-use crate::types::Lsn;
+use crate::types::{LeaderId, Lsn};
 
 /// Bytes of each command. A snapshot contains all commands.
 const NOTE_BYTES: usize = 900_000;
@@ -130,6 +130,48 @@ async fn a_follower_acknowledges_a_snapshot_only_when_it_is_installed() {
     assert!(acknowledged < Some(last), "{acknowledged:?}");
     drop(delay);
     assert_eq!(cluster.agreed().await, 2);
+    cluster.shutdown().await;
+}
+
+/// The follower does not know which of its entries are committed. A crash must not lose them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_before_a_conflict_stay_until_the_snapshot_is_durable() {
+    let mut cluster = Cluster::start(3, Profile::Fast).await;
+    let (old, away) = (cluster.leader(), follower(&cluster));
+    let leader_id = cluster.members[away].last_entry().unwrap().leader_id;
+    cluster.members[away].kill().await;
+    cluster.members[away].append_uncommitted(leader_id, 20).await;
+    let next = &cluster.members[3 - away - old];
+    cluster.members[old].node.transfer_leader(next.node.id()).await.unwrap();
+    until("its successor leads", || next.is_leader()).await;
+    let last = leave_behind(&cluster, away, 1).await;
+    let delay = cluster.members[away].ledger.delay_installation().await;
+    cluster.members[away].restart().await;
+    let member = &cluster.members[away];
+    member.proxy.open(true);
+    until("the installation begins", || member.node.status().committed_lsn >= Some(last)).await;
+    let snapshot = member.node.status().committed_lsn.unwrap();
+    assert_eq!(member.last_entry().unwrap().index, snapshot.0 - 1);
+    drop(delay);
+    assert_eq!(cluster.agreed().await, 1);
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_start_purges_a_shorter_log_of_a_later_term_that_a_snapshot_has_replaced() {
+    let mut cluster = Cluster::start(1, Profile::Fast).await;
+    let member = &mut cluster.members[0];
+    for _ in 0..3 {
+        member.write("in the snapshot").await;
+    }
+    let installed = member.last_entry().unwrap();
+    member.kill().await;
+    member.replace_log();
+    let later = LeaderId { term: installed.leader_id.term + 1, ..installed.leader_id };
+    member.append_uncommitted(later, 2).await;
+    member.restart().await;
+    assert!(member.write("after the start").await.0 > installed.index);
+    assert_eq!(cluster.agreed().await, 4);
     cluster.shutdown().await;
 }
 
