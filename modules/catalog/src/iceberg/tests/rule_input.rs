@@ -165,6 +165,17 @@ fn each_way_to_lose_rows_is_counted() {
 }
 
 #[test]
+fn a_module_gets_a_changed_value_whole_or_learns_that_the_value_is_cut() {
+    let mut client = Client::with_table();
+    let seen = Seen::bind(&mut client, "CATALOG lake");
+    for (length, shown, omitted) in [(300, 300, 0), (40_000, 256, 1)] {
+        client.done("POST", ORDERS, &set(json!({ "note": "x".repeat(length) })));
+        let after = seen.last().after.unwrap();
+        assert_eq!((after.properties["note"].len(), after.omitted_properties), (shown, omitted));
+    }
+}
+
+#[test]
 fn a_limit_for_the_age_of_a_tag_is_a_change_of_the_tag() {
     let (mut client, mut tag) = (filled(), reference("tag", "v1", 1));
     client.done("POST", ORDERS, &update(tag.clone()));

@@ -184,8 +184,6 @@ fn check_whole(last: Option<&Lazy>) -> Result<()> {
 
 /// The truth about a value of which a document has only the beginning.
 pub(crate) enum Correction {
-    /// The text is this one.
-    Whole(String),
     /// The text is not known.
     Unknown,
     /// The list or map may have further items.
@@ -217,7 +215,6 @@ impl Lazy {
                 Self::of(Value::Map(entries.into()))
             }
             ([_, ..], ..) => return,
-            ([], _, Correction::Whole(text)) => Self::of(Value::text(text)),
             ([], Value::List(items), Correction::Incomplete) => {
                 Self::of(Value::List(items.iter().cloned().chain([unknown()]).collect()))
             }

@@ -1,5 +1,4 @@
-//! Carries the changed values of properties that a summary cuts, so that expressions read them
-//! whole.
+//! Carries the changed values of properties that a summary cuts, so that rules read them whole.
 
 use std::collections::BTreeMap;
 

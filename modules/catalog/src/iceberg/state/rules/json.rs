@@ -18,6 +18,7 @@ use crate::iceberg::format::metadata::long_values::{LongValues, may_be_cut};
 use crate::iceberg::format::metadata::summary::{NAMES_MAX, TEXT_MAX};
 use crate::iceberg::format::metadata::{Column, Extent, Summary};
 use crate::iceberg::format::rows::Findings;
+use crate::iceberg::state::model::Properties;
 use crate::shared::calendar::timestamp_text;
 
 mod data;
@@ -126,12 +127,14 @@ pub(crate) fn within(
             continue;
         };
         out.field(field).open('{');
-        let is_short = definition(&mut out, side, summary);
+        let LongValues { before, after } = summary.carried().unwrap_or_default();
+        let whole = if field == "before" { before } else { after };
+        let is_short = definition(&mut out, side, summary, &whole);
         for (member, _) in ["properties", "columns"].into_iter().zip(is_short).filter(|it| it.1) {
             correct(&[field, member], Correction::Incomplete);
         }
-        for (name, correction) in cut_values(summary, side, field == "before") {
-            correct(&[field, "properties", name], correction);
+        for name in cut_values(summary, side, &whole) {
+            correct(&[field, "properties", name], Correction::Unknown);
         }
         let from = out.len();
         members.write(&mut out);
@@ -192,26 +195,28 @@ fn heading(out: &mut Output, case: &FullCase<'_>, &Author { user, roles, .. }: &
     out.field("name").string(case.named().name);
 }
 
-/// Returns the changed properties of one side whose values may be cut. The values that stay were
-/// judged when they were set.
+/// Returns the changed properties of one side whose values may be cut, and are not in `whole`. The
+/// values that stay were judged when they were set.
 fn cut_values<'s>(
     summary: &'s Summary,
     side: Side<'s>,
-    is_before: bool,
-) -> impl Iterator<Item = (&'s str, Correction)> {
-    let LongValues { before, after } = summary.carried().unwrap_or_default();
-    let mut whole = if is_before { before } else { after };
-    let changed = summary.properties.iter();
+    whole: &'s Properties,
+) -> impl Iterator<Item = &'s str> {
+    let changed = summary.properties.iter().filter(|it| !whole.contains_key(&it.name));
     let changed = changed.filter_map(|it| side.definition.properties.get_key_value(&it.name));
     let cut = changed.filter(|(name, value)| may_be_cut(name, value));
     // More of them do not fit into the text.
-    cut.take(PROPERTIES_BYTES_MAX / TEXT_MAX).map(move |(name, _)| {
-        (&**name, whole.remove(name).map_or(Correction::Unknown, Correction::Whole))
-    })
+    cut.take(PROPERTIES_BYTES_MAX / TEXT_MAX).map(|(name, _)| name.as_str())
 }
 
-/// Returns whether it has left out properties, and columns.
-fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) -> [bool; 2] {
+/// Writes a side, with the `whole` values in place of cut ones. Returns whether it has left out
+/// properties, and columns.
+fn definition(
+    out: &mut Output,
+    side: Side<'_>,
+    summary: &Summary,
+    whole: &Properties,
+) -> [bool; 2] {
     let definition = side.definition;
     out.field("database").strings(side.levels);
     out.field("name").string(side.name);
@@ -227,13 +232,14 @@ fn definition(out: &mut Output, side: Side<'_>, summary: &Summary) -> [bool; 2] 
     for (name, value) in changed.chain(all.filter(|(name, _)| !is_changed(name))) {
         bytes += PROPERTY_BYTES + name.len() + value.len();
         match bytes <= PROPERTIES_BYTES_MAX {
-            true => out.field(name).string(value),
+            true => out.field(name).string(whole.get(name).unwrap_or(value)),
             false => omitted += 1,
         }
     }
     out.close('}');
-    count(out.field("omitted-properties"), omitted);
     let lacks_properties = omitted > 0;
+    omitted += cut_values(summary, side, whole).count() as u64;
+    count(out.field("omitted-properties"), omitted);
 
     let mut omitted = match definition.extent {
         Extent::Beginning(columns) => columns,
