@@ -61,6 +61,7 @@ pub(crate) use change::graft;
 pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
 pub(crate) use commit::ALL_UPDATES;
+pub(crate) use commit::Cleanup;
 pub use commit::{Commit, Identifier};
 pub use create::NewTable;
 pub use effects::{Effects, Origin, Path};

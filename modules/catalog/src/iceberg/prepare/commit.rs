@@ -29,7 +29,7 @@ use crate::iceberg::format::folders;
 use crate::iceberg::format::metadata::outline::Wanted;
 use crate::iceberg::format::metadata::properties::deletes_old_documents;
 use crate::iceberg::format::metadata::{
-    Commit, Earlier, Effects, Error, Need, PropertyChange, Table,
+    Cleanup, Commit, Earlier, Effects, Error, Need, PropertyChange, Table,
 };
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -226,7 +226,12 @@ impl<'r> Committing<'r> {
         }
         // After a merge, only the lake has the snapshots. Success would let an engine delete them.
         if self.branch.is_some() && commit.removes_snapshots() {
-            return Err(no_removal(object).into());
+            let is_harmless = commit.cleanup == Cleanup::Nothing && commit.only_expires();
+            return Err(if is_harmless {
+                CommitStop::Unchanged
+            } else {
+                no_removal(object).into()
+            });
         }
         let Some(appends) = self.appends else { return Ok(()) };
         // The turn comes before any read, so that each round of a transaction takes the same turn.

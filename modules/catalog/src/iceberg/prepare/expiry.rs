@@ -12,7 +12,7 @@ use super::{Place, Scope, appends};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::metadata::stayed::Stayed;
 use crate::iceberg::format::metadata::{
-    Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
+    Cleanup, Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
 };
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::former::pinned;
@@ -39,7 +39,7 @@ pub(super) fn stayed(
 ) -> Result<Option<Stayed>, Refusal> {
     let stayed = Stayed::of(commit, new);
     let Some(id) = stayed.ids.first() else { return Ok(None) };
-    if !commit.is_blind {
+    if commit.cleanup != Cleanup::Named {
         return Ok(Some(stayed));
     }
     let message = format!(

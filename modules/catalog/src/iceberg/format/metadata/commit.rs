@@ -63,8 +63,17 @@ pub struct Commit<'a> {
     pub(super) updates: Vec<Update<'a>>,
     /// The digest of the request; in a transaction, of all its commits.
     digest: [u8; 16],
-    /// True if the client may delete the files of all snapshots that it names, after any success.
-    pub(crate) is_blind: bool,
+    pub(crate) cleanup: Cleanup,
+}
+
+/// The files that a client deletes after its expiry has succeeded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cleanup {
+    /// Perhaps those of all snapshots that the client has named.
+    Named,
+    /// Those of the snapshots that the table has lost.
+    Removed,
+    Nothing,
 }
 
 /// The name of a table or view.
@@ -142,7 +151,7 @@ impl<'a> Commit<'a> {
             update.snapshot = Some(Box::new(json.and_then(NewSnapshot::parse)));
         }
         let requirements = requirements.collect::<Result<_>>()?;
-        Ok(Self { requirements, updates, digest, is_blind: false })
+        Ok(Self { requirements, updates, digest, cleanup: Cleanup::Named })
     }
 
     /// Returns a number that is equal if the same user sends the same request again.
@@ -257,7 +266,12 @@ impl<'a> Commit<'a> {
         self.removed_snapshots().next().is_some()
     }
 
-    /// Returns the ids of these snapshots.
+    /// Returns whether the request removes nothing but snapshots and their statistics.
+    pub(crate) fn only_expires(&self) -> bool {
+        self.updates.iter().all(|update| EXPIRY.contains(&update.action))
+    }
+
+    /// Returns the ids of the snapshots that the request removes.
     pub(super) fn removed_snapshots(&self) -> impl Iterator<Item = i64> {
         let all = self.all("remove-snapshots").map(|it| it.need::<Vec<i64>>("snapshot-ids"));
         all.flat_map(Result::unwrap_or_default)

@@ -8,7 +8,7 @@ use super::pages::Page;
 use super::path::parameter;
 use super::{Call, Evaluated, reply};
 use crate::iceberg::format::metadata::json::{Object as Json, request};
-use crate::iceberg::format::metadata::{Commit, Identifier, NewTable, NewView};
+use crate::iceberg::format::metadata::{Cleanup, Commit, Identifier, NewTable, NewView};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::prepare::appends::Company;
 use crate::iceberg::prepare::unchecked::Served;
@@ -137,7 +137,7 @@ impl Call<'_> {
             }
         }
         let mut commit = Commit::parse(&self.request.body)?;
-        commit.is_blind = self.is_blind();
+        commit.cleanup = self.cleanup();
         let object = (self.warehouse(), &self.levels()[..], self.name());
         self.with_waiting(
             |body| Commit::parse(body).ok(),
@@ -145,22 +145,27 @@ impl Call<'_> {
         )
     }
 
-    /// Returns whether the client may take the success of an expiry for the end of all snapshots
-    /// that it has named. Java's library loads the table again, and PyIceberg deletes no file.
-    fn is_blind(&self) -> bool {
+    /// Returns the files that the client deletes after an expiry. Java's library loads the table
+    /// again first. An unknown client is taken to do the worst.
+    fn cleanup(&self) -> Cleanup {
         let header = |name| self.request.header(name).unwrap_or_default();
-        !(["Apache Iceberg", "PyIceberg"]
-            .iter()
-            .any(|it| header("x-client-version").starts_with(it))
-            || header("user-agent").starts_with("PyIceberg")
-            || header("quorate-expiry").eq_ignore_ascii_case("partial"))
+        let version = header("x-client-version");
+        if version.starts_with("PyIceberg") || header("user-agent").starts_with("PyIceberg") {
+            Cleanup::Nothing
+        } else if version.starts_with("Apache Iceberg")
+            || header("quorate-expiry").eq_ignore_ascii_case("partial")
+        {
+            Cleanup::Removed
+        } else {
+            Cleanup::Named
+        }
     }
 
     pub(super) fn commit_transaction(&self) -> Evaluated {
         let on = Securable::catalog(self.warehouse_id()?);
         self.scope.access().check_seen(on, self.warehouse())?;
         let mut commits = Commit::parse_transaction(&self.request.body)?;
-        commits.iter_mut().for_each(|(_, commit)| commit.is_blind = self.is_blind());
+        commits.iter_mut().for_each(|(_, commit)| commit.cleanup = self.cleanup());
         let run = |company: &Company<'_>| {
             let prepared = self.scope.transaction(self.warehouse(), &commits, company)?;
             prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))

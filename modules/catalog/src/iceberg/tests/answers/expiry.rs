@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::iceberg::tests::branches::{CREATE, grow, snapshots};
+use crate::iceberg::tests::branches::{CREATE, grow, on_dev, snapshots};
 use crate::iceberg::tests::client::{
     Answer, Client, ORDERS, TABLES, TRANSACTION, append, request, update,
 };
@@ -83,4 +83,23 @@ fn a_transaction_whose_other_table_has_its_snapshot_already_expires_nothing_sile
     let changes = [change("other", append(None, 7)), change("orders", removal(&[1]))];
     let answer = post(&mut client, TRANSACTION, &json!({ "table-changes": changes }), &GO);
     assert_eq!((answer.status, snapshots(&mut client, ORDERS)), (400, vec![1, 2, 3]));
+}
+
+#[test]
+fn on_a_branch_only_a_client_that_deletes_no_file_gets_success_and_all_snapshots_stay() {
+    let (mut client, orders) = (holding(CREATE), on_dev(ORDERS));
+    grow(&mut client, &orders, 1003);
+    let java = [("x-client-version", "Apache Iceberg 1.10.2 (commit 57396d6)")];
+    let python = [("x-client-version", "PyIceberg 0.12.0")];
+    let mut rolling = append(Some(1003), 1004);
+    rolling["updates"].as_array_mut().unwrap().push(removal(&[2])["updates"][0].take());
+    for (body, headers, status) in [
+        (&removal(&[2]), &python[..], 200),
+        (&removal(&[2]), &java, 400),
+        (&removal(&[2]), &GO, 400),
+        (&rolling, &python, 400),
+    ] {
+        assert_eq!(post(&mut client, &orders, body, headers).status, status, "{headers:?}");
+        assert_eq!(snapshots(&mut client, &orders), [2, 1003]);
+    }
 }
