@@ -1,24 +1,16 @@
 """Runs each cell of the table in docs/engines/clients.md."""
 
-import os
-import subprocess
-import tempfile
 import unittest
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from datetime import UTC, datetime
-from json import loads
 from pathlib import Path
 from typing import Any
-from unittest import mock
 
-import dlt
-import polars as pl
-import polars_iceberg  # noqa: F401 Without this planner, Polars would use that of PyIceberg.
-from clients import COLUMNS, URIS, duck, pyiceberg, rows
-from pysail.spark import SparkConnectServer
-from pyspark.sql import SparkSession
-from tools import TIMEOUT_SECONDS, sql
+import iceberg_go
+from clients import COLUMNS, duck, pyiceberg, rows
+from newer_clients import dlt_load, polars_read, polars_write, sail
+from tools import sql
 
 PAGE = Path(__file__).parents[2] / "docs/engines/clients.md"
 # The warehouse for the last words of a task.
@@ -86,73 +78,42 @@ class Sail(Sql):
     USING = "USING iceberg"
 
     def run(self, statement: str) -> Rows:
-        lake = f'type="iceberg-rest", name="lake", uri="{URIS[0]}", warehouse="{self.warehouse}"'
-        settings = {"SAIL_CATALOG__LIST": f"[{{{lake}}}]", "RUST_LOG": "off"}
-        settings["SAIL_CATALOG__DEFAULT_CATALOG"] = "lake"
-        with mock.patch.dict(os.environ, settings), ExitStack() as ending:
-            server = SparkConnectServer("127.0.0.1", 0)
-            server.start()
-            ending.callback(server.stop)
-            spark = SparkSession.builder.remote("sc://{}:{}".format(*server.listening_address))
-            session = spark.create()
-            ending.callback(session.stop)
-            return [tuple(row) for row in session.sql(statement).collect()]
+        found = sail(0, self.warehouse, statement).to_pylist()
+        return [tuple(record.values()) for record in found]
 
 
 class Polars(Client):
     def read(self) -> Rows:
-        return pl.scan_iceberg(self.load()).sort("id").collect().rows()
+        return values(polars_read(0, self.warehouse, self.name).to_pylist())
 
     def append(self, id: int) -> None:
-        pl.DataFrame(rows(id)).lazy().sink_iceberg(self.load(), mode="append")
+        polars_write(0, self.warehouse, self.name, rows(id), "append")
 
 
 class Dlt(Client):
-    @contextmanager
-    def pipeline(self) -> Iterator[Any]:
-        config = {"type": "rest", "uri": URIS[0], "warehouse": self.warehouse}
-        settings = {
-            "iceberg_catalog.iceberg_catalog_type": "rest",
-            "iceberg_catalog.iceberg_catalog_config": config,
-            "runtime.dlthub_telemetry": False,
-            "runtime.log_level": "CRITICAL",
-            "load.raise_on_max_retries": 1,
-        }
-        (warehouse,) = sql("SELECT Location FROM quorate.warehouses")
-        with tempfile.TemporaryDirectory() as folder, dlt.config.values(settings):
-            yield dlt.pipeline(
-                "test",
-                pipelines_dir=folder,
-                destination=dlt.destinations.filesystem(warehouse["Location"] + "/dlt"),
-                dataset_name=self.name.split(".")[0],
-            )
-
     def append(self, id: int) -> None:
-        with self.pipeline() as pipeline:
-            pipeline.run(rows(id), table_name=self.name.split(".")[1], table_format="iceberg")
+        (warehouse,) = sql("SELECT Location FROM quorate.warehouses")
+        dlt_load(0, self.warehouse, self.name, rows(id), warehouse["Location"] + "/dlt")
 
     create = append
 
 
 class Go(Client):
-    def run(self, *task: str) -> str:
-        command = [os.environ["ICEBERG_GO"], URIS[0], self.warehouse, self.name, *task]
-        ended = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
-        if ended.returncode:
-            raise RuntimeError(ended.stderr)
-        return ended.stdout
+    def run(self, *task: object, **given: Any) -> Any:
+        return iceberg_go.run(0, self.warehouse, self.name, *task, **given)
 
     def read(self) -> Rows:
-        return values([loads(line) for line in self.run("read").splitlines()])
+        return values(self.run("read").to_pylist())
 
     def append(self, id: int) -> None:
-        self.run("append", str(id))
+        self.run("append", rows=rows(id))
 
     def create(self, id: int) -> None:
-        self.run("create", str(id))
+        self.run("create", rows=rows(id))
+        self.append(id)
 
     def expire(self) -> None:
-        self.run("expire")
+        self.run("expire", 0)
 
 
 CLIENTS = {one.__name__.lower(): one for one in (PyIceberg, DuckDB, Polars, Sail, Dlt)}
