@@ -136,7 +136,7 @@ test-slow: compile-tests  ## packages, authors' crates, a slow compiler, and old
 sim: setup        ## whole clusters in one process: 300 seeds, or one with its trace: SEED=n
 	$(proof) sim $(if $(SEED),--seed $(SEED),$(args))
 
-trial: $(if $(PROGRAM),,test-build)  ## random histories of four engines beside maintenance lose no row: MINUTES=n, SEED=n; needs micromamba
+trial: $(if $(PROGRAM),,test-build)  ## random histories of eight engines beside maintenance lose no value: MINUTES=n, SEED=n; needs micromamba
 	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
 		$(if $(MINUTES),--minutes $(MINUTES)) $(args)
 

@@ -1,13 +1,12 @@
-"""Gives the four engines the same methods. An engine lacks those that it cannot do."""
+"""Gives the engines the same methods. An engine lacks those that it cannot do."""
 
 import functools
 from datetime import UTC, datetime, timedelta
 
-import pyarrow as pa
 import spark
 import trino
 from clients import URIS, duck, pyiceberg
-from files import pairs
+from dialects import DUCKDB, SPARK, TRINO
 from pyiceberg.expressions import In
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.types import LongType, StringType
@@ -16,20 +15,15 @@ from stores import (
     bucket,
     local,
 )
+from values import HIVE_IDS, arrow, row_of, rows_of, schema
 
-# `p` is for partitions. `v` begins narrow and required, so that it can be widened.
-COLUMNS = "id BIGINT, p INT, v INT NOT NULL"
-SCHEMA = pa.schema([("id", pa.int64()), ("p", pa.int32()), pa.field("v", pa.int32(), False)])
-
-
-def arrow(rows, schema):
-    return pa.Table.from_pylist([{"id": id, "p": id % 2, "v": v} for id, v in sorted(rows)], schema)
-
-
-def select(rows):
-    values = (f"({id}, {id % 2}, {'NULL' if v is None else v})" for id, v in sorted(rows))
-    columns = "CAST(id AS BIGINT) AS id, p, CAST(v AS BIGINT) AS v"
-    return f"SELECT {columns} FROM (VALUES {', '.join(values)}) AS given (id, p, v)"
+# The columns of tables that Quorate's own SQL creates.
+COLUMNS = (
+    "id BIGINT, p INT, v INT NOT NULL, flag BOOLEAN, small FLOAT, large DOUBLE, "
+    "money DECIMAL(38, 9), born DATE, ended DATETIME, sent TIMESTAMPTZ, words STRING, "
+    "bytes VARBINARY, place STRUCT<n INT, since DATETIME>, numbers ARRAY<BIGINT>, "
+    "counts MAP<STRING, BIGINT>"
+)
 
 
 def ago(seconds):
@@ -39,9 +33,28 @@ def ago(seconds):
 class Engine:
     # PyIceberg 0.12 and Trino 434 cannot write format 3.
     formats = (2,)
+    reads_rare_types = writes_rare_types = False
+    reads_int96 = True
 
-    def __init__(self, frontend, warehouse="lake"):
-        self.frontend, self.warehouse = frontend, warehouse
+    def __init__(self, frontend, warehouse="lake", is_rare=False):
+        self.frontend, self.warehouse, self.schema = frontend, warehouse, schema(is_rare)
+
+    @classmethod
+    def can(cls, ability, table):
+        """Returns whether the engine has this method, and can use it on the table, if any."""
+        if not table or not hasattr(cls, ability):
+            return hasattr(cls, ability)
+        meets_int96 = ability == "read" and any(id >= HIVE_IDS for id, _ in table.rows)
+        has_rare_types = cls.reads_rare_types if ability == "read" else cls.writes_rare_types
+        return (
+            table.format in cls.formats
+            and (has_rare_types or not table.is_rare)
+            and (cls.reads_int96 or not meets_int96)
+        )
+
+    def avoids(self, name):
+        """Returns whether another engine has written a file of the table that this one refuses."""
+        return False
 
     @staticmethod
     def start():
@@ -60,6 +73,8 @@ class NotingIO(PyArrowFileIO):
 
 
 class PyIceberg(Engine):
+    reads_rare_types = writes_rare_types = True
+
     @functools.cached_property
     def lake(self):
         properties = PROPERTIES | {"py-io-impl": "engines.NotingIO"}
@@ -73,10 +88,10 @@ class PyIceberg(Engine):
         return table, arrow(rows, table.schema().as_arrow())
 
     def create(self, name):
-        self.lake.create_table(f"db.{name}", SCHEMA)
+        self.lake.create_table(f"db.{name}", self.schema)
 
     def read(self, name):
-        return pairs(self.load(name).scan().to_arrow())
+        return rows_of(self.load(name).scan().to_arrow())
 
     def append(self, name, rows):
         table, data = self.prepare(name, rows)
@@ -126,22 +141,31 @@ class PyIceberg(Engine):
 
 
 class Sql(Engine):
-    """An engine with a method `run` for statements."""
+    """An engine with a `dialect`, and a method `run` for statements."""
+
+    @property
+    def columns(self):
+        return ", ".join(self.schema.names)
+
+    def select(self, rows):
+        return self.dialect.select(rows, self.schema)
 
     def create(self, name):
-        self.run(f"CREATE TABLE db.{name} ({COLUMNS})")
+        self.run(f"CREATE TABLE db.{name} ({self.dialect.columns(self.schema)})")
 
     def read(self, name):
-        return [tuple(row) for row in self.run(f"SELECT id, v FROM db.{name}")]
+        found = self.run(f"SELECT {self.columns} FROM db.{name}")
+        return [row_of(dict(zip(self.schema.names, row, strict=True))) for row in found]
 
     def append(self, name, rows):
-        self.run(f"INSERT INTO db.{name} (id, p, v) {select(rows)}")
+        self.run(f"INSERT INTO db.{name} ({self.columns}) {self.select(rows)}")
 
     def upsert(self, name, rows):
         self.run(
-            f"MERGE INTO db.{name} t USING ({select(rows)}) s ON t.id = s.id "
+            f"MERGE INTO db.{name} t USING ({self.select(rows)}) s ON t.id = s.id "
             "WHEN MATCHED THEN UPDATE SET v = s.v "
-            "WHEN NOT MATCHED THEN INSERT (id, p, v) VALUES (s.id, s.p, s.v)"
+            f"WHEN NOT MATCHED THEN INSERT ({self.columns}) "
+            f"VALUES ({', '.join(f's.{column}' for column in self.schema.names)})"
         )
 
     def update(self, name, ids):
@@ -164,7 +188,9 @@ class Sql(Engine):
 
 
 class DuckDb(Sql):
-    formats = (2, 3)
+    formats, dialect = (2, 3), DUCKDB
+    # DuckDB writes `fixed` as `binary`, which PyIceberg then refuses to read.
+    reads_rare_types = True
 
     @functools.cached_property
     def connection(self):
@@ -178,17 +204,20 @@ class DuckDb(Sql):
     def run(self, statement):
         return self.connection.execute(statement).fetchall()
 
+    def read(self, name):
+        return rows_of(self.connection.sql(f"FROM db.{name}").to_arrow_table())
+
 
 class Java(Sql):
     def replace(self, name, rows):
-        self.run(f"CREATE OR REPLACE TABLE db.{name} AS {select(rows)}")
+        self.run(f"CREATE OR REPLACE TABLE db.{name} AS {self.select(rows)}")
 
     def rename(self, name, new):
         self.run(f"ALTER TABLE db.{name} RENAME TO db.{new}")
 
 
 class Spark(Java):
-    formats = (2, 3)
+    formats, dialect = (2, 3), SPARK
     catalog = staticmethod(functools.cache(functools.partial(spark.Spark, **PROPERTIES)))
 
     @staticmethod
@@ -203,7 +232,7 @@ class Spark(Java):
         self.run(f"CALL system.{procedure}({listed})")
 
     def overwrite(self, name, rows):
-        self.run(f"INSERT OVERWRITE db.{name} (id, p, v) {select(rows)}")
+        self.run(f"INSERT OVERWRITE db.{name} ({self.columns}) {self.select(rows)}")
 
     def widen(self, name):
         self.run(f"ALTER TABLE db.{name} ALTER COLUMN v TYPE BIGINT")
@@ -237,6 +266,8 @@ class Spark(Java):
 
 
 class Trino(Java):
+    dialect = TRINO
+    reads_rare_types = writes_rare_types = True
     catalog = staticmethod(functools.cache(trino.Trino))
 
     @staticmethod
@@ -245,7 +276,10 @@ class Trino(Java):
         trino.Trino(name="lake")
 
     def run(self, statement):
-        return self.catalog(frontend=self.frontend, warehouse=self.warehouse)(statement)
+        name = self.catalog(frontend=self.frontend, warehouse=self.warehouse).name
+        # Without this capability, Trino rounds times to milliseconds.
+        headers = {"X-Trino-Catalog": name, "X-Trino-Client-Capabilities": "PARAMETRIC_DATETIME"}
+        return trino.send(statement, **headers)
 
     def execute(self, name, procedure):
         self.run(f"ALTER TABLE db.{name} EXECUTE {procedure}")
@@ -264,6 +298,3 @@ class Trino(Java):
 
     def purge(self, name):
         self.drop(name)
-
-
-ENGINES = {"pyiceberg": PyIceberg, "duckdb": DuckDb, "spark": Spark, "trino": Trino}

@@ -1,5 +1,6 @@
 """Reads the rows of snapshots from the warehouse, and watches its files come and go."""
 
+import functools
 import json
 import math
 import os
@@ -7,14 +8,20 @@ import threading
 import time
 from contextlib import suppress
 
+from pyiceberg.io import pyarrow as reader
 from pyiceberg.manifest import read_manifest_list
 from pyiceberg.table import DataScan
 from pyiceberg.table.metadata import TableMetadataUtil
 from stores import IO, below, local
+from values import rows_of
 
 WATCH_SECONDS = 1
 # A clean may act on what it saw before a commit for as long as its lease holds.
 LEASE_SECONDS = 30
+# PyIceberg reads INT96 as nanoseconds, and would show and write other years than a file has.
+reader._get_file_format = functools.partial(
+    reader._get_file_format, coerce_int96_timestamp_unit="us"
+)
 
 
 class Unreadable(Exception):
@@ -103,15 +110,12 @@ class Files:
 
         def scan():
             metadata = TableMetadataUtil.parse_raw(json.dumps(version.metadata))
-            return pairs(DataScan(metadata, IO, snapshot_id=earlier).to_arrow())
+            return rows_of(DataScan(metadata, IO, snapshot_id=earlier).to_arrow())
 
         mapping = version.metadata.get("properties", {}).get("schema.name-mapping.default")
         key = (snapshot["manifest-list"], schema, mapping)
         rows = self.cached(self.scans, key, self.tree(snapshot), scan)
-        if not earlier and version.columns["v"]["required"] and any(v is None for _, v in rows):
+        has_null = any(v is None for _, v, *_ in rows)
+        if not earlier and version.columns["v"]["required"] and has_null:
             raise Unreadable("a required column has a NULL, which Spark reads as 0")
         return rows
-
-
-def pairs(arrow):
-    return list(zip(arrow["id"].to_pylist(), arrow["v"].to_pylist(), strict=True))

@@ -9,11 +9,12 @@ from contextlib import contextmanager
 from random import Random
 
 import checks
-from engines import ENGINES, NotingIO
+from engines import NotingIO
 from files import Files
 from model import Excepted, Model, without
 from ports import BALANCER, MEMBERS
 from rest import Database
+from roster import ENGINES
 from servers import PATIENCE_SECONDS, Cluster, Stuck, insist
 from stores import local, new_warehouse, url_of
 
@@ -156,16 +157,16 @@ class History:
         self.say(table.name)
         return table
 
-    def engine(self, ability, format, warehouse=None):
-        """Chooses an engine with this method. The default warehouse is the present."""
-        able = [name for name in self.options.engines if hasattr(ENGINES[name], ability)]
-        self.by = self.choose(name for name in able if format in ENGINES[name].formats)
+    def engine(self, ability, table=None, warehouse=None):
+        """Chooses an engine with this method for a table. The default warehouse is the present."""
+        self.by = self.choose(it for it in self.options.engines if ENGINES[it].can(ability, table))
         if warehouse is None:
             warehouse = self.branch or self.choose(["lake"] * 6 + [url_of(self.warehouse), ""])
         self.say("by", self.by, "on", repr(warehouse))
         if balanced := self.chance(0.5):
             self.say("(balanced)")
-        return ENGINES[self.by](BALANCER if balanced else self.frontend, warehouse)
+        frontend = BALANCER if balanced else self.frontend
+        return ENGINES[self.by](frontend, warehouse, bool(table and table.is_rare))
 
     def new_rows(self, table):
         """Returns new rows, with values that need all the room which the column has now."""

@@ -25,7 +25,10 @@ class Excepted(enum.Enum):
 
 
 class Table(NamedTuple):
-    """A table in one state. Each row is `(id, v)`, and no id is used twice in a history."""
+    """A table in one state. Each row is `(id, v)`, and no id is used twice in a history.
+
+    The other values of a row follow from its id: see values.py.
+    """
 
     uuid: str
     name: str
@@ -33,6 +36,8 @@ class Table(NamedTuple):
     format: int
     # A table that a restored cluster lacks is registered as a new entry, with the same UUID.
     entry: str = ""
+    # True if the table also has the types that only some engines support.
+    is_rare: bool = False
 
     def holding(self, rows):
         return self._replace(rows=frozenset(rows))

@@ -10,8 +10,17 @@ ENGINES_FOLDER=
 if command -v micromamba >/dev/null; then
     ENGINES_FOLDER=$("$root/xtask/setup.sh" engines)
 fi
+# Succeeds if the arguments choose no engines, or one that matches a pattern.
+arguments=$*
+wants() { [[ $arguments != *--engines* || $arguments =~ $1 ]]; }
+NEWER_CLIENTS= ICEBERG_GO=
+! wants 'polars|sail|dlt' || NEWER_CLIENTS=$("$root/xtask/setup.sh" lake-clients)
+! wants iceberg-go || ICEBERG_GO=$("$root/xtask/setup.sh" iceberg-go)
+export NEWER_CLIENTS ICEBERG_GO
 export SPARK_FOLDER ENGINES_FOLDER HOME=$clients/home PYTHONPATH=$root/tests/lake:$root/python
 # The frontends find the compactor there.
 export PATH=$tools/bin:$PATH
+# Spark gives times in the zone of the machine.
+export TZ=UTC
 export no_proxy='*' AWS_EC2_METADATA_DISABLED=true
 exec "$clients/bin/python" -B -u "$root/tests/trial/main.py" "$@"

@@ -20,9 +20,9 @@ from pathlib import Path
 import steps
 from balancer import balancer
 from ending import garbage_goes
-from engines import ENGINES
 from history import History
 from model import Finding
+from roster import ENGINES
 from servers import Stuck, trino_server
 from stores import minio_server
 from webhooks import all_events_arrive, receiving
@@ -55,6 +55,9 @@ def parse():
         parser.error("Trino needs micromamba. Install it, or choose the other --engines")
     if options.store == "s3" and not os.environ["ENGINES_FOLDER"]:
         parser.error("MinIO needs micromamba. Install it, or choose --store folder")
+    if options.store == "s3" and "iceberg-go" in options.engines:
+        print("iceberg-go is left out: the program of tests/go has no client for buckets")
+        options.engines.remove("iceberg-go")
     return options
 
 

@@ -11,7 +11,7 @@ from servers import insist
 from stores import local
 from tools import sql
 
-from steps import cluster, moments, rows, step, tables, upkeep
+from steps import adoption, cluster, moments, rows, step, tables, upkeep
 
 # There are few names, so that new branches get those of dropped ones.
 NAMES = ("dev", "nightly")
@@ -88,7 +88,8 @@ def drop_branch(history: History) -> None:
 
 @step(10)
 def branch_write(history: History) -> None:
-    work(history, history.choose(history.model.branches), [*WRITES, *DEFINITIONS, rows.read])
+    kinds = [*WRITES, *DEFINITIONS, adoption.adopt_file, rows.read, rows.read, rows.read]
+    work(history, history.choose(history.model.branches), kinds)
 
 
 @step(6)

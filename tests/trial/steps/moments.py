@@ -153,7 +153,7 @@ def in_the_past(history, method, *arguments):
     """The request may fail or succeed. Nothing is excepted for it."""
     moment = history.choose(history.model.moments)
     table = history.table(moment.tables)
-    engine = history.engine(method, table.format, f"lake@{history.choose(moment.names)}")
+    engine = history.engine(method, table, f"lake@{history.choose(moment.names)}")
     history.succeeds(lambda: getattr(engine, method)(table.name, *arguments))
 
 

@@ -6,14 +6,16 @@ import time
 import uuid
 from contextlib import contextmanager
 
+import pyarrow as pa
 import pyarrow.parquet as parquet
-from engines import COLUMNS, SCHEMA, PyIceberg, arrow
+from engines import COLUMNS, PyIceberg
 from history import Skip
 from model import Finding
 from rest import Database, move_main, send
 from servers import insist
 from stores import IO, backdate, below, create_file, local, url_of
 from tools import SqlError
+from values import arrow, schema
 
 from steps import step
 from steps.tables import add_table, free_name
@@ -22,11 +24,11 @@ DAY_SECONDS = 86_400
 USER, PASSWORD = LOGIN = ("weak", "password-of-weak")
 
 
-def export(history, folder, rows=((0, 0),)):
+def export(history, folder, rows=((0, 0),), is_rare=False):
     """Writes a file without field ids, and with another order of the columns."""
     file = str(folder / f"{history.fresh('part-')}.parquet")
     with create_file(file) as out:
-        parquet.write_table(arrow(rows, SCHEMA).select(["v", "p", "id"]), out)
+        parquet.write_table(arrow(rows, pa.schema(list(schema(is_rare))[::-1])), out)
     if history.chance(0.5):
         history.say("(with yesterday's time)")
         backdate(file, DAY_SECONDS)
@@ -65,7 +67,7 @@ def share_folder(history):
     model.foreign_folders.append(folder)
 
     def create():
-        engine.lake.create_table(f"db.{name}", SCHEMA, url_of(folder))
+        engine.lake.create_table(f"db.{name}", schema(), url_of(folder))
 
     if add_table(history, name, create) and history.chance(0.6):
         adopt(history, model.named(name), file, rows)
@@ -76,7 +78,7 @@ def share_folder(history):
 @step(1)
 def add_files(history):
     table, rows = history.table(formats=[2]), {(next(history.numbers), 1)}
-    adopt(history, table, export(history, history.warehouse / "imports", rows), rows)
+    adopt(history, table, export(history, history.warehouse / "imports", rows, table.is_rare), rows)
 
 
 def as_weak_user(history, statement):
@@ -120,7 +122,7 @@ def weak_claim(history):
 
     def by_statistics():
         loaded = PyIceberg(history.frontend).lake.load_table(f"play.{name}")
-        loaded.append(arrow({(0, 0)}, SCHEMA))
+        loaded.append(arrow({(0, 0)}, schema()))
         head = {"snapshot-id": loaded.current_snapshot().snapshot_id}
         statistics = head | {"statistics-path": url_of(file), "blob-metadata": []}
         statistics |= {"file-size-in-bytes": 9, "file-footer-size-in-bytes": 1}

@@ -31,42 +31,42 @@ def raised(rows):
 @step(12)
 def append(history):
     table = history.table()
-    engine, rows = history.engine("append", table.format), history.new_rows(table)
+    engine, rows = history.engine("append", table), history.new_rows(table)
     history.write(lambda: engine.append(table.name, rows), table, table.rows | rows)
 
 
 @step(4)
 def overwrite(history, table=None):
     table = table or history.table()
-    engine, rows = history.engine("overwrite", table.format), history.new_rows(table)
+    engine, rows = history.engine("overwrite", table), history.new_rows(table)
     history.write(lambda: engine.overwrite(table.name, rows), table, rows)
 
 
 @step(1)
 def replace(history):
     table = history.table()
-    engine, rows = history.engine("replace", table.format), history.new_rows(table)
+    engine, rows = history.engine("replace", table), history.new_rows(table)
     history.write(lambda: engine.replace(table.name, rows), table, rows)
 
 
 @step(4)
 def delete(history):
     table = history.table()
-    engine, (rows, ids) = history.engine("delete", table.format), some_rows(history, table)
+    engine, (rows, ids) = history.engine("delete", table), some_rows(history, table)
     history.write(lambda: engine.delete(table.name, ids), table, table.rows - rows)
 
 
 @step(3)
 def update(history):
     table = history.table()
-    engine, (rows, ids) = history.engine("update", table.format), some_rows(history, table)
+    engine, (rows, ids) = history.engine("update", table), some_rows(history, table)
     history.write(lambda: engine.update(table.name, ids), table, table.rows - rows | raised(rows))
 
 
 @step(3)
 def upsert(history):
     table = history.table()
-    engine, (old, _) = history.engine("upsert", table.format), some_rows(history, table)
+    engine, (old, _) = history.engine("upsert", table), some_rows(history, table)
     rows = raised(old) | history.new_rows(table)
     history.write(lambda: engine.upsert(table.name, rows), table, table.rows - old | rows)
 
@@ -100,12 +100,15 @@ def count_rows(history):
             raise Finding(f"{table.name} has {len(table.rows)} rows, but the catalog shows {head}")
 
 
-@step(6)
+@step(10)
 def read(history):
     """The checks read with PyIceberg. Here any engine reads, under any name of the warehouse."""
     moment = history.choose([None, *history.model.moments])
     table, found = history.table(moment and moment.tables), []
-    engine = history.engine("read", table.format, moment and f"lake@{history.choose(moment.names)}")
+    engine = history.engine("read", table, moment and f"lake@{history.choose(moment.names)}")
+    avoids = []
+    if history.succeeds(lambda: avoids.append(engine.avoids(table.name))) and any(avoids):
+        raise Skip
     for _ in range(ATTEMPTS):
         if history.change(lambda: found.extend(engine.read(table.name))):
             if text := checks.difference(found, table.rows):

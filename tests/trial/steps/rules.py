@@ -26,7 +26,7 @@ def expect_no_objection(history: History) -> None:
 def check_rows(history: History) -> None:
     """All ids of a history are positive. Compactions go on under the check."""
     table, ability = history.table(), history.choose(["append", "overwrite", "upsert"])
-    engine, rows = history.engine(ability, table.format), history.new_rows(table)
+    engine, rows = history.engine(ability, table), history.new_rows(table)
     write, wrong = getattr(engine, ability), rows | {(-id, v) for id, v in rows}
     history.say(ability)
     rules = "ALTER DATABASE lake.db SET ('rule.rows' = '{}', 'rule.not-null' = '{}')"
@@ -42,7 +42,7 @@ def check_rows(history: History) -> None:
 def check_expression(history: History) -> None:
     """The expression sees deleted rows, whether the engine rewrites files or adds delete files."""
     table = history.table()
-    engine, (_, ids) = history.engine("delete", table.format), some_rows(history, table)
+    engine, (_, ids) = history.engine("delete", table), some_rows(history, table)
     rows, place = history.new_rows(table), f"TABLE lake.db.{table.name}"
     insist(f"CREATE COMMIT RULE IF NOT EXISTS keeps_rows ON {place} CHECK (lost_rows == 0)")
     expect_refused(history, lambda: engine.delete(table.name, ids))

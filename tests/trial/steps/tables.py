@@ -1,10 +1,11 @@
 """Tables come and go, and change their names, columns and properties."""
 
-from engines import COLUMNS
+from engines import COLUMNS, PyIceberg
 from history import Skip
 from model import Excepted, Table, without
 from stores import local
 from tools import sql
+from values import RARE, schema
 
 from steps import step
 
@@ -34,6 +35,7 @@ def add_table(history, name, action):
             return None
     version = history.db.load(name)
     table = Table(version.uuid, name, frozenset(), version.metadata["format-version"])
+    table = table._replace(is_rare=RARE.keys() <= version.columns.keys())
     history.model.adopt(history.model.having(table))
     history.versions[table.uuid] = version
     return version
@@ -49,8 +51,12 @@ def create(history):
         table = f"`{history.branch or 'lake'}`.db.{name}"
         statement = f"CREATE TABLE {table} ({COLUMNS}) PROPERTIES ('format-version' = '3')"
         version = add_table(history, name, lambda: sql(statement))
+    elif history.chance(0.15):
+        history.say("with rare types")
+        engine = PyIceberg(history.frontend, history.branch or "lake", is_rare=True)
+        version = add_table(history, name, lambda: engine.create(name))
     else:
-        engine = history.engine("create", 2)
+        engine = history.engine("create")
         version = add_table(history, name, lambda: engine.create(name))
     if version:
         history.model.own_folders[version.uuid] = local(version.metadata["location"])
@@ -59,21 +65,21 @@ def create(history):
 @step(1)
 def rename(history):
     table, name = history.table(), free_name(history)
-    engine, renamed = history.engine("rename", table.format), table._replace(name=name)
+    engine, renamed = history.engine("rename", table), table._replace(name=name)
     history.change(lambda: engine.rename(table.name, name), history.model.having(renamed))
 
 
 @step(1)
 def drop(history):
     table = history.table()
-    engine = history.engine("drop", table.format)
+    engine = history.engine("drop", table)
     history.change(lambda: engine.drop(table.name), without(history.model.tables, table.uuid))
 
 
 @step(1)
 def purge(history):
     table, model = history.table(), history.model
-    engine = history.engine("purge", table.format)
+    engine = history.engine("purge", table)
     history.change(lambda: engine.purge(table.name), without(model.tables, table.uuid))
     if history.by == "spark" and table.uuid in model.dropped:
         model.ruin(table.uuid, Excepted.PURGE)
@@ -98,7 +104,7 @@ def erase(history):
 def alter(history, table, method, *arguments):
     """Lets an engine do something that changes no row."""
     history.say(f"{method}({', '.join(map(str, arguments))})")
-    engine = history.engine(method, table.format)
+    engine = history.engine(method, table)
     history.change(lambda: getattr(engine, method)(table.name, *arguments))
 
 
@@ -114,7 +120,7 @@ def widen(history, table=None):
 def change_column(history):
     table, new = history.table(), history.fresh("c")
     changes = [("add_column", new)]
-    for column in sorted(history.versions[table.uuid].columns.keys() - {"id", "p", "v"}):
+    for column in sorted(history.versions[table.uuid].columns.keys() - {*schema(True).names}):
         changes += [("rename_column", column, new), ("drop_column", column)]
     alter(history, table, *history.choose(changes))
 

@@ -80,7 +80,7 @@ def merge(history):
 def merge_beside_delete(history):
     """An engine deletes rows while a worker compacts their files."""
     table = history.table(formats=[2])
-    engine, (rows, ids) = history.engine("delete", table.format), some_rows(history, table)
+    engine, (rows, ids) = history.engine("delete", table), some_rows(history, table)
     with ThreadPoolExecutor() as pool:
         merged = pool.submit(order_merge, table)
         time.sleep(history.random.uniform(0, 3))

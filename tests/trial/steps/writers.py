@@ -37,7 +37,7 @@ def append_together(history, table, meanwhile=lambda: None, around=nullcontext):
     jobs = []
     for frontend in MEMBERS:
         history.frontend = frontend
-        jobs.append((history.engine("append", table.format), history.new_rows(table)))
+        jobs.append((history.engine("append", table), history.new_rows(table)))
     history.by = None
 
     def append(engine, rows):
@@ -121,7 +121,10 @@ def open_transaction(history, table, rows):
 
 @step(1)
 def begin_duckdb(history):
-    (table, rows), engine = begin(history, DuckDb.formats), DuckDb(history.frontend)
+    table, rows = begin(history, DuckDb.formats)
+    if not DuckDb.can("append", table):
+        raise Skip
+    engine = DuckDb(history.frontend)
 
     def write():
         engine.run("BEGIN")
