@@ -44,6 +44,8 @@ use modules::Modules;
 /// An entry that is known to be committed.
 struct Committed {
     id: LogId,
+    /// The latest leader when the entry was first applied. A leader commits older entries too.
+    by: LeaderId,
     record: Bytes,
     expected: Vec<Expected>,
     /// The outcomes of the commands in this entry, on the first frontend that applied the entry.
@@ -403,7 +405,8 @@ impl Oracle {
             }
         }
         let (id, outcomes) = (entry.log_id, reply.outcomes.clone());
-        let committed = Committed { id, record, expected, outcomes, digest: None };
+        let by = self.leaders.keys().copied().fold(id.leader_id, Ord::max);
+        let committed = Committed { id, by, record, expected, outcomes, digest: None };
         self.committed.insert(index, committed);
     }
 
@@ -416,8 +419,8 @@ impl Oracle {
         }
     }
 
-    /// Checks a new leader: a majority must have voted for it, and its log must not lack a
-    /// committed entry of an earlier leader. `leader` is the term and id of the frontend on `host`.
+    /// Checks a new leader: a majority must have voted for it, and its log must not lack an
+    /// entry that an earlier leader has committed. `leader` is the frontend on `host`, in its term.
     pub fn leads(&mut self, host: usize, leader: LeaderId) {
         if self.leaders.contains_key(&leader) {
             return;
@@ -432,7 +435,7 @@ impl Oracle {
         }
         let log = &self.disk(host).log;
         for (index, committed) in &self.committed {
-            if committed.id.leader_id < leader
+            if committed.by < leader
                 && log.purged() < Some(*index)
                 && log.seen(*index).as_ref() != Some(&committed.record)
             {
