@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::sync::{Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 
-use anyhow::ensure;
+use anyhow::{anyhow, ensure};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
@@ -45,6 +45,9 @@ pub struct Content {
     pub links: Vec<(Place, Place)>,
     /// Folders that listings leave out.
     pub unlisted: Vec<Place>,
+    /// A folder whose listing fails, and a link whose target cannot be found.
+    pub unlistable: Option<Place>,
+    pub unresolved: Option<Place>,
     /// The places that were asked for by reads.
     pub reads: BTreeSet<Place>,
     /// The number of entries that listings have returned.
@@ -98,6 +101,9 @@ impl Store for Memory {
 
     fn list<'a>(&'a self, folder: &'a Place) -> BoxStream<'a, anyhow::Result<Entry>> {
         let mut own = self.lock();
+        if own.unlistable.as_ref() == Some(folder) {
+            return stream::iter([Err(anyhow!("503 SlowDown"))]).boxed();
+        }
         let unlisted = own.unlisted.iter().map(|one| Entry::Unlisted(one.clone(), "odd".into()));
         let mut entries: Vec<_> = unlisted.collect();
         for (real, (content, created_us)) in &own.files {
@@ -119,7 +125,9 @@ impl Store for Memory {
     }
 
     fn resolve<'a>(&'a self, place: &'a Place) -> BoxFuture<'a, anyhow::Result<Place>> {
-        ready(Ok(self.lock().real(place))).boxed()
+        let own = self.lock();
+        let real = (own.unresolved.as_ref() != Some(place)).then(|| own.real(place));
+        ready(real.ok_or_else(|| anyhow!("too many links"))).boxed()
     }
 }
 

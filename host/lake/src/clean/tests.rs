@@ -8,7 +8,9 @@ use crate::{Role, Table};
 
 mod branches;
 mod copies;
+mod doubts;
 mod holds;
+mod scopes;
 
 const MANIFEST: &str = "t/metadata/t-3-m.avro";
 const LIST: &str = "t/metadata/snap-t-3.avro";

@@ -145,3 +145,17 @@ fn a_forgotten_table_keeps_its_merged_files_also_if_it_cannot_be_read() {
     lake.edit(&document, &document, &json!({ "format-version": 9 }));
     assert_eq!(deleted(&lake, &[ENDED]), NONE);
 }
+
+#[test]
+fn a_cut_list_does_not_make_an_earlier_life_known() {
+    assert_eq!(deleted(&branched(), &["BRANCH-CUT quorate.branches 99 8"]), NONE);
+}
+
+#[test]
+fn only_an_end_that_is_old_and_a_later_erasure_make_garbage() {
+    let erasures = [6, 7, 8].map(|number| format!("BRANCH-ERASURE {OF_T} 0 {number}"));
+    let lives = |holds: &[&str]| listing(&branched(), holds).1.lives(&at("")).unwrap();
+    assert_eq!(lives(&erasures.each_ref().map(|it| &**it)).causes(&at(FORK)), [8]);
+    let due = [50, 51].map(|seconds| lives(&[ENDED]).due(seconds * SECOND_US).len());
+    assert_eq!(due, [0, 1]);
+}

@@ -69,3 +69,12 @@ fn copies_go_from_a_shared_folder_and_with_a_purged_table() {
     assert_eq!(left(&shared, &[], None), [0; 0]);
     assert_eq!(left(&with_copies(Purged, &[(10, 51)]), &[20], Some(0)), [0; 0]);
 }
+
+#[test]
+fn a_file_of_an_engine_in_the_folder_of_copies_is_no_copy() {
+    let file = |version| {
+        let uuid = format!("00000000-0001-{version}000-8000-000000000000");
+        at(&format!("t/quorate-moment/metadata/00009-{uuid}.metadata.json"))
+    };
+    assert_eq!([4, 8].map(|version| crate::copies::is_copy(&file(version))), [false, true]);
+}

@@ -190,3 +190,10 @@ fn a_commit_of_another_catalog_in_a_shared_folder_keeps_its_document() {
     assert_eq!(deleted(&lake, &["FOLDER t 0"]), ["t/late"]);
     assert!(!lake.has(theirs));
 }
+
+#[test]
+fn a_hold_of_a_later_release_is_an_error() {
+    let row = ["1", "LEGAL", "t", "/lake/t", "", "0"].map(Into::into);
+    let error = HoldList::default().add(row).unwrap_err();
+    assert!(error.to_string().contains("unknown hold 'LEGAL'"), "{error}");
+}

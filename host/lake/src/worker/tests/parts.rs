@@ -171,6 +171,19 @@ async fn only_a_table_with_young_garbage_is_visited_again() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_table_in_a_backup_and_the_tables_of_a_failed_part_are_visited_again() {
+    let mut site = Site::with_tables(0).await;
+    let [first, second] = [0, 1].map(|id| site.lake.inventory.tables[id].document.clone());
+    site.indexes().holds = vec![(0, "RETIRED", first), (1, "DOCUMENT", second)];
+    site.indexes().visits_all = true;
+    site.clean(None).await;
+    assert_eq!(site.indexes().littered, [1].into());
+    site.lake.delete("t/metadata/t-3-m.avro");
+    site.clean(None).await;
+    assert_eq!(site.indexes().littered, [0, 1].into());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_merge_is_refused_for_a_namesake_and_for_a_neighbour_in_its_folder() {
     let mut site = Site::with_tables(0).await;
     site.lake.own("u", Live, crate::Role::Further, "t/data");
