@@ -15,12 +15,13 @@ use crate::iceberg::state::branches;
 use crate::iceberg::state::command::{Action, Named, Swap, Target};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::{
-    self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, WAREHOUSES,
+    self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, OWNERS, WAREHOUSES,
 };
 use crate::iceberg::state::maintenance::model::Step;
 use crate::iceberg::state::merge::MERGES;
 use crate::iceberg::state::model::{Namespace, Properties};
 use crate::iceberg::state::owners::databases::{self, LOCATION};
+use crate::iceberg::state::owners::{self, Holder, Part};
 use crate::iceberg::state::publication::Lock;
 use crate::iceberg::state::publication::layer::{self, Layered};
 use crate::iceberg::state::publication::lease::Lease;
@@ -141,11 +142,22 @@ impl Gate<'_> {
         };
         let effects = summary.effects.as_ref();
         let is_chosen = old.as_ref() != Some(location)
-            && effects.is_none_or(|effects| effects.origin != Origin::Assigned);
+            && effects.is_none_or(|effects| effects.origin != Origin::Assigned)
+            && !self.was_assigned(location);
         let paths = effects.iter().flat_map(|effects| &effects.paths).filter(|path| path.is_new);
         let mut chosen = paths.map(|path| &path.url).chain(is_chosen.then_some(location));
         let home = || WAREHOUSES.get(self.store, &self.lock.warehouse);
         is_covered || chosen.any(|url| home().is_some_and(|home| is_in(url, &home.location)))
+    }
+
+    /// Returns whether the catalog has made up a folder for a staged table. The commit that creates
+    /// the table names this folder.
+    fn was_assigned(&self, url: &str) -> bool {
+        let ids = owners::at(self.store, Part::Locations, url);
+        ids.filter_map(|id| OWNERS.get(self.store, &id)).any(|owner| {
+            matches!(owner.holder, Holder::Staged { .. })
+                && owner.folders.iter().any(|one| one.url == url && one.chosen_us.is_none())
+        })
     }
 
     /// Returns whether a new database would take a name or a folder that the publication needs.

@@ -5,8 +5,9 @@ use quorate_guest::{Evaluation, Machine, Request, Then, Writing, store};
 use super::*;
 use crate::WholeCatalog;
 use crate::iceberg::format::random::Random;
-use crate::iceberg::tests::client::{cell_texts, renaming};
+use crate::iceberg::tests::client::{LAKE, cell_texts, renaming};
 use crate::iceberg::tests::restore::{new_query, take_in};
+use crate::iceberg::tests::staging::{creation, staged};
 use crate::iceberg::tests::views::view;
 use crate::shared::keys::tag;
 
@@ -140,6 +141,25 @@ fn a_large_merge_stops_its_branch_and_its_database_and_jobs_end_it() {
     assert_eq!((progress(&client), merges(&client).len()), ("DONE 3 3 dev".to_owned(), 1));
     assert_eq!(texts(&client.sql(&resume))[0][0], "3");
     insert(&mut client, DEV, "shop.t");
+    assert_tidy(&mut client);
+}
+
+#[test]
+fn a_staged_table_is_created_beside_a_large_merge_unless_its_client_chose_the_folder() {
+    let (mut client, tables) = (changed(), "/v1/lake/namespaces/attic/tables");
+    client.sql("CREATE DATABASE lake.attic");
+    let mut chosen = staged("chosen");
+    chosen["location"] = format!("{LAKE}/attic/chosen").into();
+    let chosen = creation(&client.done("POST", tables, &chosen).body["metadata"]);
+    for (state, name) in [("PREPARING 3 1 dev", "early"), ("VISIBLE", "late")] {
+        run_until(&mut client, state);
+        let commit = creation(&client.done("POST", tables, &staged(name)).body["metadata"]);
+        client.done("POST", &format!("{tables}/{name}"), &commit);
+        assert_eq!(client.refused("POST", &format!("{tables}/chosen"), &chosen).0, 503);
+    }
+    client.pass(DAY_US / 24);
+    assert_eq!(progress(&client), "DONE 3 3 dev");
+    ["attic.early", "attic.late", "shop.t"].iter().for_each(|it| insert(&mut client, "lake", it));
     assert_tidy(&mut client);
 }
 
