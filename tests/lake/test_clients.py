@@ -9,7 +9,7 @@ from typing import Any
 
 import iceberg_go
 from clients import COLUMNS, duck, pyiceberg, rows
-from newer_clients import dlt_load, polars_read, polars_write, sail
+from polars_sail_dlt import dlt_load, polars_read, polars_write, sail
 from tools import sql
 
 PAGE = Path(__file__).parents[2] / "docs/engines/clients.md"

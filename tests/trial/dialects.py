@@ -19,22 +19,37 @@ SHARED = {
 
 
 class Dialect(NamedTuple):
-    # The names of the types without a time zone, with one, of a time, a text and bytes.
-    names: tuple
-    # The forms of the types of a struct, a list and a map.
-    nested: tuple
-    # The forms of their values, and of bytes.
-    values: tuple = ("ROW({})", "ARRAY[{}]", "map({}, {})", "from_hex('{}')")
+    """The names of types, and the forms of types and values, in which the engines differ."""
+
+    timestamp: str
+    timestamptz: str
+    time: str
+    string: str
+    binary: str
+    struct_type: str
+    list_type: str
+    map_type: str
+    struct_value: str = "ROW({})"
+    list_value: str = "ARRAY[{}]"
+    map_value: str = "map({}, {})"
+    binary_value: str = "from_hex('{}')"
 
     def type(self, kind):
         if types.is_struct(kind):
-            return self.nested[0].format(self.columns(kind))
+            return self.struct_type.format(self.columns(kind))
         if types.is_list(kind):
-            return self.nested[1].format(self.type(kind.value_type))
+            return self.list_type.format(self.type(kind.value_type))
         if types.is_map(kind):
-            return self.nested[2].format(self.type(kind.key_type), self.type(kind.item_type))
-        own = [pa.timestamp("us"), pa.timestamp("us", "UTC"), pa.time64("us"), pa.string()]
-        return (SHARED | dict(zip(own, self.names, strict=False))).get(kind, self.names[-1])
+            return self.map_type.format(self.type(kind.key_type), self.type(kind.item_type))
+        own = {
+            pa.timestamp("us"): self.timestamp,
+            pa.timestamp("us", "UTC"): self.timestamptz,
+            pa.time64("us"): self.time,
+            pa.string(): self.string,
+            pa.binary(): self.binary,
+            pa.binary(4): self.binary,
+        }
+        return (SHARED | own)[kind]
 
     def columns(self, fields):
         return ", ".join(
@@ -47,20 +62,20 @@ class Dialect(NamedTuple):
             return ", ".join(map(self.literal, items, kinds))
 
         def array(items, kind):
-            text = self.values[1].format(listed(items, [kind] * len(items)))
+            text = self.list_value.format(listed(items, [kind] * len(items)))
             return f"CAST({text} AS {self.type(pa.list_(kind))})"
 
         if value is None:
             text = "NULL"
         elif types.is_struct(kind):
-            text = self.values[0].format(listed(value.values(), [one.type for one in kind]))
+            text = self.struct_value.format(listed(value.values(), [one.type for one in kind]))
         elif types.is_list(kind):
             return array(value, kind.value_type)
         elif types.is_map(kind):
             keys, items = ([pair[at] for pair in value] for at in (0, 1))
-            text = self.values[2].format(array(keys, kind.key_type), array(items, kind.item_type))
+            text = self.map_value.format(array(keys, kind.key_type), array(items, kind.item_type))
         elif isinstance(value, bytes):
-            text = self.values[3].format(value.hex())
+            text = self.binary_value.format(value.hex())
         elif types.is_floating(kind):
             text = f"'{value}'".replace("nan", "NaN").replace("inf", "Infinity")
         else:
@@ -77,16 +92,37 @@ class Dialect(NamedTuple):
         return " UNION ALL ".join(f"SELECT {one(record(*row))}" for row in sorted(rows))
 
 
-ANGLES = ("STRUCT<{}>", "ARRAY<{}>", "MAP<{}, {}>")
 DUCKDB = Dialect(
-    ("TIMESTAMP", "TIMESTAMPTZ", "TIME", "VARCHAR", "BLOB"), ("STRUCT({})", "{}[]", "MAP({}, {})")
+    timestamp="TIMESTAMP",
+    timestamptz="TIMESTAMPTZ",
+    time="TIME",
+    string="VARCHAR",
+    binary="BLOB",
+    struct_type="STRUCT({})",
+    list_type="{}[]",
+    map_type="MAP({}, {})",
 )
 SPARK = Dialect(
-    ("TIMESTAMP_NTZ", "TIMESTAMP", "TIME", "STRING", "BINARY"),
-    ANGLES,
-    ("struct({})", "array({})", "map_from_arrays({}, {})", "unhex('{}')"),
+    timestamp="TIMESTAMP_NTZ",
+    timestamptz="TIMESTAMP",
+    time="TIME",
+    string="STRING",
+    binary="BINARY",
+    struct_type="STRUCT<{}>",
+    list_type="ARRAY<{}>",
+    map_type="MAP<{}, {}>",
+    struct_value="struct({})",
+    list_value="array({})",
+    map_value="map_from_arrays({}, {})",
+    binary_value="unhex('{}')",
 )
 TRINO = Dialect(
-    ("TIMESTAMP(6)", "TIMESTAMP(6) WITH TIME ZONE", "TIME(6)", "VARCHAR", "VARBINARY"),
-    ("ROW({})", "ARRAY({})", "MAP({}, {})"),
+    timestamp="TIMESTAMP(6)",
+    timestamptz="TIMESTAMP(6) WITH TIME ZONE",
+    time="TIME(6)",
+    string="VARCHAR",
+    binary="VARBINARY",
+    struct_type="ROW({})",
+    list_type="ARRAY({})",
+    map_type="MAP({}, {})",
 )

@@ -13,10 +13,10 @@ fi
 # Succeeds if the arguments choose no engines, or one that matches a pattern.
 arguments=$*
 wants() { [[ $arguments != *--engines* || $arguments =~ $1 ]]; }
-NEWER_CLIENTS= ICEBERG_GO=
-! wants 'polars|sail|dlt' || NEWER_CLIENTS=$("$root/xtask/setup.sh" lake-clients)
+CLIENTS_FOLDER= ICEBERG_GO=
+! wants 'polars|sail|dlt' || CLIENTS_FOLDER=$("$root/xtask/setup.sh" lake-clients)
 ! wants iceberg-go || ICEBERG_GO=$("$root/xtask/setup.sh" iceberg-go)
-export NEWER_CLIENTS ICEBERG_GO
+export CLIENTS_FOLDER ICEBERG_GO
 export SPARK_FOLDER ENGINES_FOLDER HOME=$clients/home PYTHONPATH=$root/tests/lake:$root/python
 # The frontends find the compactor there.
 export PATH=$tools/bin:$PATH

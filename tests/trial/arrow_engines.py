@@ -10,6 +10,8 @@ import uuid
 import iceberg_go
 from dialects import SPARK
 from engines import Engine, PyIceberg
+from pyiceberg.avro.file import AvroFile
+from pyiceberg.manifest import ManifestContent
 from servers import insist
 from values import arrow, rows_of
 
@@ -20,21 +22,22 @@ class ClientError(Exception):
 
 @functools.cache
 def connection():
-    """Starts tests/lake/newer_clients.py, which ends with this process."""
+    """Starts tests/lake/polars_sail_dlt.py, which ends with this process."""
     ours, theirs = multiprocessing.Pipe()
-    command = [os.environ["NEWER_CLIENTS"] + "/bin/python", "-B", "-Wignore", "-m", "newer_clients"]
+    python = os.environ["CLIENTS_FOLDER"] + "/bin/python"
+    command = [python, "-B", "-Wignore", "-m", "polars_sail_dlt"]
     with theirs:
         subprocess.Popen([*command, str(theirs.fileno())], pass_fds=[theirs.fileno()])
     return ours, threading.Lock()
 
 
-class Newer(Engine):
+class ArrowEngine(Engine):
     def data(self, name, rows):
         """Returns the rows with the present columns of the table."""
         return PyIceberg(self.frontend, self.warehouse).prepare(name, rows)[1]
 
 
-class Apart(Newer):
+class InOtherProcess(ArrowEngine):
     start = staticmethod(connection)
 
     def call(self, function, *arguments):
@@ -47,7 +50,7 @@ class Apart(Newer):
         return result
 
 
-class Polars(Apart):
+class Polars(InOtherProcess):
     def read(self, name):
         return rows_of(self.call("polars_read", f"db.{name}"))
 
@@ -58,8 +61,8 @@ class Polars(Apart):
         self.call("polars_write", f"db.{name}", self.data(name, rows), "overwrite")
 
 
-class Sail(Apart):
-    """Creates no table here, because it cannot declare a timestamp with a time zone."""
+class Sail(InOtherProcess):
+    """Sail creates no table here, because Sail cannot declare a timestamp with a time zone."""
 
     def read(self, name):
         return rows_of(self.call("sail", f"SELECT * FROM db.{name}"))
@@ -69,7 +72,7 @@ class Sail(Apart):
         self.call("sail", f"INSERT INTO db.{name} ({columns}) {query}")
 
 
-class Dlt(Apart):
+class Dlt(InOtherProcess):
     def load(self, name, data):
         [warehouse] = insist("SELECT Location FROM quorate.warehouses", frontend=0)
         folder = f"{warehouse['Location']}/dlt/{uuid.uuid4().hex}"
@@ -82,17 +85,29 @@ class Dlt(Apart):
         self.load(name, self.data(name, rows))
 
 
-class Go(Newer):
-    # It refuses INT96 timestamps that nanoseconds cannot hold.
+def formats(manifest):
+    """Returns the formats of the files in a manifest, as its writer has spelt them."""
+    with AvroFile(manifest) as entries:
+        # The file is the last field of an entry, and the format is its third.
+        return {entry[-1][2] for entry in entries}
+
+
+class Go(ArrowEngine):
+    # iceberg-go refuses INT96 timestamps that nanoseconds cannot hold.
     reads_int96 = False
 
     def avoids(self, name):
-        """Sail gives a record in its manifest lists a name that Go's reader of Avro refuses."""
+        """iceberg-go refuses Sail's name for a record of Avro, and DuckDB's name for Parquet."""
         table = PyIceberg(self.frontend, self.warehouse).load(name)
         if not (head := table.current_snapshot()):
             return False
         with table.io.new_input(head.manifest_list).open() as file:
-            return b'"field_summary"' in file.read()
+            if b'"field_summary"' in file.read():
+                return True
+        deletes = [
+            one for one in head.manifests(table.io) if one.content == ManifestContent.DELETES
+        ]
+        return any("parquet" in formats(table.io.new_input(one.manifest_path)) for one in deletes)
 
     def run(self, name, *task, rows=None):
         return iceberg_go.run(self.frontend, self.warehouse, f"db.{name}", *task, rows=rows)
