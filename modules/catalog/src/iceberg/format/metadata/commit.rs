@@ -69,10 +69,11 @@ pub struct Commit<'a> {
 /// The files that a client deletes after its expiry has succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Cleanup {
-    /// Perhaps those of all snapshots that the client has named.
+    /// The client may delete the files of all snapshots that its request names.
     Named,
-    /// Those of the snapshots that the table has lost.
+    /// The client deletes only the files of snapshots that the table no longer has.
     Removed,
+    /// The client deletes no file.
     Nothing,
 }
 
