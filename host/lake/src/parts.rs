@@ -22,6 +22,8 @@
 pub mod fake;
 pub mod index;
 mod reach;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};

@@ -373,3 +373,6 @@ fn other_format(file: &Place, warehouse: &Place) -> Option<Place> {
         OTHER_FORMATS.contains(&name).then(|| Place::parse(folder).ok())?
     })
 }
+
+#[cfg(test)]
+mod tests;

@@ -273,3 +273,17 @@ impl Alive<'_> {
         all.filter(move |pending| pending.from_us <= late_us && early_us <= pending.to_us)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checkpoint_has_the_id_of_a_job_and_four_more_parts() {
+        let (job, other) = ("0f".repeat(16), "xy".repeat(16));
+        assert!(is_checkpoint(&format!("{job}-0-0-1-00001.avro")));
+        for name in [format!("{job}-m0"), format!("{other}-0-0-1-1"), "0f-0-0-1-1".to_owned()] {
+            assert!(!is_checkpoint(&format!("{name}.avro")), "{name}");
+        }
+    }
+}

@@ -31,6 +31,10 @@ pub struct Indexes {
     pub visits_all: bool,
     /// The holds: id, kind and place.
     pub holds: Vec<(usize, &'static str, Place)>,
+    /// The time of these holds, in milliseconds.
+    pub held_ms: i64,
+    /// True if the rows of folders lack the scheme of their URLs.
+    pub is_respelled: bool,
     /// The kind, detail and milliseconds of each hold of a branch, by number.
     pub lives: BTreeMap<usize, (&'static str, &'static str, i64)>,
     /// The number of rows that were sent.
@@ -75,11 +79,13 @@ impl Indexes {
         let rest = format!("{name}|TABLE|{state}|lake");
         rows.push(format!("TABLE|{id}|{document}|{folder}|{rest}"));
         let part = if self.ordered.is_none_or(|it| it == id) { "CLEANED" } else { "FOLDER" };
-        rows.extend(
-            self.folders(table).map(|(at, role)| format!("{part}|{id}|{role}|{at}|{rest}")),
-        );
+        for (at, role) in self.folders(table) {
+            let at = at.as_str().replacen("file://", "", usize::from(self.is_respelled));
+            rows.push(format!("{part}|{id}|{role}|{at}|{rest}"));
+        }
+        let ms = self.held_ms;
         let holds = self.holds.iter().filter(|hold| hold.0 == id);
-        rows.extend(holds.map(|(_, kind, at)| format!("HOLD|{id}||{at}|{name}|{kind}|0")));
+        rows.extend(holds.map(|(_, kind, at)| format!("HOLD|{id}||{at}|{name}|{kind}|{ms}")));
         rows
     }
 

@@ -10,6 +10,7 @@ use crate::State::Live;
 use crate::parts::fake::Indexes;
 use crate::testing::{Lake, Memory, at};
 
+mod faults;
 mod merges;
 mod parts;
 
@@ -31,6 +32,8 @@ struct Script {
     events: Vec<String>,
     /// The error of all statements.
     error: Option<Failure>,
+    /// A part of some statements, and the number of these that get no answer.
+    unanswered: (&'static str, usize),
     /// The number of renewals after which maintenance is paused.
     renewals: Option<usize>,
     /// The number of renewals after which the machine is suspended for an hour.
@@ -60,6 +63,13 @@ impl Script {
         self.statements.push(sql.to_owned());
         if let Some(failure) = &self.error {
             return Err(refusal(failure));
+        }
+        if sql.contains(self.unanswered.0) && self.unanswered.1 > 0 {
+            self.unanswered.1 -= 1;
+            return Err(anyhow!("connection reset"));
+        }
+        if sql.contains("quorate.holds") {
+            return Ok(rows("Kind Seconds Total", &["RETENTION 0 1".to_owned()]));
         }
         if let Some(next_ms) = self.next_ms.filter(|_| sql == COUNTS) {
             return Ok(rows("Catalog Kind Due NextMs", &[format!("lake expire 0 {next_ms}")]));
@@ -270,9 +280,10 @@ async fn a_doubt_about_another_table_is_named_only_to_the_administrators_of_its_
 async fn garbage_that_stays_in_a_path_of_several_tables_is_no_success() {
     let lake = lake();
     lake.put("all/old.parquet", "");
+    lake.put("all/older.parquet", "");
     let (script, deleted) = run(lake, cleaning()).await;
     assert_eq!(deleted, [at("t/data/lost")]);
-    assert_finished(&script, &["'failed'", "/lake/all"]);
+    assert_finished(&script, &["'failed'", "'2 unused files", "/lake/all"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -361,4 +372,11 @@ async fn an_engine_is_offered_seldom_and_taken_back_only_where_merges_are_wanted
             run(lake(), Script { offer: Some(offer), due, ..Script::default() }).await;
         assert_eq!(script.sent("OFFER"), wanted);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_metadata_file_of_a_moment_stays_for_the_retention() {
+    let (lake, uuid) = (lake(), "00000000-0000-8000-8000-000000000000");
+    lake.put(&format!("t/quorate-moment/metadata/00009-{uuid}.metadata.json"), "{}");
+    assert_eq!(run(lake, cleaning()).await.1, [at("t/data/lost")]);
 }

@@ -197,3 +197,40 @@ fn a_hold_of_a_later_release_is_an_error() {
     let error = HoldList::default().add(row).unwrap_err();
     assert!(error.to_string().contains("unknown hold 'LEGAL'"), "{error}");
 }
+
+#[test]
+fn a_damaged_version_keeps_all_files_of_its_table_if_a_backup_has_it() {
+    for (kind, wanted) in [("DOCUMENT", &[][..]), ("RETIRED", &["t/dead", "t/orphan"])] {
+        let lake = overwritten();
+        lake.put("t/metadata/t-1-m.avro", "Obj");
+        assert_eq!(deleted(&lake, &[&format!("{kind} {EARLIER} 100"), "FOLDER t 0"]), wanted);
+    }
+}
+
+#[test]
+fn the_proof_that_a_file_is_dead_outlasts_a_failure_of_the_store() {
+    for failing in [EARLIER, "t/metadata/t-1-m.avro"] {
+        let mut lake = overwritten();
+        lake.inventory.chosen.push((at("t"), 0));
+        let holds = [&format!("RETIRED {EARLIER} 0"), "FOLDER t 0"];
+        lake.fail(failing, u32::MAX);
+        let wanted = Wanted { before_us: 100 * SECOND_US, ..usual() };
+        let (garbage, summary) = clean_with(&lake, &mut listing(&lake, &holds), &wanted).unwrap();
+        assert!(garbage.is_empty() && summary.doubts.iter().any(|it| it.table == "t"), "{failing}");
+        lake.fail(failing, 0);
+        assert_eq!(deleted(&lake, &holds), ["t/dead"], "{failing}");
+    }
+}
+
+#[test]
+fn a_shared_folder_loses_the_statistics_and_all_documents_of_a_dead_snapshot() {
+    let mut lake = overwritten();
+    lake.inventory.chosen.push((at("t"), 0));
+    let gone = ["t/metadata/old.stats", "t/metadata/00000-x.metadata.json"];
+    lake.put(gone[0], "");
+    lake.edit(&at(EARLIER), &at(gone[1]), &json!({}));
+    let statistics = json!({ "statistics": [{ "statistics-path": at(gone[0]).as_str() }] });
+    lake.edit(&at(EARLIER), &at(EARLIER), &statistics);
+    deleted(&lake, &[&format!("RETIRED {EARLIER} 0"), "FOLDER t 0"]);
+    assert_eq!(gone.map(|path| lake.has(path)), [false; 2]);
+}

@@ -96,3 +96,16 @@ fn a_store_that_deletes_nothing_ends_the_clean() {
     lake.store.lock().fails = Some(Box::new(|place| place.name().starts_with('x')));
     assert_eq!(cleaned(&lake, &usual()).1.failures.len(), FAILURES_MAX);
 }
+
+#[test]
+fn a_writer_that_only_snapshots_show_calls_for_another_clean_unless_it_wrote_the_last_one() {
+    let list = at(LIST).to_string();
+    let streamed = json!({ "manifest-list": list, "summary": { "kafka.connect.offsets.t": "{}" } });
+    let plain = json!({ "manifest-list": list });
+    for (snapshots, wanted) in [([&streamed, &plain], &["old"][..]), ([&plain, &streamed], &[])] {
+        let lake = lake();
+        lake.edit(&at(DOCUMENT), &at(DOCUMENT), &json!({ "snapshots": snapshots }));
+        assert_eq!(waiting(&lake, &["PAUSE /lake 0"]), wanted);
+        assert!(lake.has("t/data/old"));
+    }
+}

@@ -2,6 +2,8 @@
 
 use super::*;
 
+mod reach;
+
 /// The time up to which searches cover files.
 const COVERED_US: i64 = 1000;
 
@@ -246,4 +248,37 @@ async fn the_files_of_a_merge_that_was_never_logged_go_after_the_next_commit() {
     assert_eq!(site.clean(None).await.deleted, []);
     site.commit(0, 6, "t/data/t2");
     assert!(site.clean(None).await.deleted.contains(&at(&file)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_life_stays_in_the_catalog_after_a_doubt_or_a_failed_deletion() {
+    let garbage = format!("quorate.branches/new/{LIFE}/db/n/data/x");
+    for failing in [&garbage, "t/metadata/t-3-m.avro"] {
+        let mut site = Site::with_tables(0).await;
+        site.lake.put(&garbage, "");
+        site.indexes().lives.insert(7, ("BRANCH-END", LIFE, 0));
+        site.indexes().visits_all = true;
+        site.lake.fail(failing, u32::MAX);
+        assert!(site.clean(None).await.end.contains("'failed'"), "{failing}");
+        assert_eq!(site.indexes().lives.len(), 1, "{failing}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_table_whose_garbage_the_store_has_kept_is_visited_again() {
+    let mut site = Site::with_tables(0).await;
+    site.lake.put("u/data/lost", "");
+    site.lake.fail("u/data/lost", u32::MAX);
+    site.indexes().visits_all = true;
+    site.clean(None).await;
+    assert!(site.indexes().littered.contains(&1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_files_that_stay_are_counted_over_all_parts() {
+    let mut site = Site::with_tables(6).await;
+    site.lake.put("x5/_checkpoint", "");
+    site.indexes().visits_all = true;
+    let end = site.clean(None).await.end;
+    assert!(end.contains("Kept: 2 unused files that other programs may own"), "{end}");
 }
