@@ -69,8 +69,8 @@ pub async fn keep_role(
 pub async fn give_back_vote(health: &Health) {
     let cluster = health.cluster();
     let members = cluster.config().get().members.clone();
-    // The state of a new voter may not contain its registration yet.
-    let is_member = registered(cluster).is_some()
+    let is_member = awaits_registration(cluster)
+        || registered(cluster).is_some()
         || cluster.node().status().voters.contains(&cluster.identity().node);
     if !members.is_set() || members.lists(cluster.frontend()) || !is_member {
         return;
@@ -98,8 +98,10 @@ async fn rest(health: &Health) -> Result<(), String> {
     let is_follower = || registered(cluster).is_some_and(|own| own.kind == FrontendKind::Follower);
     // A follower that has just taken its vote again may not have applied that yet.
     let caught_up = cluster.catch_up().await;
-    if is_follower() {
+    if awaits_registration(cluster) || is_follower() {
         caught_up.map_err(|failure| failure.message)?;
+    }
+    if is_follower() {
         if !cluster.note(Note::Resting, Some("true".to_owned())).await {
             return Err("its data directory cannot be written".to_owned());
         }
@@ -117,6 +119,12 @@ async fn rest(health: &Health) -> Result<(), String> {
         true => Err("the other voters have no live majority".to_owned()),
         false => Ok(()),
     }
+}
+
+/// Returns whether the state is older than this frontend, whose id is the LSN of its registration.
+/// The leader promotes a learner that is nearly caught up, so this frontend may be a voter already.
+fn awaits_registration(cluster: &Cluster) -> bool {
+    cluster.machine().view().lsn() < Lsn(cluster.identity().node.0)
 }
 
 fn registered(cluster: &Cluster) -> Option<Frontend> {
