@@ -68,8 +68,9 @@ impl Lease {
     /// Notes whether this follower has been unable to call its leader for long. It then acts as if
     /// it heard no heartbeats, because the leader cannot know of voters that it does not reach.
     pub fn note_neglect(&self, is_neglected: bool) {
-        let is_neglected = is_neglected && !lacks(Repair::UncalledLeaderYields);
-        self.is_neglected.store(is_neglected, Ordering::Relaxed);
+        // Followers would also leave a leader that hears nothing, and so hide that defect.
+        let is_off = lacks(Repair::UncalledLeaderYields) || has_defect(Defect::NoQuorumProbe);
+        self.is_neglected.store(is_neglected && !is_off, Ordering::Relaxed);
     }
 
     pub fn is_neglected(&self) -> bool {

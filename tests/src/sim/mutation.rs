@@ -19,7 +19,8 @@ pub enum Mutation {
     LostOutcome,
     /// Only half of the rows of a snapshot are installed, and then the process ends.
     HalfInstall,
-    /// The leader never checks whether it still has a majority (openraft's issue 2080).
+    /// The leader never checks whether it still has a majority (openraft's issue 2080), and
+    /// followers stay with a leader that they cannot call.
     NoQuorumProbe,
     /// An entry that another leader's entry replaced is reported as never appended (openraft's
     /// issue 2095).
