@@ -49,6 +49,7 @@ pub use listing::ListedPart;
 pub use location::{Location, Scheme};
 pub use memory::MemoryDocuments;
 pub use optional::OPTIONAL_TIME;
+pub(crate) use optional::READS_MAX;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
 pub(crate) use survey::{SURVEY, SURVEY_TIME};

@@ -8,8 +8,10 @@ use crate::folders::SURVEY;
 use crate::machine::Document;
 use crate::parts::{self, Reading};
 
-/// The maximum number of documents that one request can read, and that it can write at once.
-const DOCUMENTS_MAX: usize = 256;
+/// The maximum number of documents that one request can need, and that it can write at once.
+pub(super) const DOCUMENTS_MAX: usize = 256;
+/// The maximum number of documents that one request can read, with the optional ones.
+const READS_MAX: usize = 10_240;
 /// The maximum bytes of these documents.
 const DOCUMENT_BYTES_MAX: usize = 2 * parts::DOCUMENT_BYTES_MAX;
 
@@ -79,7 +81,7 @@ impl MemoryDocuments {
             let content = self.is_empty_folder(folder).then(Vec::new);
             let survey = Document { location, content };
             documents.push(survey.clone());
-            check_limits(documents.len(), 0);
+            check_limits((documents.len(), READS_MAX), 0);
             return Ok(survey);
         }
         let asked = how.optional_bytes_max.and(location.strip_prefix(parts::MISSING));
@@ -96,7 +98,8 @@ impl MemoryDocuments {
         let content = content.filter(|all| is_claimed && all.len() as u64 <= bytes_max);
         documents.push(Document { location: location.clone(), content: content.map(Vec::from) });
         let contents = documents.iter().map(|document| document.content.as_ref());
-        check_limits(documents.len(), contents.map(|content| content.map_or(0, Vec::len)).sum());
+        let bytes = contents.map(|content| content.map_or(0, Vec::len)).sum();
+        check_limits((documents.len(), READS_MAX), bytes);
         let content = content.map(|all| if how.is_held { Vec::new() } else { all.to_vec() });
         Ok(Document { location, content })
     }
@@ -104,7 +107,7 @@ impl MemoryDocuments {
     /// Claims folders and writes new documents.
     pub(super) fn write(&mut self, claims: &[String], documents: &[(String, Vec<u8>)]) {
         let bytes = documents.iter().map(|(_, content)| content.len()).sum();
-        check_limits(claims.len().max(documents.len()), bytes);
+        check_limits((claims.len().max(documents.len()), DOCUMENTS_MAX), bytes);
         claims.iter().for_each(|folder| self.claim(folder));
         for (location, content) in documents {
             assert!(self.is_claimed(location), "'{location}' is in no claimed folder");
@@ -128,8 +131,8 @@ fn normal(location: &str) -> String {
     }
 }
 
-fn check_limits(documents: usize, bytes: usize) {
-    assert!(documents <= DOCUMENTS_MAX, "a request used {documents} documents");
+pub(super) fn check_limits((documents, count_max): (usize, usize), bytes: usize) {
+    assert!(documents <= count_max, "a request used {documents} documents");
     assert!(bytes <= DOCUMENT_BYTES_MAX, "a request used documents with {bytes} bytes");
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_wire::{Body, Failure, HttpAnswer, HttpRequest, Reply, errors};
 
+use super::documents::{DOCUMENTS_MAX, check_limits};
 use super::harness::{Harness, packed};
 use super::round::{Copied, Given};
 use crate::machine::{Context, Document, Evaluation, Machine, Request, Then};
@@ -137,7 +138,7 @@ impl<M: Machine> Harness<M> {
         // The documents as the host has them, and as the module gets them.
         let (mut documents, mut passed) = (Vec::new(), Vec::<Document>::new());
         // The documents of a tentative write. The seed stays the same while there are any.
-        let (mut tentative, mut rounds) = (Vec::new(), 0);
+        let (mut tentative, mut rounds, mut needed) = (Vec::new(), 0, 0);
         self.trips.take();
         while rounds <= ROUNDS_MAX {
             let evaluations = self.evaluations.get() + u64::from(tentative.is_empty());
@@ -173,6 +174,8 @@ impl<M: Machine> Harness<M> {
             rounds += 1;
             for location in wanted {
                 let how = asked.readings.get(&location).copied().unwrap_or_default();
+                needed += usize::from(how.optional_bytes_max.is_none());
+                check_limits((needed, DOCUMENTS_MAX), 0);
                 match self.documents.read(location, how, &mut documents) {
                     Ok(document) => passed.push(document),
                     Err(failure) => return Ended::Decided(Err(failure), BTreeSet::new()),

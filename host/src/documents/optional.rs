@@ -12,7 +12,9 @@ use tokio::time::Instant;
 
 use super::{DOCUMENT_BYTES_MAX, Documents, Location, limit};
 
-/// Maximum time for the optional documents of one round of a request.
+/// Maximum number of documents that one request reads, with the optional ones.
+pub(crate) const READS_MAX: usize = 10_240;
+/// Maximum time for one portion of the optional documents of a request.
 pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
 /// The prefix with which a module asks whether a document is missing.
 const MISSING: &str = "missing:";

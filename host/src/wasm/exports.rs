@@ -111,7 +111,7 @@ impl Exports {
         given: Given,
     ) -> wasmtime::Result<(Answer<Evaluated>, Named)> {
         let Some(dialect) = self.dialect else {
-            live.store.data_mut().named = Some(Named { given, ..Named::default() });
+            live.store.data_mut().named = Some(Named { given: given.sorted(), ..Named::default() });
             let answer = live.evaluate(&self.evaluate, arguments)?;
             return Ok((answer, live.store.data_mut().named.take().unwrap_or_default()));
         };

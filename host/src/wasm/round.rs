@@ -21,9 +21,17 @@ pub struct Given {
 }
 
 impl Given {
-    /// Returns the content of a document that was read and exists.
+    /// Returns the same data with the documents in the order of their locations.
+    pub(super) fn sorted(mut self) -> Self {
+        self.documents.sort_by(|a, b| a.location.cmp(&b.location));
+        self
+    }
+
+    /// Returns the content of a document that was read and exists. The data must be
+    /// [sorted](Self::sorted).
     pub(super) fn content(&self, location: &str) -> Option<&Bytes> {
-        let mut named = self.documents.iter().filter(|document| document.location == location);
+        let first = self.documents.partition_point(|document| *document.location < *location);
+        let mut named = self.documents[first..].iter().take_while(|it| it.location == location);
         named.find_map(|document| document.content.as_ref())
     }
 }

@@ -14,12 +14,12 @@ use tokio::time::Instant;
 use super::Services;
 use crate::backend::blocking;
 use crate::cluster::copies::COPY_TIME;
-use crate::documents::unknown_delegation;
 use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME, Tentative};
+use crate::documents::{READS_MAX, unknown_delegation};
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, ReadAs, Writing};
 
-/// Maximum number of documents that the evaluation of one request can read, that it can write, and
+/// Maximum number of documents that the evaluation of one request can need, that it can write, and
 /// that an answer can contain. Also the maximum number of folders that it can claim.
 const DOCUMENTS_MAX: usize = 256;
 /// Maximum number of bytes of the documents that the evaluation of one request can read, and of
@@ -72,6 +72,7 @@ pub struct Reading {
     pub passed: Vec<Document>,
     /// The indexes of those that exist, and that the request cannot do without.
     needed: Vec<usize>,
+    optional_count: usize,
     bytes: usize,
     optional_bytes: usize,
 }
@@ -97,6 +98,7 @@ impl Reading {
         how: ReadAs,
     ) -> Result<(), Failure> {
         let bytes = content.as_ref().map_or(0, Bytes::len);
+        self.optional_count += usize::from(how.optional_bytes_max.is_some());
         if how.optional_bytes_max.is_none() {
             self.bytes += bytes;
             check_bytes("read", self.bytes)?;
@@ -122,12 +124,12 @@ pub(super) fn within(time_max: Duration, deadline: Instant) -> Instant {
     now + time_max.min(deadline.saturating_duration_since(now) / 2)
 }
 
-fn check_count(what: &str, count: usize) -> Result<(), Failure> {
-    if count <= DOCUMENTS_MAX {
+fn check_count(what: &str, count: usize, count_max: usize) -> Result<(), Failure> {
+    if count <= count_max {
         return Ok(());
     }
     let message =
-        format!("the request must {what} {count} documents, at most {DOCUMENTS_MAX}; {ADVICE}");
+        format!("the request must {what} {count} documents, at most {count_max}; {ADVICE}");
     Err(Failure::of(errors::MEMORY_LIMIT, message))
 }
 
@@ -166,7 +168,8 @@ impl Services {
         readings: &BTreeMap<String, ReadAs>,
         reading: &mut Reading,
     ) -> Result<(), Failure> {
-        check_count("read", reading.all.len() + wanted.len())?;
+        let count = reading.all.len() + wanted.len();
+        check_count("read", count, READS_MAX)?;
         let how = |location: &str| readings.get(location).copied().unwrap_or_default();
         let (mut needed, mut optional, mut folders) = (Vec::new(), Vec::new(), Vec::new());
         for location in &wanted {
@@ -176,6 +179,7 @@ impl Services {
                 (None, None) => needed.push(location.clone()),
             }
         }
+        check_count("read", count - reading.optional_count - optional.len(), DOCUMENTS_MAX)?;
         let is_known = optional.iter().all(|(at, _)| self.documents.knows_folder_of(at));
         let anew = readings.keys().filter_map(|name| name.strip_prefix(ANEW));
         self.documents.uncache(&anew.map(str::to_owned).collect::<Vec<_>>());
@@ -226,28 +230,35 @@ impl Services {
         stream::iter(surveys).buffered(OPTIONAL_PARALLEL_MAX).collect().await
     }
 
-    /// Returns the contents of optional documents, given their locations and maximum sizes. Those
-    /// beyond the limit of bytes are left out at the end.
+    /// Returns the contents of optional documents, given their locations and maximum sizes. They
+    /// are read in portions, each with its own time. The documents beyond the limit of bytes, or
+    /// after a portion that was late, are left out at the end.
     async fn read_optional(
         &self,
         wanted: &[(String, u64)],
         deadline: Instant,
     ) -> Vec<Option<Bytes>> {
-        let deadline = within(OPTIONAL_TIME, deadline);
-        let (mut reads, mut room) = (Vec::new(), 0);
-        for (location, bytes_max) in wanted {
-            let bytes_max = (*bytes_max).min(OPTIONAL_BYTES_MAX as u64) as usize;
-            room += bytes_max;
-            reads.push(self.documents.read_optional(location, bytes_max, deadline).boxed());
-        }
-        let count = if room <= OPTIONAL_BYTES_MAX { DOCUMENTS_MAX } else { OPTIONAL_PARALLEL_MAX };
-        let mut reads = stream::iter(reads).buffered(count);
         let (mut contents, mut bytes) = (Vec::new(), 0);
-        while bytes < OPTIONAL_BYTES_MAX
-            && let Some(content) = reads.next().await
-        {
-            bytes += content.as_ref().map_or(0, Bytes::len);
-            contents.push(content);
+        for portion in wanted.chunks(DOCUMENTS_MAX) {
+            let deadline = within(OPTIONAL_TIME, deadline);
+            let (mut reads, mut room) = (Vec::new(), bytes);
+            for (location, bytes_max) in portion {
+                let bytes_max = (*bytes_max).min(OPTIONAL_BYTES_MAX as u64) as usize;
+                room += bytes_max;
+                reads.push(self.documents.read_optional(location, bytes_max, deadline).boxed());
+            }
+            let count =
+                if room <= OPTIONAL_BYTES_MAX { DOCUMENTS_MAX } else { OPTIONAL_PARALLEL_MAX };
+            let mut reads = stream::iter(reads).buffered(count);
+            while bytes < OPTIONAL_BYTES_MAX
+                && let Some(content) = reads.next().await
+            {
+                bytes += content.as_ref().map_or(0, Bytes::len);
+                contents.push(content);
+            }
+            if Instant::now() >= deadline {
+                break;
+            }
         }
         contents
     }
@@ -257,7 +268,7 @@ impl Services {
         &self,
         documents: &[(String, Bytes)],
     ) -> Result<Vec<(String, Bytes)>, Failure> {
-        check_count("write", documents.len())?;
+        check_count("write", documents.len(), DOCUMENTS_MAX)?;
         let bytes = documents.iter().map(|(_, content)| content.len()).sum();
         check_bytes("write", bytes)?;
         let charged = documents
@@ -279,7 +290,7 @@ impl Services {
         Writing { claims, owned, documents, deletions, .. }: &Writing,
         begun: Option<Tentative>,
     ) -> Result<Written, Failure> {
-        check_count("write", claims.len().max(owned.len()))?;
+        check_count("write", claims.len().max(owned.len()), DOCUMENTS_MAX)?;
         let documents = match &begun {
             Some(begun) => begun.documents.clone(),
             None => self.charged(documents)?,
@@ -346,7 +357,7 @@ impl Services {
     ) -> Result<Result<Vec<Bytes>, String>, Failure> {
         let parts = answer.body.iter().filter(|part| !matches!(part, BodyPart::Bytes(_)));
         let parts: Vec<_> = parts.collect();
-        check_count("return", parts.len())?;
+        check_count("return", parts.len(), DOCUMENTS_MAX)?;
         let in_hand = |location: &String| {
             let written = written.iter().find(|(written, _)| written == location);
             written.map(|(_, content)| content.clone())

@@ -8,7 +8,7 @@ use memchr::memmem;
 use wasmtime::component::{LinkerInstance, WasmList, WasmStr};
 
 use super::Cx;
-use crate::documents::DOCUMENT_BYTES_MAX;
+use crate::documents::{DOCUMENT_BYTES_MAX, READS_MAX};
 use crate::wasm::abi::{DocumentRange, Part, Reading};
 use crate::wasm::call::{Call, Named};
 use crate::wasm::call_error::ImportError;
@@ -16,8 +16,10 @@ use crate::wasm::round::ReadAs;
 
 /// The maximum length of a location, in bytes.
 const LOCATION_BYTES_MAX: usize = 4 << 10;
-/// The maximum number of locations for which one call says how to read them, and that it splices.
+/// The maximum number of locations that one call splices.
 const LOCATIONS_MAX: usize = 1024;
+/// The maximum number of locations for which one call says how to read them.
+const READINGS_MAX: usize = READS_MAX + LOCATIONS_MAX;
 /// The maximum number of parts in all splices of one call.
 const PARTS_MAX: usize = 1 << 16;
 /// The maximum bytes of all splices of one call.
@@ -38,7 +40,7 @@ fn read_as(mut cx: Cx<'_>, (location, how): (WasmStr, Reading)) -> wasmtime::Res
     let readings = &mut named_mut(cx.data_mut())?.asked.readings;
     let Reading { is_held, optional_bytes_max } = how;
     readings.insert(location, ReadAs { is_held, optional_bytes_max });
-    if readings.len() > LOCATIONS_MAX {
+    if readings.len() > READINGS_MAX {
         return Err(ImportError::Limit("the number of documents to read").into());
     }
     Ok(())
