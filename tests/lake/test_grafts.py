@@ -1,15 +1,46 @@
 """A merge brings the files that PyIceberg and DuckDB have written on a branch into the lake."""
 
+from unittest.mock import patch
+
 from branched import DEV, FOLDING, Case
 from clients import COLUMNS, URIS, duck, rows
+from pyiceberg.table.update.snapshot import _FastAppendFiles
 from pyiceberg.types import StringType
 from quorate.compact_table import compact
 from test_compaction import Played
 from test_moments import clean_next_week
 from tools import SqlError, sql
 
+# More manifests than a commit reads, and than the host reads at once.
+MANY_MANIFESTS = 300
+
+
+def split_manifest(append, manifests):
+    """Gives each file of a first append a manifest of its own, as single appends would."""
+    split = []
+    for entry in manifests[0].fetch_manifest_entry(append._io):
+        with append.new_manifest_writer(append._transaction.table_metadata.spec()) as writer:
+            writer.add(entry)
+        split.append(writer.to_manifest_file())
+    return split
+
 
 class Grafts(Case):
+    def test_a_merge_checks_the_rows_in_many_manifests(self) -> None:
+        rules = {"rule.rows": f"id < {MANY_MANIFESTS - 1}", "rule.unknown-rows": "refuse"}
+        table = self.create("t", properties=rules)
+        table.update_spec().add_identity("id").commit()
+        with patch.object(_FastAppendFiles, "_process_manifests", split_manifest):
+            self.branch().append(rows(*range(MANY_MANIFESTS)))
+        with self.assertRaisesRegex(SqlError, "rows break id"):
+            self.merge()
+        with table.transaction() as change:
+            change.set_properties({"rule.rows": f"id < {MANY_MANIFESTS}"})
+        self.merge()
+        self.assertEqual(
+            len(table.refresh().current_snapshot().manifests(table.io)), MANY_MANIFESTS
+        )
+
     def test_folded_appends_are_replayed_and_outlive_the_branch(self) -> None:
         table = self.create("t", properties=FOLDING | {"format-version": "1"})
         table.update_spec().add_identity("id").commit()

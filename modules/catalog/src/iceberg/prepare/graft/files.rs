@@ -10,7 +10,7 @@ use quorate_avro::manifests::{self, DELETED};
 use quorate_sql::ObjectPrivilege;
 
 use self::homes::{Home, Homes};
-use super::{Graft, Stop};
+use super::{Graft, READS_MAX, Stop};
 use crate::iceberg::format::appends::name_of;
 use crate::iceberg::format::metadata::{Error, Table};
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -27,8 +27,7 @@ mod homes;
 /// The number of new snapshots whose lists are read, and of those that they continue.
 const LISTS_MAX: usize = 32;
 const PARENTS_MAX: usize = 8;
-/// The number of manifests that are noted of these lists, and the length of a path in bytes.
-const MANIFESTS_MAX: usize = 256;
+/// The length of the path of a manifest, in bytes.
 const PATH_BYTES_MAX: usize = 2048;
 /// The number of manifests and files that are remembered as inherited, by their digests.
 const INHERITED_MAX: usize = 500_000;
@@ -203,8 +202,7 @@ fn difference(
             })
         })
     };
-    let fits =
-        |all: &[Source], path: &str| all.len() < MANIFESTS_MAX && path.len() <= PATH_BYTES_MAX;
+    let fits = |all: &[Source], path: &str| all.len() < READS_MAX && path.len() <= PATH_BYTES_MAX;
     // The number of new lists with each older manifest. That of an unreadable list counts as new.
     let mut older = BTreeMap::new();
     for list in old {
@@ -212,15 +210,19 @@ fn difference(
             older.extend((older.len() < INHERITED_MAX).then(|| (name_of(&it.path), 0)))
         });
     }
-    let (mut added, mut gone) = (Vec::<Source>::new(), Vec::new());
+    let (mut added, mut gone, mut noted) = (Vec::new(), Vec::new(), BTreeSet::new());
     for list @ &Source { is_current, .. } in new {
         let result = read(list, &mut |entry| match older.get_mut(&name_of(&entry.path)) {
             Some(count) => *count += 1,
-            None if added.iter().any(|one| one.path == entry.path) => {}
+            None if noted.contains(&entry.path) => {}
             None if fits(&added, &entry.path) => {
+                noted.insert(entry.path.clone());
                 added.push(Source { path: entry.path.clone(), bytes: entry.bytes, is_current });
             }
-            None => found.doubt("the branch has too many new manifests", is_current),
+            None => found.doubt(
+                "the branch has too many new manifests. Compact the table there",
+                is_current,
+            ),
         });
         result.unwrap_or_else(|why| found.doubt(&why, is_current));
     }

@@ -9,7 +9,7 @@ use super::Merger;
 use crate::iceberg::apply::merge::rehearse;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::graft::{Graft, Grafted, Onto, Scion};
+use crate::iceberg::prepare::graft::{Graft, Grafted, Onto, READS_MAX, Scion};
 use crate::iceberg::prepare::restore::batch::SNAPSHOTS_MAX;
 use crate::iceberg::prepare::{Documents, Scope};
 use crate::iceberg::state::keys::{self, RECENT};
@@ -56,7 +56,8 @@ struct Load {
 impl Load {
     /// Notes that a step needs these files first.
     fn read(&mut self, scope: &Scope<'_>, wanted: Vec<String>) -> Result<Ready, Refusal> {
-        fits(scope.documents.len() + self.unread.len() + wanted.len() <= DOCUMENTS_MAX)?;
+        let reads_max = if self.tables == 1 { READS_MAX } else { DOCUMENTS_MAX };
+        fits(scope.documents.len() + self.unread.len() + wanted.len() <= reads_max)?;
         self.unread.extend(wanted);
         Ok(Ready::default())
     }

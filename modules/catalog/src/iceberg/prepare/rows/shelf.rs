@@ -17,13 +17,13 @@ use crate::iceberg::format::metadata::properties::METADATA_PATH;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::short;
 use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
+use crate::iceberg::prepare::appends::{FILE_BYTES_MAX, Halt};
 use crate::iceberg::state::owners;
 
-/// The number of files of all tables in a request, of which each table leaves some to its metadata
-/// and to other checks.
-const FILES_MAX: usize = 202;
-const FILES_OF_OTHERS: usize = 2;
+/// The number of reads that a request leaves to other checks, and that each table leaves to its
+/// metadata and its lists.
+const READS_OF_REQUEST: usize = 54;
+const READS_OF_TABLE: usize = 2;
 /// The size of the manifests in a request, in bytes: as stored, and without compression.
 const BYTES_MAX: u64 = 64 << 20;
 const PLAIN_BYTES_MAX: u64 = 512 << 20;
@@ -64,7 +64,8 @@ impl<'a> Shelf<'a> {
             owned = owners::own_paths(scope.store, object.id, &change.warehouse.location);
             owned.extend(object.left.iter().chain([&object.location]).cloned());
         }
-        let count = (FILES_MAX / change.tables).saturating_sub(FILES_OF_OTHERS);
+        let share = (change.reads_max - READS_OF_REQUEST) / change.tables;
+        let count = share.saturating_sub(READS_OF_TABLE);
         let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
         let (budget, fetched) = (Budget::small(plain), BTreeMap::new());
         Self { scope, change, owned, count, bytes, budget, kept_bytes: 0, fetched }
@@ -90,7 +91,10 @@ impl<'a> Shelf<'a> {
 
     fn admit(&mut self, location: &str, bytes: u64) -> Result<String, &'static str> {
         if self.count == 0 || bytes > self.bytes.min(FILE_BYTES_MAX) {
-            return Err("is beyond what one request reads. Commit fewer files or tables at once");
+            return Err(
+                "is beyond what one request reads. Commit fewer files or tables at once, or \
+                        compact the table first",
+            );
         }
         (self.count, self.bytes) = (self.count - 1, self.bytes - bytes);
         self.own(location).ok_or("is not in a folder that the table has for itself")
@@ -116,9 +120,11 @@ impl<'a> Shelf<'a> {
             }
         }
         let Scope { store, documents, .. } = *self.scope;
-        let reads = |url: &str| documents.iter().filter(|one| one.location == url).count();
+        let mut counts = BTreeMap::<&str, usize>::new();
+        documents.iter().for_each(|one| *counts.entry(&one.location).or_default() += 1);
+        let reads = |url: &str| counts.get(url).copied().unwrap_or(0);
         let ask = |urls: Vec<&String>, is_optional: bool| {
-            if documents.len() + urls.len() > DOCUMENTS_MAX {
+            if documents.len() + urls.len() > self.change.reads_max {
                 // Only merged appends have read so much. The first one is then evaluated alone.
                 let message = "The commit has too many manifests to be checked; split it";
                 return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
@@ -140,7 +146,7 @@ impl<'a> Shelf<'a> {
         if absent.is_empty() || absent.iter().any(|url| reads(url) > 1) {
             return Ok(());
         }
-        if documents.iter().any(|one| reads(&one.location) > 1) {
+        if counts.len() < documents.len() {
             let message = format!(
                 "The commit cannot be checked now, because the store has not given {} in time. \
                  Nothing was changed. Send the same request again",

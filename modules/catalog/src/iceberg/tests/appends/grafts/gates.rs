@@ -85,3 +85,37 @@ fn a_merge_needs_the_privileges_of_its_commits() {
         lake.merge(MERGE);
     }
 }
+
+/// More manifests than a commit reads.
+const MANY_APPENDS: i64 = 260;
+
+#[test]
+fn checks_see_each_of_many_appends_also_beside_other_tables() {
+    for is_new in [false, true] {
+        let mut lake = Lake::new(2, false);
+        lake.post(&set(json!({ "rule.rows": "id > 0" })));
+        lake.run(CREATE);
+        lake.client.done("POST", &on_dev(TABLES), &new_table("before"));
+        if is_new {
+            lake.client.done("DELETE", &on_dev(ORDERS), &Value::Null);
+            lake.client.done("POST", &on_dev(TABLES), &new_table("orders"));
+        }
+        lake.client.done("POST", &on_dev(TABLES), &new_table("z_after"));
+        lake.dev();
+        (1..=MANY_APPENDS).for_each(|id| _ = lake.insert(if id == 2 { -id } else { id }));
+        let message = lake.client.harness.text_to_end(MERGE).expect_err("a row is wrong").message;
+        assert!(message.contains("rows break"), "{message}");
+        assert_eq!(lake.main().ancestors(), [0; 0]);
+    }
+}
+
+#[test]
+fn many_appends_pass_a_merge_that_refuses_unknown_rows() {
+    let mut lake = Lake::new(2, false);
+    lake.post(&checks());
+    lake.run(CREATE);
+    lake.dev();
+    (1..=MANY_APPENDS).for_each(|id| _ = lake.insert(id));
+    lake.merge(MERGE);
+    assert_eq!(lake.ids().iter().sum::<i64>(), (1..=MANY_APPENDS).sum::<i64>());
+}
