@@ -7,6 +7,7 @@
 //! makes openraft pause before the next attempt. A failed call never counts as a reply.
 
 mod append;
+mod early_vote;
 mod granted;
 mod peers;
 mod shortcut;
@@ -37,6 +38,7 @@ pub use peers::{MESSAGE_BYTES_MAX, server};
 pub(super) use peers::{Peers, Remote};
 pub use transport::{Called, Dial, GrpcChannel, SecureTcp, Tcp, Transport};
 
+use self::early_vote::Ends;
 use self::shortcut::Shortcut;
 use super::contact::MajorityContact;
 use super::fence::Fence;
@@ -119,6 +121,10 @@ pub(super) struct Sender {
 }
 
 impl Sender {
+    fn ends(&self) -> Ends {
+        Ends { own: self.own, peer: self.target }
+    }
+
     fn remote(&self) -> Result<Arc<Remote>, Error> {
         let remote = self.peers.get(self.target, &self.address);
         remote.map_err(|reason| Error::Unreachable(Unreachable::from_string(reason)))
@@ -210,7 +216,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         let call = self.beat(&remote, wire::heartbeat_out(&rpc, &acknowledged));
         let reply = self.call(RPCTypes::AppendEntries, option.hard_ttl(), call).await?;
         let reply = wire::appended_in(reply, TermLimit::of(&rpc.vote)).map_err(unusable)?;
-        Ok(self.fence.check_reply(self.target, reply)?.into())
+        Ok(self.fence.check_reply(self.target, self.ends().in_append(reply))?.into())
     }
 
     fn stream_append<'s, S>(
@@ -236,8 +242,9 @@ impl RaftNetworkV2<TypeConfig> for Sender {
                 });
                 let requests = Arc::clone(&shortcut).requests(input);
                 let replies = append::open(&shortcut.remote, requests).await?;
-                let (fence, target) = (self.fence.clone(), self.target);
-                let checked = replies.map(move |reply| fence.check_reply(target, reply?));
+                let (fence, ends) = (self.fence.clone(), self.ends());
+                let checked =
+                    replies.map(move |reply| fence.check_reply(ends.peer, ends.in_append(reply?)));
                 Ok(shortcut.replies(checked) as BoxStream<'s, _>)
             }),
         }
@@ -254,7 +261,8 @@ impl RaftNetworkV2<TypeConfig> for Sender {
             wire::vote_request_out(&rpc, self.lease.round_trips.patience(), &self.fence.known());
         let call = client.vote(remote.request(request));
         let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
-        let response = self.voted(&rpc, reply)?;
+        let mut response = self.voted(&rpc, reply)?;
+        self.ends().disown(&mut response.vote, rpc.vote.leader_id.term + 1);
         remote.granted.note(&rpc, &response);
         Ok(response)
     }
@@ -272,7 +280,9 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
         // Without a leader there are no probes.
         self.lease.round_trips.note(self.target, began.elapsed());
-        self.voted(&rpc, reply)
+        let mut response = self.voted(&rpc, reply)?;
+        self.ends().disown(&mut response.vote, rpc.vote.leader_id.term);
+        Ok(response)
     }
 
     async fn full_snapshot(
@@ -283,7 +293,10 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let remote = self.remote()?;
-        snapshot::send(&remote, &self.transfer, vote, snapshot.snapshot, cancel).await
+        let sent = snapshot::send(&remote, &self.transfer, vote, snapshot.snapshot, cancel);
+        let mut response = sent.await?;
+        self.ends().disown(&mut response.vote, vote.leader_id.term + 1);
+        Ok(response)
     }
 
     async fn transfer_leader(
