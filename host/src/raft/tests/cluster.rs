@@ -154,7 +154,8 @@ impl Member {
     pub async fn write(&self, text: impl Into<String>) -> Lsn {
         let (text, proposer) = (text.into(), self.node.proposer());
         let proposed = proposer.propose(&Caller::HOST, note(&text), soon()).await;
-        let (lsn, outcome) = proposed.unwrap();
+        let (lsn, outcome) =
+            proposed.unwrap_or_else(|error| panic!("{text}: {error}: {:?}", self.node.status()));
         assert_eq!(outcome, Outcome::Applied(text.into()));
         lsn
     }

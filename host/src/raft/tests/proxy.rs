@@ -1,8 +1,11 @@
 //! A relay in front of a frontend. Tests use it to cut connections, to refuse new ones, and to
 //! discard all data.
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::Poll;
 
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -34,9 +37,7 @@ impl Proxy {
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 connections.fetch_add(1, Ordering::Relaxed);
-                if state.borrow().1 != Link::Refused {
-                    tokio::spawn(relay(client, target.clone(), state.subscribe()));
-                }
+                tokio::spawn(relay(client, target.clone(), state.subscribe()));
             }
         });
         proxy
@@ -65,15 +66,27 @@ impl Proxy {
 }
 
 async fn relay(mut client: TcpStream, target: String, mut state: watch::Receiver<(u64, Link)>) {
-    let link = state.borrow_and_update().1;
-    if link == Link::Swallowed {
-        return swallow(client, state).await;
+    let (cuts, link) = *state.borrow_and_update();
+    match link {
+        Link::Open => {}
+        Link::Refused => return,
+        Link::Swallowed => return swallow(client, state).await,
     }
     let Ok(mut server) = TcpStream::connect(target).await else { return };
     client.set_nodelay(true).unwrap();
     server.set_nodelay(true).unwrap();
+    let gate = state.clone();
+    let copying = async {
+        let mut copy = pin!(tokio::io::copy_bidirectional(&mut client, &mut server));
+        // A cut waits for the borrow, so no byte passes after the test has made the cut.
+        poll_fn(|context| {
+            let now = gate.borrow();
+            if now.0 == cuts { copy.as_mut().poll(context) } else { Poll::Pending }
+        })
+        .await
+    };
     tokio::select! {
-        _ = tokio::io::copy_bidirectional(&mut client, &mut server) => {}
+        _ = copying => {}
         _ = state.changed() => {
             let link = state.borrow_and_update().1;
             if link == Link::Swallowed {

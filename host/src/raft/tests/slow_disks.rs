@@ -5,6 +5,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::cluster::{Cluster, Member, until};
+use super::hostile::Impostor;
+use crate::proto::peer::{LogId, Vote, VoteRequest};
 use crate::raft::{Profile, Timing};
 
 const SYNC_TIME: Duration = Duration::from_millis(200);
@@ -73,15 +75,44 @@ async fn a_follower_with_a_slow_disk_keeps_contact_with_the_leader_under_load() 
     cluster.shutdown().await;
 }
 
+/// Lets the first member, which leads, commit an entry that it cannot send to the last one.
+async fn write_without_the_last(cluster: &Cluster) {
+    cluster.members[0].calls.bar(Some(cluster.members[2].node.id()));
+    cluster.members[2].proxy.cut();
+    cluster.members[0].write("without the last member").await;
+}
+
 /// The voter with the slow disk cannot be elected itself, because its log lacks an entry.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_voter_with_a_slow_disk_elects_the_candidate_with_the_longer_log() {
     let mut cluster = start(&[2]).await;
-    cluster.members[2].proxy.open(false);
-    cluster.members[0].write("without the slow voter").await;
+    write_without_the_last(&cluster).await;
     cluster.members.remove(0).kill().await;
-    cluster.members[1].proxy.open(true);
-    until("the candidate leads", || cluster.members[0].is_leader()).await;
+    until("a member leads", || cluster.members.iter().any(Member::is_leader)).await;
+    assert_eq!(cluster.leader(), 0, "the slow voter leads");
     cluster.members[0].write("with the slow voter").await;
+    cluster.shutdown().await;
+}
+
+/// A slow voter votes at a pre-vote, which a candidate sends while its last election is still open.
+/// Only that candidate can be elected, because the voter lacks an entry.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_stands_again_if_a_voter_has_voted_for_it_in_a_later_term() {
+    let mut cluster = Cluster::start(3, Profile::Wan).await;
+    write_without_the_last(&cluster).await;
+    cluster.members.remove(1).kill().await;
+    let (leader, voter) = (&cluster.members[0], &cluster.members[1]);
+    let (node, term) = (leader.node.id().0, leader.node.status().term);
+    let ballot = VoteRequest {
+        vote: Some(Vote { term: term + 1, node, committed: false }),
+        last_log_id: leader.last_entry().map(|last| LogId { term, node, index: last.index }),
+        leadership_transfer: true,
+        ..VoteRequest::default()
+    };
+    let mut candidate = Impostor::new(leader.node.id(), voter);
+    candidate.client.vote(candidate.request(ballot)).await.unwrap();
+    leader.calls.bar(None);
+    until("it leads again", || leader.node.status().term > term + 1 && leader.is_leader()).await;
+    leader.write("in a later term").await;
     cluster.shutdown().await;
 }
