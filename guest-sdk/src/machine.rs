@@ -205,8 +205,8 @@ pub enum Evaluation<C> {
     /// logged.
     Listing(Listing),
     /// The locations of documents that the module needs. The host reads them and calls `evaluate`
-    /// again. One request can read 256 documents with 512 MiB together, in 8 rounds. Nothing is
-    /// logged.
+    /// again. One request can read 256 documents with 512 MiB together, in 8 rounds. With optional
+    /// documents, the limit is 10,240. Nothing is logged.
     Read(Vec<String>),
     /// Documents to write, and then a reply or a command.
     Write(Writing<C>),
