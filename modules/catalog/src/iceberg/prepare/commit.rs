@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
-use super::appends::{self, Appends, Checked, Company, DOCUMENTS_MAX, Halt, Merged};
+use super::appends::{self, Appends, Checked, Company, Halt, Merged};
 use super::branches::{deletes, fence, no_removal};
 use super::evidence::Cause;
 use super::expiry::stayed;
@@ -387,16 +387,7 @@ impl<'r> Committing<'r> {
     ) -> RowChange<'c> {
         let (warehouse, namespace) = (self.warehouse, self.object.namespace);
         let (object, old, tables) = (Some(self.object), Some(old), self.company.tables);
-        RowChange {
-            warehouse,
-            namespace,
-            object,
-            old,
-            new,
-            lists,
-            tables,
-            reads_max: DOCUMENTS_MAX,
-        }
+        RowChange { warehouse, namespace, object, old, new, lists, tables }
     }
 
     fn copy_deletes(

@@ -34,9 +34,6 @@ mod files;
 mod new;
 mod replay;
 
-/// The number of documents that the host reads for a request, if all but a few are optional. A
-/// merge publishes many commits at once, so one table may take all of these reads.
-pub(super) const READS_MAX: usize = 10_240;
 /// The number of manifests that an estimate assumes for a snapshot, and for a table at most.
 const MANIFESTS_PER_SNAPSHOT: u64 = 2;
 const MANIFESTS_MAX: u64 = 200;
@@ -233,9 +230,8 @@ impl Scope<'_> {
         let mut owner = now.clone();
         owner.left.push(folders::parent(&graft.fork.location).to_owned());
         let (namespace, object) = (now.namespace, Some(&owner));
-        let (old, lists, reads_max) = (None, &[], READS_MAX);
         let place =
-            RowChange { warehouse, namespace, object, old, new: lake, lists, tables: 1, reads_max };
+            RowChange { warehouse, namespace, object, old: None, new: lake, lists: &[], tables: 1 };
         let (route, documents) = self.route(graft, (now, &place), sides, random)?;
         let mut old = lake.clone();
         if matches!(route, Route::Follows) {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use self::inspection::Inspection;
 use self::shelf::Shelf;
-use super::appends::{DOCUMENTS_MAX, Halt};
+use super::appends::Halt;
 use super::{Place, Prepared, Scope};
 use crate::iceberg::format::metadata::{Schema, Summary, Table};
 use crate::iceberg::format::refusal::{Reason, Refusal};
@@ -43,16 +43,13 @@ pub(super) struct RowChange<'a> {
     pub lists: &'a [(String, Vec<u8>)],
     /// The number of tables in the request, which share its limits.
     pub tables: usize,
-    /// The number of documents that the request may read.
-    pub reads_max: usize,
 }
 
 impl<'a> RowChange<'a> {
     /// Returns the change that creates a table.
     pub fn creating(place: &'a Place, new: &'a Table<'a>, tables: usize) -> Self {
         let (warehouse, namespace) = (&place.warehouse, place.namespace.id);
-        let reads_max = DOCUMENTS_MAX;
-        Self { warehouse, namespace, object: None, old: None, new, lists: &[], tables, reads_max }
+        Self { warehouse, namespace, object: None, old: None, new, lists: &[], tables }
     }
 }
 

@@ -51,7 +51,7 @@ pub(in crate::iceberg::prepare) fn copy(
     if added.is_empty() {
         return Ok(Copies::default());
     }
-    let (shelf, format) = (Shelf::new(scope, change), change.new.format_version);
+    let (shelf, format) = (Shelf::for_copies(scope, change), change.new.format_version);
     let mut copier =
         Copier { scope, shelf, branch, table, format, random, made: Copies::default() };
     let (manifests, files) = copier.find(&added)?;

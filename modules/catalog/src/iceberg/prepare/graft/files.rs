@@ -10,14 +10,14 @@ use quorate_avro::manifests::{self, DELETED};
 use quorate_sql::ObjectPrivilege;
 
 use self::homes::{Home, Homes};
-use super::{Graft, READS_MAX, Stop};
+use super::{Graft, Stop};
 use crate::iceberg::format::appends::name_of;
 use crate::iceberg::format::metadata::{Error, Table};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::short;
 use crate::iceberg::prepare::Scope;
 use crate::iceberg::prepare::rows::RowChange;
-use crate::iceberg::prepare::rows::shelf::{Shelf, file_name};
+use crate::iceberg::prepare::rows::shelf::{READS_MAX, Shelf, file_name};
 use crate::iceberg::state::keys::NAMESPACES;
 use crate::iceberg::state::rules::Switches;
 use crate::iceberg::state::rules::rows::is_strict;

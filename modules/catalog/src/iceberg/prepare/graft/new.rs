@@ -1,6 +1,6 @@
 //! The first document in the lake of a table or view that a branch has created.
 
-use super::{Graft, READS_MAX, Scion, Stop};
+use super::{Graft, Scion, Stop};
 use crate::iceberg::format::folders::empty_folders;
 use crate::iceberg::format::metadata::graft::kept_guards;
 use crate::iceberg::format::metadata::properties::{GC, PATHS, is_guard};
@@ -39,8 +39,7 @@ impl Scope<'_> {
             Metadata::Table(table) => {
                 *table = table.transplanted(graft.donor(), self.now_ms())?;
                 // The manifests are in the location on the branch.
-                let change =
-                    RowChange { reads_max: READS_MAX, ..RowChange::creating(place, table, 1) };
+                let change = RowChange::creating(place, table, 1);
                 scion.warnings.extend(self.check_files(graft, &change)?);
                 findings = self.check_rows(&change)?;
                 table.location = location;

@@ -5,7 +5,7 @@ use crate::iceberg::apply;
 use crate::iceberg::format::metadata::Table;
 use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, Halt};
+use crate::iceberg::prepare::appends::Halt;
 use crate::iceberg::state::command::{Action, Command};
 use crate::iceberg::state::holds::Observed;
 use crate::iceberg::state::keys::{self, NAMESPACES, OBJECTS, WAREHOUSES};
@@ -34,9 +34,8 @@ impl Scope<'_> {
             return Err(Halt::Read(vec![table.metadata.location.clone()]));
         };
         let new = &Table::parse(&json).map_err(|why| Halt::Refused(why.into()))?;
-        let (object, old, lists, reads_max) = (Some(table), None, &[], DOCUMENTS_MAX);
-        let change =
-            RowChange { warehouse, namespace, object, old, new, lists, tables: 1, reads_max };
+        let (object, old) = (Some(table), None);
+        let change = RowChange { warehouse, namespace, object, old, new, lists: &[], tables: 1 };
         Ok(Some(Inspected { version: table.version, findings: self.check_rows(&change)? }))
     }
 

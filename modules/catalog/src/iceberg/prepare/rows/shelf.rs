@@ -17,9 +17,12 @@ use crate::iceberg::format::metadata::properties::METADATA_PATH;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::format::rows::short;
 use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::appends::{FILE_BYTES_MAX, Halt};
+use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
 use crate::iceberg::state::owners;
 
+/// The number of documents that the host reads for a request, if all but a few are optional. Some
+/// engines write one manifest for each append, so one table may take all of these reads.
+pub(in crate::iceberg::prepare) const READS_MAX: usize = 10_240;
 /// The number of reads that a request leaves to other checks, and that each table leaves to its
 /// metadata and its lists.
 const READS_OF_REQUEST: usize = 54;
@@ -59,12 +62,21 @@ pub fn file_name(location: &str) -> String {
 
 impl<'a> Shelf<'a> {
     pub fn new(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
+        Self::with_room(READS_MAX, scope, change)
+    }
+
+    /// Returns a shelf for files that are copied. A request writes fewer files than it reads.
+    pub fn for_copies(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
+        Self::with_room(DOCUMENTS_MAX, scope, change)
+    }
+
+    fn with_room(files_max: usize, scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
         let mut owned = Vec::new();
         if let Some(object) = change.object {
             owned = owners::own_paths(scope.store, object.id, &change.warehouse.location);
             owned.extend(object.left.iter().chain([&object.location]).cloned());
         }
-        let share = (change.reads_max - READS_OF_REQUEST) / change.tables;
+        let share = (files_max - READS_OF_REQUEST) / change.tables;
         let count = share.saturating_sub(READS_OF_TABLE);
         let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
         let (budget, fetched) = (Budget::small(plain), BTreeMap::new());
@@ -93,7 +105,7 @@ impl<'a> Shelf<'a> {
         if self.count == 0 || bytes > self.bytes.min(FILE_BYTES_MAX) {
             return Err(
                 "is beyond what one request reads. Commit fewer files or tables at once, or \
-                        compact the table first",
+                 compact the table first",
             );
         }
         (self.count, self.bytes) = (self.count - 1, self.bytes - bytes);
@@ -124,7 +136,7 @@ impl<'a> Shelf<'a> {
         documents.iter().for_each(|one| *counts.entry(&one.location).or_default() += 1);
         let reads = |url: &str| counts.get(url).copied().unwrap_or(0);
         let ask = |urls: Vec<&String>, is_optional: bool| {
-            if documents.len() + urls.len() > self.change.reads_max {
+            if documents.len() + urls.len() > READS_MAX {
                 // Only merged appends have read so much. The first one is then evaluated alone.
                 let message = "The commit has too many manifests to be checked; split it";
                 return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));

@@ -179,7 +179,7 @@ fn a_slow_store_decides_no_verdict() {
 
 #[test]
 fn a_large_commit_is_read_in_two_trips_up_to_the_limit() {
-    for (manifests, last, verdict) in [(198, 1, HOLDS), (198, -1, BROKEN), (400, 1, UNKNOWN)] {
+    for (manifests, last, verdict) in [(400, 1, HOLDS), (400, -1, BROKEN), (10_200, 1, UNKNOWN)] {
         let mut lake = Lake::checked(false);
         lake.add(file(&[1], 0));
         let mut draft = lake.draft(1);

@@ -145,3 +145,19 @@ fn old_wrong_rows_hinder_no_move_under_the_same_check() {
     ]);
     assert_eq!(lake.verdict_at(RENAME, &renaming(["shop", "orders"], ["raw", "orders"])), HOLDS);
 }
+
+#[test]
+fn each_way_under_a_check_reads_the_manifests_of_many_appends() {
+    let mut lake = Lake::moved_out(-1);
+    for _ in 0..260 {
+        let commit = lake.appending("main", file(&[1], 0));
+        lake.client.done("POST", &lake.path, &commit);
+    }
+    let warnings = lake.client.harness.text_to_end(CHECK).unwrap().warnings;
+    assert!(warnings[0].message.contains("rows break"), "{warnings:?}");
+    assert_eq!(lake.move_back(), BROKEN);
+
+    let location = lake.client.get(&lake.path).text("/metadata-location").to_owned();
+    let body = json!({ "name": "orders", "metadata-location": location, "overwrite": true });
+    assert_eq!(lake.verdict_at(&REGISTER.replace("shop", "raw"), &body), BROKEN);
+}
