@@ -38,7 +38,8 @@ struct Script {
     renewals: Option<usize>,
     /// The number of renewals after which the machine is suspended for an hour.
     suspended_after: Option<usize>,
-    other_owner: Option<String>,
+    /// The number of questions after which another cluster owns the warehouse.
+    taken_after: Option<usize>,
     /// True if `u` has its location in another catalog.
     is_elsewhere: bool,
     /// True if a user of `t` has ordered the task.
@@ -146,7 +147,10 @@ impl Cluster for Fake {
     }
 
     fn other_owner<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {
-        ready(Ok(self.0.lock().other_owner.clone())).boxed()
+        let taken_after = &mut self.0.lock().taken_after;
+        let owner = (*taken_after == Some(0)).then(|| "theirs".to_owned());
+        *taken_after = taken_after.map(|left| left.saturating_sub(1));
+        ready(Ok(owner)).boxed()
     }
 
     fn store_time_us<'a>(&'a self, _: &'a Place) -> BoxFuture<'a, anyhow::Result<i64>> {
@@ -249,10 +253,12 @@ async fn nothing_is_deleted_after_a_pause_or_a_freeze_that_follows_the_last_look
 
 #[tokio::test(start_paused = true)]
 async fn the_warehouse_of_another_cluster_is_left_alone() {
-    let (script, deleted) =
-        run(lake(), Script { other_owner: Some("theirs".into()), ..cleaning() }).await;
-    assert_eq!(deleted, []);
-    assert_finished(&script, &["'skipped'", "theirs"]);
+    // The take-over comes before the task, or while the task runs.
+    for taken_after in [Some(0), Some(1)] {
+        let (script, deleted) = run(lake(), Script { taken_after, ..cleaning() }).await;
+        assert_eq!(deleted, []);
+        assert_finished(&script, &["'skipped'", "theirs"]);
+    }
 }
 
 #[tokio::test(start_paused = true)]

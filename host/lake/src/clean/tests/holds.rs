@@ -234,3 +234,47 @@ fn a_shared_folder_loses_the_statistics_and_all_documents_of_a_dead_snapshot() {
     deleted(&lake, &[&format!("RETIRED {EARLIER} 0"), "FOLDER t 0"]);
     assert_eq!(gone.map(|path| lake.has(path)), [false; 2]);
 }
+
+#[test]
+fn a_checkpoint_waits_for_thirty_days_if_the_catalog_names_no_pause() {
+    const DAY_US: i64 = 86_400 * SECOND_US;
+    for (before_us, is_kept) in [(30 * DAY_US, true), (30 * DAY_US + 1, false)] {
+        let (lake, job) = (overwritten(), "0f".repeat(16));
+        lake.put(&format!("t/metadata/{job}-{job}-00000-0-1-00001.avro"), "");
+        clean_with(&lake, &mut listing(&lake, &[]), &Wanted { before_us, ..usual() }).unwrap();
+        assert_eq!(lake.has("t/orphan"), is_kept, "{before_us}");
+    }
+}
+
+#[test]
+fn a_paused_writer_keeps_the_files_that_a_store_dates_a_second_too_early() {
+    for (created_us, is_kept) in [(39 * SECOND_US, true), (39 * SECOND_US - 1, false)] {
+        let lake = overwritten();
+        lake.store.lock().now_us = created_us;
+        lake.put("t/pending", "");
+        deleted(&lake, &["FOLDER t 0", "WRITER t 40"]);
+        assert_eq!(lake.has("t/pending"), is_kept, "{created_us}");
+    }
+}
+
+#[test]
+fn a_rival_commit_within_ten_minutes_of_a_take_over_is_named() {
+    for (seconds, is_named) in [(610, true), (611, false)] {
+        let mut lake = Lake::new();
+        let base = lake.add("t", Live, &[]);
+        lake.store.lock().now_us = seconds * SECOND_US;
+        let rival = lake.write(("t", "t"), 4, &[("t/2", 1)]);
+        lake.edit(&rival, &rival, &json!({ "last-updated-ms": seconds * 1000 }));
+        let own = |number: u32| at(&format!("t/metadata/{number:05}-own.metadata.json"));
+        for number in 4..=5 {
+            let before = std::mem::replace(&mut lake.inventory.tables[0].document, own(number));
+            let log = json!([{ "metadata-file": before.as_str() }]);
+            let fields = json!({ "metadata-log": log, "last-updated-ms": 1_000_000 });
+            lake.edit(&base, &own(number), &fields);
+        }
+        let holds = ["TAKE-OVER /lake 10", &format!("FORK {DOCUMENT} 10 t {}", own(4))];
+        let catalog = &mut listing(&lake, &holds);
+        let found = run(check(&lake.store, catalog, (&at(""), 0), &mut |_| {})).unwrap();
+        assert_eq!(found.iter().any(|one| one.file == rival.as_str()), is_named, "{found:?}");
+    }
+}

@@ -114,6 +114,16 @@ async fn a_table_that_shares_a_manifest_list_with_its_neighbour_is_not_confined(
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_manifest_that_a_neighbour_names_too_is_read_for_its_own_table() {
+    let mut site = Site::with_tables(0).await;
+    let clone = site.commit(0, 4, "t/data/y");
+    site.commit(1, 4, "t/data/x");
+    let list = at("u/metadata/snap-u-4.avro");
+    site.lake.edit(&clone, &clone, &json!({ "snapshots": [{ "manifest-list": list.as_str() }] }));
+    assert!(!site.confines_u().await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_unknown_table_is_a_stray_if_it_reaches_out_or_cannot_be_seen_whole() {
     const DOCUMENT: &str = "s/metadata/00001-s.metadata.json";
     let harms: [(fn(&Lake), _); 4] = [
