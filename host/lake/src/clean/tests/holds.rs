@@ -278,3 +278,14 @@ fn a_rival_commit_within_ten_minutes_of_a_take_over_is_named() {
         assert_eq!(found.iter().any(|one| one.file == rival.as_str()), is_named, "{found:?}");
     }
 }
+
+#[test]
+fn a_take_over_keeps_the_files_that_a_store_dates_a_second_too_late() {
+    for (created_us, is_kept) in [(11 * SECOND_US, true), (11 * SECOND_US + 1, false)] {
+        let lake = overwritten();
+        lake.store.lock().now_us = created_us;
+        lake.put("t/pending", "");
+        deleted(&lake, &["FOLDER t 0", &format!("FORK {DOCUMENT} 10 t")]);
+        assert_eq!(lake.has("t/pending"), is_kept, "{created_us}");
+    }
+}
