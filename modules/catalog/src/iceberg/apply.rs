@@ -134,8 +134,8 @@ pub(crate) fn rehearse_with(
     };
     let store = &mut Recorder::new(draft, Stamp::of(context));
     let mut change = Change { upkeep, ..Change::new(context, store, seen) };
-    change.hearing.get_mut().is_rehearsal = true;
-    (run_in(&mut change, command), change.hearing.take().refused)
+    change.verdicts.get_mut().is_rehearsal = true;
+    (run_in(&mut change, command), change.verdicts.take().refused)
 }
 
 fn run_with(
@@ -165,7 +165,7 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
         return change.restore(*step).map(|reply| change.warned(reply, true));
     }
     if let Action::Maintain(step) = action {
-        change.hearing.get_mut().is_exempt = true;
+        change.verdicts.get_mut().is_exempt = true;
         return change.maintain(*step);
     }
     let mut warnings = if client == Client::Sql { warnings::of(&action) } else { Vec::new() };
@@ -192,7 +192,7 @@ struct Change<'a> {
     stamp: Stamp,
     context: &'a Context,
     seen: &'a Observed,
-    hearing: RefCell<rules::Hearing>,
+    verdicts: RefCell<rules::RuleVerdicts>,
     upkeep: Upkeep,
     /// Further warnings for a statement.
     notes: Vec<String>,
@@ -214,8 +214,8 @@ impl From<HttpAnswer> for Done {
 
 impl<'a> Change<'a> {
     fn new(context: &'a Context, store: &'a mut dyn WriteStore, seen: &'a Observed) -> Self {
-        let (stamp, hearing) = (Stamp::of(context), RefCell::default());
-        Self { store, stamp, context, seen, hearing, upkeep: Upkeep::Done, notes: Vec::new() }
+        let (stamp, verdicts) = (Stamp::of(context), RefCell::default());
+        Self { store, stamp, context, seen, verdicts, upkeep: Upkeep::Done, notes: Vec::new() }
     }
 
     fn run(&mut self, action: Action, is_engine: bool) -> Result<Done, Refusal> {

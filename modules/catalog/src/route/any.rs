@@ -22,7 +22,7 @@ use crate::iceberg::front::{branches, http, sql};
 use crate::iceberg::prepare::holds::observe;
 use crate::iceberg::state::branches::command::BranchCommand;
 use crate::iceberg::state::holds::{Care, Observed};
-use crate::iceberg::state::merge::Whole;
+use crate::iceberg::state::merge::SmallMerge;
 use crate::iceberg::state::restore::large::LargeStep;
 use crate::iceberg::state::rules::counts::Refused;
 use crate::iceberg::state::webhooks::WebhookCommand;
@@ -54,7 +54,7 @@ enum Family {
     Plain(Command),
     Care(Box<Care>),
     Restore(Box<LargeStep>),
-    Merge(Box<Whole>),
+    Merge(Box<SmallMerge>),
     Branch(BranchCommand),
     Batch(Batch),
     Webhook(Box<WebhookCommand>),
@@ -146,7 +146,7 @@ fn of_care(care: Care) -> AnyCommand {
     AnyCommand(Family::Care(Box::new(care)))
 }
 
-fn of_merge(whole: Whole) -> AnyCommand {
+fn of_merge(whole: SmallMerge) -> AnyCommand {
     AnyCommand(Family::Merge(Box::new(whole)))
 }
 

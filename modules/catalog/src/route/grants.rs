@@ -9,7 +9,7 @@ use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, PlaceGrant, Sy
 use super::batch::Batch;
 use super::{Command, views};
 use crate::iceberg::apply::publication::gate;
-use crate::iceberg::state::rules::bequests::is_in_succession;
+use crate::iceberg::state::rules::inherited_bindings::is_in_succession;
 use crate::iceberg::state::{branches, keys};
 use crate::shared::grants::{
     ALL, Access, FIXED_ROLES, Grant, INTERNAL, ObjectType, Privileges, Securable,

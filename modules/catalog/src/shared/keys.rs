@@ -89,7 +89,7 @@ pub mod tag {
     pub const BINDING_RULES: u8 = 62;
     pub const GUARDS: u8 = 63;
     pub const OBJECTIONS: u8 = 64;
-    pub const BEQUESTS: u8 = 65;
+    pub const INHERITED_BINDINGS: u8 = 65;
     pub const PROVENANCE: u8 = 66;
     pub const DEPARTURES: u8 = 67;
     pub const STRUCTURES: u8 = 68;
@@ -152,7 +152,7 @@ pub mod tag {
 
     // The tables of `iceberg/state/holds.rs`.
     pub const BACKUPS: u8 = 100;
-    pub const ESTATES: u8 = 101;
+    pub const WAREHOUSE_HOLDS: u8 = 101;
     pub const TENURES: u8 = 102;
     pub const LEDGERS: u8 = 103;
     pub const USED: u8 = 104;
@@ -165,7 +165,7 @@ pub mod tag {
 
     // The tables in `iceberg/state/history/notes.rs`.
     pub const SNAPSHOT_NOTES: u8 = 106;
-    pub const BRANCHES: u8 = 107;
+    pub const TABLE_REFS: u8 = 107;
 }
 
 /// The id of the first object. Lower ids are reserved, as in StarRocks.

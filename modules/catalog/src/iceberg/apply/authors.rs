@@ -24,7 +24,7 @@ impl Change<'_> {
     ) {
         for rule in rules::properties() {
             let (old, new) = (before.and_then(|all| all.get(rule)), after.get(rule));
-            if old == new || self.hearing.get_mut().is_restore {
+            if old == new || self.verdicts.get_mut().is_restore {
                 continue;
             }
             let is_given =
@@ -67,7 +67,7 @@ impl Change<'_> {
 
     /// Takes in that the caller has set a property or a binding, or has ended it.
     pub(super) fn note_author(&mut self, on: Securable, rule: &str, is_set: bool) {
-        let user = match self.hearing.borrow().is_merge {
+        let user = match self.verdicts.borrow().is_merge {
             true => Some(provenance::BRANCH),
             false if self.access().may(ObjectPrivilege::Alter, Securable::catalog(on.catalog)) => {
                 None

@@ -11,7 +11,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::changes::Details;
 use crate::iceberg::state::command::{Swap, Target};
 use crate::iceberg::state::delegation::Keys;
-use crate::iceberg::state::holds::ledger::Passage;
+use crate::iceberg::state::holds::ledger::CommitChange;
 use crate::iceberg::state::keys::{self, OBJECTS, STAGED};
 use crate::iceberg::state::lifecycle::{self, AcceptedCommit};
 use crate::iceberg::state::maintenance::{registration, settings};
@@ -56,17 +56,24 @@ impl Change<'_> {
         }
         let Self { context, seen, upkeep, .. } = *self;
         let effects = summary.effects.clone().unwrap_or_default();
-        let is_registered = settings::is_registered(&summary) && !self.hearing.borrow().is_restore;
+        let is_registered = settings::is_registered(&summary) && !self.verdicts.borrow().is_restore;
         let (format, current) = (summary.format_version, summary.current);
         let new = Object { uuid, location, format, current, ..object };
-        let passage =
-            Passage { old: old.as_ref(), new: &new, summary: &summary, seen, is_registered };
+        let commit_change =
+            CommitChange { old: old.as_ref(), new: &new, summary: &summary, seen, is_registered };
         let (place, before) = (&place, before.as_ref());
         let continued = old.as_ref().zip(before).filter(|_| !is_replaced);
         let details = Details::of_commit(self.store, continued, &summary);
         let counts = &details.counts;
-        let commit =
-            AcceptedCommit { place, passage, before, after: &after, counts, is_replaced, upkeep };
+        let commit = AcceptedCommit {
+            place,
+            commit_change,
+            before,
+            after: &after,
+            counts,
+            is_replaced,
+            upkeep,
+        };
         let object = lifecycle::committed(context, self.store, commit, |store| {
             let Object { id, kind, ref name, ref uuid, .. } = new;
             let is_empty = summary.effects.is_some() && effects.snapshots == 0;
@@ -102,7 +109,7 @@ impl Change<'_> {
         let after = defined(Definition::default(), summary);
         self.judge((&place, &object), (None, &after), (summary, location, false))?;
         // The commit that creates the table gets the warnings.
-        self.hearing.get_mut().withdraw();
+        self.verdicts.get_mut().withdraw();
         let Object { id, kind, namespace, name, .. } = object;
         let (user, effects) = (self.context.caller.id, summary.effects.clone().unwrap_or_default());
         let (place, effects) = (&place, &effects);
@@ -138,7 +145,7 @@ impl Change<'_> {
             return super::branches::run::check_properties(object.kind, &after.properties);
         }
         let operation = match before {
-            _ if self.hearing.borrow().is_restore => Operation::Restore,
+            _ if self.verdicts.borrow().is_restore => Operation::Restore,
             _ if settings::is_registered(summary) => Operation::Register,
             None => Operation::Create,
             Some(_) => Operation::Commit,

@@ -175,7 +175,7 @@ impl Change<'_> {
 
     /// Returns false for a change by an administrator, and for a part of a restore.
     fn is_plain_request(&self) -> bool {
-        !self.access().is_full() && !self.hearing.borrow().is_restore
+        !self.access().is_full() && !self.verdicts.borrow().is_restore
     }
 
     fn has_all(&self, on: Securable) -> bool {

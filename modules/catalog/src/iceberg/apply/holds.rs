@@ -10,7 +10,7 @@ use super::{Change, Event};
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
 use crate::iceberg::state::holds::{
-    BACKUP_MOMENT, BACKUPS, BackupHold, Care, ESTATES, Estate, Observed,
+    BACKUP_MOMENT, BACKUPS, BackupHold, Care, Observed, WAREHOUSE_HOLDS, WarehouseHolds,
 };
 use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
 use crate::iceberg::state::maintenance::leases::check_worker;
@@ -53,7 +53,7 @@ pub fn apply(context: &Context, store: &mut dyn WriteStore, care: Care) -> Resul
         Care::TrustNames { warehouse, trusts } => {
             change.check_administrator()?;
             let action = if trusts { "own folders" } else { "share folders" };
-            change.amend_estate(warehouse, action, |estate| estate.trusts_names = trusts)?;
+            change.amend_holds(warehouse, action, |held| held.trusts_names = trusts)?;
         }
     }
     Ok(Reply::done())
@@ -134,9 +134,12 @@ impl Change<'_> {
     fn hold_warehouse(&mut self, id: u64, is_held: bool) -> Result<(), Refusal> {
         check_worker(&self.access())?;
         if !is_held {
-            return self.amend_estate(id, "release warehouse", |estate| estate.take_overs.clear());
+            return self.amend_holds(id, "release warehouse", |held| held.take_overs.clear());
         }
-        if ESTATES.get(self.store, &id).is_some_and(|it| it.take_overs.len() >= TAKE_OVERS_MAX) {
+        if WAREHOUSE_HOLDS
+            .get(self.store, &id)
+            .is_some_and(|it| it.take_overs.len() >= TAKE_OVERS_MAX)
+        {
             let message = format!(
                 "The warehouse was taken over {TAKE_OVERS_MAX} times without a decision. Run \
                  `quorate lake check`, and then RELEASE WAREHOUSE"
@@ -148,7 +151,7 @@ impl Change<'_> {
             self.give_up(&lock, given_up("the warehouse was taken over"))?;
         }
         let at = self.stamp;
-        self.amend_estate(id, "hold warehouse", |estate| estate.take_overs.push(at))
+        self.amend_holds(id, "hold warehouse", |held| held.take_overs.push(at))
     }
 
     fn note_finding(&mut self, lease: Lease, note: Note) -> Result<(), Refusal> {
@@ -162,18 +165,18 @@ impl Change<'_> {
         Ok(())
     }
 
-    fn amend_estate(
+    fn amend_holds(
         &mut self,
         id: u64,
         action: &str,
-        amend: impl FnOnce(&mut Estate),
+        amend: impl FnOnce(&mut WarehouseHolds),
     ) -> Result<(), Refusal> {
         let (warehouse, old) =
-            (self.warehouse(id)?, ESTATES.get(self.store, &id).unwrap_or_default());
+            (self.warehouse(id)?, WAREHOUSE_HOLDS.get(self.store, &id).unwrap_or_default());
         let mut new = old.clone();
         amend(&mut new);
         if new != old {
-            ESTATES.put(self.store, &id, &new);
+            WAREHOUSE_HOLDS.put(self.store, &id, &new);
             reach::search_again(self.store, id);
             due::littered(self.store, self.stamp.time_us, id);
             self.tell_of_catalog(&warehouse, action);

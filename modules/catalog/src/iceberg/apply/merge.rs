@@ -14,7 +14,7 @@ use crate::iceberg::state::holds::sharing::Sharing;
 use crate::iceberg::state::keys::{self, OWNERS};
 use crate::iceberg::state::lifecycle;
 use crate::iceberg::state::merge::plan::Plan;
-use crate::iceberg::state::merge::{MERGES, Merge, Merged, Whole, check_right};
+use crate::iceberg::state::merge::{MERGES, Merge, Merged, SmallMerge, check_right};
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::owners::{Folder, Role};
@@ -22,7 +22,7 @@ use crate::iceberg::state::publication::Edit;
 use crate::iceberg::state::restore;
 use crate::iceberg::state::restore::model::{Reach, Restore};
 use crate::iceberg::state::rules::counts::Refused;
-use crate::iceberg::state::rules::{bequests, bindings};
+use crate::iceberg::state::rules::{bindings, inherited_bindings};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{self, Securable};
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
@@ -32,11 +32,11 @@ use crate::shared::model::Stamp;
 pub fn run(
     context: &Context,
     store: &mut dyn WriteStore,
-    whole: Whole,
+    small: SmallMerge,
 ) -> (Result<Reply, Refusal>, Option<Refused>) {
     let (store, nothing) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
     let mut change = Change::new(context, store, &nothing);
-    (change.merge(whole), change.hearing.take().refused)
+    (change.merge(small), change.verdicts.take().refused)
 }
 
 /// Runs edits on a draft, and returns the warnings of the rules. The draft also gets edits that
@@ -53,9 +53,9 @@ pub fn rehearse(
     let mut attempt = |mode| -> Result<Vec<String>, Refusal> {
         let (mut own, nothing) = (Draft::new(draft), Observed::default());
         let mut change = Change::new(context, &mut own, &nothing);
-        change.hearing.get_mut().is_merge = true;
+        change.verdicts.get_mut().is_merge = true;
         change.edit(warehouse, edits.to_vec(), mode)?;
-        let warnings = change.hearing.take().warnings;
+        let warnings = change.verdicts.take().warnings;
         for (key, value) in own.into_writes() {
             match value {
                 Some(value) => draft.put(&key, &value),
@@ -64,12 +64,12 @@ pub fn rehearse(
         }
         Ok(warnings.into_iter().map(|warning| warning.message).collect())
     };
-    attempt(Mode::Trial).inspect_err(|_| drop(attempt(Mode::Tried)))
+    attempt(Mode::Checked).inspect_err(|_| drop(attempt(Mode::Unchecked)))
 }
 
 impl Change<'_> {
-    fn merge(&mut self, whole: Whole) -> Result<Reply, Refusal> {
-        let Whole { merge, plan, edits, changed, warnings, generation } = whole;
+    fn merge(&mut self, small: SmallMerge) -> Result<Reply, Refusal> {
+        let SmallMerge { merge, plan, edits, changed, warnings, generation } = small;
         // The gate sees each change. A merge was planned with what is visible, and not stored yet.
         self.pass_locks(|lock, _| lock.warehouse == merge.warehouse && lock.visible.is_some())?;
         let (branch, warehouse) = (merge.branch(self.store)?, self.warehouse(merge.warehouse)?);
@@ -84,7 +84,7 @@ impl Change<'_> {
         plan.check(&self.access(), &branch)?;
         let mut before = None;
         if !edits.is_empty() {
-            self.hearing.get_mut().is_merge = true;
+            self.verdicts.get_mut().is_merge = true;
             let tag = self.keep_before(warehouse.id)?;
             self.edit(warehouse.id, edits, Mode::Whole)?;
             before = Some((self.tell_merge(&branch, generation)?, tag));
@@ -106,7 +106,7 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let branch @ Branch { warehouse, at, .. } = merge.branch(self.store)?;
         check_right(&self.access(), &branch)?;
-        self.hearing.get_mut().is_merge = true;
+        self.verdicts.get_mut().is_merge = true;
         let (reach, user) = (Reach::Below(levels), self.context.caller.id);
         let restore = Restore { warehouse, reach, at, user, repeats: 0 };
         self.begin_large(number, Some(restore), Some(branch.number), lease_us)?;
@@ -126,7 +126,7 @@ impl Change<'_> {
         let (branch, mut before) = (merge.branch(self.store)?, None);
         check_right(&self.access(), &branch)?;
         if has_changes {
-            self.hearing.get_mut().is_merge = true;
+            self.verdicts.get_mut().is_merge = true;
             let tag = self.keep_before(branch.warehouse)?;
             before = Some((self.tell_merge(&branch, generation)?, tag));
         }
@@ -158,7 +158,7 @@ impl Change<'_> {
             let found = keys::namespace_id(self.store, warehouse, &levels);
             *namespace = found.ok_or_else(|| Refusal::no_namespace(&levels))?;
         }
-        if mode != Mode::Tried {
+        if mode != Mode::Unchecked {
             self.check_privileges(&Action::Commit(Box::new(swap.clone())))?;
         }
         if mode == Mode::Whole {
@@ -175,10 +175,10 @@ impl Change<'_> {
     /// judge the creation.
     fn commit_heir(&mut self, swap: Swap, from: Securable) -> Result<Object, Refusal> {
         let id = NEXT_ID.get(self.store, &ID_COUNTER).unwrap_or(FIRST_ID);
-        bequests::pass_on(self.store, from.catalog, from.object, id);
+        inherited_bindings::pass_on(self.store, from.catalog, from.object, id);
         let object = self.commit(swap)?;
         assert_eq!(object.id, id, "a new object gets the next id");
-        bequests::note_succession(self.store, from.object, id);
+        inherited_bindings::note_succession(self.store, from.object, id);
         grants::copy(self.store, from, object.securable(from.catalog));
         Ok(object)
     }

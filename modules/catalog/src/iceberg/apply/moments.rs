@@ -7,7 +7,7 @@ use super::{Change, Event};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches;
-use crate::iceberg::state::holds::{ESTATES, UNREGISTERED, is_tagged};
+use crate::iceberg::state::holds::{UNREGISTERED, WAREHOUSE_HOLDS, is_tagged};
 use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
 use crate::iceberg::state::maintenance::due;
 use crate::iceberg::state::maintenance::settings::doubts::Doubt;
@@ -116,7 +116,7 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         self.end_branches(warehouse, force)?;
         self.forget_lives(warehouse.id);
-        ESTATES.delete(self.store, &warehouse.id);
+        WAREHOUSE_HOLDS.delete(self.store, &warehouse.id);
         let Some(journal) = JOURNALS.get(self.store, &warehouse.id) else { return Ok(()) };
         if journal.tags > 0 && !force {
             let message = format!("Catalog {} has tags. Drop them, or use FORCE", warehouse.name);

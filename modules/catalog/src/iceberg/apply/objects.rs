@@ -49,13 +49,13 @@ impl Change<'_> {
         }
         let before = Some(Side::of(&old_place.namespace.levels, &old, &definition));
         let after = Side::of(&place.namespace.levels, &object, &definition);
-        let inspected = self.hearing.get_mut().inspected.take();
+        let inspected = self.verdicts.get_mut().inspected.take();
         if meets_checks(&old, &definition.properties, [&left, &switches])
             && !self.is_on_branch(&place.warehouse)
         {
             let findings =
                 inspected.map_or_else(|| self.findings_on(&old, &switches), |it| Ok(Some(it)))?;
-            self.hearing.get_mut().judge.further.rows = findings;
+            self.verdicts.get_mut().judge.further.rows = findings;
             provenance::note_arrival(self.store, old.id, self.stamp.lsn);
         }
         let case = FullCase::of(self.store, Operation::Rename, (&place.warehouse, &object), after);
@@ -65,7 +65,7 @@ impl Change<'_> {
             self.hear_of_return(&old, [&left, &switches])?;
         }
         // A merge knows the predecessor.
-        if !self.hearing.get_mut().is_merge {
+        if !self.verdicts.get_mut().is_merge {
             self.hear_of_namesake(&object)?;
         }
         let Place { warehouse, namespace: to } = place;
@@ -84,8 +84,8 @@ impl Change<'_> {
         table: &Object,
         switches: &Switches<'_>,
     ) -> Result<Option<Findings>, Refusal> {
-        let hearing = self.hearing.borrow();
-        if let Some(moment) = hearing.judge.moment {
+        let verdicts = self.verdicts.borrow();
+        if let Some(moment) = verdicts.judge.moment {
             // A restore checks no rows of the moment. A table that only gives up a name has others.
             let past = Past::new(self.store, self.place(table.namespace)?.warehouse.id, moment);
             let then = OBJECTS.get(&past, &table.id).and_then(|then| then.current);
@@ -98,7 +98,7 @@ impl Change<'_> {
         };
         match self.seen.inspected.as_ref().filter(is_fresh) {
             Some(inspected) => Ok(Some(inspected.findings.clone())),
-            None if hearing.is_rehearsal || hearing.is_exempt => Ok(None),
+            None if verdicts.is_rehearsal || verdicts.is_exempt => Ok(None),
             None => Err(Refusal::new(Reason::Conflict, "the table or its checks have changed")),
         }
     }
@@ -165,7 +165,7 @@ impl Change<'_> {
             Refusal::new(Reason::Exists, format!("Cannot recover {full}: {taken} already exists"))
         })?;
         // The plan of a restore warns of a shared folder.
-        if !(self.hearing.get_mut().is_restore && self.uses_tables(warehouse.id, ALL)) {
+        if !(self.verdicts.get_mut().is_restore && self.uses_tables(warehouse.id, ALL)) {
             self.check_recovery(id)?;
         }
         let version = old.version + 1;

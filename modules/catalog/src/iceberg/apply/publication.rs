@@ -107,10 +107,10 @@ impl Change<'_> {
         let pending = Stamp { lsn: PENDING_LSN + lock.number, ..self.stamp };
         let recorder = &mut Recorder::new(&mut draft, pending);
         let mut change = Change::new(&context, recorder, self.seen);
-        change.hearing.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
-        change.hearing.get_mut().judge.moment = self.hearing.borrow().judge.moment;
-        change.edit(lock.warehouse, edits.clone(), Mode::Trial)?;
-        let warnings = change.hearing.take().warnings;
+        change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
+        change.verdicts.get_mut().judge.moment = self.verdicts.borrow().judge.moment;
+        change.edit(lock.warehouse, edits.clone(), Mode::Checked)?;
+        let warnings = change.verdicts.take().warnings;
 
         let next_id = NEXT_ID.get(&draft, &ID_COUNTER).unwrap_or(FIRST_ID);
         if is_too_large(&layered, &draft, &edits) {
@@ -166,12 +166,12 @@ impl Change<'_> {
             changes::listed_at(self.store, self.stamp, |store| {
                 let recorder = &mut Recorder::new(store, at);
                 let mut change = Change::new(&context, recorder, self.seen);
-                change.hearing.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
+                change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
                 let first = parts::begin(change.store);
-                change.edit(lock.warehouse, edits, Mode::Tried)?;
+                change.edit(lock.warehouse, edits, Mode::Unchecked)?;
                 let whole = WHOLES.get(change.store, &lock.number);
                 parts::end(change.store, first, whole);
-                change.hearing.get_mut().warnings = warnings;
+                change.verdicts.get_mut().warnings = warnings;
                 Ok::<_, Refusal>(change.warned(Reply::done(), false))
             })?;
             self.swap_next_id(next_id);

@@ -19,7 +19,7 @@ impl Change<'_> {
     /// Judges the table or view that a merge has given the name of `predecessor`, which is the
     /// record from before the merge. The heir has just been judged, by no fewer rules.
     pub(super) fn hear_of_heir(&self, predecessor: &Object) -> Result<(), Refusal> {
-        if !self.hearing.borrow().judge.has_rules {
+        if !self.verdicts.borrow().judge.has_rules {
             return Ok(());
         }
         let heir = keys::object(self.store, predecessor.namespace, &predecessor.name);
@@ -30,17 +30,17 @@ impl Change<'_> {
     /// Warns if a table or view takes the name of one that an earlier command has dropped, and the
     /// rules object to the two steps together. A refusal would leave the name without a table.
     pub(super) fn hear_of_namesake(&self, new: &Object) -> Result<(), Refusal> {
-        if self.hearing.borrow().is_restore || !self.hearing.borrow().judge.has_rules {
+        if self.verdicts.borrow().is_restore || !self.verdicts.borrow().judge.has_rules {
             return Ok(());
         }
         let Place { warehouse, namespace } = self.place(new.namespace)?;
         let dropped = keys::last_dropped(self.store, warehouse.id, &namespace.levels, &new.name);
         let recent = dropped.filter(|it| self.stamp.time_us < it.at.time_us + RECOVERABLE_US);
         let Some(dropped) = recent else { return Ok(()) };
-        self.hearing.borrow_mut().only_warns = true;
+        self.verdicts.borrow_mut().only_warns = true;
         let heard =
             self.compare(Operation::Commit, &Portrait::of(self.store, &dropped.object), new);
-        self.hearing.borrow_mut().only_warns = false;
+        self.verdicts.borrow_mut().only_warns = false;
         heard
     }
 
@@ -52,7 +52,7 @@ impl Change<'_> {
         [left, switches]: [&Switches<'_>; 2],
     ) -> Result<(), Refusal> {
         let new = OBJECTS.get(self.store, &old.id).expect("a move keeps the id");
-        let is_restore = self.hearing.get_mut().is_restore;
+        let is_restore = self.verdicts.get_mut().is_restore;
         if let Some(mut before) = DEPARTURES.get(self.store, &(new.id, new.namespace)) {
             DEPARTURES.delete(self.store, &(new.id, new.namespace));
             // The move has checked the exceptions in these.
@@ -109,7 +109,7 @@ impl Change<'_> {
             .filter(|_| new.kind == Kind::Table)
             .and_then(|it| before.lost_column(&after, it));
         let rows = lost.map(|name| Findings { rows: Verdict::lost(&name), ..Findings::default() });
-        self.hearing.borrow_mut().judge.further = Further { totals: Some(totals), rows };
+        self.verdicts.borrow_mut().judge.further = Further { totals: Some(totals), rows };
         self.hear(&case, (&switches, None))
     }
 }

@@ -120,7 +120,7 @@ impl Change<'_> {
             return Ok(answer::unchanged(warnings));
         }
         let tag = self.keep_before(warehouse.id)?;
-        self.hearing.get_mut().judge.moment = Some(restore.at.lsn);
+        self.verdicts.get_mut().judge.moment = Some(restore.at.lsn);
         self.edit(warehouse.id, edits::all(&plan, swaps), Mode::Whole)?;
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
@@ -171,7 +171,7 @@ impl Change<'_> {
 
     /// Creates the tag of a restore, whatever tags the catalog has. Returns its name.
     fn put_own_tag(&mut self, warehouse: u64, of: &Ending, at: Stamp) -> Result<String, Refusal> {
-        let noun = if self.hearing.get_mut().is_merge { "merge" } else { "restore" };
+        let noun = if self.verdicts.get_mut().is_merge { "merge" } else { "restore" };
         let name = of.free_tag(self.store, warehouse, noun);
         let first = parts::begin(self.store);
         self.put_tag(warehouse, name.clone(), at)?;

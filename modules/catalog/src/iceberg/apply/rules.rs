@@ -41,7 +41,7 @@ const SETTINGS_BYTES_MAX: usize = 8 << 10;
 
 /// The verdicts of the rules on a command so far.
 #[derive(Default)]
-pub(super) struct Hearing {
+pub(super) struct RuleVerdicts {
     pub judge: Judge,
     pub warnings: Vec<Warning>,
     /// The positions of the warnings whose rules gave no verdict.
@@ -62,7 +62,7 @@ pub(super) struct Hearing {
     pub inspected: Option<Findings>,
 }
 
-impl Hearing {
+impl RuleVerdicts {
     /// Forgets the warnings.
     pub fn withdraw(&mut self) {
         self.warnings.clear();
@@ -77,38 +77,38 @@ impl Change<'_> {
         case: &FullCase<'_>,
         switches: (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Result<(), Refusal> {
-        let hearing = &mut *self.hearing.borrow_mut();
-        if hearing.is_exempt || self.is_on_branch(case.warehouse) {
-            hearing.judge.further = Further::default();
+        let verdicts = &mut *self.verdicts.borrow_mut();
+        if verdicts.is_exempt || self.is_on_branch(case.warehouse) {
+            verdicts.judge.further = Further::default();
             return Ok(());
         }
-        for mut objection in hearing.judge.objections(self.context, case, switches) {
-            objection.warns |= hearing.only_warns;
+        for mut objection in verdicts.judge.objections(self.context, case, switches) {
+            objection.warns |= verdicts.only_warns;
             let message = objection.message(case);
-            if hearing.judge.is_outdated {
+            if verdicts.judge.is_outdated {
                 return Err(Refusal::new(Reason::Conflict, message));
             }
             if !objection.warns {
                 // A restore or merge then goes on in smaller commands.
-                if (hearing.is_restore || hearing.is_merge)
+                if (verdicts.is_restore || verdicts.is_merge)
                     && objection.has_failed
-                    && hearing.judge.is_exhausted()
+                    && verdicts.judge.is_exhausted()
                 {
                     return Err(Refusal::new(Reason::TooLarge, message));
                 }
                 let (rule, has_failed) = (objection.rule, objection.has_failed);
-                hearing.refused = Some(Refused { rule, has_failed });
+                verdicts.refused = Some(Refused { rule, has_failed });
                 return Err(Refusal::new(Reason::Forbidden, message));
             }
             // A replacement may meet the objection again that its last step has met.
             let is_repeated = case.before.is_some()
-                && hearing.warnings.iter().any(|earlier| earlier.message == message);
-            if hearing.warnings.len() < WARNINGS_MAX && !is_repeated {
+                && verdicts.warnings.iter().any(|earlier| earlier.message == message);
+            if verdicts.warnings.len() < WARNINGS_MAX && !is_repeated {
                 let (side, Warehouse { id, name, .. }) = (case.named(), case.warehouse);
                 let object = format!("{name}.{}", dotted(side.levels, Some(side.name)));
                 let on = case.object.securable(*id);
-                hearing.failed.extend(objection.has_failed.then_some(hearing.warnings.len()));
-                hearing.warnings.push(Warning { on, object, rule: objection.rule, message });
+                verdicts.failed.extend(objection.has_failed.then_some(verdicts.warnings.len()));
+                verdicts.warnings.push(Warning { on, object, rule: objection.rule, message });
             }
         }
         Ok(())
@@ -185,7 +185,7 @@ impl Change<'_> {
 
     /// Records the warnings of the rules, and adds them to the answer to a statement.
     pub(super) fn warned(&mut self, mut reply: Reply, is_sql: bool) -> Reply {
-        let Hearing { warnings, failed, .. } = self.hearing.take();
+        let RuleVerdicts { warnings, failed, .. } = self.verdicts.take();
         for (at, Warning { on, object, rule, message }) in warnings.into_iter().enumerate() {
             let counted = if failed.contains(&at) { Counted::Failure } else { Counted::Warning };
             counts::count(self.store, &rule, counted, self.stamp.time_us);

@@ -77,6 +77,6 @@ pub fn commit(context: &Context, store: &mut dyn WriteStore, swap: Swap) -> Resu
     let (store, seen) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
     let mut change = Change::new(context, store, &seen);
     change.pass_gate(&Action::Commit(Box::new(swap.clone())))?;
-    change.hearing.get_mut().is_exempt = true;
+    change.verdicts.get_mut().is_exempt = true;
     change.commit(swap).map(drop)
 }

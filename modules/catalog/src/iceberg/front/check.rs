@@ -100,7 +100,7 @@ impl<'a> Check<'a> {
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::CHECKED => decoded_key::<u64>(key).and(decoded::<bool>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
-            tag::BRANCHES => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
+            tag::TABLE_REFS => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
             tag::BACKUPS..=tag::RETIRED
             | tag::UNREGISTERED
             | tag::ENDED_LIVES

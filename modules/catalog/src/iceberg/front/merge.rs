@@ -11,7 +11,7 @@ use crate::iceberg::prepare::merge::Merger;
 use crate::iceberg::prepare::restore::large::tried;
 use crate::iceberg::state::branches;
 use crate::iceberg::state::merge::plan::Plan;
-use crate::iceberg::state::merge::{MERGES, Merge, Whole, check_right};
+use crate::iceberg::state::merge::{MERGES, Merge, SmallMerge, check_right};
 use crate::iceberg::state::publication::Lock;
 use crate::iceberg::state::publication::lease::latest;
 use crate::iceberg::state::restore::large::{LargeStep, Stage};
@@ -22,7 +22,7 @@ pub mod explain;
 
 /// The evaluation of a statement.
 pub enum Way {
-    Small(Box<Evaluation<Whole>>),
+    Small(Box<Evaluation<SmallMerge>>),
     Large(Box<Evaluation<LargeStep>>),
 }
 

@@ -435,7 +435,7 @@ impl<'r> Committing<'r> {
         }
         self.switch_again(new.properties(), &mut next.swap.summary.properties);
         let sides = (Some(source.metadata), new);
-        scope.testify(warehouse, sides, Cause::Commit(commit), &mut next.swap);
+        scope.add_rule_facts(warehouse, sides, Cause::Commit(commit), &mut next.swap);
         findings.attach(&mut next.swap.summary);
         Ok(next.commit(effects, lists))
     }

@@ -144,6 +144,6 @@ pub(super) fn created(
     let kind = if matches!(metadata, Metadata::Table(_)) { Kind::Table } else { Kind::View };
     let target = Target::New { kind, namespace: place.namespace.id, name, version: 0 };
     let mut next = metadata.swap(&place.warehouse, target, 0, Before::Nothing, random)?;
-    scope.testify(&place.warehouse, (None, metadata), cause, &mut next.swap);
+    scope.add_rule_facts(&place.warehouse, (None, metadata), cause, &mut next.swap);
     Ok(next)
 }

@@ -27,7 +27,7 @@ pub(super) enum Cause<'c> {
 
 impl Scope<'_> {
     /// Completes a swap for the rules. `old` is `None` for a new object or a lost document.
-    pub(super) fn testify(
+    pub(super) fn add_rule_facts(
         &self,
         warehouse: &Warehouse,
         (old, new): (Option<&Metadata<'_>>, &Metadata<'_>),

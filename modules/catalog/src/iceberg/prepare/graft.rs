@@ -65,12 +65,12 @@ pub enum Grafted {
     Read(Vec<String>),
     /// The reason why no merge is possible.
     Conflict(String),
-    Ready(Box<Scion>),
+    Ready(Box<MergedTable>),
 }
 
 /// The change of the lake for one table or view.
 #[derive(Default)]
-pub struct Scion {
+pub struct MergedTable {
     /// `None` if the lake has the content already.
     pub swap: Option<Swap>,
     pub documents: Documents,
@@ -151,7 +151,7 @@ impl Scope<'_> {
             Onto::New { place, replaced } => self.transplant(graft, (place, replaced), random),
         };
         match made {
-            Ok(scion) => Ok(Grafted::Ready(Box::new(scion))),
+            Ok(merged_table) => Ok(Grafted::Ready(Box::new(merged_table))),
             Err(Stop::Conflict(reason)) => Ok(Grafted::Conflict(reason)),
             Err(Stop::Stage(CommitStop::Read(locations))) => Ok(Grafted::Read(locations)),
             Err(Stop::Stage(CommitStop::Refused(why))) => Err(why),
@@ -174,10 +174,10 @@ impl Scope<'_> {
         graft: &Graft<'_>,
         now: &Object,
         random: &mut Random,
-    ) -> Result<Scion, Stop> {
+    ) -> Result<MergedTable, Stop> {
         let Graft { branch, fork, .. } = *graft;
         if !branch.has_written(fork) {
-            return Ok(Scion::default());
+            return Ok(MergedTable::default());
         }
         let then = Branched::new(self.store, branch).origin(fork.id);
         let Some(then) = then.filter(|then| then.history.0 == now.history.0) else {
@@ -205,7 +205,7 @@ impl Scope<'_> {
         graft: &Graft<'_>,
         [now, then]: [&Object; 2],
         random: &mut Random,
-    ) -> Result<Scion, Stop> {
+    ) -> Result<MergedTable, Stop> {
         self.need_documents(&[now, then, graft.fork])?;
         let texts = [self.content(now)?, self.content(then)?, self.content(graft.fork)?];
         let [lake, base, fork] = texts.each_ref().map(|json| View::parse(json));
@@ -213,10 +213,10 @@ impl Scope<'_> {
         base.properties.remove(METADATA_PATH);
         let wanted = lake.merged([&base, &fork?], &mut warnings)?;
         let Restored { document, needs, parts, .. } = lake.restored(&wanted, self.now_ms())?;
-        let scion = Scion { parts, warnings, ..Scion::default() };
-        let Some(new) = document else { return Ok(scion) };
+        let merged_table = MergedTable { parts, warnings, ..MergedTable::default() };
+        let Some(new) = document else { return Ok(merged_table) };
         let next = self.successor(graft, now, [lake, new].map(Metadata::View), random)?;
-        Ok(scion.with(next, Effects { needs, ..Effects::default() }))
+        Ok(merged_table.with(next, Effects { needs, ..Effects::default() }))
     }
 
     fn graft_table(
@@ -225,7 +225,7 @@ impl Scope<'_> {
         now: &Object,
         sides: Sides<'_, '_>,
         random: &mut Random,
-    ) -> Result<Scion, Stop> {
+    ) -> Result<MergedTable, Stop> {
         let (warehouse, lake) = (graft.warehouse, sides.lake);
         let mut owner = now.clone();
         owner.left.push(folders::parent(&graft.fork.location).to_owned());
@@ -240,10 +240,11 @@ impl Scope<'_> {
         }
         let Restored { document, needs, warnings, parts } =
             sides.merged(route, &now.metadata.location)?;
-        let mut scion = Scion { swap: None, documents, parts, warnings };
-        let Some(mut new) = document else { return Ok(scion) };
-        let change = RowChange { old: Some(&old), new: &new, lists: &scion.documents, ..place };
-        scion.warnings.extend(self.check_files(graft, &change)?);
+        let mut merged_table = MergedTable { swap: None, documents, parts, warnings };
+        let Some(mut new) = document else { return Ok(merged_table) };
+        let change =
+            RowChange { old: Some(&old), new: &new, lists: &merged_table.documents, ..place };
+        merged_table.warnings.extend(self.check_files(graft, &change)?);
         let findings = self.check_rows(&change)?;
         new.keep_documents(lake, || pinned(self.store, warehouse, now));
         // The document loses nothing, so no later tag can make the document wrong.
@@ -252,7 +253,8 @@ impl Scope<'_> {
         let mut next =
             self.successor(graft, now, [lake.clone(), new].map(Metadata::Table), random)?;
         self.attach_counts(graft, &findings, &mut next.swap);
-        Ok(scion.with(next, Effects { needs, earlier, is_repartitioned, ..Effects::default() }))
+        Ok(merged_table
+            .with(next, Effects { needs, earlier, is_repartitioned, ..Effects::default() }))
     }
 
     /// Returns the way of `main`, and the files that the catalog must write for that.
@@ -301,7 +303,7 @@ impl Scope<'_> {
         let source = Source { metadata: &old, outline: outline.as_ref(), thin: None };
         let next = self.exchange((graft.warehouse, now), &source, &new, random);
         let mut next = next.map_err(Stop::Stage)?;
-        self.testify(graft.warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
+        self.add_rule_facts(graft.warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
         Ok(next)
     }
 
@@ -316,7 +318,7 @@ impl Scope<'_> {
     }
 }
 
-impl Scion {
+impl MergedTable {
     fn with(mut self, next: NextDocument, effects: Effects) -> Self {
         let (swap, content) = next.finish(effects);
         self.documents.push((swap.metadata.location.clone(), content));

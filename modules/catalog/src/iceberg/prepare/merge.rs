@@ -11,7 +11,7 @@ use crate::iceberg::apply;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::branches::Branch;
 use crate::iceberg::state::merge::plan::{Plan, Step};
-use crate::iceberg::state::merge::{Merge, Whole, keys};
+use crate::iceberg::state::merge::{Merge, SmallMerge, keys};
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::publication::Edit;
 use crate::iceberg::state::publication::layer::Layered;
@@ -35,7 +35,7 @@ impl Merger<'_> {
     ///
     /// # Errors
     /// Fails if the merge is impossible; with [`Reason::TooLarge`] if the merge needs steps.
-    pub fn whole(&self, plan: &Plan) -> Result<Evaluation<Whole>, Refusal> {
+    pub fn whole(&self, plan: &Plan) -> Result<Evaluation<SmallMerge>, Refusal> {
         let (&Scope { context, store, .. }, steps) = (self.scope, &plan.steps);
         let too_large = || Refusal::new(Reason::TooLarge, "The merge is too large for one command");
         if steps.iter().filter(|step| step.is_last()).count() > self.step_size() {
@@ -54,7 +54,7 @@ impl Merger<'_> {
             sum(steps, &made, self.warning(plan));
         let (merge, generation) = (Merge::of(self.branch, self.with_appends), generation(store));
         let (plan, warnings) = (plan.digest(), (warnings, left_out));
-        let whole = Whole { merge, plan, edits, changed, warnings, generation };
+        let whole = SmallMerge { merge, plan, edits, changed, warnings, generation };
         let counted = Layered::new(store, Vec::new());
         let mut draft = Draft::new(&counted);
         let (reply, refused) = apply::merge::run(context, &mut draft, whole.clone());

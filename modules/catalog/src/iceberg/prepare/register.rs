@@ -133,7 +133,7 @@ impl Scope<'_> {
         if let Some(object) = &existing {
             self.compare(object, sides, &mut next.swap)?;
         }
-        self.testify(warehouse, sides, Cause::Document, &mut next.swap);
+        self.add_rule_facts(warehouse, sides, Cause::Document, &mut next.swap);
         if let Metadata::Table(table) = &metadata {
             let object = existing.as_ref();
             match self.check_rows(&RowChange { object, ..RowChange::creating(place, table, 1) }) {

@@ -50,7 +50,7 @@ impl<'a> Scope<'a> {
                 let (new, old) = (Metadata::View(new), Metadata::View(old.clone()));
                 let before = Before::Document(&old);
                 let mut next = new.swap(warehouse, target, version + 1, before, random)?;
-                self.testify(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
+                self.add_rule_facts(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
                 Ok(next.finish(needing(needs)))
             });
         }
@@ -66,7 +66,7 @@ impl<'a> Scope<'a> {
                 let mut next = new.swap(warehouse, target, version + 1, before, random)?;
                 next.swap.summary.compare_names(&old.schema()?, &schema, true)?;
                 let old = Metadata::Table(old.clone());
-                self.testify(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
+                self.add_rule_facts(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
                 Ok(next.finish(needing(needs)))
             });
         }
@@ -80,7 +80,7 @@ impl<'a> Scope<'a> {
             let (new, old) = (Metadata::Table(new), Metadata::Table(old.clone()));
             let mut next =
                 new.swap(warehouse, target, version + 1, Before::Document(&old), random)?;
-            self.testify(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
+            self.add_rule_facts(warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
             Ok(next.finish(Effects { earlier, is_repartitioned, ..needing(needs) }))
         })
     }

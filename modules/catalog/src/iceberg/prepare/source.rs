@@ -17,7 +17,7 @@ use crate::iceberg::format::metadata::properties::is_compressed;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::state::branches;
 use crate::iceberg::state::command::Target;
-use crate::iceberg::state::history::notes::BRANCHES;
+use crate::iceberg::state::history::notes::TABLE_REFS;
 use crate::iceberg::state::keys::RECENT;
 use crate::iceberg::state::model::{Object, Warehouse};
 use crate::shared::digest::digest;
@@ -120,7 +120,7 @@ impl<'a> Scope<'a> {
         let mut next = self.next_document((warehouse, object), source, new, random)?;
         let forks = branches::of(self.store, warehouse).is_some_and(|it| !it.has_written(object));
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new)
-            && (forks || !BRANCHES.contains(self.store, &object.history.0))
+            && (forks || !TABLE_REFS.contains(self.store, &object.history.0))
         {
             next.swap.summary.attach(Some(old), new, true);
         }

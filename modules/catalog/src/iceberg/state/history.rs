@@ -2,7 +2,7 @@
 
 use quorate_guest::{ReadStore, Table, WriteStore};
 
-use self::notes::{BRANCHES, NOTES};
+use self::notes::{NOTES, TABLE_REFS};
 use super::keys::{HISTORY, SNAPSHOTS};
 use super::model::Commit;
 use crate::shared::keys::tag;
@@ -54,6 +54,6 @@ pub fn remove_first(store: &mut dyn WriteStore, history: u64, rows_max: usize) -
         NOTES.delete(store, &(history, commit.snapshot.id));
         HISTORY.delete(store, key);
     }
-    BRANCHES.delete(store, &history);
+    TABLE_REFS.delete(store, &history);
     rows.len() == rows_max
 }

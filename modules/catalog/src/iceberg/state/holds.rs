@@ -7,7 +7,7 @@
 //! | tag | key | value |
 //! |---|---|---|
 //! | 100 | LSN | [`BackupHold`] |
-//! | 101 | warehouse id | [`Estate`] |
+//! | 101 | warehouse id | [`WarehouseHolds`] |
 //! | 102 | id of an owner | the [`Sharing`] of its folders, by URL |
 //! | 103 | object id | [`Ledger`] |
 //! | 104 | history id, snapshot id | the time at which the snapshot was last a head |
@@ -47,7 +47,7 @@ pub fn is_tagged(moment: &str) -> bool {
 /// The backups whose files are kept, by their last LSN.
 pub const BACKUPS: Table<u64, BackupHold> = Table::new(tag::BACKUPS);
 /// The facts about warehouses, by id. Most have none.
-pub const ESTATES: Table<u64, Estate> = Table::new(tag::ESTATES);
+pub const WAREHOUSE_HOLDS: Table<u64, WarehouseHolds> = Table::new(tag::WAREHOUSE_HOLDS);
 /// The dropped tables that another catalog may have now. Such a table keeps its folders, in which
 /// no clean deletes, until it is registered again or erased. Nothing else brings it back.
 pub const UNREGISTERED: Table<u64, u64> = Table::new(tag::UNREGISTERED);
@@ -64,13 +64,13 @@ versioned!(struct BackupHold { 1 = { time_us, until_us } });
 
 /// The facts about a warehouse that an administrator decides on.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Estate {
+pub struct WarehouseHolds {
     /// The take-overs after which the catalog may lack commits, the oldest first.
     pub take_overs: Vec<Stamp>,
     /// True if folders of earlier releases with a random name are their tables' own.
     pub trusts_names: bool,
 }
-versioned!(struct Estate { 1 = { take_overs, trusts_names } });
+versioned!(struct WarehouseHolds { 1 = { take_overs, trusts_names } });
 
 /// A command that concerns the holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,7 +86,7 @@ pub enum Care {
     HoldWarehouse { warehouse: u64, is_held: bool },
     /// Sets the sharing of all folders of a table or view.
     Share { object: u64, sharing: Sharing },
-    /// Sets [`Estate::trusts_names`].
+    /// Sets [`WarehouseHolds::trusts_names`].
     TrustNames { warehouse: u64, trusts: bool },
     /// Stores a finding of a running clean.
     Note { lease: Lease, note: Note },

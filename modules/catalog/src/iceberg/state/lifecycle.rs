@@ -11,7 +11,7 @@ use quorate_guest::{Context, WriteStore};
 use super::appends::{self, COUNTS};
 use super::changes::Event;
 use super::history::rows::NewCounts;
-use super::holds::ledger::{Ledger, Passage};
+use super::holds::ledger::{CommitChange, Ledger};
 use super::holds::{self, retired};
 use super::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, OWNERS, RECENT};
 use super::maintenance::settings::Settings;
@@ -21,7 +21,7 @@ use super::owners::{self, Holder, Owner, migration};
 use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
 use super::rules::portrait::DEPARTURES;
 use super::rules::structures::{self, STRUCTURES};
-use super::rules::{bequests, bindings, guards};
+use super::rules::{bindings, guards, inherited_bindings};
 use super::{history, moments};
 use crate::iceberg::format::metadata::Effects;
 use crate::iceberg::format::refusal::Refusal;
@@ -42,7 +42,7 @@ pub(crate) const PURGED_US: u64 = 90 * RECOVERABLE_US;
 pub struct AcceptedCommit<'a> {
     pub place: &'a Place,
     /// Its new record still has the history and the earlier locations of the old one.
-    pub passage: Passage<'a>,
+    pub commit_change: CommitChange<'a>,
     pub before: Option<&'a Definition>,
     pub after: &'a Definition,
     pub counts: &'a NewCounts,
@@ -70,8 +70,9 @@ pub fn committed(
     commit: AcceptedCommit<'_>,
     take_folders: impl FnOnce(&mut dyn WriteStore) -> Result<Vec<String>, Refusal>,
 ) -> Result<Object, Refusal> {
-    let AcceptedCommit { place, passage, before, after, counts, is_replaced, upkeep } = commit;
-    let Passage { old, new, summary, .. } = passage;
+    let AcceptedCommit { place, commit_change, before, after, counts, is_replaced, upkeep } =
+        commit;
+    let CommitChange { old, new, summary, .. } = commit_change;
     let (id, warehouse, now) = (new.id, place.warehouse.id, Stamp::of(context));
     if let Some(old) = old {
         assert!(old.id == id && old.version != new.version, "a commit outdates the version");
@@ -111,13 +112,13 @@ pub fn committed(
     // The holds read the expired snapshots before these leave the history.
     let around = Settings::of(store, &place.warehouse, &place.namespace);
     let settings = around.with(id, Cow::Borrowed(&after.properties));
-    let passage = Passage { new: &object, ..passage };
-    let ledger = Ledger::record(store, &settings, &passage);
+    let commit_change = CommitChange { new: &object, ..commit_change };
+    let ledger = Ledger::record(store, &settings, &commit_change);
     OBJECTS.put(store, &id, &object);
     if upkeep == Upkeep::Skipped {
         return Ok(object);
     }
-    retired::record(store, &settings, &ledger, &passage);
+    retired::record(store, &settings, &ledger, &commit_change);
     let (first, later) = summary.removed.split_at(summary.removed.len().min(REMOVED_MAX));
     history::remove(store, object.history.0, first, object.history.1);
     removal::expire(store, object.history, later);
@@ -241,7 +242,7 @@ pub fn recovered(
     DROPPED.delete(store, key);
     removal::cancel(store, old.id);
     arrive(store, to, new, definition);
-    bequests::take_back(store, to.warehouse.id, old.id);
+    inherited_bindings::take_back(store, to.warehouse.id, old.id);
     grants::relocate(store, old.securable(to.warehouse.id), new.securable(to.warehouse.id));
 }
 
@@ -324,7 +325,7 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     DEPARTURES.delete_prefix(store, &object.id);
     steering::CHECKED.delete(store, &object.id);
     RECENT.delete(store, &object.id);
-    bequests::BEQUESTS.delete(store, &object.id);
+    inherited_bindings::INHERITED_BINDINGS.delete(store, &object.id);
     COUNTS.delete(store, &object.id);
     bindings::forget(store, warehouse, object.id);
     grants::removal::begin(store, &object.securable(warehouse).content());

@@ -5,7 +5,7 @@
 //! 3. The [`edits`] run as the commands that a client would send one by one, and the branch begins
 //!    again at the merged state.
 //!
-//! A small merge is the one command [`Whole`]. A large merge has the record and the commands of a
+//! A small merge is the one command [`SmallMerge`]. A large merge has the record and the commands of a
 //! [large restore](super::restore::large), and a row in [`MERGES`].
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
@@ -39,7 +39,7 @@ versioned!(struct Merge { 1 = { warehouse, name, state, with_appends } });
 
 /// The command of a small merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Whole {
+pub struct SmallMerge {
     pub merge: Merge,
     /// The digest of the plan. Any change of a merged object in the lake gives another digest.
     pub plan: [u8; 16],
@@ -51,7 +51,7 @@ pub struct Whole {
     /// The generation of the cluster, for the positions.
     pub generation: u64,
 }
-versioned!(struct Whole { 1 = { merge, plan, edits, changed, warnings, generation } });
+versioned!(struct SmallMerge { 1 = { merge, plan, edits, changed, warnings, generation } });
 
 /// The commit of a document with the content of a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -97,13 +97,13 @@ codec!(struct Warning { on, object, rule, message });
 pub struct Edit {
     /// The words before the reason if it is refused.
     pub heading: String,
-    pub deed: Deed,
+    pub portable: PortableChange,
 }
-codec!(struct Edit { heading, deed });
+codec!(struct Edit { heading, portable });
 
 /// A change that does not depend on the ids and versions which those before it assign.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Deed {
+pub enum PortableChange {
     /// Runs a command as it is.
     Run(Action),
     /// Commits a document to the present version of its table or view.
@@ -119,7 +119,7 @@ pub enum Deed {
     /// Gives the rules the findings on the rows of the table that moves next.
     Inspected(Box<Findings>),
 }
-codec!(enum Deed {
+codec!(enum PortableChange {
     0 = Run(action),
     1 = Commit(swap),
     2 = Vacate(object),

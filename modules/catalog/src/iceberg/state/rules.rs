@@ -21,13 +21,13 @@ use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 
 mod append_only;
-pub(crate) mod bequests;
 pub mod bindings;
 mod columns;
 pub(crate) mod counts;
 pub(crate) mod expression;
 mod format;
 pub mod guards;
+pub(crate) mod inherited_bindings;
 pub(crate) mod json;
 pub(crate) mod judge;
 mod naming;

@@ -11,7 +11,7 @@ use super::history::notes::Note;
 use super::holds::ledger::Ledger;
 use super::holds::lives::{Ended, Saved};
 use super::holds::retired::Retired;
-use super::holds::{BackupHold, Estate};
+use super::holds::{BackupHold, WarehouseHolds};
 use super::maintenance::model::{NEVER, Order, Plan, Task};
 use super::maintenance::offers::Offer;
 use super::maintenance::reach::Rounds;
@@ -61,7 +61,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::WEBHOOKS => Redating::row::<Webhook>,
         tag::APPENDS => Redating::row::<Counts>,
         tag::BACKUPS => Redating::row::<BackupHold>,
-        tag::ESTATES => Redating::row::<Estate>,
+        tag::WAREHOUSE_HOLDS => Redating::row::<WarehouseHolds>,
         tag::LEDGERS => Redating::row::<Ledger>,
         tag::RETIRED => Redating::row::<Vec<Retired>>,
         tag::ENDED_LIVES => Redating::row::<Ended>,
@@ -106,7 +106,7 @@ dated! {
     lease::Lease: stepped_us;
     Publication: began_us;
     Plan: done_us;
-    Estate: take_overs;
+    WarehouseHolds: take_overs;
     Retired: used_us;
     Ended: time_us;
 }

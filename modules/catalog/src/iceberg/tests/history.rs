@@ -8,7 +8,7 @@ use super::client::{
 };
 use crate::Command;
 use crate::iceberg::state::command::Action;
-use crate::iceberg::state::history::notes::{BRANCHES, NOTES};
+use crate::iceberg::state::history::notes::{NOTES, TABLE_REFS};
 
 /// Returns the commit of the next snapshot. The counts are the added, removed and total ones.
 pub(super) fn write(id: i64, operation: &str, records: [u64; 3], positions: [u64; 3]) -> Value {
@@ -76,7 +76,7 @@ fn rows_that_delete_files_remove_are_counted_everywhere() {
     client.run_as_root(&["DROP TAG good ON CATALOG lake", "DROP TABLE lake.shop.orders"]);
     client.pass(2 * DAY_US);
     let store = &client.harness.store;
-    assert_eq!((NOTES.iter(store).count(), BRANCHES.iter(store).count()), (0, 0));
+    assert_eq!((NOTES.iter(store).count(), TABLE_REFS.iter(store).count()), (0, 0));
     client.check();
 }
 

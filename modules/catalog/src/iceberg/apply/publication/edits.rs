@@ -5,7 +5,7 @@ use crate::iceberg::format::refusal::Refusal;
 use crate::iceberg::state::command::{Action, Target};
 use crate::iceberg::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
 use crate::iceberg::state::model::Place;
-use crate::iceberg::state::publication::{Deed, Edit};
+use crate::iceberg::state::publication::{Edit, PortableChange};
 use crate::iceberg::state::removal::content;
 use crate::iceberg::state::webhooks::{next_change, parts};
 
@@ -15,9 +15,9 @@ pub enum Mode {
     /// One command has all of them, and tells of the whole in its next change.
     Whole,
     /// A publication tries them.
-    Trial,
+    Checked,
     /// A publication settles them. Privileges and rules have allowed them.
-    Tried,
+    Unchecked,
 }
 
 impl Change<'_> {
@@ -28,11 +28,11 @@ impl Change<'_> {
         edits: Vec<Edit>,
         mode: Mode,
     ) -> Result<(), Refusal> {
-        let hearing = self.hearing.get_mut();
-        (hearing.is_restore, hearing.is_exempt) = (!hearing.is_merge, mode == Mode::Tried);
+        let verdicts = self.verdicts.get_mut();
+        (verdicts.is_restore, verdicts.is_exempt) = (!verdicts.is_merge, mode == Mode::Unchecked);
         let first = parts::begin(self.store);
-        edits.into_iter().try_for_each(|Edit { heading, deed }| {
-            self.run_deed(warehouse, deed, mode)
+        edits.into_iter().try_for_each(|Edit { heading, portable }| {
+            self.run_deed(warehouse, portable, mode)
                 .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))
         })?;
         if mode == Mode::Whole {
@@ -42,16 +42,21 @@ impl Change<'_> {
         Ok(())
     }
 
-    fn run_deed(&mut self, warehouse: u64, deed: Deed, mode: Mode) -> Result<(), Refusal> {
-        let action = match deed {
-            Deed::Run(action) => action,
-            Deed::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
-            Deed::Compare(predecessor) => return self.hear_of_heir(&predecessor),
-            Deed::Inspected(findings) => {
-                self.hearing.get_mut().inspected = Some(*findings);
+    fn run_deed(
+        &mut self,
+        warehouse: u64,
+        portable: PortableChange,
+        mode: Mode,
+    ) -> Result<(), Refusal> {
+        let action = match portable {
+            PortableChange::Run(action) => action,
+            PortableChange::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
+            PortableChange::Compare(predecessor) => return self.hear_of_heir(&predecessor),
+            PortableChange::Inspected(findings) => {
+                self.verdicts.get_mut().inspected = Some(*findings);
                 return Ok(());
             }
-            Deed::Commit(mut swap) => {
+            PortableChange::Commit(mut swap) => {
                 if let Target::Existing { id, version } | Target::Replaced { id, version } =
                     &mut swap.target
                 {
@@ -59,11 +64,11 @@ impl Change<'_> {
                 }
                 Action::Commit(swap)
             }
-            Deed::Vacate(object) => {
+            PortableChange::Vacate(object) => {
                 OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
                 return Ok(());
             }
-            Deed::Enter { levels, mut action } => {
+            PortableChange::Enter { levels, mut action } => {
                 if let Action::Rename { namespace, .. }
                 | Action::Recover { to: (namespace, _), .. } = &mut action
                 {
@@ -73,7 +78,7 @@ impl Change<'_> {
                 action
             }
         };
-        if mode != Mode::Tried {
+        if mode != Mode::Unchecked {
             self.check_privileges(&action)?;
         }
         if mode == Mode::Whole {

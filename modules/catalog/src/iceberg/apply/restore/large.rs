@@ -37,7 +37,7 @@ pub fn run(
         Stage::Prepare { from, to, edits, tally } => {
             let (lock, publication, mut large) = change.large_at(number, from)?;
             let is_restore = !MERGES.contains(change.store, &number);
-            change.hearing.get_mut().judge.moment = is_restore.then_some(large.restore.at.lsn);
+            change.verdicts.get_mut().judge.moment = is_restore.then_some(large.restore.at.lsn);
             large.cursor = to;
             large.tally.add(tally);
             change.try_batch(&lock, Publication { work: large.pack(), ..publication }, edits)
@@ -84,7 +84,7 @@ impl Change<'_> {
             let of_merge = "Access denied; a merge of so many objects stops other writers, so you \
                             need ALTER on the catalog, or on a database with all of them. Ask an \
                             administrator, or merge more often";
-            let message = if self.hearing.get_mut().is_merge { of_merge } else { message };
+            let message = if self.verdicts.get_mut().is_merge { of_merge } else { message };
             return Err(Refusal::new(Reason::Denied, message));
         }
         let ending = Ending::Restore { number };

@@ -7,7 +7,7 @@ use crate::iceberg::state::holds::ledger::Ledger;
 use crate::iceberg::state::holds::lives::{self, Ended, Saved};
 use crate::iceberg::state::holds::retired::Retired;
 use crate::iceberg::state::holds::sharing::Sharing;
-use crate::iceberg::state::holds::{BackupHold, Estate};
+use crate::iceberg::state::holds::{BackupHold, WarehouseHolds};
 use crate::iceberg::state::keys::{OWNERS, SNAPSHOTS, WAREHOUSES};
 use crate::iceberg::state::model::Warehouse;
 use crate::iceberg::state::moments::TAG_ORDER;
@@ -26,8 +26,8 @@ impl Check<'_> {
             tag::BACKUPS => {
                 decoded_key::<u64>(key).and(decoded::<BackupHold>(value)).map(|_| true)?
             }
-            tag::ESTATES => {
-                decoded::<Estate>(value)?;
+            tag::WAREHOUSE_HOLDS => {
+                decoded::<WarehouseHolds>(value)?;
                 self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&decoded_key(key)?))?.is_some()
             }
             // Jobs remove the lives of a dropped warehouse.

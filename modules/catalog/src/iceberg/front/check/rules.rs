@@ -23,7 +23,7 @@ impl Check<'_> {
             tag::BINDINGS => self.binding(&decoded_key(&stored[1..])?, &decoded(value)?),
             tag::BINDING_PLACES => self.audit.index_key(&BY_PLACE, &BINDINGS, stored),
             tag::BINDING_RULES => self.audit.index_key(&BY_RULE, &BINDINGS, stored),
-            tag::BEQUESTS => {
+            tag::INHERITED_BINDINGS => {
                 let (id, _): (u64, Vec<String>) = (decoded_key(&stored[1..])?, decoded(value)?);
                 ensure(self.properties(id)?.is_some(), || {
                     format!("the unknown id {id} is or has an heir")

@@ -163,7 +163,7 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
             Hold::TakeOver { time_us } => ("TAKE-OVER", here, none, time_us),
             Hold::Pause { since_us } => ("PAUSE", here, none, since_us),
             Hold::Document(document) | Hold::Displaced(document) => ("DOCUMENT", document, none, 0),
-            Hold::Fork { base, first, time_us } => {
+            Hold::TakeOverBase { base, first, time_us } => {
                 ("FORK", base, format!("{uuid} {}", first.unwrap_or_default()), time_us)
             }
             // A clean learns this from the state of the folders.
@@ -280,7 +280,7 @@ fn told(hold: Hold, now_us: u64) -> Option<Told> {
         }
         Hold::Gc => ("GC", None, [None; 2], GC),
         // These keep nothing, or are parts of a hold of the whole catalog.
-        Hold::Pause { .. } | Hold::Document(_) | Hold::Fork { .. } => return None,
+        Hold::Pause { .. } | Hold::Document(_) | Hold::TakeOverBase { .. } => return None,
         Hold::Life(_) | Hold::Ended { .. } | Hold::LaterLives { .. } => return None,
         Hold::Registered(_) | Hold::Retired { .. } | Hold::Folder { .. } => return None,
     };

@@ -11,7 +11,7 @@ use crate::iceberg::prepare::merge::Merger;
 use crate::iceberg::prepare::merge::batch::{Batch, Ready};
 use crate::iceberg::state::branches;
 use crate::iceberg::state::merge::plan::{Plan, Step};
-use crate::iceberg::state::merge::{Whole, check_right};
+use crate::iceberg::state::merge::{SmallMerge, check_right};
 use crate::iceberg::state::publication::Lock;
 use crate::iceberg::state::restore::answer::with_warnings;
 use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
@@ -35,7 +35,7 @@ const LAKE_PAGES_MAX: usize = 8;
 ///
 /// # Errors
 /// Fails while a publication is settled.
-pub fn evaluate(merger: &Merger<'_>) -> Result<Evaluation<Whole>, Refusal> {
+pub fn evaluate(merger: &Merger<'_>) -> Result<Evaluation<SmallMerge>, Refusal> {
     let (&Merger { scope, branch, .. }, access) = (merger, &merger.scope.access());
     if let Some(lock) =
         Lock::within(scope.store, branch.warehouse).filter(|it| it.visible.is_some())

@@ -10,7 +10,7 @@ use quorate_guest::{
 
 use crate::iceberg::format::metadata::annex::{REFS_BYTES_MAX, RefList};
 use crate::iceberg::state::branches::Branched;
-use crate::iceberg::state::history::notes::{BRANCHES, NOTES, noted_from};
+use crate::iceberg::state::history::notes::{NOTES, TABLE_REFS, noted_from};
 use crate::iceberg::state::keys::{HISTORY, RECENT, SNAPSHOTS};
 use crate::iceberg::state::model::{Commit, Object};
 use crate::iceberg::state::moments::{Past, refs_at};
@@ -130,7 +130,7 @@ impl<'a> Subject<'a> {
     fn refs(&self) -> Option<RefList> {
         let (history, snapshots) = self.table.history;
         let earlier = self.past.and_then(|past| refs_at(past, self.table)).map(RefList::of_moment);
-        let list = earlier.or_else(|| Some(BRANCHES.get(self.store, &history)?.list));
+        let list = earlier.or_else(|| Some(TABLE_REFS.get(self.store, &history)?.list));
         list.or((snapshots == 0).then(RefList::default))
     }
 

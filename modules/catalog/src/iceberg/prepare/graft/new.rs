@@ -1,6 +1,6 @@
 //! The first document in the lake of a table or view that a branch has created.
 
-use super::{Graft, Scion, Stop};
+use super::{Graft, MergedTable, Stop};
 use crate::iceberg::format::folders::empty_folders;
 use crate::iceberg::format::metadata::graft::kept_guards;
 use crate::iceberg::format::metadata::properties::{GC, PATHS, is_guard};
@@ -26,13 +26,17 @@ impl Scope<'_> {
         graft: &Graft<'_>,
         (place, replaced): (&Place, Option<&Object>),
         random: &mut Random,
-    ) -> Result<Scion, Stop> {
+    ) -> Result<MergedTable, Stop> {
         let fork = graft.fork;
         self.need_documents(&[fork])?;
         let json = self.content(fork)?;
         let mut new = Metadata::parse(fork.kind, &json).map_err(|why| damaged(fork, &why))?;
-        let (mut scion, mut findings) = (Scion::default(), Findings::default());
-        scion.warnings.extend(self.set_guards(fork.kind, (place, replaced), new.properties_mut()));
+        let (mut merged_table, mut findings) = (MergedTable::default(), Findings::default());
+        merged_table.warnings.extend(self.set_guards(
+            fork.kind,
+            (place, replaced),
+            new.properties_mut(),
+        ));
         let location = self.new_location(place, None, &fork.name, random)?;
         match &mut new {
             Metadata::View(view) => view.location = location,
@@ -40,15 +44,15 @@ impl Scope<'_> {
                 *table = table.transplanted(graft.donor(), self.now_ms())?;
                 // The manifests are in the location on the branch.
                 let change = RowChange::creating(place, table, 1);
-                scion.warnings.extend(self.check_files(graft, &change)?);
+                merged_table.warnings.extend(self.check_files(graft, &change)?);
                 findings = self.check_rows(&change)?;
                 table.location = location;
-                scion.documents = empty_folders(&table.location);
+                merged_table.documents = empty_folders(&table.location);
             }
         }
         let mut next = created(self, place, fork.name.clone(), &new, Cause::Restore, random)?;
         self.attach_counts(graft, &findings, &mut next.swap);
-        Ok(scion.with(next, Effects { origin: Origin::Assigned, ..Effects::default() }))
+        Ok(merged_table.with(next, Effects { origin: Origin::Assigned, ..Effects::default() }))
     }
 
     /// Exchanges the guards of the branch for those that the object would have in the lake. Returns

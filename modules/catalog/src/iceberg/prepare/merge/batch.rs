@@ -9,14 +9,14 @@ use super::Merger;
 use crate::iceberg::apply::merge::rehearse;
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::graft::{Graft, Grafted, Onto, Scion};
+use crate::iceberg::prepare::graft::{Graft, Grafted, MergedTable, Onto};
 use crate::iceberg::prepare::restore::batch::SNAPSHOTS_MAX;
 use crate::iceberg::prepare::rows::shelf::READS_MAX;
 use crate::iceberg::prepare::{Documents, Scope};
 use crate::iceberg::state::keys::{self, RECENT};
 use crate::iceberg::state::merge::edits;
 use crate::iceberg::state::merge::plan::{Item, Step, Subject};
-use crate::iceberg::state::publication::{Deed, Edit};
+use crate::iceberg::state::publication::{Edit, PortableChange};
 use crate::iceberg::state::restore::plan::parts::Pass;
 use crate::shared::draft::Draft;
 
@@ -115,8 +115,12 @@ impl Merger<'_> {
         load.tables += usize::from(!matches!(inspected, None | Some(Ok(None))));
         match inspected.transpose() {
             Ok(inspected) => {
-                let deed = inspected.flatten().map(|it| Deed::Inspected(Box::new(it.findings)));
-                edits.splice(0..0, deed.map(|deed| Edit { heading: step.heading(), deed }));
+                let portable =
+                    inspected.flatten().map(|it| PortableChange::Inspected(Box::new(it.findings)));
+                edits.splice(
+                    0..0,
+                    portable.map(|portable| Edit { heading: step.heading(), portable }),
+                );
                 Ok(Ready { edits, ..Ready::default() })
             }
             Err(Halt::Read(wanted)) => load.read(scope, wanted),
@@ -159,8 +163,8 @@ impl Merger<'_> {
                 Err(Refusal::new(Reason::Conflict, message))
             }
             Grafted::Read(wanted) => load.read(scope, wanted),
-            Grafted::Ready(scion) => {
-                let Scion { swap, documents, parts, warnings } = *scion;
+            Grafted::Ready(merged_table) => {
+                let MergedTable { swap, documents, parts, warnings } = *merged_table;
                 load.writes += documents.len();
                 fits(load.writes <= DOCUMENTS_MAX)?;
                 Ok(Ready { edits: edits::of(step, swap), documents, parts, warnings })

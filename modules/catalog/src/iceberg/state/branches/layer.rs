@@ -46,7 +46,7 @@ impl Source {
             | tag::OWNERS
             | tag::FOLDER_OWNERS
             | tag::SNAPSHOT_NOTES
-            | tag::BRANCHES => Self::Inherited,
+            | tag::TABLE_REFS => Self::Inherited,
             tag::DROPPED
             | tag::STAGED
             | tag::RECENT

@@ -9,7 +9,7 @@ use crate::iceberg::format::metadata::annex::RefList;
 use crate::iceberg::format::metadata::stayed::Stayed;
 use crate::iceberg::format::metadata::{Column, Extent, Summary, columns};
 use crate::iceberg::state::history::find;
-use crate::iceberg::state::history::notes::BRANCHES;
+use crate::iceberg::state::history::notes::TABLE_REFS;
 use crate::iceberg::state::history::rows::{self, NewCounts};
 use crate::iceberg::state::model::{Definition, Object};
 
@@ -60,7 +60,7 @@ impl Details {
             details.compare_columns(&definition.columns, new, &summary.renamed);
         }
         if let Some(new) = summary.annex().refs.filter(|new| !new.is_too_long) {
-            let old = BRANCHES.get(store, &history).map(|found| found.list);
+            let old = TABLE_REFS.get(store, &history).map(|found| found.list);
             let old = old.or((snapshots == 0).then(RefList::default));
             if let Some(old) = old.filter(|old| !old.is_too_long) {
                 details.compare_refs(old, new);

@@ -17,7 +17,7 @@ use crate::shared::keys::tag;
 /// The notes on snapshots. A note ends with its snapshot.
 pub const NOTES: Table<(u64, i64), Note> = Table::new(tag::SNAPSHOT_NOTES);
 /// The branches and tags of histories. A history that only earlier releases wrote has no row.
-pub const BRANCHES: Table<u64, Branches> = Table::new(tag::BRANCHES);
+pub const TABLE_REFS: Table<u64, Branches> = Table::new(tag::TABLE_REFS);
 
 /// The facts in which a snapshot differs from a plain append to `main`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -43,7 +43,7 @@ versioned!(struct Branches { 1 = { list, noted_from } });
 
 /// Returns [`Branches::noted_from`] of a table.
 pub fn noted_from(store: &dyn ReadStore, table: &Object) -> u64 {
-    BRANCHES.get(store, &table.history.0).map_or(u64::MAX, |found| found.noted_from)
+    TABLE_REFS.get(store, &table.history.0).map_or(u64::MAX, |found| found.noted_from)
 }
 
 /// Returns whether two heads are the same snapshot, or differ only by compactions. The snapshots
@@ -68,9 +68,9 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
     let (Annex { mut times, refs, .. }, (history, end)) = (summary.annex(), table.history);
     if let Some(list) = refs {
         let added = summary.added.len();
-        let old = BRANCHES.get(store, &history).filter(|_| added <= DESCRIBED_MAX);
+        let old = TABLE_REFS.get(store, &history).filter(|_| added <= DESCRIBED_MAX);
         let noted_from = old.map_or(end - added.min(DESCRIBED_MAX) as u64, |old| old.noted_from);
-        BRANCHES.put(store, &history, &Branches { list, noted_from });
+        TABLE_REFS.put(store, &history, &Branches { list, noted_from });
     }
     let stamped = |times: Option<Vec<i64>>| {
         times.into_iter().flatten().map(|time_ms| (table.changed.lsn, time_ms))

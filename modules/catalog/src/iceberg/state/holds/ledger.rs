@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_guest::{ReadStore, Table, WriteStore, clock, codec, versioned};
 
 use super::former::Former;
-use super::{ESTATES, Observed};
+use super::{Observed, WAREHOUSE_HOLDS};
 use crate::iceberg::format::metadata::{Summary, snapshots_of};
 use crate::iceberg::state::history::{self, USED};
 use crate::iceberg::state::keys::SNAPSHOTS;
@@ -37,7 +37,7 @@ pub struct Ledger {
     /// The streaming writers, in the order of their last commits.
     pub writers: Vec<StreamingWriter>,
     /// The places at which the histories of two clusters may part, by the LSNs of the take-overs.
-    pub forks: BTreeMap<u64, Fork>,
+    pub forks: BTreeMap<u64, TakeOverBase>,
     /// The facts from before the table was last dropped.
     pub(super) former: Former,
 }
@@ -61,7 +61,7 @@ codec!(struct StreamingWriter { name, snapshot, last_us, pending_us, resumed_us 
 
 /// The last document of a table that this cluster and the earlier owner of the warehouse share.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Fork {
+pub struct TakeOverBase {
     /// The time of the take-over.
     pub time_us: u64,
     /// That document.
@@ -73,10 +73,10 @@ pub struct Fork {
     /// The documents with commits of this cluster that registrations have replaced.
     pub displaced: Vec<String>,
 }
-codec!(struct Fork { time_us, base, first, registered, displaced });
+codec!(struct TakeOverBase { time_us, base, first, registered, displaced });
 
 /// A commit to a table or view.
-pub struct Passage<'a> {
+pub struct CommitChange<'a> {
     /// The record before the commit, unless that creates it.
     pub old: Option<&'a Object>,
     /// The record after it. Its history has the new snapshots, and still the removed ones.
@@ -103,11 +103,15 @@ impl Ledger {
 
     /// Begins and ends forks. `object` is the record after the last commit that the ledger knows.
     fn follow_take_overs(&mut self, store: &dyn ReadStore, warehouse: u64, object: &Object) {
-        let take_overs = ESTATES.get(store, &warehouse).unwrap_or_default().take_overs;
+        let take_overs = WAREHOUSE_HOLDS.get(store, &warehouse).unwrap_or_default().take_overs;
         self.forks.retain(|lsn, _| take_overs.iter().any(|one| one.lsn == *lsn));
         for at in take_overs {
             let (time_us, base) = (at.time_us, object.metadata.location.clone());
-            self.forks.entry(at.lsn).or_insert(Fork { time_us, base, ..Fork::default() });
+            self.forks.entry(at.lsn).or_insert(TakeOverBase {
+                time_us,
+                base,
+                ..TakeOverBase::default()
+            });
         }
     }
 
@@ -124,16 +128,24 @@ impl Ledger {
     }
 
     /// Returns the last use of any of the snapshots that a commit removes.
-    pub fn last_use_us(&self, store: &dyn ReadStore, passage: &Passage<'_>) -> Option<u64> {
-        let (new, removed) = (passage.new, &passage.summary.removed);
-        if passage.old?.history.0 != new.history.0 || removed.len() > STAMPS_MAX {
+    pub fn last_use_us(
+        &self,
+        store: &dyn ReadStore,
+        commit_change: &CommitChange<'_>,
+    ) -> Option<u64> {
+        let (new, removed) = (commit_change.new, &commit_change.summary.removed);
+        if commit_change.old?.history.0 != new.history.0 || removed.len() > STAMPS_MAX {
             return Some(new.changed.time_us);
         }
         removed.iter().map(|id| self.used_us(*id, USED.get(store, &(new.history.0, *id)))).max()
     }
 
     /// Takes in a commit, and returns the ledger after it.
-    pub fn record(store: &mut dyn WriteStore, settings: &Settings<'_>, at: &Passage<'_>) -> Self {
+    pub fn record(
+        store: &mut dyn WriteStore,
+        settings: &Settings<'_>,
+        at: &CommitChange<'_>,
+    ) -> Self {
         let stored = LEDGERS.get(store, &at.new.id);
         let mut ledger =
             stored.clone().unwrap_or_else(|| Self::of(store, at.old.unwrap_or(at.new)));
@@ -151,7 +163,7 @@ impl Ledger {
         ledger
     }
 
-    fn leave_heads(&mut self, store: &mut dyn WriteStore, old: &Object, at: &Passage<'_>) {
+    fn leave_heads(&mut self, store: &mut dyn WriteStore, old: &Object, at: &CommitChange<'_>) {
         let Object { current, history: (history, count), changed, .. } = *at.new;
         // The current one of a view is a version.
         if count == 0 {
@@ -189,7 +201,12 @@ impl Ledger {
         }
     }
 
-    fn follow_writers(&mut self, store: &dyn ReadStore, settings: &Settings<'_>, at: &Passage<'_>) {
+    fn follow_writers(
+        &mut self,
+        store: &dyn ReadStore,
+        settings: &Settings<'_>,
+        at: &CommitChange<'_>,
+    ) {
         let now_us = at.new.changed.time_us;
         for (snapshot, name) in at.seen.writers.iter().cloned() {
             let Some(added) = at.summary.added.iter().find(|one| one.id == snapshot) else {
@@ -222,7 +239,7 @@ impl Ledger {
         });
     }
 
-    fn continue_forks(&mut self, at: &Passage<'_>) {
+    fn continue_forks(&mut self, at: &CommitChange<'_>) {
         let (old, new) = (&at.old.unwrap_or(at.new).metadata.location, &at.new.metadata.location);
         for fork in self.forks.values_mut() {
             if !at.is_registered && fork.registered.is_empty() {
@@ -254,7 +271,7 @@ impl StreamingWriter {
         self.last_us.saturating_add(settings.pause_us())
     }
 
-    /// Returns whether only merges came after its last snapshot.
+    /// Returns whether only compactions came after its last snapshot.
     pub fn is_last(&self, store: &dyn ReadStore, table: &Object) -> bool {
         let before_merge = |id: &i64| {
             let found = history::find(store, table.history.0, *id)?.snapshot;

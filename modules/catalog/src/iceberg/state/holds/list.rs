@@ -9,7 +9,7 @@ use super::ledger::Ledger;
 use super::lives::{self, Ended, Life, SAVED};
 use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
-use super::{BACKUP_MOMENT, BACKUPS, ESTATES, UNREGISTERED};
+use super::{BACKUP_MOMENT, BACKUPS, UNREGISTERED, WAREHOUSE_HOLDS};
 use crate::iceberg::format::folders::{is_in, resolve};
 use crate::iceberg::format::metadata::properties::may_delete_files;
 use crate::iceberg::state::branches;
@@ -46,7 +46,7 @@ pub enum Hold {
     /// A registration after a take-over has replaced this document, which has commits of its own.
     Displaced(String),
     /// The documents that continue `base` up to a take-over are commits that the catalog lacks.
-    Fork { base: String, first: Option<String>, time_us: u64 },
+    TakeOverBase { base: String, first: Option<String>, time_us: u64 },
     /// A client has brought back the commits up to this document, after the last fork in the list.
     Registered(String),
     /// The files of removed snapshots stay until they are old enough.
@@ -109,7 +109,7 @@ pub fn of(store: &dyn ReadStore, now_us: u64, id: u64) -> Option<Holding> {
 fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Vec<Hold> {
     let now_us = clock::age_us(store, now_us);
     let mut holds = vec![pause(now_us, &Settings::of_catalog(warehouse))];
-    let take_overs = ESTATES.get(store, &warehouse.id).unwrap_or_default().take_overs;
+    let take_overs = WAREHOUSE_HOLDS.get(store, &warehouse.id).unwrap_or_default().take_overs;
     holds.extend(take_overs.iter().map(|at| Hold::TakeOver { time_us: at.time_us }));
     let journal = JOURNALS.get(store, &warehouse.id).filter(|journal| journal.retention_us > 0);
     holds.extend(journal.map(|journal| Hold::Retention { since_us: journal.earliest_us(now_us) }));
@@ -165,7 +165,11 @@ pub fn of_object(
         }
         // A registration before the take-over may have brought it, with the lost commits.
         holds.extend((fork.base != *last).then(|| Hold::Document(fork.base.clone())));
-        holds.push(Hold::Fork { base: fork.base, first: fork.first, time_us: fork.time_us });
+        holds.push(Hold::TakeOverBase {
+            base: fork.base,
+            first: fork.first,
+            time_us: fork.time_us,
+        });
         holds.extend(fork.registered.into_iter().map(Hold::Registered));
     }
     let purged = is_purged.then(|| Retired { document: last.clone(), used_us: 0 });

@@ -33,8 +33,9 @@ const LISTED_MAX: usize = 2000;
 pub struct Life {
     /// The name of its folders.
     pub name: String,
-    /// A write may span a merge. So the life may name the files that earlier lives of its branch
-    /// got from this time on.
+    /// An engine writes files at 10:00, the branch is merged at 10:01, and the engine commits at
+    /// 10:02. The new life then names files in the folder of the old life. Files that earlier lives
+    /// got from this time on may be named in this way.
     pub earlier_us: u64,
 }
 codec!(struct Life { name, earlier_us });

@@ -5,7 +5,7 @@
 
 use quorate_guest::{ReadStore, Table, WriteStore, clock, versioned};
 
-use super::ledger::{Ledger, Passage};
+use super::ledger::{CommitChange, Ledger};
 use super::sharing::{self, Sharing};
 use crate::iceberg::state::keys::OWNERS;
 use crate::iceberg::state::maintenance::settings::Settings;
@@ -36,7 +36,7 @@ pub fn record(
     store: &mut dyn WriteStore,
     settings: &Settings<'_>,
     ledger: &Ledger,
-    at: &Passage<'_>,
+    at: &CommitChange<'_>,
 ) {
     let Some((old, used_us)) = at.old.zip(ledger.last_use_us(store, at)) else { return };
     let before_us = match needs_proof(store, old.id, ledger) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{ReadStore, Table, codec};
 
-use super::ESTATES;
+use super::WAREHOUSE_HOLDS;
 use crate::iceberg::format::folders::is_in;
 use crate::iceberg::format::metadata::{Effects, Origin};
 use crate::iceberg::state::keys::OWNERS;
@@ -45,7 +45,7 @@ pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Fold
     let earlier = |folder: &Folder| {
         let is_around = |one: &&Folder| one.url == folder.url || is_in(&folder.url, &one.url);
         let is_own = owner.folders.iter().filter(is_around).any(has_random_name)
-            && ESTATES.get(store, &owner.warehouse).is_some_and(|estate| estate.trusts_names);
+            && WAREHOUSE_HOLDS.get(store, &owner.warehouse).is_some_and(|held| held.trusts_names);
         if is_own { Sharing::Own } else { Sharing::Shared }
     };
     let sharing = |one: &Folder| stored.get(&one.url).copied().unwrap_or_else(|| earlier(one));

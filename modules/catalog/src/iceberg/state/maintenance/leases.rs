@@ -43,7 +43,7 @@ pub fn paused() -> Refusal {
     Refusal::new(Reason::Argument, "Maintenance is paused. RESUME MAINTENANCE lets tasks run again")
 }
 
-/// Checks that a kind of work may run. After a leap of the time, only merges may.
+/// Checks that a kind of work may run. After a leap of the time, only compactions may.
 pub(crate) fn check_running(store: &dyn ReadStore, work: Work) -> Result<(), Refusal> {
     if control(store).is_paused {
         return Err(paused());

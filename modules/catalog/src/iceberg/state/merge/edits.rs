@@ -3,7 +3,7 @@
 use super::Merged;
 use super::plan::{Item, Step, Subject};
 use crate::iceberg::state::command::{Action, Named, Swap};
-use crate::iceberg::state::publication::{Deed, Edit};
+use crate::iceberg::state::publication::{Edit, PortableChange};
 use crate::iceberg::state::restore::edits::of_database;
 use crate::iceberg::state::restore::plan::Placed;
 use crate::iceberg::state::restore::plan::parts::Pass;
@@ -11,18 +11,18 @@ use crate::iceberg::state::restore::plan::parts::Pass;
 /// Returns the changes of a step. `swap` has the new document, if the step commits one.
 pub fn of(step: &Step, swap: Option<Swap>) -> Vec<Edit> {
     let deeds = match &step.subject {
-        Subject::Database(it) => [of_database(it.on.catalog, it).map(|edit| edit.deed), None],
+        Subject::Database(it) => [of_database(it.on.catalog, it).map(|edit| edit.portable), None],
         Subject::Object(item) => [swap.map(|swap| commit(item, swap)), naming(item, step.at.pass)],
     };
     let heir = step.item().filter(|_| step.at.pass == Pass::Arrivals);
     let predecessor = heir.and_then(|item| Some(Box::new(item.predecessor.clone()?.object)));
-    let deeds = deeds.into_iter().flatten().chain(predecessor.map(Deed::Compare));
-    deeds.map(|deed| Edit { heading: step.heading(), deed }).collect()
+    let deeds = deeds.into_iter().flatten().chain(predecessor.map(PortableChange::Compare));
+    deeds.map(|portable| Edit { heading: step.heading(), portable }).collect()
 }
 
-fn commit(item: &Item, swap: Swap) -> Deed {
+fn commit(item: &Item, swap: Swap) -> PortableChange {
     let predecessor = item.predecessor.as_ref().filter(|_| item.base.is_none());
-    Deed::Merge(Box::new(Merged {
+    PortableChange::Merge(Box::new(Merged {
         swap,
         levels: item.placed().levels.clone(),
         folders: item.folders.clone(),
@@ -31,16 +31,18 @@ fn commit(item: &Item, swap: Swap) -> Deed {
 }
 
 /// Returns the change with which an object of the lake leaves its name, or takes the new one.
-fn naming(item: &Item, pass: Pass) -> Option<Deed> {
+fn naming(item: &Item, pass: Pass) -> Option<PortableChange> {
     let now = &item.lake.as_ref().filter(|_| item.leaves())?.object;
     let object = Named { id: now.id, namespace: now.namespace, name: now.name.clone() };
     match (pass, &item.fork) {
-        (Pass::InPlace, None) => Some(Deed::Run(Action::Drop { object, purge: item.purge })),
-        (Pass::InPlace, Some(_)) => Some(Deed::Vacate(object)),
+        (Pass::InPlace, None) => {
+            Some(PortableChange::Run(Action::Drop { object, purge: item.purge }))
+        }
+        (Pass::InPlace, Some(_)) => Some(PortableChange::Vacate(object)),
         (Pass::Arrivals, Some(Placed { object: new, levels })) => {
             let action =
                 Action::Rename { object, namespace: new.namespace, name: new.name.clone() };
-            Some(Deed::Enter { levels: levels.clone(), action })
+            Some(PortableChange::Enter { levels: levels.clone(), action })
         }
         _ => None,
     }

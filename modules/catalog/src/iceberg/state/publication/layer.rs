@@ -35,10 +35,10 @@ pub fn is_layered(key: &[u8]) -> bool {
             | tag::HELD
             | tag::SWITCHES
             | tag::BINDINGS..=tag::GUARDS
-            | tag::BEQUESTS
+            | tag::INHERITED_BINDINGS
             | tag::STRUCTURES
             | tag::CHECKED
-            | tag::TENURES..=tag::BRANCHES
+            | tag::TENURES..=tag::TABLE_REFS
     )
 }
 

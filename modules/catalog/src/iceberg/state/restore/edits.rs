@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::plan::{Database, Item, Placed, Plan};
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::state::command::{Action, Named, Swap};
-use crate::iceberg::state::publication::{Deed, Edit};
+use crate::iceberg::state::publication::{Edit, PortableChange};
 
 /// Returns all changes, in an order in which each finds its name and its folder free.
 pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<Edit> {
@@ -36,16 +36,16 @@ pub fn of_database(warehouse: u64, database: &Database) -> Option<Edit> {
             Action::SetProperties { namespace: now.id, set, remove }
         }
     };
-    database.differs().then_some(Edit { heading, deed: Deed::Run(action) })
+    database.differs().then_some(Edit { heading, portable: PortableChange::Run(action) })
 }
 
 /// Returns the changes of an object under its present name, which it gives up if it must.
 pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<Edit> {
     let leaves = match item.then {
-        None => Some(Deed::Run(Action::Drop { object: named(item), purge: false })),
-        Some(_) => item.is_renamed().then(|| Deed::Vacate(named(item))),
+        None => Some(PortableChange::Run(Action::Drop { object: named(item), purge: false })),
+        Some(_) => item.is_renamed().then(|| PortableChange::Vacate(named(item))),
     };
-    headed(item, [swap.map(Box::new).map(Deed::Commit), leaves])
+    headed(item, [swap.map(Box::new).map(PortableChange::Commit), leaves])
 }
 
 /// Returns the changes that give an object the name of the moment, and a dropped one its content.
@@ -58,13 +58,13 @@ pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<Edit> {
             true => Action::Recover { id: item.id(), warehouse, from, to: (namespace, name) },
             false => Action::Rename { object: named(item), namespace, name },
         };
-        Deed::Enter { levels: levels.clone(), action }
+        PortableChange::Enter { levels: levels.clone(), action }
     });
-    headed(item, [enters, swap.map(Box::new).map(Deed::Commit)])
+    headed(item, [enters, swap.map(Box::new).map(PortableChange::Commit)])
 }
 
-fn headed(item: &Item, deeds: [Option<Deed>; 2]) -> Vec<Edit> {
-    deeds.into_iter().flatten().map(|deed| Edit { heading: item.heading(), deed }).collect()
+fn headed(item: &Item, deeds: [Option<PortableChange>; 2]) -> Vec<Edit> {
+    deeds.into_iter().flatten().map(|portable| Edit { heading: item.heading(), portable }).collect()
 }
 
 fn named(Item { now: Placed { object, .. }, .. }: &Item) -> Named {

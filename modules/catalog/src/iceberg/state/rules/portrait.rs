@@ -17,7 +17,7 @@ use crate::iceberg::format::metadata::structure::Structure;
 use crate::iceberg::format::metadata::{Column, Effects, Extent, Schema, Summary};
 use crate::iceberg::format::rows::condition::{Term, parse};
 use crate::iceberg::format::rows::short;
-use crate::iceberg::state::history::notes::BRANCHES;
+use crate::iceberg::state::history::notes::TABLE_REFS;
 use crate::iceberg::state::keys::DEFINITIONS;
 use crate::iceberg::state::model::{Definition, Kind, Object};
 use crate::shared::keys::tag;
@@ -47,7 +47,7 @@ impl Portrait {
         Self {
             definition: DEFINITIONS.get(store, &object.id).unwrap_or_default(),
             structure: STRUCTURES.get(store, &object.id).unwrap_or_default(),
-            refs: BRANCHES.get(store, &object.history.0).unwrap_or_default().list,
+            refs: TABLE_REFS.get(store, &object.history.0).unwrap_or_default().list,
             totals: json::totals_of(store, &object).to_vec(),
             object,
         }

@@ -11,7 +11,7 @@ use crate::iceberg::state::model::Pointer;
 use crate::iceberg::state::publication::layer::{self, LAYERS};
 use crate::iceberg::state::publication::lease::{Covers, LEASES, Lease, Sequel};
 use crate::iceberg::state::publication::{
-    BATCHES, Batch, Deed, Edit, LOCKS, Lock, PUBLICATIONS, Publication, Warning,
+    BATCHES, Batch, Edit, LOCKS, Lock, PUBLICATIONS, PortableChange, Publication, Warning,
 };
 use crate::iceberg::state::restore::ending::Ending;
 use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, Tally};
@@ -59,7 +59,7 @@ fn a_publication_is_stored_in_these_bytes() {
     assert_golden(&publication, b"\x01\x02\x01u\x01\x03\x04\x01t\x06\x05\x01\x01w\x00\x01\xc8");
 
     let action = Action::DropNamespace { namespace: 6 };
-    let edits = vec![Edit { heading: "h".into(), deed: Deed::Run(action.clone()) }];
+    let edits = vec![Edit { heading: "h".into(), portable: PortableChange::Run(action.clone()) }];
     let (on, [object, rule, message]) = (Securable::catalog(5), ["o", "r", "m"].map(String::from));
     let batch = Batch { edits, first_id: 7, warnings: vec![Warning { on, object, rule, message }] };
     let bytes = [&b"\x01\x01\x01h\x00\x04\x06\x07\x01"[..], &on.pack(), b"\x01o\x01r\x01m"];
@@ -71,10 +71,13 @@ fn a_publication_is_stored_in_these_bytes() {
         location: "l".into(),
         summary: Summary::default(),
     };
-    assert_golden(&Deed::Commit(swap.clone().into()), &[vec![1], swap.pack()].concat());
+    assert_golden(&PortableChange::Commit(swap.clone().into()), &[vec![1], swap.pack()].concat());
     let named = Named { id: 3, namespace: 4, name: "t".into() };
-    assert_golden(&Deed::Vacate(named), b"\x02\x03\x04\x01t");
-    assert_golden(&Deed::Enter { levels: vec!["d".into()], action }, b"\x03\x01\x01d\x04\x06");
+    assert_golden(&PortableChange::Vacate(named), b"\x02\x03\x04\x01t");
+    assert_golden(
+        &PortableChange::Enter { levels: vec!["d".into()], action },
+        b"\x03\x01\x01d\x04\x06",
+    );
 
     assert_eq!(LOCKS.stored_key(&0), b"\x8c\0");
     assert_eq!(PUBLICATIONS.stored_key(&4), b"\x8d\0\0\0\0\0\0\0\x04");

@@ -6,9 +6,9 @@ use quorate_guest::testing::assert_golden;
 use crate::AnyCommand;
 use crate::iceberg::format::metadata::Summary;
 use crate::iceberg::state::command::{Swap, Target};
-use crate::iceberg::state::merge::{Merge, Merged, Whole};
+use crate::iceberg::state::merge::{Merge, Merged, SmallMerge};
 use crate::iceberg::state::model::Pointer;
-use crate::iceberg::state::publication::Deed;
+use crate::iceberg::state::publication::PortableChange;
 use crate::iceberg::state::restore::large::Stage;
 
 #[test]
@@ -18,7 +18,8 @@ fn a_merge_is_logged_and_stored_in_these_bytes() {
     let begin = Stage::BeginMerge { merge: merge.clone(), levels: vec!["d".into()] };
     assert_golden(&begin, &[b"\x05", row, b"\x01\x01d"].concat());
     let warnings = (vec!["w".into()], 6);
-    let whole = Whole { merge, plan: [9; 16], edits: vec![], changed: 5, warnings, generation: 7 };
+    let whole =
+        SmallMerge { merge, plan: [9; 16], edits: vec![], changed: 5, warnings, generation: 7 };
     let logged = [b"\x8d\x01", row, &[9; 16], b"\x00\x05\x01\x01w\x06\x07"].concat();
     assert_golden(&whole, &logged[1..]);
     assert_eq!(AnyCommand::unpack(&logged).unwrap().pack(), logged);
@@ -33,7 +34,7 @@ fn a_merge_is_logged_and_stored_in_these_bytes() {
     let bytes = [b"\x04", &swap.pack()[..], b"\x01\x01d\x01\x01f\x01\x08"].concat();
     let (levels, folders) = (vec!["d".into()], vec!["f".into()]);
     assert_golden(
-        &Deed::Merge(Merged { swap, levels, folders, predecessor: Some(8) }.into()),
+        &PortableChange::Merge(Merged { swap, levels, folders, predecessor: Some(8) }.into()),
         &bytes,
     );
 }

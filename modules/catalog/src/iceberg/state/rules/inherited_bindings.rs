@@ -8,19 +8,19 @@ use crate::shared::keys::tag;
 
 /// The names of the bindings that a dropped object has passed on, by the id of the object.
 /// Each heir and each predecessor has a row, also without bindings.
-pub const BEQUESTS: Table<u64, Vec<String>> = Table::new(tag::BEQUESTS);
+pub const INHERITED_BINDINGS: Table<u64, Vec<String>> = Table::new(tag::INHERITED_BINDINGS);
 
 /// Notes that a merge has put an object in the place of another one.
 pub fn note_succession(store: &mut dyn WriteStore, predecessor: u64, heir: u64) {
-    BEQUESTS.put(store, &heir, &Vec::new());
+    INHERITED_BINDINGS.put(store, &heir, &Vec::new());
     if !is_in_succession(store, predecessor) {
-        BEQUESTS.put(store, &predecessor, &Vec::new());
+        INHERITED_BINDINGS.put(store, &predecessor, &Vec::new());
     }
 }
 
 /// Returns whether a merge has made an object an heir or a predecessor.
 pub fn is_in_succession(store: &dyn ReadStore, id: u64) -> bool {
-    BEQUESTS.contains(store, &id)
+    INHERITED_BINDINGS.contains(store, &id)
 }
 
 /// Moves the bindings of a dropped object to another object.
@@ -32,14 +32,16 @@ pub fn pass_on(store: &mut dyn WriteStore, warehouse: u64, from: u64, to: u64) {
         }
     }
     if !names.is_empty() {
-        BEQUESTS.put(store, &from, &names);
+        INHERITED_BINDINGS.put(store, &from, &names);
     }
 }
 
 /// Gives a recovered object the bindings of its heir, if the heir was dropped under the same name.
 pub fn take_back(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
-    let Some(names) = BEQUESTS.get(store, &id).filter(|names| !names.is_empty()) else { return };
-    BEQUESTS.put(store, &id, &Vec::new());
+    let Some(names) = INHERITED_BINDINGS.get(store, &id).filter(|names| !names.is_empty()) else {
+        return;
+    };
+    INHERITED_BINDINGS.put(store, &id, &Vec::new());
     let own = bindings::locate(store, warehouse, id).map(|at| (at.levels, at.name));
     let bound = names.iter().filter_map(|name| BINDINGS.get(store, name));
     let heir = bound.filter(|it| it.warehouse == warehouse).map(|it| it.place).find(|place| {
