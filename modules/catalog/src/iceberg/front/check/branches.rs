@@ -3,12 +3,13 @@
 use quorate_guest::{Codec, Table};
 
 use super::Check;
-use crate::iceberg::state::branches::layer::{LAYERS, Source};
+use crate::iceberg::state::branches::layer::LAYERS;
 use crate::iceberg::state::branches::{BY_ID, Branch};
 use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES, name_key, namespace_key};
 use crate::iceberg::state::model::{Commit, Definition, Entry, Namespace, Object, Warehouse};
 use crate::iceberg::state::moments::{TAGS, Tag};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
+use crate::shared::keys::OnBranch;
 use crate::shared::keys::{Tail, tag};
 
 /// The branches without their index, for look-ups that do not panic on damaged data.
@@ -23,7 +24,7 @@ impl Check<'_> {
             _ => {
                 let (number, Tail(key)) = decoded_key(&stored[1..])?;
                 self.audit.id(number)?;
-                let is_possible = Source::of(&key).is_layered();
+                let is_possible = OnBranch::of(&key).is_layered();
                 ensure(is_possible, || format!("layer {number} has a row that none can have"))?;
                 let value: Option<Vec<u8>> = decoded(value)?;
                 value.map_or(Ok(()), |value| self.row_of_layer(number, &key, &value))

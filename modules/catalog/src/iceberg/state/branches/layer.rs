@@ -1,4 +1,4 @@
-//! The rows that a branch has changed. [`Source::of`] decides which rows a branch reads and writes.
+//! The rows that a branch has changed. [`OnBranch::of`] decides which rows a branch reads and writes.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::iceberg::state::model::Recent;
 use crate::iceberg::state::moments::undo::{decoded, id_in};
 use crate::iceberg::state::overlay::{LAYERED_BYTES_MAX, Layers};
 use crate::shared::grants::Grant;
-use crate::shared::keys::{GRANTS_OF, ID_COUNTER, Tail, tag};
+use crate::shared::keys::{GRANTS_OF, OnBranch, Tail, tag};
 
 /// The rows by the number of a life and their key.
 pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);
@@ -20,58 +20,6 @@ pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);
 pub const SIZE: Table<u8, u64> = Table::new(tag::BRANCH_SIZE);
 /// The size at which a layer takes no further command. Each frontend stores it.
 pub const BYTES_MAX: u64 = 128 << 20;
-
-/// The place at which a branch has a kind of rows.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Source {
-    /// In the layer, and else in the lake.
-    Inherited,
-    /// Only in the layer.
-    Own,
-    /// In the lake. The branch only reads these rows.
-    Lake,
-    /// In the lake, where the branch also writes these rows.
-    Common,
-    /// Nowhere: a branch has no moments, holds, rules, maintenance or list of changes.
-    Absent,
-}
-
-impl Source {
-    /// Returns the source of a key. The rows of a new feature are absent until they are listed.
-    pub fn of(key: &[u8]) -> Self {
-        match key.first().copied().unwrap_or_default() {
-            tag::NAMESPACES..=tag::SNAPSHOTS
-            | tag::GRANTS
-            | tag::GRANTS_OF
-            | tag::OWNERS
-            | tag::FOLDER_OWNERS
-            | tag::SNAPSHOT_NOTES
-            | tag::TABLE_REFS => Self::Inherited,
-            tag::DROPPED
-            | tag::STAGED
-            | tag::RECENT
-            | tag::APPENDS
-            | tag::STRUCTURES
-            | tag::CHECKED
-            | tag::TENURES
-            | tag::BRANCH_SIZE => Self::Own,
-            tag::WAREHOUSES
-            | tag::MIGRATION
-            | tag::UNDO
-            | tag::LOCKS
-            | tag::UNREGISTERED
-            | tag::BRANCH_LAYERS => Self::Lake,
-            tag::OUTCOMES | tag::OUTCOME_TIMES => Self::Common,
-            tag::NEXT_ID if key[1..] == [ID_COUNTER] => Self::Common,
-            _ => Self::Absent,
-        }
-    }
-
-    /// Returns whether a layer has such rows.
-    pub fn is_layered(self) -> bool {
-        matches!(self, Self::Inherited | Self::Own)
-    }
-}
 
 /// Returns the value of a key on a branch, if the life `number` has written or deleted the key.
 pub(super) fn read(store: &dyn ReadStore, number: u64, key: &[u8]) -> Option<Option<Vec<u8>>> {
@@ -97,16 +45,16 @@ pub fn write(
 ) -> Result<(), Refusal> {
     count_bytes(store, branch, &writes);
     for (key, value) in writes {
-        match (Source::of(&key), &value) {
-            (Source::Lake | Source::Absent, _) => {}
-            (Source::Common, Some(value)) => store.put(&key, value),
-            (Source::Common, None) => store.delete(&key),
+        match (OnBranch::of(&key), &value) {
+            (OnBranch::Lake | OnBranch::Absent, _) => {}
+            (OnBranch::Common, Some(value)) => store.put(&key, value),
+            (OnBranch::Common, None) => store.delete(&key),
             _ if key.len() > LAYERED_BYTES_MAX => {
                 let message = "A name is too long for a branch. Choose a shorter one";
                 return Err(Refusal::new(Reason::TooLarge, message));
             }
-            (Source::Own, None) => LAYERS.delete(store, &(branch.number, Tail(key))),
-            (Source::Inherited | Source::Own, _) => {
+            (OnBranch::Own, None) => LAYERS.delete(store, &(branch.number, Tail(key))),
+            (OnBranch::Inherited | OnBranch::Own, _) => {
                 // Each grant of the caller seems to exist, so the command indexes no new one.
                 if let Some(indexed) = index_of_grant(&key).filter(|_| value.is_some()) {
                     LAYERS.put(store, &(branch.number, Tail(indexed)), &Some(Vec::new()));
@@ -143,11 +91,11 @@ fn count_bytes(
     writes: &BTreeMap<Vec<u8>, Option<Vec<u8>>>,
 ) {
     let (mut added, mut freed) = (0, 0);
-    for (key, value) in writes.iter().filter(|(key, _)| Source::of(key).is_layered()) {
+    for (key, value) in writes.iter().filter(|(key, _)| OnBranch::of(key).is_layered()) {
         let bytes =
             |value: &Option<Vec<u8>>| (key.len() + value.as_ref().map_or(0, Vec::len)) as u64;
         freed += read(store, branch.number, key).as_ref().map_or(0, bytes);
-        if value.is_some() || Source::of(key) == Source::Inherited {
+        if value.is_some() || OnBranch::of(key) == OnBranch::Inherited {
             added += bytes(value);
         }
     }

@@ -3,7 +3,7 @@
 use quorate_guest::{Codec, Context, Page, ReadStore};
 
 use super::Branch;
-use super::layer::{self, LAYERS, Source};
+use super::layer::{self, LAYERS};
 use super::rights::Caller;
 use crate::iceberg::format::branches::fence;
 use crate::iceberg::format::metadata::properties::{GC, METADATA_PATH, PATHS};
@@ -17,6 +17,7 @@ use crate::iceberg::state::moments::{Past, newest};
 use crate::iceberg::state::overlay::{Overlay, host_of};
 use crate::iceberg::state::owners::{Holder, Owner};
 use crate::shared::grants::{Access, Securable};
+use crate::shared::keys::OnBranch;
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
 
@@ -134,18 +135,18 @@ impl ReadStore for Branched<'_> {
         if let Some(grant) = self.grant(key) {
             return Some(grant.pack());
         }
-        match (*key.first()?, Source::of(key)) {
+        match (*key.first()?, OnBranch::of(key)) {
             (tag::CURRENT_BRANCH, _) => Some(self.branch.pack()),
             (tag::WAREHOUSE_NAMES, _) => self.is_own_name(key).then(|| self.warehouse.id.pack()),
             (tag::WAREHOUSES, _) if id_in(key) == self.warehouse.id => Some(self.warehouse.pack()),
             (tag::RECENT, _) => self.own(key).unwrap_or_else(|| self.merged_requests(key)),
-            (_, Source::Inherited) => match self.own(key) {
+            (_, OnBranch::Inherited) => match self.own(key) {
                 Some(value) => self.refreshed(key, value?),
                 None => self.inherited(key, self.past.get(key)?),
             },
-            (_, Source::Own) => self.own(key)?,
-            (_, Source::Lake | Source::Common) => self.past.present.get(key),
-            (_, Source::Absent) => None,
+            (_, OnBranch::Own) => self.own(key)?,
+            (_, OnBranch::Lake | OnBranch::Common) => self.past.present.get(key),
+            (_, OnBranch::Absent) => None,
         }
     }
 
@@ -154,16 +155,16 @@ impl ReadStore for Branched<'_> {
     }
 
     fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
-        let (source, lake) = (Source::of(low), self.past.present);
+        let (source, lake) = (OnBranch::of(low), self.past.present);
         let stored = &|low: &[u8], high: &[u8], reverse, rows| lake.scan(low, high, reverse, rows);
         let below = &|low: &[u8], high: &[u8], reverse, rows| match source {
-            Source::Own => Page::default(),
+            OnBranch::Own => Page::default(),
             _ => mapped(self.past.scan(low, high, reverse, rows), |k, v| self.inherited(k, v)),
         };
         match source {
-            Source::Absent => Page::default(),
-            Source::Lake | Source::Common => stored(low, high, reverse, max_rows),
-            Source::Inherited | Source::Own => {
+            OnBranch::Absent => Page::default(),
+            OnBranch::Lake | OnBranch::Common => stored(low, high, reverse, max_rows),
+            OnBranch::Inherited | OnBranch::Own => {
                 let numbers = &[self.branch.number];
                 let overlay = Overlay { layers: LAYERS, numbers, stored, below };
                 mapped(overlay.scan(low, high, reverse, max_rows), |k, v| self.refreshed(k, v))

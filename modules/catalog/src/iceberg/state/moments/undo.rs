@@ -9,7 +9,7 @@ use super::{ERASED, HELD, Held, JOURNALS, Journal, TAG_ORDER, UNDO, UNDO_ORDER, 
 use crate::iceberg::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
 use crate::iceberg::state::model::{Namespace, Object};
 use crate::iceberg::state::publication::layer;
-use crate::shared::keys::{Tail, tag};
+use crate::shared::keys::{Behaviour, Tail, tag};
 use crate::shared::model::Stamp;
 
 /// The number of undo rows of an object among which its nearest record is sought. Only a recovery
@@ -18,7 +18,7 @@ const NEIGHBOURS_MAX: u32 = 8;
 
 /// Returns whether the changes of a key are recorded.
 pub fn is_recorded(key: &[u8]) -> bool {
-    matches!(key.first(), Some(tag::NAMESPACES..=tag::DEFINITIONS))
+    Behaviour::of(key).has_undo
 }
 
 /// Returns the key of an undo row. No changed key is the beginning of another one, so the rows are

@@ -9,7 +9,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::keys::OBJECTS;
 use crate::iceberg::state::model::Object;
 use crate::iceberg::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay, host_of};
-use crate::shared::keys::{Tail, tag};
+use crate::shared::keys::{Behaviour, Tail, tag};
 
 /// The rows by the number of the publication and their key. `None` hides a row of the state.
 pub const LAYERS: Layers = Table::new(tag::LAYERS);
@@ -20,26 +20,9 @@ pub const PENDING_LSN: u64 = 1 << 62;
 pub const CALL_WORK: usize = 20_000;
 pub const BYTE_WORK: usize = 40;
 
-/// Returns whether a layer has such rows: those about one database, table or view that readers or
-/// later changes need. Rows that writers outside of the lock change too must not be among them,
-/// such as counters, tasks and the last changes.
+/// Returns whether a layer has such rows.
 pub fn is_layered(key: &[u8]) -> bool {
-    matches!(
-        key.first().copied().unwrap_or_default(),
-        tag::NAMESPACES..=tag::SNAPSHOTS
-            | tag::DROPPED
-            | tag::GRANTS
-            | tag::GRANTS_OF
-            | tag::OWNERS..=tag::RECENT
-            | tag::UNDO
-            | tag::HELD
-            | tag::SWITCHES
-            | tag::BINDINGS..=tag::GUARDS
-            | tag::INHERITED_BINDINGS
-            | tag::STRUCTURES
-            | tag::CHECKED
-            | tag::TENURES..=tag::TABLE_REFS
-    )
+    Behaviour::of(key).is_published
 }
 
 /// Calls a function with the state as readers see it. Commands and jobs get the state itself.
