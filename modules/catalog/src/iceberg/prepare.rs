@@ -30,6 +30,7 @@ mod dates;
 mod documents;
 mod evidence;
 mod expiry;
+mod finish;
 mod foreign;
 pub(crate) mod graft;
 pub(crate) mod holds;

@@ -21,6 +21,7 @@ use super::appends::{self, Appends, Checked, Company, Halt, Merged};
 use super::branches::{deletes, fence, no_removal};
 use super::evidence::Cause;
 use super::expiry::stayed;
+use super::finish::{Finished, Results};
 use super::metadata::Metadata;
 use super::rows::RowChange;
 use super::source::Source;
@@ -33,7 +34,6 @@ use crate::iceberg::format::metadata::{
 };
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::Findings;
 use crate::iceberg::state::branches::{self, Branch};
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::holds::former::pinned;
@@ -316,7 +316,8 @@ impl<'r> Committing<'r> {
         let (needs, request) = (needs.into_iter().collect(), Some(self.request));
         let common = Effects { needs, request, ..Effects::default() };
         let (Metadata::Table(old), Metadata::Table(table)) = (source.metadata, &mut new) else {
-            return self.write(source, &new, Vec::new(), (common, Findings::default()), random);
+            let results = Results { effects: common, ..Results::default() };
+            return Ok(self.write(source, &new, results, random)?.into());
         };
         let checked = self.check(old, table)?;
         let (mut lists, appended) = merged.map_or((Vec::new(), checked.appended), |merged| {
@@ -328,16 +329,11 @@ impl<'r> Committing<'r> {
         lists.extend(self.copy_deletes(old, table, random)?);
         let earlier = self.keep(old, table)?;
         let stayed = stayed(self.object, self.commit, table)?;
-        let last = |table: &Table<'_>| table.partition_specs.iter().map(|spec| spec.id).max();
-        let is_repartitioned =
-            old.default_spec_id != table.default_spec_id || last(old) < last(table);
-        let effects = Effects { appended, earlier, is_repartitioned, ..common };
-        let mut prepared = self.write(source, &new, lists, (effects, findings), random)?;
-        if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
-            swap.summary.attach_listed(&checked.deletes);
-            stayed.iter().for_each(|stayed| swap.summary.carry(stayed));
-        }
-        Ok(prepared)
+        let effects = Effects { appended, earlier, ..common };
+        let results = Results { effects, findings, deletes: checked.deletes, documents: lists };
+        let mut finished = self.write(source, &new, results, random)?;
+        stayed.iter().for_each(|stayed| finished.swap.summary.carry(stayed));
+        Ok(finished.into())
     }
 
     /// Returns the new metadata and the privileges that it needs, which the caller has.
@@ -415,15 +411,14 @@ impl<'r> Committing<'r> {
         Ok(earlier)
     }
 
-    /// `lists` are the manifest lists of a merge, or the copies for a branch.
+    /// Makes the next document, and the swap that leads to it.
     fn write(
         self,
         source: &Source<'_, 'r>,
         new: &Metadata<'r>,
-        lists: Documents,
-        (effects, findings): (Effects, Findings),
+        results: Results,
         random: &mut Random,
-    ) -> Passed<Prepared> {
+    ) -> Passed<Finished> {
         let Self { scope, warehouse, object, commit, .. } = self;
         let mut next = scope.exchange((warehouse, object), source, new, random)?;
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new) {
@@ -434,10 +429,7 @@ impl<'r> Committing<'r> {
             next.paths.iter_mut().for_each(|path| path.is_new |= path.url == url);
         }
         self.switch_again(new.properties(), &mut next.swap.summary.properties);
-        let sides = (Some(source.metadata), new);
-        scope.add_rule_facts(warehouse, sides, Cause::Commit(commit), &mut next.swap);
-        findings.attach(&mut next.swap.summary);
-        Ok(next.commit(effects, lists))
+        Ok(scope.finish(warehouse, [source.metadata, new], Cause::Commit(commit), next, results))
     }
 
     /// Lists the switch of maintenance as changed if a commit sets a stored value that has no

@@ -3,11 +3,14 @@
 //! The result passes the stages of a commit: needs, checks of rows, evidence for rules, and the
 //! values that moments keep. `format/metadata/change/graft.rs` decides what is a conflict.
 
+use std::collections::BTreeMap;
+
 use quorate_guest::ReadStore;
 
 use super::appends::{Halt, is_merging};
 use super::commit::{CommitStop, damaged};
 use super::evidence::Cause;
+use super::finish::{Finished, Results};
 use super::metadata::{Metadata, NextDocument};
 use super::rows::RowChange;
 use super::source::Source;
@@ -18,7 +21,6 @@ use crate::iceberg::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH}
 use crate::iceberg::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
 use crate::iceberg::format::random::Random;
 use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::format::rows::Findings;
 use crate::iceberg::state::branches::{self, Branch, Branched};
 use crate::iceberg::state::command::Swap;
 use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
@@ -215,8 +217,10 @@ impl Scope<'_> {
         let Restored { document, needs, parts, .. } = lake.restored(&wanted, self.now_ms())?;
         let merged_table = MergedTable { parts, warnings, ..MergedTable::default() };
         let Some(new) = document else { return Ok(merged_table) };
-        let next = self.successor(graft, now, [lake, new].map(Metadata::View), random)?;
-        Ok(merged_table.with(next, Effects { needs, ..Effects::default() }))
+        let results =
+            Results { effects: Effects { needs, ..Effects::default() }, ..Results::default() };
+        let sides = [lake, new].map(Metadata::View);
+        Ok(merged_table.with(self.successor(graft, now, sides, results, random)?))
     }
 
     fn graft_table(
@@ -249,12 +253,10 @@ impl Scope<'_> {
         new.keep_documents(lake, || pinned(self.store, warehouse, now));
         // The document loses nothing, so no later tag can make the document wrong.
         let earlier = Some(Box::new(Earlier::of(lake, &new)));
-        let is_repartitioned = lake.heads().spec != new.heads().spec;
-        let mut next =
-            self.successor(graft, now, [lake.clone(), new].map(Metadata::Table), random)?;
-        self.attach_counts(graft, &findings, &mut next.swap);
-        Ok(merged_table
-            .with(next, Effects { needs, earlier, is_repartitioned, ..Effects::default() }))
+        let effects = Effects { needs, earlier, ..Effects::default() };
+        let results = Results { effects, findings, ..Results::default() };
+        let sides = [lake.clone(), new].map(Metadata::Table);
+        Ok(merged_table.with(self.successor(graft, now, sides, results, random)?))
     }
 
     /// Returns the way of `main`, and the files that the catalog must write for that.
@@ -297,31 +299,30 @@ impl Scope<'_> {
         graft: &Graft<'_>,
         now: &Object,
         [old, new]: [Metadata<'_>; 2],
+        results: Results,
         random: &mut Random,
-    ) -> Result<NextDocument, Stop> {
+    ) -> Result<Finished, Stop> {
         let outline = self.outlined(now).map(|(outline, _)| outline);
         let source = Source { metadata: &old, outline: outline.as_ref(), thin: None };
         let next = self.exchange((graft.warehouse, now), &source, &new, random);
-        let mut next = next.map_err(Stop::Stage)?;
-        self.add_rule_facts(graft.warehouse, (Some(&old), &new), Cause::Restore, &mut next.swap);
-        Ok(next)
+        let next = next.map_err(Stop::Stage)?;
+        let results = Results { deletes: self.counted_deletes(graft, &next), ..results };
+        Ok(self.finish(graft.warehouse, [&old, &new], Cause::Restore, next, results))
     }
 
-    /// Adds the findings about rows, and the deletes that commits on the branch have counted.
-    fn attach_counts(&self, graft: &Graft<'_>, findings: &Findings, swap: &mut Swap) {
-        findings.attach(&mut swap.summary);
+    /// Returns the deletes that commits on the branch have counted.
+    fn counted_deletes(&self, graft: &Graft<'_>, next: &NextDocument) -> BTreeMap<i64, u64> {
         let branched = Branched::new(self.store, graft.branch);
-        let listed = swap.summary.annex().deletes.into_iter().filter_map(|(id, _)| {
+        let listed = next.swap.summary.annex().deletes.into_iter().filter_map(|(id, _)| {
             Some((id, NOTES.get(&branched, &(graft.fork.history.0, id))?.deleted.stated.listed?))
         });
-        swap.summary.attach_listed(&listed.collect());
+        listed.collect()
     }
 }
 
 impl MergedTable {
-    fn with(mut self, next: NextDocument, effects: Effects) -> Self {
-        let (swap, content) = next.finish(effects);
-        self.documents.push((swap.metadata.location.clone(), content));
+    fn with(mut self, Finished { swap, documents }: Finished) -> Self {
+        self.documents.extend(documents);
         Self { swap: Some(swap), ..self }
     }
 }

@@ -10,6 +10,7 @@ use crate::iceberg::format::rows::Findings;
 use crate::iceberg::prepare::commit::damaged;
 use crate::iceberg::prepare::create::created;
 use crate::iceberg::prepare::evidence::Cause;
+use crate::iceberg::prepare::finish::Results;
 use crate::iceberg::prepare::metadata::Metadata;
 use crate::iceberg::prepare::rows::RowChange;
 use crate::iceberg::prepare::{Place, Scope, given};
@@ -50,9 +51,11 @@ impl Scope<'_> {
                 merged_table.documents = empty_folders(&table.location);
             }
         }
-        let mut next = created(self, place, fork.name.clone(), &new, Cause::Restore, random)?;
-        self.attach_counts(graft, &findings, &mut next.swap);
-        Ok(merged_table.with(next, Effects { origin: Origin::Assigned, ..Effects::default() }))
+        let next = created(self, place, fork.name.clone(), &new, Cause::Restore, random)?;
+        let effects = Effects { origin: Origin::Assigned, ..Effects::default() };
+        let deletes = self.counted_deletes(graft, &next);
+        let results = Results { effects, findings, deletes, ..Results::default() };
+        Ok(merged_table.with(results.complete(next)))
     }
 
     /// Exchanges the guards of the branch for those that the object would have in the lake. Returns
