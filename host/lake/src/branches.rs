@@ -99,32 +99,31 @@ pub struct Lives {
 }
 
 impl Lives {
-    /// Adds a row of `quorate.warehouse_holds` whose kind begins with `BRANCH`.
-    pub fn add(
-        &mut self,
-        kind: &str,
-        place: Place,
-        detail: &str,
-        time_us: i64,
-    ) -> anyhow::Result<()> {
-        let life = parts(detail).context("the life of a branch");
-        let number = detail.parse::<u64>().context("the number of a branch");
-        match kind {
-            "BRANCH" => {
-                let (branch, number) = life?;
-                // A look may get the list twice, from two positions of the log.
-                let known = self.kept.entry(branch.to_owned()).or_default().entry(number);
-                known.and_modify(|from_us| *from_us = time_us.min(*from_us)).or_insert(time_us);
-            }
-            "BRANCH-END" => _ = self.ended.insert(life?.1, (detail.to_owned(), time_us)),
-            "BRANCH-ERASURE" | "BRANCH-PURGE" => {
-                self.purged.extend((kind == "BRANCH-PURGE").then(|| place.clone()));
-                self.erased.entry(place).or_default().insert(number?);
-            }
-            "BRANCH-CUT" => self.cut = Some((number?, time_us)),
-            _ => anyhow::bail!("the catalog has the unknown hold '{kind}'; use a newer program"),
-        }
+    /// Keeps the files of a life, and those that earlier lives got from a time on.
+    pub fn keep(&mut self, name: &str, time_us: i64) -> anyhow::Result<()> {
+        let (branch, number) = parts(name).context("the life of a branch")?;
+        // A look may get the list twice, from two positions of the log.
+        let known = self.kept.entry(branch.to_owned()).or_default().entry(number);
+        known.and_modify(|from_us| *from_us = time_us.min(*from_us)).or_insert(time_us);
         Ok(())
+    }
+
+    /// Notes that the files of a life have become garbage at a time.
+    pub fn end(&mut self, name: String, time_us: i64) -> anyhow::Result<()> {
+        let (_, number) = parts(&name).context("the life of a branch")?;
+        self.ended.insert(number, (name, time_us));
+        Ok(())
+    }
+
+    /// Notes that the table with this folder of forks was erased, or purged after a drop.
+    pub fn erase(&mut self, folder: Place, number: u64, is_dropped: bool) {
+        self.purged.extend(is_dropped.then(|| folder.clone()));
+        self.erased.entry(folder).or_default().insert(number);
+    }
+
+    /// Notes that the lives from a number on are not listed.
+    pub fn cut_at(&mut self, number: u64, time_us: i64) {
+        self.cut = Some((number, time_us));
     }
 
     fn erasures<'a>(&'a self, file: &'a Place) -> impl Iterator<Item = u64> + 'a {

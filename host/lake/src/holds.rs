@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, bail};
+use anyhow::Context;
+use quorate_holds::{Columns, Hold};
 
 use crate::Place;
 use crate::branches::{self, Lives};
@@ -74,54 +75,79 @@ impl HoldList {
         (self.is_known && !self.is_taken_over(warehouse)).then(|| lives.unwrap_or_default())
     }
 
-    /// Adds a row of the relation.
-    pub(crate) fn add(&mut self, row: [String; 6]) -> anyhow::Result<()> {
-        let [id, kind, name, location, detail, time_ms] = row;
-        let owner = self.owners.entry(id.parse().context("the id of a hold")?).or_default();
-        let time_us = time_ms.parse::<i64>().context("the time of a hold")?.saturating_mul(1000);
-        let place = Place::parse(&location).with_context(|| format!("a hold of {name}"));
-        match kind.as_str() {
-            // A property may have any text. No file is listed at what is no place.
-            "FOLDER" => owner.folders.extend(place.ok()),
-            "DOCUMENT" => owner.documents.push(place?),
-            "RETIRED" => owner.retired.push((place?, time_us)),
-            "WRITER" => {
-                owner.writers.push(Pending { from_us: time_us, to_us: i64::MAX, ends: true })
-            }
-            "LAST-WRITER" => {
-                owner.writers.push(Pending { from_us: time_us, to_us: i64::MAX, ends: false })
-            }
-            "PAUSE" => owner.pause = Some((place?, time_us)),
-            "TAKE-OVER" => owner.taken_over = Some(place?),
-            "FORK" => {
-                let (uuid, first) = detail.split_once(' ').unwrap_or((&detail, ""));
-                let first = (!first.is_empty()).then(|| Place::parse(first)).transpose()?;
-                let (table, uuid) = (name.clone(), uuid.to_ascii_lowercase());
-                owner.forks.push(Fork {
-                    table,
-                    uuid,
-                    base: place?,
-                    first,
-                    registered: Vec::new(),
-                    time_us,
-                });
-                // The earlier owner may have known writers that this cluster does not.
-                owner.writers.push(Pending { from_us: i64::MIN, to_us: time_us, ends: false });
-            }
-            "REGISTERED" => {
-                let (fork, document) =
-                    (owner.forks.last_mut().context("a fork is missing")?, place?);
-                fork.registered.push(document.clone());
-                owner.documents.push(document);
-            }
-            _ if kind.starts_with("BRANCH") => {
-                let place = place?;
-                owner.branched = Some(branches::warehouse(&place)?);
-                owner.lives.add(&kind, place, &detail, time_us)?;
-            }
-            other => bail!("the catalog has the unknown hold '{other}'; use a newer program"),
-        }
+    /// Adds a hold of the table, view or warehouse with this id and name.
+    pub(crate) fn add(&mut self, id: u64, name: String, hold: Hold) -> anyhow::Result<()> {
+        let owner = self.owners.entry(id).or_default();
         owner.name = name;
+        owner.add(hold).with_context(|| format!("a hold of {}", owner.name))
+    }
+}
+
+impl OwnerHolds {
+    fn add(&mut self, hold: Hold) -> anyhow::Result<()> {
+        let (place, us) = (|url: String| Place::parse(&url), |ms: i64| ms.saturating_mul(1000));
+        match hold {
+            // A property may have any text. No file is listed at what is no place.
+            Hold::Folder { url } => self.folders.extend(place(url).ok()),
+            Hold::Document { url } => self.documents.push(place(url)?),
+            Hold::Retired { document, used_ms } => {
+                self.retired.push((place(document)?, us(used_ms)))
+            }
+            Hold::Writer { pending_ms, is_last, .. } => {
+                self.writers.push(Pending {
+                    from_us: us(pending_ms),
+                    to_us: i64::MAX,
+                    ends: !is_last,
+                });
+            }
+            Hold::Pause { location, since_ms } => {
+                self.pause = Some((place(location)?, us(since_ms)))
+            }
+            Hold::TakeOver { warehouse, .. } => self.taken_over = Some(place(warehouse)?),
+            Hold::TakeOverBase { base, uuid, first, time_ms } => {
+                let (table, uuid, time_us) =
+                    (self.name.clone(), uuid.to_ascii_lowercase(), us(time_ms));
+                let (base, first) = (place(base)?, first.map(place).transpose()?);
+                self.forks.push(Fork { table, uuid, base, first, registered: Vec::new(), time_us });
+                // The earlier owner may have known writers that this cluster does not.
+                self.writers.push(Pending { from_us: i64::MIN, to_us: time_us, ends: false });
+            }
+            Hold::Registered { document } => {
+                let (fork, document) =
+                    (self.forks.last_mut().context("a fork is missing")?, place(document)?);
+                fork.registered.push(document.clone());
+                self.documents.push(document);
+            }
+            Hold::Life { root, name, earlier_ms } => {
+                self.lives_in(&root)?.keep(&name, us(earlier_ms))?
+            }
+            Hold::EndedLife { root, name, time_ms } => {
+                self.lives_in(&root)?.end(name, us(time_ms))?
+            }
+            Hold::Erasure { folder, number, is_dropped, .. } => {
+                self.lives_in(&folder)?.erase(place(folder)?, number, is_dropped);
+            }
+            Hold::LaterLives { root, number, earlier_ms } => {
+                self.lives_in(&root)?.cut_at(number, us(earlier_ms));
+            }
+        }
         Ok(())
     }
+
+    /// Notes the warehouse of a folder of branches, and returns its lives.
+    fn lives_in(&mut self, folder: &str) -> anyhow::Result<&mut Lives> {
+        self.branched = Some(branches::warehouse(&Place::parse(folder)?)?);
+        Ok(&mut self.lives)
+    }
+}
+
+/// Returns the hold in the texts of its columns.
+pub(crate) fn decode(
+    kind: String,
+    location: String,
+    detail: String,
+    time_ms: &str,
+) -> anyhow::Result<Hold> {
+    let time_ms = time_ms.parse().context("the time of a hold")?;
+    Hold::decode(Columns { kind, location, detail, time_ms })
 }

@@ -18,9 +18,7 @@ const TABLES: &str = "SELECT 'WAREHOUSE' AS Part, Name, '-' AS Type, '-' AS Stat
 /// before 0.3.0, which does not know that, each folder has one.
 const SHARED_SINCE: [&str; 2] =
     ["CASE WHEN Sharing <> 'OWN' THEN COALESCE(ChosenMs, 0) END", "COALESCE(ChosenMs, 0)"];
-/// The holds, under the names of [`COLUMNS`].
-const HOLDS: &str = "SELECT Id AS Part, Kind AS Type, Name, Location, Detail, TimeMs AS State \
-    FROM quorate.warehouse_holds";
+const HOLD_COLUMNS: [&str; 6] = ["Id", "Kind", "Name", "Location", "Detail", "TimeMs"];
 /// The number of holds that one query reads. It is above that of any one table.
 const HOLDS_MAX: usize = 5000;
 pub(crate) const COLUMNS: [&str; 6] = ["Part", "Name", "Type", "State", "Location", "Detail"];
@@ -66,8 +64,11 @@ async fn with_folders(client: &dyn Statements, part: &str) -> anyhow::Result<Vec
 pub async fn holds(client: &dyn Statements) -> anyhow::Result<HoldList> {
     let (mut list, mut from) = (HoldList::default(), 0);
     loop {
-        let rows = match all(client, &format!("{HOLDS} WHERE Id >= {from} LIMIT {HOLDS_MAX}")).await
-        {
+        let query = format!(
+            "SELECT {} FROM quorate.warehouse_holds WHERE Id >= {from} LIMIT {HOLDS_MAX}",
+            HOLD_COLUMNS.join(", ")
+        );
+        let rows = match uncut(client, &query, HOLD_COLUMNS).await {
             Err(error) if !list.is_known && is_error(&error, errors::UNKNOWN_TABLE) => {
                 return Ok(list);
             }
@@ -75,8 +76,9 @@ pub async fn holds(client: &dyn Statements) -> anyhow::Result<HoldList> {
         };
         let is_cut = rows.len() == HOLDS_MAX;
         list.is_known = true;
-        for [id, name, kind, time_ms, location, detail] in rows {
-            list.add([id, kind, name, location, detail, time_ms])?;
+        for [id, kind, name, location, detail, time_ms] in rows {
+            let hold = crate::holds::decode(kind, location, detail, &time_ms)?;
+            list.add(id.parse().context("the id of a hold")?, name, hold)?;
         }
         // The relation is in the order of the ids, so only the last owner may lack rows.
         let Some((last, _)) = is_cut.then(|| list.owners.pop_last()).flatten() else {

@@ -111,7 +111,7 @@ impl Query {
             Self::Moments => "Kind Seconds Total",
             Self::Documents => "Location MetadataLocation Total",
             Self::Counts => "Catalog Kind Due Running Failing Done Failed Files Bytes NextMs Total",
-            Self::Holds => "Part Type Name Location Detail State Total",
+            Self::Holds => "Id Kind Name Location Detail TimeMs Total",
             Self::Inventory => "Part Name Type State Location Detail Total",
         };
         let columns: Vec<_> = names.split(' ').map(Column::text).collect();

@@ -61,7 +61,9 @@ impl View {
         let (mut holds, mut others) = (HoldList { is_known: true, ..HoldList::default() }, vec![]);
         for Row { id, part, name, kind, state, location, mut detail, sharing, .. } in rows {
             match part.as_str() {
-                "HOLD" => holds.add([id.to_string(), kind, name, location, detail, state])?,
+                "HOLD" => {
+                    holds.add(id, name, crate::holds::decode(kind, location, detail, &state)?)?
+                }
                 "WAREHOUSE" | "TABLE" | "FOLDER" | "CLEANED" => {
                     // A time after the role marks a folder that is not the table's own.
                     detail += if ["", "OWN"].contains(&&*sharing) { "" } else { " 0" };

@@ -90,7 +90,7 @@ impl Script {
         }
         if sql.contains("warehouse_holds") {
             let pause = ["1 PAUSE lake /lake - 0 1".to_owned()];
-            return Ok(rows("Part Type Name Location Detail State Total", &pause));
+            return Ok(rows("Id Kind Name Location Detail TimeMs Total", &pause));
         }
         if sql.starts_with("SELECT") {
             let folder = if self.is_elsewhere { "/second/u" } else { "/lake/u" };

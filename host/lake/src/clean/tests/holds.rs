@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::check::{Kind, check};
+use crate::holds::decode;
 use crate::{HoldList, Inventory};
 
 const SECOND_US: i64 = 1_000_000;
@@ -25,7 +26,8 @@ pub(super) fn listing(lake: &Lake, holds: &[&str]) -> Listing {
     for hold in holds {
         let parts: Vec<_> = hold.splitn(4, ' ').chain([""]).collect();
         let (place, time_ms) = (at(parts[1]), format!("{}000", parts[2]));
-        list.add(["1", parts[0], "t", place.as_str(), parts[3], &time_ms].map(Into::into)).unwrap();
+        let hold = decode(parts[0].into(), place.to_string(), parts[3].into(), &time_ms).unwrap();
+        list.add(1, "t".into(), hold).unwrap();
     }
     Listing(lake.inventory.clone(), list)
 }
@@ -193,8 +195,7 @@ fn a_commit_of_another_catalog_in_a_shared_folder_keeps_its_document() {
 
 #[test]
 fn a_hold_of_a_later_release_is_an_error() {
-    let row = ["1", "LEGAL", "t", "/lake/t", "", "0"].map(Into::into);
-    let error = HoldList::default().add(row).unwrap_err();
+    let error = decode("LEGAL".into(), "/lake/t".into(), String::new(), "0").unwrap_err();
     assert!(error.to_string().contains("unknown hold 'LEGAL'"), "{error}");
 }
 

@@ -5,6 +5,7 @@ use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
     Codec, ColumnType, Constraint, Failure, Relation, RelationName, RelationPage, Value,
 };
+use quorate_holds::{Columns, Hold as Kept};
 use quorate_sql::ObjectPrivilege;
 
 use crate::iceberg::format::branches::root;
@@ -157,44 +158,51 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
         ),
         None => (warehouse.name, warehouse.location, String::new()),
     };
-    let row = |hold: Hold| {
-        let (here, none) = (location.clone(), String::new());
-        let (kind, location, detail, time_us) = match hold {
-            Hold::TakeOver { time_us } => ("TAKE-OVER", here, none, time_us),
-            Hold::Pause { since_us } => ("PAUSE", here, none, since_us),
-            Hold::Document(document) | Hold::Displaced(document) => ("DOCUMENT", document, none, 0),
-            Hold::TakeOverBase { base, first, time_us } => {
-                ("FORK", base, format!("{uuid} {}", first.unwrap_or_default()), time_us)
-            }
-            // A clean learns this from the state of the folders.
-            Hold::Unregistered { .. } => return None,
-            Hold::Registered(document) => ("REGISTERED", document, none, 0),
-            Hold::Retired { document, used_us, .. } => ("RETIRED", document, none, used_us),
-            Hold::Writer { name, pending_us, until_us } => {
-                (if until_us.is_some() { "WRITER" } else { "LAST-WRITER" }, here, name, pending_us)
-            }
-            Hold::Folder { sharing: Sharing::Foreign, .. } => return None,
-            Hold::Folder { url, .. } => ("FOLDER", url, none, 0),
-            Hold::Life(life) => ("BRANCH", root(&here), life.name, life.earlier_us),
-            Hold::Ended { number, ended: Ended { time_us, garbage } } => match garbage {
-                Garbage::Life(name) => ("BRANCH-END", root(&here), name, time_us),
-                Garbage::Erasure { folder, is_dropped } => {
-                    let kind = if is_dropped { "BRANCH-PURGE" } else { "BRANCH-ERASURE" };
-                    (kind, folder, number.to_string(), time_us)
-                }
-            },
-            Hold::LaterLives { number, earlier_us } => {
-                ("BRANCH-CUT", root(&here), number.to_string(), earlier_us)
-            }
-            Hold::Branch { .. } => return None,
-            Hold::Tag { .. } | Hold::Retention { .. } | Hold::Backup { .. } | Hold::Gc => {
-                return None;
-            }
-        };
-        let (id, time_ms) = (id.cast_signed().into(), time_us.div_ceil(1000).cast_signed().into());
-        Some(vec![id, kind.into(), name.clone().into(), location.into(), detail.into(), time_ms])
+    let kept = holds.into_iter().filter_map(|hold| kept(hold, &location, &uuid));
+    let row = |Columns { kind, location, detail, time_ms }| {
+        let id = id.cast_signed().into();
+        vec![id, kind.into(), name.clone().into(), location.into(), detail.into(), time_ms.into()]
     };
-    holds.into_iter().filter_map(row).collect()
+    kept.map(Kept::encode).map(row).collect()
+}
+
+/// Returns a hold as a clean needs it. `location` and `uuid` are those of its owner.
+fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
+    let ms = |time_us: u64| time_us.div_ceil(1000).cast_signed();
+    let (root, location) = (|| root(location), location.to_owned());
+    Some(match hold {
+        Hold::TakeOver { time_us } => Kept::TakeOver { warehouse: location, time_ms: ms(time_us) },
+        Hold::Pause { since_us } => Kept::Pause { location, since_ms: ms(since_us) },
+        Hold::Document(url) | Hold::Displaced(url) => Kept::Document { url },
+        Hold::TakeOverBase { base, first, time_us } => {
+            Kept::TakeOverBase { base, uuid: uuid.to_owned(), first, time_ms: ms(time_us) }
+        }
+        Hold::Registered(document) => Kept::Registered { document },
+        Hold::Retired { document, used_us, .. } => Kept::Retired { document, used_ms: ms(used_us) },
+        Hold::Writer { name, pending_us, until_us } => {
+            Kept::Writer { location, name, pending_ms: ms(pending_us), is_last: until_us.is_none() }
+        }
+        // A clean learns these from the state of the folders.
+        Hold::Unregistered { .. } | Hold::Folder { sharing: Sharing::Foreign, .. } => return None,
+        Hold::Folder { url, .. } => Kept::Folder { url },
+        Hold::Life(life) => {
+            Kept::Life { root: root(), name: life.name, earlier_ms: ms(life.earlier_us) }
+        }
+        Hold::Ended { number, ended: Ended { time_us, garbage } } => match garbage {
+            Garbage::Life(name) => Kept::EndedLife { root: root(), name, time_ms: ms(time_us) },
+            Garbage::Erasure { folder, is_dropped } => {
+                Kept::Erasure { folder, number, is_dropped, time_ms: ms(time_us) }
+            }
+        },
+        Hold::LaterLives { number, earlier_us } => {
+            Kept::LaterLives { root: root(), number, earlier_ms: ms(earlier_us) }
+        }
+        Hold::Branch { .. }
+        | Hold::Tag { .. }
+        | Hold::Retention { .. }
+        | Hold::Backup { .. }
+        | Hold::Gc => return None,
+    })
 }
 
 fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
