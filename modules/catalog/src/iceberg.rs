@@ -17,11 +17,11 @@
 //! | `state` | rows and commands. `lifecycle` tells each feature what happens to a table |
 //! | `format` | the content of documents, names and URLs, without a store or a clock |
 
-pub mod apply;
+pub(crate) mod apply;
 pub(crate) mod format;
 pub(crate) mod front;
-pub mod prepare;
-mod released;
+pub(crate) mod prepare;
+pub mod released;
 pub(crate) mod state;
 #[cfg(test)]
 mod tests;
@@ -32,7 +32,6 @@ pub(crate) use self::front::sql::Lake;
 pub(crate) use self::front::sql::branches::LakeOn;
 pub(crate) use self::front::sql::moments::LakeAt;
 pub(crate) use self::front::sql::select::{relation, scan};
-pub use self::released::*;
 pub(crate) use self::state::command::Command;
 pub(crate) use self::state::keys::names_of;
 pub(crate) use self::state::removal::run_job;

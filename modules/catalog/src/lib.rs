@@ -41,14 +41,13 @@ use crate::iceberg::state::publication::layer;
 use crate::shared::grants::Access;
 use crate::shared::sql::Scope;
 
-mod earlier;
 pub mod iceberg;
+mod released;
 mod route;
 mod shared;
 mod starrocks;
 
-pub use earlier::Catalog;
-pub use route::Command;
+pub use released::{Catalog, Command};
 pub use route::any::AnyCommand;
 pub use shared::model::Ref;
 pub use starrocks::Target;
@@ -91,7 +90,7 @@ impl Machine for WholeCatalog {
             migrates_from: (FIRST_SCHEMA..SCHEMA).collect(),
             serves: (FIRST_SCHEMA..SCHEMA).collect(),
             relations: route::relations::fixed(),
-            statements: route::any::statements(),
+            statements: route::parsers::statements(),
             limits: Limits { fuel: FUEL, ..Limits::default() },
             guarded: true,
         }
@@ -105,7 +104,7 @@ impl Machine for WholeCatalog {
         documents: &[Document],
     ) -> Result<Evaluation<AnyCommand>, Failure> {
         layer::read(store, |store| {
-            route::any::evaluate(&Scope { session, context, store, documents }, request)
+            route::requests::evaluate(&Scope { session, context, store, documents }, request)
         })
     }
 

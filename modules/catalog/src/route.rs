@@ -27,19 +27,21 @@ pub mod any;
 mod batch;
 mod check;
 mod choice;
-mod command;
-mod grants;
+pub mod command;
+pub mod grants;
 mod hints;
 mod names;
+pub mod parsers;
 mod recycled;
 pub mod relations;
+pub mod requests;
 mod sql;
 mod times;
 mod views;
 
 pub use check::check;
 pub use command::Command;
-pub use iceberg::http::failure as http_failure;
+pub use iceberg::front::http::failure as http_failure;
 pub(crate) use iceberg::state::publication::layer;
 pub use sql::statements;
 

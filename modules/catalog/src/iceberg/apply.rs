@@ -10,6 +10,7 @@ use std::cell::RefCell;
 
 use quorate_guest::{Context, Failure, HttpAnswer, Reply, WriteStore, errors};
 
+use crate::iceberg::format::metadata::checked::Checked;
 use crate::iceberg::format::names::dotted;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::answer;
@@ -24,7 +25,6 @@ use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place,
 use crate::iceberg::state::moments::Recorder;
 use crate::iceberg::state::outcome::{self, Outcome};
 use crate::iceberg::state::rules::counts::Refused;
-use crate::iceberg::state::steering::Checked;
 use crate::shared::cached::Cached;
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};

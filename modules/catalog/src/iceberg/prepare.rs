@@ -222,7 +222,7 @@ impl<'a> Scope<'a> {
     ///
     /// # Errors
     /// As [`log`](Self::log).
-    pub fn proceed(
+    pub(crate) fn take_step(
         &self,
         client: Client,
         prepared: Prepared,
@@ -238,7 +238,7 @@ impl<'a> Scope<'a> {
             Prepared::Unchanged(object) | Prepared::Repeated(object) => {
                 Ok(Evaluation::Reply(unchanged(&object)))
             }
-            Prepared::Write(documents, action) => self.log(client, action, documents),
+            Prepared::Write(documents, action) => self.log_action(client, action, documents),
         }
     }
 
@@ -247,7 +247,7 @@ impl<'a> Scope<'a> {
     ///
     /// # Errors
     /// Fails if `apply` would refuse the command.
-    pub fn log(
+    pub(crate) fn log_action(
         &self,
         client: Client,
         action: Action,

@@ -1,9 +1,24 @@
-//! The paths by which other crates reach the items of the layers. The layers do not use them.
+//! The catalog of Apache Iceberg, under the paths by which other crates reach its items.
+//!
+//! A table is a *metadata document*, a JSON file in the warehouse. Documents never change. A commit
+//! writes a new one, and then a [`command`] replaces the [`Pointer`](model::Pointer) to the old one
+//! in the replicated state.
+//!
+//! The types that are defined here are frozen, and the catalog itself does not use them. It has a
+//! twin of each, which can grow. The functions here convert between both.
 
-pub use super::format::{metadata, names, refusal};
-pub use super::front::{http, inventory, sql};
-pub use super::state::{answer, changes, command, delegation, history, keys, model, outcome};
-pub use super::state::{owners, removal};
+pub mod command;
+pub mod maintenance;
+pub mod metadata;
+pub mod prepare;
+pub mod restore;
+pub mod rules;
+#[doc(hidden)]
+pub mod twin;
+
+pub use super::format::{names, refusal};
+pub use super::front::inventory;
+pub use super::state::{answer, delegation, history, keys, model, outcome, owners, removal};
 pub use crate::shared::digest;
 
 /// Many writers on one table.
@@ -18,32 +33,140 @@ pub mod folders {
     pub use crate::iceberg::state::owners::check_warehouse;
 }
 
-/// The tasks that expire snapshots, merge small files and delete garbage.
-pub mod maintenance {
-    pub use crate::iceberg::front::maintenance::*;
-    pub use crate::iceberg::state::maintenance::*;
-}
-
 /// The earlier states of a catalog.
 pub mod moments {
     pub use crate::iceberg::front::moments as relation;
     pub use crate::iceberg::state::moments::*;
 }
 
-/// `RESTORE`: gives a table, a database or a catalog the content of a moment.
-pub mod restore {
-    pub use crate::iceberg::front::restore::steps;
-    pub use crate::iceberg::state::restore::{CHANGED_MAX, answer, model, plan, too_large};
+/// Runs a command on every frontend, and checks everything again.
+pub mod apply {
+    use quorate_guest::{Context, Failure, Reply, WriteStore};
 
-    /// The tags that restores create, and the jobs that remove them and the drafts.
-    pub mod ending {
-        pub use crate::iceberg::apply::restore::run_job;
-        pub use crate::iceberg::state::restore::ending::*;
+    use super::command::Command;
+    use super::refusal::Refusal;
+    use super::twin::twin;
+    use crate::iceberg::apply as product;
+    pub use crate::iceberg::apply::*;
+
+    /// Runs a command at its position in the log.
+    ///
+    /// # Errors
+    /// Fails if [`run`] refuses the command. Only commit rules and missing privileges are final. All
+    /// other reasons were checked during the evaluation, so they are conflicts with a later change.
+    pub fn logged(
+        context: &Context,
+        store: &mut dyn WriteStore,
+        command: Command,
+    ) -> Result<Reply, Failure> {
+        product::logged(context, store, twin(&command)?)
+    }
+
+    /// Runs one command.
+    ///
+    /// # Errors
+    /// Returns the reason if the current state does not allow the command.
+    pub fn run(
+        context: &Context,
+        store: &mut dyn WriteStore,
+        command: Command,
+    ) -> Result<Reply, Refusal> {
+        product::run(context, store, twin(&command)?)
     }
 }
 
-/// Conditions that each change of a table or view must fulfil.
-pub mod rules {
-    pub use crate::iceberg::front::rules::*;
-    pub use crate::iceberg::state::rules::*;
+/// Tells subscribers and `quorate.changes` of a change.
+pub mod changes {
+    use quorate_guest::WriteStore;
+
+    use super::metadata::Summary;
+    use super::model::Object;
+    use crate::iceberg::state::changes as product;
+    pub use crate::iceberg::state::changes::*;
+    use crate::shared::grants::Securable;
+    use crate::shared::model::Stamp;
+
+    /// A change of the Iceberg catalog.
+    #[derive(Default)]
+    pub struct Event<'a> {
+        /// The change in a few words, for example `create table` or `append`.
+        pub action: &'a str,
+        /// The table or view after the change.
+        pub object: Option<&'a Object>,
+        /// The difference between its documents.
+        pub summary: Option<&'a Summary>,
+        /// The name that the object had before it was renamed.
+        pub old_name: Option<&'a str>,
+        /// The position that a restore goes back to, and the one before the restore.
+        pub restored: Option<[&'a str; 2]>,
+        /// The name of a commit rule, and its warning or what it is bound to.
+        pub rule: Option<[&'a str; 2]>,
+    }
+
+    /// Emits an event about an object with this full name, and adds a row to the last changes.
+    pub fn tell(
+        store: &mut dyn WriteStore,
+        author: (Stamp, &str),
+        subject: (Securable, String),
+        event: &Event<'_>,
+    ) {
+        let Event { action, object, summary, old_name, restored, rule } = *event;
+        let summary = summary.map(Summary::own);
+        let summary = summary.as_ref();
+        product::tell(
+            store,
+            author,
+            subject,
+            &product::Event { action, object, summary, old_name, restored, rule },
+        );
+    }
+}
+
+/// Iceberg's REST protocol.
+pub mod http {
+    use quorate_guest::{Context, Document, Evaluation, HttpRequest, ReadStore, Reply};
+
+    use super::command::Command;
+    use super::twin::evaluation;
+    use crate::iceberg::front::http as product;
+    pub use crate::iceberg::front::http::*;
+
+    /// Answers a request or turns it into a command.
+    pub fn evaluate(
+        context: &Context,
+        store: &dyn ReadStore,
+        request: &HttpRequest,
+        documents: &[Document],
+    ) -> Evaluation<Command> {
+        let evaluated = evaluation(product::evaluate(context, store, request, documents));
+        evaluated.unwrap_or_else(|why| Evaluation::Reply(Reply::http(failure(&why.into()))))
+    }
+}
+
+/// The statements about Iceberg catalogs.
+pub mod sql {
+    pub use crate::iceberg::front::sql::*;
+
+    /// Creates, changes and drops catalogs.
+    pub mod catalogs {
+        use quorate_guest::{Evaluation, Failure};
+        use quorate_sql::CreateCatalog;
+
+        use super::super::command::Command;
+        use super::super::twin::evaluation;
+        use crate::iceberg::front::sql::catalogs as product;
+        pub use crate::iceberg::front::sql::catalogs::*;
+        use crate::shared::sql::Scope;
+
+        /// Evaluates `CREATE EXTERNAL CATALOG`.
+        ///
+        /// # Errors
+        /// Fails if the name is taken or invalid, or if a property is missing or secret.
+        pub fn create(
+            scope: &Scope<'_>,
+            create: CreateCatalog,
+        ) -> Result<Evaluation<Command>, Failure> {
+            Ok(evaluation(product::create(scope, create)?)?)
+        }
+    }
 }

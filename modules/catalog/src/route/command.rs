@@ -12,9 +12,9 @@ use crate::iceberg;
 use crate::starrocks;
 
 /// The tag before a command of the Iceberg catalog.
-const ICEBERG: u8 = 12;
+pub const ICEBERG: u8 = 12;
 /// The tag before a change of privileges.
-const GRANT: u8 = 13;
+pub const GRANT: u8 = 13;
 
 /// A change of the state.
 #[derive(Debug, Clone, PartialEq, Eq)]

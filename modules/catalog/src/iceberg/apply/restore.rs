@@ -107,7 +107,7 @@ impl Change<'_> {
             let draft = drafts.remove(&item.id()).or_else(stored).ok_or_else(outdated)?;
             drafts.insert(item.id(), draft);
         }
-        let warnings = plan.warnings(&drafts);
+        let warnings = plan.all_warnings(&drafts);
         let swaps: BTreeMap<_, _> =
             drafts.into_iter().filter_map(|(id, one)| Some((id, one.swap?))).collect();
         plan.items.retain(|item| item.changes_name() || swaps.contains_key(&item.id()));

@@ -82,9 +82,9 @@ impl Change<'_> {
             verdicts.judge.further = Further::default();
             return Ok(());
         }
-        for mut objection in verdicts.judge.objections(self.context, case, switches) {
+        for mut objection in verdicts.judge.ask_all(self.context, case, switches) {
             objection.warns |= verdicts.only_warns;
-            let message = objection.message(case);
+            let message = objection.message_on(case);
             if verdicts.judge.is_outdated {
                 return Err(Refusal::new(Reason::Conflict, message));
             }

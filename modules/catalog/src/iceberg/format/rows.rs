@@ -2,7 +2,6 @@
 
 use quorate_guest::{codec, versioned};
 
-use super::metadata::carrier::Carried;
 use super::metadata::{Field, Primitive, Schema, Type};
 
 pub mod condition;
@@ -56,10 +55,6 @@ pub struct Findings {
 versioned!(struct Findings {
     1 = { inherited, rows, not_null, present_rows, present_not_null, statistics },
 });
-
-impl Carried for Findings {
-    const MARK: char = 'r';
-}
 
 /// The number of characters of a column's or file's name that a finding has.
 const NAME_CHARS_MAX: usize = 200;

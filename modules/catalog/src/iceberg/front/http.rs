@@ -102,8 +102,8 @@ fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_
     // The refusals of clients without any privilege in the warehouse are not recorded, because such
     // clients could fill the log.
     let is_final = key.is_some() && refusal.is_final() && call.sees_warehouse();
-    let recorded =
-        is_final.then(|| call.scope.log(call.client, Action::Refuse(refusal.clone()), Vec::new()));
+    let recorded = is_final
+        .then(|| call.scope.log_action(call.client, Action::Refuse(refusal.clone()), Vec::new()));
     recorded.and_then(Result::ok).ok_or(refusal)
 }
 
@@ -191,7 +191,7 @@ impl Call<'_> {
 
     /// Logs a change that writes no documents.
     fn log(&self, action: Action) -> Evaluated {
-        self.scope.log(self.client, action, Vec::new())
+        self.scope.log_action(self.client, action, Vec::new())
     }
 }
 

@@ -108,7 +108,7 @@ impl Scope<'_> {
     /// # Errors
     /// Fails if the object does not exist, if a requirement does not hold, or if an update is
     /// impossible.
-    pub fn commit(
+    pub(crate) fn prepare_commit(
         &self,
         kind: Kind,
         name: (&str, &[String], &str),

@@ -25,7 +25,11 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the request contradicts itself, or if name or location are invalid.
-    pub fn create_table(&self, place: &Place, mut request: NewTable) -> Result<Prepared, Refusal> {
+    pub(crate) fn prepare_table(
+        &self,
+        place: &Place,
+        mut request: NewTable,
+    ) -> Result<Prepared, Refusal> {
         self.keep_to_branch(&place.warehouse, &mut request.location, &mut request.properties);
         let (name, is_staged, mut random) =
             (request.name.clone(), request.is_staged, self.random());
@@ -67,7 +71,7 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// As [`create_table`](Self::create_table).
-    pub fn create_view(
+    pub(crate) fn prepare_view(
         &self,
         place: &Place,
         mut request: NewView<'_>,

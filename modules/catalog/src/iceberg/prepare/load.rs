@@ -20,7 +20,7 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the document is gone or damaged.
-    pub fn without_history(
+    pub(crate) fn load_without_history(
         &self,
         object: &Object,
         keys: Option<&Keys>,

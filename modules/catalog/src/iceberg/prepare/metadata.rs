@@ -2,6 +2,7 @@
 
 use super::{DOCUMENT_BYTES_MAX, Documents, Prepared, documents, in_warehouse};
 use crate::iceberg::format::folders::{self, Spelling};
+use crate::iceberg::format::metadata::checked::Checked;
 use crate::iceberg::format::metadata::outline::Outline;
 use crate::iceberg::format::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
 use crate::iceberg::format::metadata::structure::Parts;
@@ -13,7 +14,7 @@ use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::iceberg::state::command::{Action, Swap, Target};
 use crate::iceberg::state::model::{Kind, Pointer, Properties, Warehouse};
 use crate::iceberg::state::moments::shown::check_unfenced;
-use crate::iceberg::state::steering::{self, Checked};
+use crate::iceberg::state::steering;
 use crate::shared::digest::digest;
 
 /// The advice for a document that is too large.
@@ -291,7 +292,7 @@ impl<'a> Metadata<'a> {
         let new = paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         new.chain(moved).try_for_each(|url| check_unfenced(warehouse, url))?;
         let (uuid, mut summary) = (self.uuid().to_owned(), self.summary(old)?);
-        summary.add_carrier();
+        summary.facts.get_or_insert_default();
         if steering::found(warehouse, self.properties()).is_empty() {
             summary.carry(&Checked::without(&[]));
         }

@@ -7,6 +7,7 @@ use super::metadata::{Before, Metadata, NextDocument, SHRINK};
 use super::rows::RowChange;
 use super::{DOCUMENT_BYTES_MAX, Place, Prepared, Scope, in_warehouse, no_file};
 use crate::iceberg::format::folders::is_in;
+use crate::iceberg::format::metadata::checked::Checked;
 use crate::iceberg::format::metadata::json::limited;
 use crate::iceberg::format::metadata::{
     Column, Effects, Field, Need, Origin, Primitive, Schema, Type, plain,
@@ -18,7 +19,7 @@ use crate::iceberg::state::given::given;
 use crate::iceberg::state::keys;
 use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
 use crate::iceberg::state::rules::{self, Switches};
-use crate::iceberg::state::steering::{self, Checked};
+use crate::iceberg::state::steering;
 use crate::shared::digest::digest;
 
 /// The number of values in a registered document. Real ones of the largest size have two thirds.
@@ -34,19 +35,6 @@ impl Scope<'_> {
     /// # Errors
     /// Fails if the document does not exist or is invalid, or if it or its table are not in the
     /// warehouse.
-    pub fn register(
-        &self,
-        kind: Kind,
-        place: &Place,
-        name: String,
-        location: &str,
-        overwrite: bool,
-    ) -> Result<Prepared, Refusal> {
-        self.register_as(kind, place, name, location, (overwrite, false))
-    }
-
-    /// Works as [`register`](Self::register). An import makes no exception from a rule, although
-    /// its user may: the properties are those of another catalog's users.
     pub(crate) fn register_as(
         &self,
         kind: Kind,

@@ -16,7 +16,7 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// As [`commit`](Self::commit).
-    pub fn transaction(
+    pub(crate) fn prepare_transaction(
         &self,
         warehouse: &str,
         commits: &[(Identifier, Commit<'_>)],

@@ -8,13 +8,12 @@
 //! |---|---|---|
 //! | 69 | id of a table or view whose document was checked | true |
 
-use quorate_guest::{Table, WriteStore, versioned};
-use quorate_sql::limits::NEAR_CHARS_MAX;
+use quorate_guest::{Table, WriteStore};
 
 use super::given::given;
 use super::model::{Properties, Warehouse};
 use crate::iceberg::format::metadata::Summary;
-use crate::iceberg::format::metadata::carrier::Carried;
+use crate::iceberg::format::metadata::checked::{Checked, WHY, short};
 use crate::iceberg::format::metadata::properties::steers;
 use crate::iceberg::format::refusal::{Reason, Refusal};
 use crate::shared::keys::tag;
@@ -28,35 +27,6 @@ pub const STORAGE: [(&str, &str); 3] = [
     ("aws.s3.endpoint", "s3.endpoint"),
     ("aws.s3.enable_path_style_access", "s3.path-style-access"),
 ];
-/// The number of properties that were left out and that an answer names.
-const NAMED_MAX: usize = 32;
-const WHY: &str = "the clients of other users would take it for a setting of their connections, \
-                   credentials or code";
-
-/// The proof that a document was checked.
-pub struct Checked {
-    /// The first names of the properties that were left out.
-    pub left_out: Vec<String>,
-}
-versioned!(struct Checked { 1 = { left_out } });
-
-impl Carried for Checked {
-    const MARK: char = 'c';
-}
-
-impl Checked {
-    pub fn without(names: &[String]) -> Self {
-        Self { left_out: names.iter().take(NAMED_MAX).map(|name| short(name)).collect() }
-    }
-
-    pub fn warnings(self) -> impl Iterator<Item = String> {
-        self.left_out.into_iter().map(|name| format!("Property '{name}' was removed: {WHY}"))
-    }
-}
-
-fn short(name: &str) -> String {
-    name.chars().take(NEAR_CHARS_MAX).collect()
-}
 
 /// Returns the names of the properties that no client may get.
 pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::WholeCatalog;
 use crate::iceberg::format::metadata::plain;
 use crate::iceberg::front::http::failure;
+use crate::iceberg::released::twin::twin;
 use crate::iceberg::state::command::{Action, Client as Sender, Command};
 
 /// A command as the module logs it.
@@ -258,7 +259,14 @@ pub fn cell_texts(row: &[quorate_guest::Value]) -> Vec<String> {
 
 /// Returns the command for a change that a statement makes.
 pub fn logged(action: Action) -> Logged {
-    Command { action, client: Sender::Sql }.into()
+    let command = Command { action, client: Sender::Sql };
+    twin::<catalog::iceberg::command::Command>(&command).unwrap().into()
+}
+
+/// Returns the command of the Iceberg catalog that a logged command runs.
+pub fn lake_command(logged: Logged) -> Command {
+    let Some(catalog::Command::Iceberg(command)) = logged.into_plain() else { panic!() };
+    twin(&*command).unwrap()
 }
 
 /// Returns a request for a table with two columns.

@@ -19,7 +19,7 @@ fn a_rehearsed_commit_has_the_answer_and_events_of_the_real_one_without_its_upke
     commit["updates"].as_array_mut().unwrap().push(removal);
     let writing = client.evaluate(&request("POST", ORDERS, &commit, &[]));
     let Then::Command(command) = writing.then else { panic!("{writing:?}") };
-    let Some(crate::Command::Iceberg(command)) = command.into_plain() else { panic!() };
+    let command = super::client::lake_command(command);
 
     let (caller, time_us) = (client.harness.caller.clone(), client.harness.time_us);
     let schema = WholeCatalog::describe().schema;

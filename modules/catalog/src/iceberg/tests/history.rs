@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 use super::client::{
     Client, DAY_US, ORDERS, append, cell_texts, logged, reference, request, set, update,
 };
-use crate::Command;
 use crate::iceberg::state::command::Action;
 use crate::iceberg::state::history::notes::{NOTES, TABLE_REFS};
 
@@ -119,9 +118,9 @@ fn the_next_commit_completes_a_table_of_an_earlier_release() {
     for commit in [write(1, "append", [800, 0, 800], [0; 3]), tag, accident()] {
         let mut writing = client.evaluate(&request("POST", ORDERS, &commit, &[]));
         let Then::Command(command) = writing.then else { panic!() };
-        let Some(Command::Iceberg(command)) = command.into_plain() else { panic!() };
+        let command = super::client::lake_command(command);
         let Action::Commit(mut swap) = command.action else { panic!() };
-        swap.summary.sort = None;
+        swap.summary.facts = None;
         writing.then = Then::Command(logged(Action::Commit(swap)));
         client.harness.write(&writing).unwrap();
     }

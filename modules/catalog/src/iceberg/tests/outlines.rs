@@ -250,7 +250,7 @@ fn comparable(evaluated: &Evaluated) -> (String, Vec<Vec<u8>>) {
         return (format!("{evaluated:?}"), Vec::new());
     };
     let Then::Command(command) = writing.then.clone() else { panic!("{writing:?}") };
-    let Some(crate::Command::Iceberg(command)) = command.into_plain() else { panic!() };
+    let command = super::client::lake_command(command);
     let Action::Commit(mut swap) = command.action.clone() else { panic!("{command:?}") };
     swap.metadata.location.clear();
     swap.metadata.digest[8..].fill(0);

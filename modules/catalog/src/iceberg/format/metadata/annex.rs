@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use quorate_guest::{Codec, codec, versioned};
 
-use super::carrier::Carried;
 use super::holds::is_reserved;
 use super::json::Object;
 use super::snapshot::{MAIN, SnapshotFacts, SnapshotRef};
@@ -18,7 +17,7 @@ pub const TIMES_MAX: usize = 8;
 pub const REFS_BYTES_MAX: usize = 48 << 10;
 
 /// The further facts about a change of a table. A plain append to `main` has none.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Annex {
     /// The counts of the snapshots that may have delete files, the oldest first.
     pub deletes: Vec<(i64, Deletes)>,
@@ -130,10 +129,6 @@ impl RefList {
         self.refs.extend(current.map(|snapshot| (MAIN.to_owned(), ListedRef { snapshot, ..main })));
         self.refs
     }
-}
-
-impl Carried for Annex {
-    const MARK: char = 'a';
 }
 
 impl Summary {

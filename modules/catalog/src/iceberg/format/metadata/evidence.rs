@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::{Codec, codec, versioned};
 
-use super::carrier::Carried;
 use super::holds::is_reserved;
 use super::long_values::LongValues;
 use super::snapshot::{MAIN, SnapshotRef};
@@ -21,7 +20,7 @@ const MOVES_MAX: usize = 1000;
 const MOVES_BYTES_MAX: usize = 64 << 10;
 
 /// The facts about a change that neither its summary nor the state has.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Evidence {
     /// The names of the updates of a commit, each once.
     pub updates: Vec<String>,
@@ -34,12 +33,8 @@ pub struct Evidence {
 }
 versioned!(struct Evidence { 1 = { updates, moves, summaries, before } });
 
-impl Carried for Evidence {
-    const MARK: char = 'e';
-}
-
 /// A branch or tag that changes. With equal snapshots, only its limits for expiry do.
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Move {
     pub name: String,
     pub is_tag: bool,
@@ -98,7 +93,7 @@ fn moves(
 impl Summary {
     /// Returns whether the change was prepared while no rule was bound.
     pub(crate) fn lacks_evidence(&self) -> bool {
-        self.has_carrier() && !self.carries::<Evidence>()
+        self.has_facts() && !self.carries::<Evidence>()
     }
 
     /// Leaves out the large facts for rules, so that they make no command too large. Rules then

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use quorate_guest::versioned;
 
 use super::Summary;
-use super::carrier::Carried;
 use super::properties::ROW_CONDITION;
 use super::summary::TEXT_MAX;
 
@@ -15,16 +14,12 @@ const BYTES_MAX: usize = 32 << 10;
 type Properties = BTreeMap<String, String>;
 
 /// By name, the long values before and after a change.
-#[derive(Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LongValues {
     pub before: Properties,
     pub after: Properties,
 }
 versioned!(struct LongValues { 1 = { before, after } });
-
-impl Carried for LongValues {
-    const MARK: char = 'v';
-}
 
 /// Returns whether a summary may lack the end of a value.
 pub fn may_be_cut(name: &str, value: &str) -> bool {

@@ -4,22 +4,17 @@ use std::collections::BTreeSet;
 
 use quorate_guest::codec;
 
-use super::carrier::Carried;
 use super::{Commit, Table};
 
 /// The number of snapshots that a command names.
 const NAMED_MAX: usize = 100;
 
 /// The ids of the first such snapshots.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Stayed {
     pub ids: Vec<i64>,
 }
 codec!(struct Stayed { ids });
-
-impl Carried for Stayed {
-    const MARK: char = 'h';
-}
 
 impl Stayed {
     /// Compares a commit with its result.

@@ -2,7 +2,6 @@
 
 use quorate_guest::versioned;
 
-use super::carrier::Carried;
 use super::table::{Table, UNPARTITIONED, UNSORTED, find};
 use super::view::View;
 
@@ -22,10 +21,6 @@ pub struct Structure {
     pub order: Option<String>,
 }
 versioned!(struct Structure { 1 = { schema, spec, order } });
-
-impl Carried for Structure {
-    const MARK: char = 's';
-}
 
 /// The same parts in their document. To compare them copies nothing.
 #[derive(Clone, Copy, PartialEq, Eq)]

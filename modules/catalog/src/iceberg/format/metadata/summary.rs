@@ -8,6 +8,7 @@ use quorate_guest::{Codec as _, versioned};
 use super::columns::{self, Column, Extent};
 use super::effects::Effects;
 use super::error::Result;
+use super::facts::Fact;
 use super::properties::{CONDITION_CHARS_MAX, ROW_CONDITION, is_essential, is_setting};
 use super::schema::{Index, Schema};
 use super::snapshot::Snapshot;
@@ -60,13 +61,14 @@ pub struct Summary {
     pub properties: Vec<PropertyChange>,
     /// The partition spec, which only the catalog 1.0.0 has logged.
     pub partition: Option<String>,
-    /// The sort order in a summary without effects, as the catalog 1.0.0 has logged it. Otherwise
-    /// further facts: see `carrier.rs`.
+    /// The sort order, which only the catalog 1.0.0 has logged. Such a summary has no effects.
     pub sort: Option<String>,
     /// The dialects in which a view has its query. Empty for tables.
     pub dialects: Vec<String>,
     /// The facts on which `apply` decides. Commands of the catalog 1.0.0 have none.
     pub effects: Option<Effects>,
+    /// Further facts, the last added one first. Commands of release 0.2.3 and earlier have none.
+    pub facts: Option<Vec<Fact>>,
 }
 
 /// A snapshot. Counts are missing if the client did not give them.

@@ -68,7 +68,7 @@ impl Call<'_> {
             return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
         }
         match is_partial {
-            true => self.scope.without_history(&object, keys.as_ref()),
+            true => self.scope.load_without_history(&object, keys.as_ref()),
             false => Ok(reply(answer::loaded(&object, keys.as_ref()))),
         }
     }
@@ -107,12 +107,12 @@ impl Call<'_> {
 
     pub(super) fn create_table(&self) -> Evaluated {
         let place = self.place_to_create(Kind::Table)?;
-        self.proceed(self.scope.create_table(&place, NewTable::parse(&self.request.body)?)?)
+        self.proceed(self.scope.prepare_table(&place, NewTable::parse(&self.request.body)?)?)
     }
 
     pub(super) fn create_view(&self) -> Evaluated {
         let place = self.place_to_create(Kind::View)?;
-        self.proceed(self.scope.create_view(&place, NewView::parse(&self.request.body)?)?)
+        self.proceed(self.scope.prepare_view(&place, NewView::parse(&self.request.body)?)?)
     }
 
     /// Returns the namespace in the path, if the caller may create a table or view there.
@@ -141,7 +141,7 @@ impl Call<'_> {
         let object = (self.warehouse(), &self.levels()[..], self.name());
         self.with_waiting(
             |body| Commit::parse(body).ok(),
-            |company| self.proceed(self.scope.commit(kind, object, &commit, company)?),
+            |company| self.proceed(self.scope.prepare_commit(kind, object, &commit, company)?),
         )
     }
 
@@ -167,7 +167,7 @@ impl Call<'_> {
         let mut commits = Commit::parse_transaction(&self.request.body)?;
         commits.iter_mut().for_each(|(_, commit)| commit.cleanup = self.cleanup());
         let run = |company: &Company<'_>| {
-            let prepared = self.scope.transaction(self.warehouse(), &commits, company)?;
+            let prepared = self.scope.prepare_transaction(self.warehouse(), &commits, company)?;
             prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))
         };
         // DuckDB sends each commit as a transaction.
@@ -248,7 +248,7 @@ impl Call<'_> {
             return self.scope.check_load(object).and(evaluated);
         }
         let unchanged = |object: &Object| Reply::http(answer::loaded(object, None));
-        self.scope.proceed(self.client, prepared, unchanged)
+        self.scope.take_step(self.client, prepared, unchanged)
     }
 }
 

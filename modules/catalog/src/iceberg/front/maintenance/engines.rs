@@ -1,7 +1,7 @@
 //! `OFFER ENGINE`, by which a worker tells which catalogs it can merge, and `APPLY TASK`, by which
 //! a worker commits for an engine that has no login.
 
-use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
+use quorate_guest::{Evaluation, Failure, Reply, Tokens};
 
 use super::parts::items;
 use super::statements::{NAME_CHARS_MAX, check_worker};
@@ -23,11 +23,6 @@ use crate::shared::sql::answer::Columns;
 
 /// The number of catalogs that an offer names.
 const CATALOGS_MAX: usize = 1000;
-
-/// Returns the forms, for the description of the module.
-pub fn forms() -> [StatementKind; 2] {
-    ["OFFER ENGINE ..", "APPLY TASK .."].map(StatementKind::writes)
-}
 
 /// Evaluates `OFFER ENGINE 'worker' FOR {ALL [EXCEPT 'catalog', ..] | 'catalog', .. | NONE}`.
 /// Returns `None` for any other statement.
@@ -89,6 +84,6 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
     }
     let prepare = prepare::Scope::of(scope);
     let name = (warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
-    let prepared = prepare.commit(Kind::Table, name, &commit, &Company::of(1))?;
-    Ok(Some(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?))
+    let prepared = prepare.prepare_commit(Kind::Table, name, &commit, &Company::of(1))?;
+    Ok(Some(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?))
 }

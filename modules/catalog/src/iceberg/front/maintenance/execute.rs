@@ -160,7 +160,11 @@ fn expire(
 }
 
 fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Evaluated {
-    Ok(prepare::Scope::of(scope).log(Client::Sql, Action::Maintain(Box::new(step)), documents)?)
+    Ok(prepare::Scope::of(scope).log_action(
+        Client::Sql,
+        Action::Maintain(Box::new(step)),
+        documents,
+    )?)
 }
 
 /// Evaluates `WAIT FOR TASK`.

@@ -80,7 +80,7 @@ pub fn evaluate(
             Err(why) => refusal = refusal.or(Some(item.refusal(why.reason, &why.message))),
         }
     }
-    let mut warnings = plan.warnings(&drafts);
+    let mut warnings = plan.all_warnings(&drafts);
     if !is_whole || is_large {
         let (read, all) = (made.len(), pending.len());
         warnings.insert(0, format!(
@@ -90,7 +90,7 @@ pub fn evaluate(
         let can_grow = matches!(restore.reach, Reach::Below(_));
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
-        refusal = scope.log(Client::Sql, Action::Restore(Box::new(step)), Vec::new()).err();
+        refusal = scope.log_action(Client::Sql, Action::Restore(Box::new(step)), Vec::new()).err();
         Refused::withdraw(scope.store);
         if refusal.take_if(|why| can_grow && why.reason == Reason::TooLarge).is_some() {
             warnings.insert(0, "The restore is large. Not all rules were checked".to_owned());

@@ -155,7 +155,7 @@ pub(super) fn step(
     }
     let is_last = drafts.len() == pending.len();
     if is_first && is_last && documents.is_empty() && !plan.changes_names() {
-        return Ok(Evaluation::Reply(answer::unchanged(plan.warnings(&drafts))));
+        return Ok(Evaluation::Reply(answer::unchanged(plan.all_warnings(&drafts))));
     }
     if !is_last {
         if restore.repeats >= REPEATS_MAX {
@@ -172,7 +172,7 @@ pub(super) fn step(
     let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
     let (first, rewound) = (is_first.then(|| restore.clone()), drafts.into_values().collect());
     let action = Action::Restore(Box::new(Step { number, first, rewound, last }));
-    let mut evaluation = scope.log(Client::Sql, action, documents)?;
+    let mut evaluation = scope.log_action(Client::Sql, action, documents)?;
     if let Evaluation::Write(writing) = &mut evaluation {
         writing.owned = vec![warehouse.location.clone()];
     }

@@ -82,7 +82,7 @@ pub fn evaluate(
         }
     };
     let action = Action::Bind { name, edit: Box::new(edit) };
-    Ok(prepare::Scope::of(scope).log(Client::Sql, action, Vec::new())?)
+    Ok(prepare::Scope::of(scope).log_action(Client::Sql, action, Vec::new())?)
 }
 
 /// Returns one page of the list that [`evaluate`] has named by this statement.

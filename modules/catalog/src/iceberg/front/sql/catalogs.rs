@@ -214,5 +214,5 @@ fn property(key: &str, value: &str) -> Property {
 
 /// Returns the evaluation that logs a change for which no document is written.
 pub(super) fn log(scope: &Scope<'_>, action: Action) -> Result<Evaluation<Command>, Failure> {
-    Ok(prepare::Scope::of(scope).log(Client::Sql, action, Vec::new())?)
+    Ok(prepare::Scope::of(scope).log_action(Client::Sql, action, Vec::new())?)
 }

@@ -110,7 +110,7 @@ impl Lake<'_> {
         let (body, namespace) = (body.to_string(), self.namespace(name.database.as_deref())?);
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
-        let prepared = prepare.commit(Kind::Table, target, &commit, company)?;
-        Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
+        let prepared = prepare.prepare_commit(Kind::Table, target, &commit, company)?;
+        Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
     }
 }

@@ -128,8 +128,8 @@ impl Lake<'_> {
         let request =
             create::new_table(statement, crate::iceberg::prepare::given(&self.warehouse))?;
         let prepare = prepare::Scope::of(self.scope);
-        let prepared = prepare.create_table(&place, request)?;
-        Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
+        let prepared = prepare.prepare_table(&place, request)?;
+        Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
     }
 
     /// Evaluates `ALTER TABLE .. UNSET TBLPROPERTIES`.
@@ -192,11 +192,11 @@ impl Lake<'_> {
         };
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], name.as_str());
-        let mut prepared = prepare.commit(Kind::Table, target, &commit, &Company::of(1))?;
+        let mut prepared = prepare.prepare_commit(Kind::Table, target, &commit, &Company::of(1))?;
         if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
             swap.summary.effects.get_or_insert_default().warnings = warnings;
         }
-        Ok(prepare.proceed(Client::Sql, prepared, |_| Reply::done())?)
+        Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
     }
 
     /// Drops a table or view. It can be recovered for a day. `purge` also deletes its files then.

@@ -106,7 +106,7 @@ fn check_emptied(scope: &Scope<'_>, number: u64, plan: &Plan) -> Result<(), Refu
 /// Returns the command for a part. `made` has the documents of its objects.
 fn stage(plan: &Plan, made: &BTreeMap<u64, Ready>, [from, to]: [Cursor; 2]) -> Stage {
     let mut drafts = made.iter().map(|(id, ready)| (*id, ready.rewound.clone())).collect();
-    let mut tally = Tally { warnings: plan.warnings(&drafts), ..Tally::default() };
+    let mut tally = Tally { warnings: plan.all_warnings(&drafts), ..Tally::default() };
     tally.left_out = answer::cut(&mut tally.warnings);
     let databases = plan.databases.iter().filter_map(|it| edits::of_database(plan.warehouse, it));
     let mut edits: Vec<_> = databases.collect();

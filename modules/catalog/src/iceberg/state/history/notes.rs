@@ -77,7 +77,7 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
     };
     let mut counts = counts.clone();
     for (one, later) in summary.added.iter().zip((0..summary.added.len()).rev()) {
-        let is_described = summary.has_carrier() && later < DESCRIBED_MAX;
+        let is_described = summary.has_facts() && later < DESCRIBED_MAX;
         let (id, parent) = (one.id, compacted(one).filter(|_| is_described));
         let rows_from = parent.map(|parent| origin_of_rows(store, history, parent));
         let (deleted, times) = (counts.remove(&id).unwrap_or_default(), times.remove(&id));

@@ -206,7 +206,7 @@ impl Plan {
     }
 
     /// Returns the differences from the moment that remain, each with the name of its object.
-    pub fn warnings(&self, drafts: &BTreeMap<u64, Rewound>) -> Vec<String> {
+    pub(crate) fn all_warnings(&self, drafts: &BTreeMap<u64, Rewound>) -> Vec<String> {
         let erased =
             self.erased.iter().map(|(table, why)| (table.name(), std::slice::from_ref(why)));
         let databases =

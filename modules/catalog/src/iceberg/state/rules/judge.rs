@@ -44,7 +44,7 @@ pub struct Objection {
 
 impl Objection {
     /// Returns the text of the error or warning.
-    pub fn message(&self, case: &FullCase<'_>) -> String {
+    pub(crate) fn message_on(&self, case: &FullCase<'_>) -> String {
         let (Self { rule, reason, .. }, side) = (self, case.named());
         let name = dotted(side.levels, Some(side.name));
         let verb = match (self.has_failed, self.warns) {
@@ -84,7 +84,7 @@ pub struct Judge {
 impl Judge {
     /// Returns the objections to a change, up to the first that refuses it. `switches` are those of
     /// the place that the object has after it, and `left` those of the place that it leaves.
-    pub fn objections(
+    pub(crate) fn ask_all(
         &mut self,
         context: &Context,
         case: &FullCase<'_>,

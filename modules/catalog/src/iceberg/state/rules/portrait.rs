@@ -71,7 +71,7 @@ impl Portrait {
             summary.columns = Some(Vec::new());
         }
         summary.effects = Some(Effects::default());
-        summary.add_carrier();
+        summary.facts.get_or_insert_default();
         summary.carry(&after);
         let (moves, before) = (self.moves(new), Some(before));
         summary.carry(&Evidence { moves, before, ..Evidence::default() });

@@ -17,7 +17,7 @@ pub const STRUCTURES: Table<u64, Structure> = Table::new(tag::STRUCTURES);
 /// Returns the structure after a commit, or `None` if the stored one stays. After a command of an
 /// earlier release, all parts are unknown.
 pub fn after(summary: &Summary) -> Option<Structure> {
-    summary.carried().or_else(|| (!summary.has_carrier()).then(Structure::default))
+    summary.carried().or_else(|| (!summary.has_facts()).then(Structure::default))
 }
 
 /// Stores the structure after a commit.

@@ -2,6 +2,7 @@
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer};
 
+use super::super::facts;
 use super::{Extent, Summary, columns};
 
 impl Codec for Summary {
@@ -25,7 +26,10 @@ impl Codec for Summary {
         self.renamed.encode(out);
         self.properties.encode(out);
         self.partition.encode(out);
-        self.sort.encode(out);
+        match &self.effects {
+            None => self.sort.encode(out),
+            Some(_) => self.facts.as_deref().map(facts::encode).encode(out),
+        }
         self.dialects.encode(out);
     }
 
@@ -51,7 +55,13 @@ impl Codec for Summary {
             renamed: Codec::decode(input)?,
             properties: Codec::decode(input)?,
             partition: Codec::decode(input)?,
-            sort: Codec::decode(input)?,
+            sort: if has_effects { None } else { Codec::decode(input)? },
+            facts: match has_effects {
+                true => {
+                    Option::<String>::decode(input)?.as_deref().map(facts::decode).transpose()?
+                }
+                false => None,
+            },
             dialects: Codec::decode(input)?,
         })
     }

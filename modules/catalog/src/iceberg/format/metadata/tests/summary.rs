@@ -124,6 +124,7 @@ fn the_format_of_summaries_is_fixed() {
         properties: vec![PropertyChange { name: "p".to_owned(), value: None }],
         partition: Some(String::new()),
         sort: None,
+        facts: None,
         dialects: Vec::new(),
         effects: None,
     };

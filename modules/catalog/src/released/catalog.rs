@@ -7,6 +7,7 @@ use quorate_guest::{
 
 use crate::Command;
 use crate::WholeCatalog;
+use crate::iceberg::released::twin;
 use crate::route::{self, layer};
 use crate::shared::sql::Scope;
 
@@ -30,9 +31,10 @@ impl Machine for Catalog {
         request: Request<'_>,
         documents: &[Document],
     ) -> Result<Evaluation<Command>, Failure> {
-        layer::read(store, |store| {
+        let evaluation = layer::read(store, |store| {
             route::evaluate(&Scope { session, context, store, documents }, request)
-        })
+        });
+        Ok(twin::evaluation(evaluation?)?)
     }
 
     fn http_failure(failure: &Failure) -> HttpAnswer {

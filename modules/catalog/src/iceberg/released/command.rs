@@ -1,0 +1,243 @@
+//! The commands of the Iceberg catalog.
+
+use quorate_guest::codec;
+
+use super::maintenance;
+use super::metadata::{Effects, Summary};
+use super::restore::model::Step;
+use crate::iceberg::format::refusal::Refusal;
+use crate::iceberg::state::appends::Further;
+pub use crate::iceberg::state::command::*;
+use crate::iceberg::state::model::{Pointer, Properties};
+use crate::iceberg::state::rules::bindings::Edit;
+use crate::shared::model::{Ref, Stamp};
+
+/// A change, and the client that waits for its answer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Command {
+    /// The change.
+    pub action: Action,
+    /// The form of the answer.
+    pub client: Client,
+}
+codec!(struct Command { action, client });
+
+/// A change of the Iceberg catalog.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Action {
+    /// Creates a warehouse.
+    CreateWarehouse {
+        /// The name.
+        name: String,
+        /// The URL of the folder, without a slash at the end. The host has claimed it.
+        location: String,
+        /// The properties as written.
+        properties: Properties,
+    },
+    /// Drops a warehouse, which must have no namespaces. Its files stay.
+    DropWarehouse {
+        /// The warehouse.
+        warehouse: Ref,
+    },
+    /// Creates a namespace. Its parent must exist.
+    CreateNamespace {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The names of the parents, outermost first, and the new name.
+        levels: Vec<String>,
+        /// The properties.
+        properties: Properties,
+    },
+    /// Sets and removes properties of a namespace. Names that it does not have are no error.
+    SetProperties {
+        /// The id of the namespace.
+        namespace: u64,
+        /// The properties to set.
+        set: Properties,
+        /// The names of the properties to remove.
+        remove: Vec<String>,
+    },
+    /// Drops a namespace, which must be empty.
+    DropNamespace {
+        /// The id of the namespace.
+        namespace: u64,
+    },
+    /// Creates, changes or replaces one table or view. The answer is its metadata.
+    Commit(Box<Swap>),
+    /// A [`Transaction`](Self::Transaction) without unchanged tables, as older logs contain it.
+    CommitAll(Vec<Swap>),
+    /// Creates or changes several tables: all or none.
+    Transaction {
+        /// The tables that change.
+        swaps: Vec<Swap>,
+        /// The ids of the tables that the transaction names but does not change, and the versions
+        /// that have met its requirements. The tables must still have these versions.
+        unchanged: Vec<(u64, u64)>,
+    },
+    /// Gives a table or view another name or namespace.
+    Rename {
+        /// The table or view.
+        object: Named,
+        /// The id of the new namespace.
+        namespace: u64,
+        /// The new name.
+        name: String,
+    },
+    /// Drops a table or view. It can be recovered for a day.
+    Drop {
+        /// The table or view.
+        object: Named,
+        /// True if the files are to be deleted when it can no longer be recovered.
+        purge: bool,
+    },
+    /// Recovers a dropped table or view.
+    Recover {
+        /// The id that it had.
+        id: u64,
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The namespace and the name that it had.
+        from: (Vec<String>, String),
+        /// The id of the namespace and the name that it gets.
+        to: (u64, String),
+    },
+    /// Sets properties of a warehouse.
+    AlterWarehouse {
+        /// The warehouse.
+        warehouse: Ref,
+        /// The properties to set.
+        set: Properties,
+    },
+    /// Sets and removes properties of a warehouse.
+    AmendWarehouse {
+        /// The warehouse.
+        warehouse: Ref,
+        /// The properties to set.
+        set: Properties,
+        /// The names of the properties to remove.
+        remove: Vec<String>,
+    },
+    /// Drops a warehouse with everything in it. Its files stay.
+    ForceDropWarehouse {
+        /// The warehouse.
+        warehouse: Ref,
+    },
+    /// Drops a namespace with everything in it. Its tables and views can be recovered for a day.
+    ForceDropNamespace {
+        /// The id of the namespace.
+        namespace: u64,
+    },
+    /// Reserves the folders of a table that a client will create with a commit.
+    Stage {
+        /// The creation. Its document exists only if `metadata` is `None`.
+        swap: Box<Swap>,
+        /// The first metadata, for the answer, unless it is too long for the log.
+        metadata: Option<String>,
+    },
+    /// Keeps a moment under a name.
+    CreateTag {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The name.
+        name: String,
+        /// The moment, or `None` for that of this command.
+        at: Option<Stamp>,
+    },
+    /// Drops a tag.
+    DropTag {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The name.
+        name: String,
+    },
+    /// Removes tables from all earlier moments, and purges those that are dropped.
+    Erase {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The levels of the namespace that the statement names.
+        levels: Vec<String>,
+        /// The name in the statement.
+        name: String,
+        /// The ids of the tables.
+        tables: Vec<u64>,
+    },
+    /// Runs a step of a restore.
+    Restore(Box<Step>),
+    /// Changes the tasks of maintenance. It may include the commit of an expiry.
+    Maintain(Box<maintenance::model::Step>),
+    /// Creates, changes or drops the binding of a commit rule.
+    Bind {
+        /// The name, in small letters.
+        name: String,
+        /// The change.
+        edit: Box<Edit>,
+    },
+    /// Changes nothing. Records the refusal of a request with an `Idempotency-Key`.
+    Refuse(Refusal),
+    /// Counts an append that another commit has come before, and answers with its refusal.
+    CountConflict {
+        /// The id of the table.
+        table: u64,
+        /// The refusal.
+        refusal: Refusal,
+    },
+}
+codec!(enum Action {
+    0 = CreateWarehouse { name, location, properties },
+    1 = DropWarehouse { warehouse },
+    2 = CreateNamespace { warehouse, levels, properties },
+    3 = SetProperties { namespace, set, remove },
+    4 = DropNamespace { namespace },
+    5 = Commit(swap),
+    6 = CommitAll(swaps),
+    7 = Rename { object, namespace, name },
+    8 = Drop { object, purge },
+    9 = Recover { id, warehouse, from, to },
+    10 = Refuse(refusal),
+    11 = AlterWarehouse { warehouse, set },
+    13 = ForceDropWarehouse { warehouse },
+    14 = ForceDropNamespace { namespace },
+    15 = Transaction { swaps, unchanged },
+    16 = Stage { swap, metadata },
+    17 = AmendWarehouse { warehouse, set, remove },
+    18 = CreateTag { warehouse, name, at },
+    19 = DropTag { warehouse, name },
+    20 = Erase { warehouse, levels, name, tables },
+    24 = Restore(step),
+    28 = Maintain(step),
+    29 = CountConflict { table, refusal },
+    32 = Bind { name, edit },
+});
+
+impl Action {
+    /// Returns the requests that the change serves besides its own.
+    pub fn further(&self) -> &[Further] {
+        match self {
+            Self::Commit(swap) => swap.further(),
+            Self::Transaction { swaps, .. } if swaps.len() == 1 => swaps[0].further(),
+            _ => &[],
+        }
+    }
+}
+
+/// The exchange of the pointer to a metadata document.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Swap {
+    /// The table or view.
+    pub target: Target,
+    /// The new document. It exists.
+    pub metadata: Pointer,
+    /// The UUID in the new document.
+    pub uuid: String,
+    /// The URL of the folder with the files, without a slash at the end.
+    pub location: String,
+    /// The difference between the old and the new document.
+    pub summary: Summary,
+}
+codec!(struct Swap { target, metadata, uuid, location, summary });
+
+impl Swap {
+    fn further(&self) -> &[Further] {
+        self.summary.effects.as_ref().map_or(&[], Effects::further)
+    }
+}

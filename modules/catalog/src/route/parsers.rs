@@ -1,0 +1,190 @@
+//! The table of first keywords, which chooses the parser of a statement. The main grammar in
+//! `quorate-sql` has all other statements.
+
+use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, Writing};
+
+use super::any::{AnyCommand, Family};
+use super::command::{Command, converted};
+use super::{batch, times};
+use crate::iceberg::front::maintenance::{engines, parts};
+use crate::iceberg::front::restore::large;
+use crate::iceberg::front::rules::admission;
+use crate::iceberg::front::sql::rollback;
+use crate::iceberg::front::{branches, holds, merge, webhooks};
+use crate::iceberg::state::holds::Care;
+use crate::iceberg::state::restore::large::LargeStep;
+use crate::iceberg::state::rules::counts::Refused;
+use crate::shared::sql::Scope;
+
+/// `None` leaves a statement to the main grammar, which has other statements with these keywords.
+type Parsed = Result<Option<Evaluation<AnyCommand>>, Failure>;
+
+struct Parser {
+    /// The beginnings of its statements. None is the beginning of one of another parser.
+    keywords: &'static [&'static str],
+    /// The kinds of its statements that the main grammar does not list in the module's description.
+    forms: fn() -> Vec<StatementKind>,
+    evaluate: fn(&Scope<'_>, &str) -> Parsed,
+}
+
+/// The order is that of the description.
+const PARSERS: [Parser; 13] = [
+    Parser {
+        keywords: &["EXPLAIN CREATE COMMIT RULE", "EXPLAIN ALTER COMMIT RULE"],
+        forms: || admission::FORMS.map(StatementKind::reads).into(),
+        evaluate: try_rule,
+    },
+    Parser {
+        keywords: &["HOLD", "RELEASE", "ALTER CATALOG"],
+        forms: || holds::statements::FORMS.map(StatementKind::writes).into(),
+        evaluate: |scope, text| of_family(holds::statements::evaluate(scope, text)?, care),
+    },
+    Parser { keywords: &["ALTER TABLE"], forms: Vec::new, evaluate: procedure },
+    Parser {
+        keywords: &["MERGE BRANCH", "EXPLAIN MERGE BRANCH", "RESUME MERGE", "CANCEL MERGE"],
+        forms: || merge::forms().into(),
+        evaluate: merge_branch,
+    },
+    Parser {
+        keywords: &["CREATE BRANCH", "ALTER BRANCH", "DROP BRANCH", "SHOW BRANCHES"],
+        forms: || branches::statements::FORMS.map(StatementKind::writes).into(),
+        evaluate: |scope, text| {
+            of_family(branches::statements::evaluate(scope, text).transpose()?, Family::Branch)
+        },
+    },
+    Parser {
+        keywords: &[
+            "CREATE WEBHOOK",
+            "DROP WEBHOOK",
+            "SHOW WEBHOOKS",
+            "AWAIT WEBHOOK",
+            "CLAIM WEBHOOK",
+            "READ WEBHOOK",
+            "FINISH WEBHOOK",
+        ],
+        forms: || webhooks::statements::forms().collect(),
+        evaluate: |scope, text| {
+            let evaluation = webhooks::statements::evaluate(scope, text).transpose()?;
+            of_family(evaluation, |command| Family::Webhook(Box::new(command)))
+        },
+    },
+    Parser {
+        keywords: &["READ TASK", "NOTE TASK"],
+        forms: || parts::forms().into(),
+        evaluate: |scope, text| of_family(parts::evaluate(scope, text)?, care),
+    },
+    Parser {
+        keywords: &["OFFER ENGINE"],
+        forms: || vec![StatementKind::writes("OFFER ENGINE ..")],
+        evaluate: |scope, text| of_family(engines::offer(scope, text)?, care),
+    },
+    Parser {
+        keywords: &["APPLY TASK"],
+        forms: || vec![StatementKind::writes("APPLY TASK ..")],
+        evaluate: |scope, text| of_plain(engines::commit(scope, text)?),
+    },
+    Parser {
+        keywords: &["RESTORE", "RESUME RESTORE", "CANCEL RESTORE"],
+        forms: || vec![StatementKind::writes(large::CANCEL)],
+        evaluate: restore,
+    },
+    Parser {
+        keywords: &["MEND TIMES"],
+        forms: || vec![StatementKind::writes(times::FORM)],
+        evaluate: |scope, text| of_family(times::evaluate(scope, text)?, Family::Mending),
+    },
+    Parser {
+        keywords: &["GRANT", "REVOKE"],
+        forms: Vec::new,
+        evaluate: |scope, text| of_family(batch::evaluate(scope, text)?, Family::Batch),
+    },
+    Parser {
+        keywords: &["COUNT REFUSAL BY"],
+        forms: Vec::new,
+        evaluate: |scope, text| {
+            of_family(
+                Refused::parse(scope.context, text)?.map(Evaluation::Command),
+                Family::Refused,
+            )
+        },
+    },
+];
+
+/// Returns the kinds of all statements, for the module's description.
+pub fn statements() -> Vec<StatementKind> {
+    let own = PARSERS.iter().flat_map(|parser| (parser.forms)());
+    super::statements().into_iter().chain(own).collect()
+}
+
+/// Evaluates a statement that has a parser of its own.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Parsed {
+    let tokens = &mut Tokens::new(text);
+    let parser = PARSERS.iter().find(|it| it.keywords.iter().any(|words| tokens.accept(words)));
+    parser.map_or(Ok(None), |parser| (parser.evaluate)(scope, text))
+}
+
+fn of_family<C>(evaluation: Option<Evaluation<C>>, family: impl FnOnce(C) -> Family) -> Parsed {
+    Ok(evaluation.map(|it| converted(it, |command| AnyCommand::of(family(command)))))
+}
+
+fn of_plain(evaluation: Option<Evaluation<impl Into<Command>>>) -> Parsed {
+    Ok(evaluation.map(|it| converted(it, AnyCommand::plain)))
+}
+
+fn care(care: Care) -> Family {
+    Family::Care(Box::new(care))
+}
+
+fn large_step(step: LargeStep) -> Family {
+    Family::Restore(Box::new(step))
+}
+
+/// Evaluates the procedures of `ALTER TABLE .. EXECUTE` that are no tasks.
+fn procedure(scope: &Scope<'_>, text: &str) -> Parsed {
+    match holds::statements::evaluate(scope, text)? {
+        None => of_plain(rollback::evaluate(scope, text)?),
+        evaluation => of_family(evaluation, care),
+    }
+}
+
+fn merge_branch(scope: &Scope<'_>, text: &str) -> Parsed {
+    match merge::evaluate(scope, text)? {
+        Some(merge::Way::Small(it)) => of_family(Some(*it), |merge| Family::Merge(Box::new(merge))),
+        Some(merge::Way::Large(it)) => of_family(Some(*it), large_step),
+        None => Ok(None),
+    }
+}
+
+fn restore(scope: &Scope<'_>, text: &str) -> Parsed {
+    match large::evaluate(scope, text)? {
+        Some(large::Way::Small(it)) => of_plain(Some(*it)),
+        Some(large::Way::Large(it)) => of_family(Some(*it), large_step),
+        None => Ok(None),
+    }
+}
+
+/// Answers with the trial of a statement that creates or changes the binding of a commit rule.
+fn try_rule(scope: &Scope<'_>, text: &str) -> Parsed {
+    let Some(statement) = admission::explained(text) else { return Ok(None) };
+    let report = match super::evaluate(scope, Request::Text(statement))? {
+        Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) => {
+            admission::check(scope, &command)?
+        }
+        _ => admission::Report::default(),
+    };
+    Ok(Some(Evaluation::Reply(report.reply())))
+}
+
+#[test]
+fn the_keywords_of_each_listed_statement_choose_its_parser_and_no_other() {
+    let all = || PARSERS.iter().flat_map(|parser| parser.keywords);
+    for words in all() {
+        let takers = all().filter(|other| Tokens::new(words).accept(other));
+        assert_eq!(takers.collect::<Vec<_>>(), [words]);
+    }
+    for parser in &PARSERS {
+        for StatementKind { pattern, .. } in (parser.forms)() {
+            assert!(parser.keywords.iter().any(|words| pattern.starts_with(words)), "{pattern}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Turns a request into an answer or a command.
+
+use quorate_guest::{Evaluation, Failure, Request, Then, Writing};
+
+use super::any::{AnyCommand, Family};
+use super::batch::Batch;
+use super::command::{Command, converted};
+use super::{hints, parsers};
+use crate::iceberg;
+use crate::iceberg::front::rules::{admission, doubts};
+use crate::iceberg::front::{http, sql};
+use crate::iceberg::prepare::holds::observe;
+use crate::iceberg::state::holds::{Care, Observed};
+use crate::shared::sql::Scope;
+
+/// Evaluates any request.
+///
+/// # Errors
+/// Fails if a statement is invalid or does not fit the state.
+pub fn evaluate(
+    scope: &Scope<'_>,
+    request: Request<'_>,
+) -> Result<Evaluation<AnyCommand>, Failure> {
+    // The name of the catalog, and no keyword, says that a request may change a branch.
+    let on_branch = match request {
+        Request::Text(text) => sql::branches::evaluate(scope, text)?,
+        Request::Http(request) => {
+            http::branches::evaluate(&iceberg::prepare::Scope::of(scope), request)
+        }
+        Request::Bytes(_) => None,
+    };
+    if let Some(evaluation) = on_branch {
+        return Ok(converted(evaluation, |command| AnyCommand::of(Family::Branch(command))));
+    }
+    if let Request::Text(text) = request
+        && let Some(evaluation) = parsers::evaluate(scope, text)?
+    {
+        return Ok(evaluation);
+    }
+    plain(scope, request)
+}
+
+/// Evaluates a request of the main grammar or of the REST protocol. Its command gets the warnings,
+/// and the facts that `apply` cannot find out.
+fn plain(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyCommand>, Failure> {
+    let (evaluation, mut seen) = (super::evaluate(scope, request)?, Observed::default());
+    if let (Request::Text(text), Evaluation::Command(command)) = (request, &evaluation)
+        && let warnings = hints::warnings(scope, text, std::slice::from_ref(command))
+        && !warnings.is_empty()
+    {
+        let warned = |command| Batch { commands: vec![command], warnings };
+        return Ok(converted(evaluation, |command| AnyCommand::of(Family::Batch(warned(command)))));
+    }
+    if let Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) =
+        &evaluation
+    {
+        let mut warnings = admission::check(scope, command)?.warnings;
+        if matches!(request, Request::Text(_)) {
+            warnings.extend(doubts::of_action(&scope.access(), &command.action));
+        }
+        if !warnings.is_empty() {
+            let warned = |command| {
+                AnyCommand::of(Family::Batch(Batch { commands: vec![command], warnings }))
+            };
+            return Ok(converted(evaluation, warned));
+        }
+        let moved = iceberg::prepare::Scope::of(scope).observe_move(command)?;
+        match moved.unwrap_or_else(|| observe(scope, request, &command.action)) {
+            Ok(found) => seen = found,
+            Err(unread) => return Ok(Evaluation::Read(unread)),
+        }
+    }
+    Ok(converted(evaluation, |command| match command {
+        Command::Iceberg(command) if seen != Observed::default() => {
+            AnyCommand::of(Family::Care(Box::new(Care::Observed { command: *command, seen })))
+        }
+        command => AnyCommand::plain(command),
+    }))
+}
