@@ -12,7 +12,6 @@ name=${1:-}
 shift
 programs=${CARGO_TARGET_DIR:-target}/debug
 faults=--features=quorate/fault-injection
-export QUORATE_ONE_TEST=yes
 # Clusters get the catalog without link-time optimisation: see xtask/src/catalog.rs.
 [ "${shipped:-}" = yes ] || export QUORATE_QUICK_CATALOG=yes
 

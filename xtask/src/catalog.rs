@@ -1,5 +1,5 @@
 //! Builds the catalog, and gives a copy of it the marked byte of an edition: see
-//! `modules/catalog/src/shared/edition.rs`.
+//! `modules/catalog/shared/src/edition.rs`.
 
 use std::path::{Path, PathBuf};
 

@@ -31,22 +31,23 @@
 #![warn(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+use catalog_shared as shared;
+use catalog_starrocks as starrocks;
 use quorate_guest::{
     CheckPage, Codec as _, Constraint, Context, Description, Document, Evaluation, Failure,
     HttpAnswer, Limits, Machine, ReadStore, Relation, RelationName, RelationPage, Reply, Request,
     Session, WriteStore, errors,
 };
 
-use crate::iceberg::state::publication::layer;
+use crate::route::grants::namer;
 use crate::shared::grants::Access;
 use crate::shared::sql::Scope;
+use catalog_iceberg::state::publication::layer;
 
-pub mod iceberg;
 mod released;
 mod route;
-mod shared;
-mod starrocks;
 
+pub use catalog_iceberg::released as iceberg;
 pub use released::{Catalog, Command};
 pub use route::any::AnyCommand;
 pub use shared::model::Ref;
@@ -104,7 +105,7 @@ impl Machine for WholeCatalog {
         documents: &[Document],
     ) -> Result<Evaluation<AnyCommand>, Failure> {
         layer::read(store, |store| {
-            route::requests::evaluate(&Scope { session, context, store, documents }, request)
+            route::requests::evaluate(&Scope { session, context, store, documents, namer }, request)
         })
     }
 
@@ -134,7 +135,9 @@ impl Machine for WholeCatalog {
         store: &dyn ReadStore,
         name: &RelationName,
     ) -> Result<Option<Relation>, Failure> {
-        layer::read(store, |store| route::relations::find(&Access::new(context, store), name))
+        layer::read(store, |store| {
+            route::relations::find(&Access::new(context, store, namer), name)
+        })
     }
 
     fn scan(
@@ -145,7 +148,12 @@ impl Machine for WholeCatalog {
         cursor: Option<&[u8]>,
     ) -> Result<RelationPage, Failure> {
         layer::read(store, |store| {
-            route::relations::scan(&Access::new(context, store), relation, constraints, cursor)
+            route::relations::scan(
+                &Access::new(context, store, namer),
+                relation,
+                constraints,
+                cursor,
+            )
         })
     }
 
@@ -158,7 +166,7 @@ impl Machine for WholeCatalog {
             return Ok(None);
         }
         if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA | FIFTH_SCHEMA) {
-            return Ok(iceberg::state::maintenance::queue::index_orders(store, cursor));
+            return Ok(catalog_iceberg::state::maintenance::queue::index_orders(store, cursor));
         }
         if from_schema != FIRST_SCHEMA {
             let message = format!("cannot migrate from schema {from_schema}");
@@ -166,7 +174,7 @@ impl Machine for WholeCatalog {
         }
         // The state has the progress, so the cursor only counts the steps.
         let steps = cursor.and_then(|cursor| u64::unpack(cursor).ok()).unwrap_or(0);
-        Ok((!iceberg::state::owners::migration::advance(store)).then(|| (steps + 1).pack()))
+        Ok((!catalog_iceberg::state::owners::migration::advance(store)).then(|| (steps + 1).pack()))
     }
 
     fn check(store: &dyn ReadStore, cursor: Option<&[u8]>) -> Result<CheckPage, Failure> {

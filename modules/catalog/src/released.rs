@@ -3,18 +3,18 @@
 use quorate_guest::{Codec, DecodeError, Reader, Writer};
 
 pub use self::catalog::Catalog;
-use crate::iceberg::released::twin::twin;
-use crate::iceberg::state::holds::Care;
 use crate::route::any::{Any, Family};
 use crate::route::command::{GRANT, ICEBERG};
 use crate::route::{self, grants};
 use crate::{AnyCommand, starrocks};
+use catalog_iceberg::released::twin::twin;
+use catalog_iceberg::state::holds::Care;
 
 mod catalog;
 
 /// The path under which the signatures name the frozen command of the Iceberg catalog.
 mod iceberg {
-    pub use crate::iceberg::released::command::Command;
+    pub use catalog_iceberg::released::command::Command;
 }
 
 /// A change of the state.

@@ -16,12 +16,12 @@
 
 use quorate_guest::{Context, Evaluation, Failure, Reply, Request, WriteStore, clock};
 
-use crate::iceberg;
 use crate::shared::grants::removal;
 use crate::shared::model::Stamp;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
 use crate::starrocks;
+use catalog_iceberg as iceberg;
 
 pub mod any;
 mod batch;

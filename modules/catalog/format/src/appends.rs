@@ -33,7 +33,7 @@ versioned!(struct Appended { 1 = { merged, unchecked, last, further } });
 /// A request that the commit of another one serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Further {
-    /// Its [fingerprint](crate::iceberg::format::metadata::Commit::fingerprint).
+    /// Its [fingerprint](crate::metadata::Commit::fingerprint).
     pub request: u64,
     /// The key under which its answer is recorded, if it has an `Idempotency-Key`.
     pub key: Option<(u64, u64)>,

@@ -19,9 +19,10 @@ mod tree;
 mod types;
 mod value;
 
-pub(crate) use checker::Scrutiny;
-pub(crate) use types::{Members, Shape};
-pub(crate) use value::{Correction, Lazy as Document};
+pub use checker::Scrutiny;
+#[doc(hidden)]
+pub use types::{Members, Shape};
+pub use value::{Correction, Lazy as Document};
 
 /// The number of characters of an expression or of a value that an error shows.
 const SHOWN_CHARS_MAX: usize = 40;
@@ -33,7 +34,7 @@ const ITEM_STEPS: usize = 4;
 type Result<T> = std::result::Result<T, Error>;
 
 /// A checked expression whose value is true or false.
-pub(crate) struct Condition(tree::Node);
+pub struct Condition(tree::Node);
 
 impl Condition {
     /// Reads an expression whose variables are the `members` of a document.
@@ -50,7 +51,7 @@ impl Condition {
 }
 
 /// The work that an evaluation may still do.
-pub(crate) struct Steps(pub usize);
+pub struct Steps(pub usize);
 
 impl Steps {
     fn take(&mut self, count: usize) -> Result<()> {
@@ -69,7 +70,7 @@ impl Steps {
 
 /// The reason why an expression is wrong, or has no value.
 #[derive(Debug, Clone)]
-pub(crate) struct Error {
+pub struct Error {
     pub kind: ErrorKind,
     text: String,
     /// The offset in the expression, in bytes.
@@ -77,7 +78,7 @@ pub(crate) struct Error {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ErrorKind {
+pub enum ErrorKind {
     /// The evaluation has used up its steps.
     Steps,
     /// The expression reads a member of null.

@@ -10,7 +10,7 @@ pub const SWITCH: &str = "maintenance";
 pub const LONGEST_WRITE: &str = "maintenance.longest-write";
 pub const INTERVAL: &str = "maintenance.interval";
 pub const CLEAN_INTERVAL: &str = "maintenance.clean-interval";
-pub(crate) const SEARCH_INTERVAL: &str = "maintenance.search-interval";
+pub const SEARCH_INTERVAL: &str = "maintenance.search-interval";
 pub const FILE_AGE: &str = "maintenance.min-file-age";
 pub const SMALL_FILES: &str = "maintenance.min-small-files";
 pub const LONGEST_PAUSE: &str = "maintenance.longest-pause";
@@ -22,10 +22,10 @@ pub const OF_CATALOG: [&str; 4] = [CLEAN_INTERVAL, SEARCH_INTERVAL, FILE_AGE, LO
 /// The properties that decide which snapshots expire.
 pub const OF_EXPIRY: [&str; 4] = [SNAPSHOT_AGE, SNAPSHOTS_KEPT, REF_AGE, LONGEST_PAUSE];
 /// The number of wrong letters up to which a name is taken for that of a setting.
-pub(crate) const SLIPS_MAX: usize = 2;
+pub const SLIPS_MAX: usize = 2;
 
 /// Returns the setting that a name spells or misspells.
-pub(crate) fn resembled(name: &str) -> Option<&'static str> {
+pub fn resembled(name: &str) -> Option<&'static str> {
     let start = name.get(..3)?;
     let others = [SWITCH, INTERVAL, SMALL_FILES, RETENTION, CHECK_APPENDS, MERGE_APPENDS];
     others.into_iter().chain(OF_CATALOG).chain(OF_EXPIRY).find(|right| {
@@ -36,7 +36,7 @@ pub(crate) fn resembled(name: &str) -> Option<&'static str> {
 
 /// Returns whether at most so many wrong, missing, extra or swapped letters make the difference.
 /// Each commit asks this many times, and the whole edit distance would cost more than the commit.
-pub(crate) fn is_near(name: &[u8], right: &[u8], slips: usize) -> bool {
+pub fn is_near(name: &[u8], right: &[u8], slips: usize) -> bool {
     if name.len().abs_diff(right.len()) > slips {
         return false;
     }

@@ -17,25 +17,32 @@
 //! clients rely on it. The texts of errors are also the ones that clients know.
 
 mod additions;
-pub(crate) mod annex;
+#[doc(hidden)]
+pub mod annex;
 mod append;
 mod branches;
 mod change;
-pub(crate) mod checked;
-pub(in crate::iceberg) mod columns;
+#[doc(hidden)]
+pub mod checked;
+#[doc(hidden)]
+pub mod columns;
 mod commit;
 mod create;
 mod effects;
 mod error;
-pub(crate) mod evidence;
+#[doc(hidden)]
+pub mod evidence;
 mod expiry;
 pub(crate) mod facts;
 mod gzip;
 mod heads;
 mod holds;
-pub(in crate::iceberg) mod json;
-pub(crate) mod long_values;
-pub(in crate::iceberg) mod mapping;
+#[doc(hidden)]
+pub mod json;
+#[doc(hidden)]
+pub mod long_values;
+#[doc(hidden)]
+pub mod mapping;
 mod needs;
 mod order;
 pub mod outline;
@@ -46,10 +53,13 @@ mod requirement;
 mod schema;
 mod shapes;
 mod snapshot;
-pub(crate) mod stayed;
+#[doc(hidden)]
+pub mod stayed;
 mod streaming;
-pub(crate) mod structure;
-pub(crate) mod summary;
+#[doc(hidden)]
+pub mod structure;
+#[doc(hidden)]
+pub mod summary;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -58,11 +68,14 @@ mod types;
 mod view;
 
 pub use append::{Append, Rebased, rebased_request};
-pub(crate) use change::graft;
+#[doc(hidden)]
+pub use change::graft;
 pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
-pub(crate) use commit::ALL_UPDATES;
-pub(crate) use commit::Cleanup;
+#[doc(hidden)]
+pub use commit::ALL_UPDATES;
+#[doc(hidden)]
+pub use commit::Cleanup;
 pub use commit::{Commit, Identifier};
 pub use create::NewTable;
 pub use effects::{Effects, Origin, Path};
@@ -76,7 +89,8 @@ pub use order::{SortField, SortOrder};
 pub use partition::{PartitionField, PartitionSpec};
 pub use schema::Schema;
 pub use snapshot::{Snapshot, SnapshotFacts, SnapshotRef};
-pub(crate) use streaming::streaming_writers;
+#[doc(hidden)]
+pub use streaming::streaming_writers;
 pub use summary::{PropertyChange, SnapshotSummary, Summary};
 pub use table::{Cold, Numbered, Table};
 pub use transform::{Transform, sources};

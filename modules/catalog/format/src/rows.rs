@@ -56,6 +56,15 @@ versioned!(struct Findings {
     1 = { inherited, rows, not_null, present_rows, present_not_null, statistics },
 });
 
+impl Findings {
+    /// Lets a summary carry the findings, if there are any.
+    pub fn attach(&self, summary: &mut crate::metadata::Summary) {
+        if *self != Self::default() {
+            summary.carry(self);
+        }
+    }
+}
+
 /// The number of characters of a column's or file's name that a finding has.
 const NAME_CHARS_MAX: usize = 200;
 

@@ -10,48 +10,49 @@ use std::cell::RefCell;
 
 use quorate_guest::{Context, Failure, HttpAnswer, Reply, WriteStore, errors};
 
-use crate::iceberg::format::metadata::checked::Checked;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::answer;
-use crate::iceberg::state::appends::count_conflict;
-use crate::iceberg::state::changes::{self, Details, Event};
-use crate::iceberg::state::command::{Action, Client, Command, Named};
-use crate::iceberg::state::delegation::{Keys, Ways};
-use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys::{self, NAMESPACES, OBJECTS, OUTCOMES, WAREHOUSES};
-use crate::iceberg::state::lifecycle::Upkeep;
-use crate::iceberg::state::model::{DroppedPlace, Kind, Namespace, Object, Place, Warehouse};
-use crate::iceberg::state::moments::Recorder;
-use crate::iceberg::state::outcome::{self, Outcome};
-use crate::iceberg::state::rules::counts::Refused;
+use crate::format::metadata::checked::Checked;
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::cached::Cached;
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
+use crate::state::access_of;
+use crate::state::answer;
+use crate::state::appends::count_conflict;
+use crate::state::changes::{self, Details, Event};
+use crate::state::command::{Action, Client, Command, Named};
+use crate::state::delegation::{Keys, Ways};
+use crate::state::holds::Observed;
+use crate::state::keys::{self, NAMESPACES, OBJECTS, OUTCOMES, WAREHOUSES};
+use crate::state::lifecycle::Upkeep;
+use crate::state::model::{DroppedPlace, Kind, Namespace, Object, Place, Warehouse};
+use crate::state::moments::Recorder;
+use crate::state::outcome::{self, Outcome};
+use crate::state::rules::counts::Refused;
 
 mod authors;
-pub(crate) mod branches;
+#[doc(hidden)] /*V*/ pub mod branches;
 mod commit;
 mod creators;
 mod folders;
-pub(crate) mod holds;
-pub(crate) mod lives;
+#[doc(hidden)] /*V*/ pub mod holds;
+#[doc(hidden)] /*V*/ pub mod lives;
 mod maintenance;
-pub(crate) mod merge;
+#[doc(hidden)] /*V*/ pub mod merge;
 mod moments;
 mod names;
 mod objects;
 mod privileges;
-pub(crate) mod publication;
+#[doc(hidden)] /*V*/ pub mod publication;
 mod replacements;
-pub(crate) mod restore;
+#[doc(hidden)] /*V*/ pub mod restore;
 mod returns;
 mod rules;
 mod tenure;
-pub(crate) mod times;
+#[doc(hidden)] /*V*/ pub mod times;
 mod warnings;
-pub(crate) mod webhooks;
+#[doc(hidden)] /*V*/ pub mod webhooks;
 
 /// Runs a command at its position in the log.
 ///
@@ -110,7 +111,8 @@ pub fn run(
 
 /// Returns the result of [`run`], for a draft that nothing reads afterwards, and the commit rule
 /// that has refused the command.
-pub(crate) fn rehearse(
+#[doc(hidden)] /*V*/
+pub fn rehearse(
     context: &Context,
     draft: &mut Draft<'_>,
     command: Command,
@@ -294,7 +296,7 @@ impl<'a> Change<'a> {
     }
 
     fn access(&self) -> Access<'_> {
-        Access::new(self.context, self.store)
+        access_of(self.context, self.store)
     }
 
     fn warehouse(&self, id: u64) -> Result<Warehouse, Refusal> {

@@ -1,15 +1,15 @@
 //! The requests that the catalog answers: HTTP, statements, relations and the check of its rows.
 
-pub(crate) mod branches;
+#[doc(hidden)] /*V*/ pub mod branches;
 pub mod check;
 pub mod holds;
 pub mod http;
 pub mod inventory;
 pub mod maintenance;
-pub(crate) mod merge;
+#[doc(hidden)] /*V*/ pub mod merge;
 pub mod moments;
 pub mod restore;
 pub mod rules;
 pub mod search;
 pub mod sql;
-pub(crate) mod webhooks;
+#[doc(hidden)] /*V*/ pub mod webhooks;

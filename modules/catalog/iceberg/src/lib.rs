@@ -1,6 +1,10 @@
 //! The catalog of Apache Iceberg: warehouses, namespaces, tables and views whose rows engines keep
 //! as files in an object store or a folder.
 //!
+//! This crate is internal: programs reach its items only through `catalog`, and any release may
+//! change the others. It may use `catalog-format` and `catalog-shared`, and nothing of
+//! StarRocks.
+//!
 //! A table is a *metadata document*, a JSON file in the warehouse. Documents never change. A commit
 //! writes a new one, and then a [`command`] replaces the [`Pointer`](model::Pointer) to the old one
 //! in the replicated state. So the log holds pointers and a summary of each change, and no
@@ -17,21 +21,23 @@
 //! | `state` | rows and commands. `lifecycle` tells each feature what happens to a table |
 //! | `format` | the content of documents, names and URLs, without a store or a clock |
 
-pub(crate) mod apply;
-pub(crate) mod format;
-pub(crate) mod front;
-pub(crate) mod prepare;
-pub mod released;
-pub(crate) mod state;
-#[cfg(test)]
-mod tests;
+#![cfg_attr(test, allow(clippy::unwrap_used))]
 
-pub(crate) use self::apply::logged as apply;
-pub(crate) use self::front::check::Check;
-pub(crate) use self::front::sql::Lake;
-pub(crate) use self::front::sql::branches::LakeOn;
-pub(crate) use self::front::sql::moments::LakeAt;
-pub(crate) use self::front::sql::select::{relation, scan};
-pub(crate) use self::state::command::Command;
-pub(crate) use self::state::keys::names_of;
-pub(crate) use self::state::removal::run_job;
+pub use catalog_format as format;
+use catalog_shared as shared;
+
+pub mod apply;
+pub mod front;
+pub mod prepare;
+pub mod released;
+pub mod state;
+
+pub use self::apply::logged as apply;
+pub use self::front::check::Check;
+pub use self::front::sql::Lake;
+pub use self::front::sql::branches::LakeOn;
+pub use self::front::sql::moments::LakeAt;
+pub use self::front::sql::select::{relation, scan};
+pub use self::state::command::Command;
+pub use self::state::keys::names_of;
+pub use self::state::removal::run_job;

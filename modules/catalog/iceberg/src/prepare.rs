@@ -8,19 +8,20 @@ use std::borrow::Cow;
 use quorate_guest::{Codec, Context, Document, Evaluation, ReadStore, Reply, Then, Writing};
 use quorate_sql::ObjectPrivilege;
 
-use crate::iceberg::apply;
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::outline::has_digest;
-use crate::iceberg::format::metadata::plain;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Client, Command, Target};
-use crate::iceberg::state::keys::{self, NAMESPACES, WAREHOUSES};
-use crate::iceberg::state::model::{Kind, Object, Pointer, Warehouse};
+use crate::apply;
+use crate::format::folders;
+use crate::format::metadata::outline::has_digest;
+use crate::format::metadata::plain;
+use crate::format::names::dotted;
+use crate::format::random::Random;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::sql;
+use crate::state::access_of;
+use crate::state::command::{Action, Client, Command, Target};
+use crate::state::keys::{self, NAMESPACES, WAREHOUSES};
+use crate::state::model::{Kind, Object, Pointer, Warehouse};
 
 pub(crate) mod appends;
 mod branches;
@@ -32,8 +33,8 @@ mod evidence;
 mod expiry;
 mod finish;
 mod foreign;
-pub(crate) mod graft;
-pub(crate) mod holds;
+#[doc(hidden)] /*V*/ pub mod graft;
+#[doc(hidden)] /*V*/ pub mod holds;
 mod load;
 pub(crate) mod merge;
 mod metadata;
@@ -46,10 +47,8 @@ mod staging;
 mod transaction;
 pub(crate) mod unchecked;
 
-pub use crate::iceberg::state::Place;
-pub use crate::iceberg::state::given::{
-    TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given,
-};
+pub use crate::state::Place;
+pub use crate::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 pub use documents::obsolete_documents;
 pub use load::SHOWN_BYTES_MAX;
 pub(crate) use probe::Probe;
@@ -99,7 +98,7 @@ impl<'a> Scope<'a> {
 
     /// Returns the privileges of the caller.
     pub fn access(&self) -> Access<'a> {
-        Access::new(self.context, self.store)
+        access_of(self.context, self.store)
     }
 
     fn random(&self) -> Random {

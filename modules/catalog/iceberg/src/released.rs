@@ -23,20 +23,20 @@ pub use crate::shared::digest;
 
 /// Many writers on one table.
 pub mod appends {
-    pub use crate::iceberg::prepare::appends::*;
-    pub use crate::iceberg::state::appends as model;
+    pub use crate::prepare::appends::*;
+    pub use crate::state::appends as model;
 }
 
 /// The URLs of folders.
 pub mod folders {
-    pub use crate::iceberg::format::folders::*;
-    pub use crate::iceberg::state::owners::check_warehouse;
+    pub use crate::format::folders::*;
+    pub use crate::state::owners::check_warehouse;
 }
 
 /// The earlier states of a catalog.
 pub mod moments {
-    pub use crate::iceberg::front::moments as relation;
-    pub use crate::iceberg::state::moments::*;
+    pub use crate::front::moments as relation;
+    pub use crate::state::moments::*;
 }
 
 /// Runs a command on every frontend, and checks everything again.
@@ -46,8 +46,8 @@ pub mod apply {
     use super::command::Command;
     use super::refusal::Refusal;
     use super::twin::twin;
-    use crate::iceberg::apply as product;
-    pub use crate::iceberg::apply::*;
+    use crate::apply as product;
+    pub use crate::apply::*;
 
     /// Runs a command at its position in the log.
     ///
@@ -81,10 +81,10 @@ pub mod changes {
 
     use super::metadata::Summary;
     use super::model::Object;
-    use crate::iceberg::state::changes as product;
-    pub use crate::iceberg::state::changes::*;
     use crate::shared::grants::Securable;
     use crate::shared::model::Stamp;
+    use crate::state::changes as product;
+    pub use crate::state::changes::*;
 
     /// A change of the Iceberg catalog.
     #[derive(Default)]
@@ -128,8 +128,8 @@ pub mod http {
 
     use super::command::Command;
     use super::twin::evaluation;
-    use crate::iceberg::front::http as product;
-    pub use crate::iceberg::front::http::*;
+    use crate::front::http as product;
+    pub use crate::front::http::*;
 
     /// Answers a request or turns it into a command.
     pub fn evaluate(
@@ -145,7 +145,7 @@ pub mod http {
 
 /// The statements about Iceberg catalogs.
 pub mod sql {
-    pub use crate::iceberg::front::sql::*;
+    pub use crate::front::sql::*;
 
     /// Creates, changes and drops catalogs.
     pub mod catalogs {
@@ -154,8 +154,8 @@ pub mod sql {
 
         use super::super::command::Command;
         use super::super::twin::evaluation;
-        use crate::iceberg::front::sql::catalogs as product;
-        pub use crate::iceberg::front::sql::catalogs::*;
+        use crate::front::sql::catalogs as product;
+        pub use crate::front::sql::catalogs::*;
         use crate::shared::sql::Scope;
 
         /// Evaluates `CREATE EXTERNAL CATALOG`.

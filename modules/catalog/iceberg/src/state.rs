@@ -1,11 +1,14 @@
 //! The rows and commands of the catalog, and the functions that keep the rows consistent.
 
+use quorate_guest::{Context, ReadStore};
+
 use self::model::{Namespace, Warehouse};
-use crate::iceberg::format::names::dotted;
+use crate::format::names::dotted;
+use crate::shared::grants::Access;
 
 pub mod answer;
 pub mod appends;
-pub(crate) mod branches;
+#[doc(hidden)] /*V*/ pub mod branches;
 pub mod changes;
 pub mod command;
 pub(crate) mod creators;
@@ -16,21 +19,21 @@ pub mod holds;
 pub mod keys;
 pub mod lifecycle;
 pub mod maintenance;
-pub(crate) mod merge;
+#[doc(hidden)] /*V*/ pub mod merge;
 pub mod model;
 pub mod moments;
 pub mod outcome;
-pub(crate) mod overlay;
+#[doc(hidden)] /*V*/ pub mod overlay;
 pub mod owners;
 pub mod publication;
 pub(crate) mod readable;
 pub mod removal;
 pub mod restore;
 pub mod rules;
-pub(crate) mod sql_names;
+#[doc(hidden)] /*V*/ pub mod sql_names;
 pub(crate) mod steering;
 pub(crate) mod times;
-pub(crate) mod webhooks;
+#[doc(hidden)] /*V*/ pub mod webhooks;
 
 /// A namespace with its warehouse.
 pub struct Place {
@@ -45,4 +48,9 @@ impl Place {
     pub fn full_name(&self, name: &str) -> String {
         dotted(&self.namespace.levels, Some(name))
     }
+}
+
+/// Returns the privileges of the caller on the objects of this catalog.
+pub(crate) fn access_of<'a>(context: &'a Context, store: &'a dyn ReadStore) -> Access<'a> {
+    Access::new(context, store, sql_names::in_grant)
 }

@@ -33,7 +33,7 @@ mod tests;
 mod visible;
 
 pub use access::{Access, Denied};
-pub(crate) use advice::{FIXED_ROLES, Nameable};
+pub use advice::{FIXED_ROLES, Namer};
 pub use privileges::Privileges;
 pub use securable::{ALL, INTERNAL, Names, ObjectType, Securable};
 pub use visible::Visible;
@@ -61,7 +61,7 @@ pub fn relocate(store: &mut dyn WriteStore, from: Securable, to: Securable) {
 }
 
 /// Gives the privileges on a table or view to another one too, as far as its kind has them.
-pub(crate) fn copy(store: &mut dyn WriteStore, from: Securable, to: Securable) {
+pub fn copy(store: &mut dyn WriteStore, from: Securable, to: Securable) {
     let fit = |all: Privileges| all.without(all.without(to.object_type.privileges()));
     for ((_, grantee), old) in Vec::from_iter(GRANTS.scan_prefix(store, &from)) {
         let grant = Grant { privileges: fit(old.privileges), grantable: fit(old.grantable) };

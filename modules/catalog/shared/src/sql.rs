@@ -71,6 +71,8 @@ pub struct Scope<'a> {
     pub store: &'a dyn ReadStore,
     /// The documents that the host has read for the statement so far.
     pub documents: &'a [Document],
+    /// Names the objects of all catalogs.
+    pub namer: crate::grants::Namer,
 }
 
 impl<'a> Scope<'a> {
@@ -81,7 +83,7 @@ impl<'a> Scope<'a> {
 
     /// Returns the privileges of the user.
     pub fn access(&self) -> Access<'a> {
-        Access::new(self.context, self.store)
+        Access::new(self.context, self.store, self.namer)
     }
 
     /// Returns the name of the given database or, without one, of the session's current database.

@@ -75,16 +75,17 @@ impl<T: Dated> Dated for Vec<T> {
 }
 
 /// Implements [`Dated`] for structs by the fields that have times.
+#[macro_export]
 macro_rules! dated {
     ($($name:ty: $($($field:ident).+),+;)+) => {$(
-        impl $crate::shared::times::Dated for $name {
-            fn redate(&mut self, to: $crate::shared::times::Redating) {
-                $($crate::shared::times::Dated::redate(&mut self.$($field).+, to);)+
+        impl $crate::times::Dated for $name {
+            fn redate(&mut self, to: $crate::times::Redating) {
+                $($crate::times::Dated::redate(&mut self.$($field).+, to);)+
             }
         }
     )+};
 }
-pub(crate) use dated;
+pub use dated;
 
 dated! {
     Stamp: time_us;

@@ -50,7 +50,7 @@ impl Zone {
     }
 
     /// Returns the offset from UTC at a time, both in seconds.
-    pub(crate) fn offset(&self, utc: i64) -> i64 {
+    pub fn offset(&self, utc: i64) -> i64 {
         match self {
             Self::Fixed(offset) => *offset,
             Self::Named(rules) => {

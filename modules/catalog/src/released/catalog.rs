@@ -7,9 +7,10 @@ use quorate_guest::{
 
 use crate::Command;
 use crate::WholeCatalog;
-use crate::iceberg::released::twin;
+use crate::route::grants::namer;
 use crate::route::{self, layer};
 use crate::shared::sql::Scope;
+use catalog_iceberg::released::twin;
 
 /// The [`WholeCatalog`] without the requests that need other commands than a [`Command`]. It holds
 /// no backups, knows no streaming writers, and takes each folder that a client chooses as shared.
@@ -32,7 +33,7 @@ impl Machine for Catalog {
         documents: &[Document],
     ) -> Result<Evaluation<Command>, Failure> {
         let evaluation = layer::read(store, |store| {
-            route::evaluate(&Scope { session, context, store, documents }, request)
+            route::evaluate(&Scope { session, context, store, documents, namer }, request)
         });
         Ok(twin::evaluation(evaluation?)?)
     }

@@ -7,13 +7,13 @@ use quorate_guest::{
 use super::batch::{self, Batch};
 use super::command::Command;
 use super::times::{self, Mending};
-use crate::iceberg;
-use crate::iceberg::state::branches::command::BranchCommand;
-use crate::iceberg::state::holds::Care;
-use crate::iceberg::state::merge::SmallMerge;
-use crate::iceberg::state::restore::large::LargeStep;
-use crate::iceberg::state::rules::counts::Refused;
-use crate::iceberg::state::webhooks::WebhookCommand;
+use catalog_iceberg as iceberg;
+use catalog_iceberg::state::branches::command::BranchCommand;
+use catalog_iceberg::state::holds::Care;
+use catalog_iceberg::state::merge::SmallMerge;
+use catalog_iceberg::state::restore::large::LargeStep;
+use catalog_iceberg::state::rules::counts::Refused;
+use catalog_iceberg::state::webhooks::WebhookCommand;
 
 /// The lowest tag of a [`Family`]. A [`Command`] has lower ones.
 const FIRST_FAMILY: u8 = 128;

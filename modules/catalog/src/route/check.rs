@@ -6,10 +6,10 @@
 use quorate_guest::store::PAGE_ROWS_MAX;
 use quorate_guest::{CheckPage, Codec, Failure, ReadStore, codec, errors};
 
-use crate::iceberg;
 use crate::shared::check::Audit;
 use crate::shared::keys::tag;
 use crate::starrocks;
+use catalog_iceberg as iceberg;
 
 /// The progress of a check after a page.
 #[derive(Default)]

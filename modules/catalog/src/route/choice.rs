@@ -4,12 +4,12 @@ use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{CatalogStatement, ObjectName, Show};
 
 use super::command::{Command, wrap};
-use crate::iceberg::{Lake, LakeAt, LakeOn};
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
 use crate::shared::sql::columns::Described;
 use crate::shared::sql::{Catalog, Scope};
 use crate::starrocks::Internal;
+use catalog_iceberg::{Lake, LakeAt, LakeOn};
 
 /// A catalog of either kind.
 pub type Chosen<'a> = Box<dyn Catalog<Command = Command> + 'a>;

@@ -8,8 +8,8 @@
 use quorate_guest::{Codec, DecodeError, Evaluation, Reader, Then, Writer, Writing};
 
 use super::grants;
-use crate::iceberg;
 use crate::starrocks;
+use catalog_iceberg as iceberg;
 
 /// The tag before a command of the Iceberg catalog.
 pub const ICEBERG: u8 = 12;

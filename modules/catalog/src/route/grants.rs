@@ -8,17 +8,19 @@ use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, PlaceGrant, Sy
 
 use super::batch::Batch;
 use super::{Command, views};
-use crate::iceberg::apply::publication::gate;
-use crate::iceberg::state::rules::inherited_bindings::is_in_succession;
-use crate::iceberg::state::{branches, keys};
 use crate::shared::grants::{
     ALL, Access, FIXED_ROLES, Grant, INTERNAL, ObjectType, Privileges, Securable,
 };
 use crate::shared::keys::GRANTS;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
+use catalog_iceberg::apply::publication::gate;
+use catalog_iceberg::state::rules::inherited_bindings::is_in_succession;
+use catalog_iceberg::state::{branches, keys};
 
 mod names;
+
+pub use names::namer;
 pub mod relation;
 
 /// The maximum number of objects in one statement. All other commands wait while it is applied.
@@ -159,7 +161,7 @@ pub fn apply(
     if context.name_of(change.grantee).is_none() {
         return Err(refusal::no_grantee());
     }
-    let access = Access::new(context, store);
+    let access = Access::new(context, store, namer);
     for (on, name) in &change.objects {
         if names::of(access.store, *on).is_none() {
             return Err(refusal::stale(name));
@@ -234,7 +236,7 @@ impl Change {
         }
         gate::granted(context, store, on, self.revoke.then_some(self.grantee))?;
         if new.privileges.is_empty() {
-            crate::iceberg::state::merge::keys::revoked(context, store, on);
+            catalog_iceberg::state::merge::keys::revoked(context, store, on);
             GRANTS.delete(store, &key);
             return Ok(());
         }

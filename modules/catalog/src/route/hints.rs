@@ -9,15 +9,15 @@ use quorate_sql::{
 };
 
 use super::Command;
-use crate::iceberg::front::rules::doubts;
-use crate::iceberg::front::sql::names::namespace;
-use crate::iceberg::state::keys::{self, WAREHOUSES};
-use crate::iceberg::state::model::Warehouse;
 use crate::shared::grants::{ALL, Access, INTERNAL, Securable};
 use crate::shared::names::{CATALOG, is_system};
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Answer;
 use crate::starrocks;
+use catalog_iceberg::front::rules::doubts;
+use catalog_iceberg::front::sql::names::namespace;
+use catalog_iceberg::state::keys::{self, WAREHOUSES};
+use catalog_iceberg::state::model::Warehouse;
 
 /// The number of objects of a `GRANT` among which a commit rule is sought.
 const GRANTED_MAX: usize = 64;

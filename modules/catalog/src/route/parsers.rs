@@ -6,15 +6,15 @@ use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, W
 use super::any::{AnyCommand, Family};
 use super::command::{Command, converted};
 use super::{batch, times};
-use crate::iceberg::front::maintenance::{engines, parts};
-use crate::iceberg::front::restore::large;
-use crate::iceberg::front::rules::admission;
-use crate::iceberg::front::sql::rollback;
-use crate::iceberg::front::{branches, holds, merge, webhooks};
-use crate::iceberg::state::holds::Care;
-use crate::iceberg::state::restore::large::LargeStep;
-use crate::iceberg::state::rules::counts::Refused;
 use crate::shared::sql::Scope;
+use catalog_iceberg::front::maintenance::{engines, parts};
+use catalog_iceberg::front::restore::large;
+use catalog_iceberg::front::rules::admission;
+use catalog_iceberg::front::sql::rollback;
+use catalog_iceberg::front::{branches, holds, merge, webhooks};
+use catalog_iceberg::state::holds::Care;
+use catalog_iceberg::state::restore::large::LargeStep;
+use catalog_iceberg::state::rules::counts::Refused;
 
 /// `None` leaves a statement to the main grammar, which has other statements with these keywords.
 type Parsed = Result<Option<Evaluation<AnyCommand>>, Failure>;
@@ -183,8 +183,8 @@ fn the_keywords_of_each_listed_statement_choose_its_parser_and_no_other() {
         assert_eq!(takers.collect::<Vec<_>>(), [words]);
     }
     for parser in &PARSERS {
-        for StatementKind { pattern, .. } in (parser.forms)() {
-            assert!(parser.keywords.iter().any(|words| pattern.starts_with(words)), "{pattern}");
+        for StatementKind { syntax, .. } in (parser.forms)() {
+            assert!(parser.keywords.iter().any(|words| syntax.starts_with(words)), "{syntax}");
         }
     }
 }

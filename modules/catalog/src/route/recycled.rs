@@ -3,12 +3,12 @@
 use quorate_guest::RelationPage;
 use quorate_sql::ShowFilter;
 
-use crate::iceberg;
 use crate::shared::grants::Access;
 use crate::shared::keys::tag;
 use crate::shared::sql::recycled::columns;
 pub use crate::shared::sql::recycled::listing;
 use crate::starrocks;
+use catalog_iceberg as iceberg;
 
 /// Returns one page of the rows that fulfil the condition, first those of Iceberg's catalogs. The
 /// cursor is the key at which the page begins.

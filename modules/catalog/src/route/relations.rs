@@ -8,22 +8,22 @@ use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
 use quorate_sql::{CatalogStatement, Show, catalog_statement};
 
 use super::{grants, hints, recycled};
-use crate::iceberg;
-use crate::iceberg::front::branches::relation as branches;
-use crate::iceberg::front::holds::relations as holds;
-use crate::iceberg::front::inventory;
-use crate::iceberg::front::merge;
-use crate::iceberg::front::moments as history;
-use crate::iceberg::front::restore::{explain, relation as restores};
-use crate::iceberg::front::sql::table_names;
-use crate::iceberg::front::webhooks::relation as webhooks;
-use crate::iceberg::front::{maintenance, rules};
 use crate::shared::changes::{self, DATABASE};
 use crate::shared::grants::Access;
 use crate::shared::names::CATALOG;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::relations;
 use crate::starrocks::{self, colocation};
+use catalog_iceberg as iceberg;
+use catalog_iceberg::front::branches::relation as branches;
+use catalog_iceberg::front::holds::relations as holds;
+use catalog_iceberg::front::inventory;
+use catalog_iceberg::front::merge;
+use catalog_iceberg::front::moments as history;
+use catalog_iceberg::front::restore::{explain, relation as restores};
+use catalog_iceberg::front::sql::table_names;
+use catalog_iceberg::front::webhooks::relation as webhooks;
+use catalog_iceberg::front::{maintenance, rules};
 
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {

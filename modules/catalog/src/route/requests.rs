@@ -6,12 +6,12 @@ use super::any::{AnyCommand, Family};
 use super::batch::Batch;
 use super::command::{Command, converted};
 use super::{hints, parsers};
-use crate::iceberg;
-use crate::iceberg::front::rules::{admission, doubts};
-use crate::iceberg::front::{http, sql};
-use crate::iceberg::prepare::holds::observe;
-use crate::iceberg::state::holds::{Care, Observed};
 use crate::shared::sql::Scope;
+use catalog_iceberg as iceberg;
+use catalog_iceberg::front::rules::{admission, doubts};
+use catalog_iceberg::front::{http, sql};
+use catalog_iceberg::prepare::holds::observe;
+use catalog_iceberg::state::holds::{Care, Observed};
 
 /// Evaluates any request.
 ///

@@ -10,8 +10,6 @@ use quorate_sql::{
 use super::choice::{Chosen, choose};
 use super::command::{Command, wrap};
 use super::{apply, grants, hints, names, recycled, views};
-use crate::iceberg::front::sql::{Lake, catalogs};
-use crate::iceberg::front::{maintenance, restore, rules};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::names::CATALOG;
@@ -20,6 +18,8 @@ use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Answer;
 use crate::shared::sql::columns::Described;
 use crate::starrocks::materialized_columns;
+use catalog_iceberg::front::sql::{Lake, catalogs};
+use catalog_iceberg::front::{maintenance, restore, rules};
 
 /// The comment of the internal catalog in `SHOW CATALOGS`.
 const COMMENT: &str = "An internal catalog contains this cluster's self-managed tables.";
@@ -340,7 +340,7 @@ pub fn statements() -> Vec<StatementKind> {
     ];
     // The host tells statements apart by their words in capitals. So it is a breaking change to
     // activate a catalog that lacks one of these rules.
-    let rules = crate::iceberg::state::rules::properties()
+    let rules = catalog_iceberg::state::rules::properties()
         .map(|name| StatementKind::reads(&format!("CHECK COMMIT RULE '{}'", name.to_uppercase())));
     let reads = reads.map(StatementKind::reads).into_iter().chain(rules);
     reads.chain(writes.map(StatementKind::writes)).collect()

@@ -9,16 +9,7 @@ use quorate_guest::{
 };
 
 use super::command::converted;
-use crate::iceberg::apply::{self, conflict};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::prepare;
-use crate::iceberg::state::branches::{BRANCHES, Branch, Branched};
-use crate::iceberg::state::command::Swap;
-use crate::iceberg::state::keys::{WAREHOUSES, live_namespace};
-use crate::iceberg::state::maintenance::leases::check_worker;
-use crate::iceberg::state::model::{Kind, Object, Warehouse};
-use crate::iceberg::state::moments::undo::{decoded, id_in};
-use crate::iceberg::state::overlay::PREFIX_BYTES;
+use crate::route::grants::namer;
 use crate::shared::changes::Change;
 use crate::shared::grants::Access;
 use crate::shared::keys::tag;
@@ -26,6 +17,16 @@ use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::times::Redating;
 use crate::starrocks;
+use catalog_iceberg::apply::{self, conflict};
+use catalog_iceberg::format::refusal::Refusal;
+use catalog_iceberg::prepare;
+use catalog_iceberg::state::branches::{BRANCHES, Branch, Branched};
+use catalog_iceberg::state::command::Swap;
+use catalog_iceberg::state::keys::{WAREHOUSES, live_namespace};
+use catalog_iceberg::state::maintenance::leases::check_worker;
+use catalog_iceberg::state::model::{Kind, Object, Warehouse};
+use catalog_iceberg::state::moments::undo::{decoded, id_in};
+use catalog_iceberg::state::overlay::PREFIX_BYTES;
 
 /// The form, for the description of the module.
 pub const FORM: &str = "MEND TIMES ..";
@@ -187,7 +188,7 @@ pub fn apply(
     store: &mut dyn WriteStore,
     step: Mending,
 ) -> Result<Reply, Failure> {
-    check_worker(&Access::new(context, store))?;
+    check_worker(&Access::new(context, store, namer))?;
     let (low, high, Left { tables, reason }) = match step {
         Mending::Rows { low, high, left } => (low, high, left),
         Mending::Document(swap) => {

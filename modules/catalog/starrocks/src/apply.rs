@@ -203,7 +203,7 @@ impl Change<'_> {
     }
 
     fn access(&self) -> Access<'_> {
-        Access::new(self.context, self.store)
+        Access::new(self.context, self.store, crate::names_of)
     }
 
     /// Returns the database that was resolved at evaluation. Fails if it was dropped, renamed or

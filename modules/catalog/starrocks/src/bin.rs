@@ -188,6 +188,3 @@ fn end(store: &mut dyn WriteStore, slot: Slot) -> usize {
     }
     CONTAINER_ENTRIES
 }
-
-#[cfg(test)]
-mod tests;

@@ -225,6 +225,3 @@ fn sound(table: &Table) -> Verdict {
         format!("table '{name}' is not partitioned, but has {count} partitions")
     })
 }
-
-#[cfg(test)]
-mod tests;

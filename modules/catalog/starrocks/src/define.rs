@@ -13,10 +13,10 @@ use quorate_sql::{
     PartitionTerm, Property, Rollup,
 };
 
+use crate::model::{self, Column, Partition, Partitioning, Table};
 use crate::shared::model::Stamp;
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::model::{self, Column, Partition, Partitioning, Table};
 
 mod columns;
 mod condition;
@@ -28,8 +28,6 @@ pub mod listed;
 mod partitions;
 pub mod properties;
 pub mod rollups;
-#[cfg(test)]
-mod tests;
 
 pub use columns::{check_fields, column};
 pub use condition::chosen;

@@ -21,7 +21,7 @@
 //!
 //! Tags 7 and 8 contain the ranges and values of partitions, so that a partition can be added
 //! without reading all others. The rows of a database or table are one key range per tag, which
-//! [`crate::starrocks::removal`] removes in steps.
+//! [`crate::removal`] removes in steps.
 
 use quorate_guest::{Codec, ReadStore, Table, store};
 use quorate_sql::limits::IDENTIFIER_CHARS_MAX;

@@ -1,6 +1,9 @@
 //! The internal catalog of StarRocks, `default_catalog`: the definitions of databases, tables (with
 //! all of StarRocks' DDL), partitions and views, but not their data.
 //!
+//! This crate is internal: programs reach its items only through `catalog`, and any release may
+//! change the others. It may use `catalog-shared`, and nothing of Iceberg.
+//!
 //! # How a statement is processed
 //!
 //! 1. [`sql`] answers reads, and turns writes into a [`Command`].
@@ -16,24 +19,28 @@
 //! Key columns come first. Names of columns, indexes, rollups and partitions are unique in their
 //! table. Partitions of a table do not overlap.
 
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+use catalog_shared as shared;
+
 mod apply;
-mod bin;
-mod check;
+pub mod bin;
+#[doc(hidden)]
+pub mod check;
 mod clock;
 pub mod colocation;
 mod command;
 mod define;
-mod keys;
-mod model;
+#[doc(hidden)]
+pub mod keys;
+pub mod model;
 mod query;
 mod removal;
 mod scalar;
 mod schedule;
 mod sql;
-#[cfg(test)]
-mod tests;
 mod times;
-mod views;
+pub mod views;
 
 pub use apply::run as apply;
 pub use apply::run_schedule;
@@ -41,7 +48,7 @@ pub use bin::run_job as empty_bin;
 pub use check::{Check, Progress};
 pub use command::{Command, Target};
 pub use keys::{has_database_with_prefix, names_of, places};
-pub(crate) use model::Source;
+pub use model::Source;
 pub use removal::run_job;
 pub use sql::Internal;
 pub use sql::materialized::columns as materialized_columns;

@@ -9,13 +9,13 @@
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Failure, Job, Key, WriteStore, versioned};
 
-use crate::shared::grants::{self, INTERNAL, Securable};
-use crate::shared::refusal;
-use crate::starrocks::colocation;
-use crate::starrocks::keys::{
+use crate::colocation;
+use crate::keys::{
     GROUPS, MEMBERS, OBJECT_NAMES, OBJECTS, PARTITIONS, REMOVALS, ROWS, SCHEDULES, SPANS,
     SYNCHRONOUS,
 };
+use crate::shared::grants::{self, INTERNAL, Securable};
+use crate::shared::refusal;
 
 /// The number of rows that one step removes. Other commands wait while a step runs.
 const STEP_ROWS: u32 = 128;

@@ -178,6 +178,3 @@ pub fn of_table(store: &dyn ReadStore, table: (u64, u64)) -> Vec<(String, Vec<St
     };
     SYNCHRONOUS.scan_prefix(store, &table).map(|(_, view)| used(view)).collect()
 }
-
-#[cfg(test)]
-mod tests;

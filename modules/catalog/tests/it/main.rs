@@ -1,14 +1,16 @@
-//! Tests of the catalog through SQL statements, as a client sends them.
+//! Tests of the catalog through statements and requests, as a client sends them.
 
 #![allow(clippy::unwrap_used)]
 
 mod alter;
 mod client;
 mod colocation;
+mod counting;
 mod databases;
 mod definitions;
 mod events;
 mod grants;
+mod iceberg;
 mod information_schema;
 mod lake;
 mod lists;
@@ -22,6 +24,7 @@ mod queries;
 mod races;
 mod recycle_bin;
 mod show;
+mod starrocks;
 mod tables;
 mod versions;
 mod views;

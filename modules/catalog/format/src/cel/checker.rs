@@ -7,7 +7,7 @@ use super::{Error, Result, Steps, functions, shown, time};
 
 /// The extent of a check.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Scrutiny {
+pub enum Scrutiny {
     /// Names and types, for an expression that has passed the full check before.
     Types,
     /// Also the content of literals: patterns, times, zones, and words that never occur.

@@ -4,11 +4,12 @@ use std::fmt;
 use std::rc::Rc;
 
 /// The keys of an object with their shapes. An expression writes `-` in a key as `_`.
-pub(crate) type Members = &'static [(&'static str, Shape)];
+#[doc(hidden)]
+pub type Members = &'static [(&'static str, Shape)];
 
 /// The type of a part of a document. Each part may also be null or absent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Shape {
+pub enum Shape {
     /// A value whose type only the evaluation knows.
     Any,
     Bool,

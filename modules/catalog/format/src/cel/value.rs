@@ -183,7 +183,7 @@ fn check_whole(last: Option<&Lazy>) -> Result<()> {
 }
 
 /// The truth about a value of which a document has only the beginning.
-pub(crate) enum Correction {
+pub enum Correction {
     /// The text is not known.
     Unknown,
     /// The list or map may have further items.
@@ -193,7 +193,7 @@ pub(crate) enum Correction {
 /// A value, or the JSON from which the value is read once, one level deep. Without both, the value
 /// is unknown, and reading it is an error.
 #[derive(Clone)]
-pub(crate) struct Lazy {
+pub struct Lazy {
     json: Option<Text>,
     value: OnceLock<Value>,
 }

@@ -133,13 +133,15 @@ impl RefList {
 
 impl Summary {
     /// Returns the annex. Commands of earlier releases have an empty one.
-    pub(crate) fn annex(&self) -> Annex {
+    #[doc(hidden)]
+    pub fn annex(&self) -> Annex {
         self.carried().unwrap_or_default()
     }
 
     /// Adds the annex to the summary of these documents. `is_first` means that the state has had no
     /// annex of the table.
-    pub(crate) fn attach(&mut self, old: Option<&Table<'_>>, new: &Table<'_>, is_first: bool) {
+    #[doc(hidden)]
+    pub fn attach(&mut self, old: Option<&Table<'_>>, new: &Table<'_>, is_first: bool) {
         if new.snapshots.is_empty() && old.is_none_or(|old| old.snapshots.is_empty()) {
             return;
         }
@@ -164,7 +166,8 @@ impl Summary {
     }
 
     /// Sets [`Deletes::listed`] of some snapshots in the annex.
-    pub(crate) fn attach_listed(&mut self, listed: &BTreeMap<i64, u64>) {
+    #[doc(hidden)]
+    pub fn attach_listed(&mut self, listed: &BTreeMap<i64, u64>) {
         if !listed.is_empty() {
             let mut annex = self.annex();
             annex.deletes.iter_mut().for_each(|(id, one)| one.listed = listed.get(id).copied());

@@ -7,7 +7,7 @@ use super::error::Result;
 use super::holds::is_reserved;
 use super::streaming::progress;
 use super::table::Table;
-use crate::iceberg::format::branches::fence;
+use crate::branches::fence;
 
 /// The number of snapshots of `main` in which a base seeks the progress of streaming writers.
 const SEARCHED_MAX: usize = 1000;
@@ -15,7 +15,8 @@ const SEARCHED_MAX: usize = 1000;
 impl Table<'_> {
     /// Returns the table in another folder, and without all files that the lake may delete while a
     /// tag holds this state: older snapshots, statistics, and earlier documents.
-    pub(crate) fn into_base(mut self, location: String) -> Result<Self> {
+    #[doc(hidden)]
+    pub fn into_base(mut self, location: String) -> Result<Self> {
         self.keep_progress()?;
         self.refs.retain(|name, _| !is_reserved(name));
         let mut base = Self { location, ..self.without_history() };
@@ -44,7 +45,8 @@ impl Table<'_> {
     }
 
     /// Gives new snapshots other manifest lists, and the mark that tells a repeated commit.
-    pub(crate) fn replace_lists(&mut self, lists: &BTreeMap<i64, String>) -> Result<()> {
+    #[doc(hidden)]
+    pub fn replace_lists(&mut self, lists: &BTreeMap<i64, String>) -> Result<()> {
         const LIST: &str = "manifest-list";
         for one in &mut self.snapshots {
             let Some(list) = lists.get(&one.id) else { continue };
@@ -56,12 +58,14 @@ impl Table<'_> {
     }
 
     /// Adds a document to the metadata log.
-    pub(crate) fn remember_document(&mut self, location: &str) {
+    #[doc(hidden)]
+    pub fn remember_document(&mut self, location: &str) {
         self.metadata_log.push(super::table::log_entry(self.last_updated_ms, location).into());
     }
 
     /// Empties the metadata log.
-    pub(crate) fn clear_metadata_log(&mut self) {
+    #[doc(hidden)]
+    pub fn clear_metadata_log(&mut self) {
         self.metadata_log.clear();
     }
 }

@@ -10,12 +10,13 @@ use super::properties::{FORMAT_VERSION, PREVIOUS_MAX, RESERVED, format_version};
 use super::requirement::Requirement;
 use super::snapshot::{Parents, SnapshotRef};
 use super::table::{FORMAT_VERSION_MAX, Numbered, Table, UNPARTITIONED, UNSORTED, without_slash};
-use crate::iceberg::format::branches;
-use crate::iceberg::format::random::parse_uuid;
+use crate::branches;
+use crate::random::parse_uuid;
 
 mod dates;
 mod files;
-pub(crate) mod graft;
+#[doc(hidden)]
+pub mod graft;
 mod history;
 mod layout;
 mod races;

@@ -7,7 +7,7 @@ use super::expiry::Size;
 use super::heads::Earlier;
 use super::needs::Need;
 use super::outline::Outline;
-use crate::iceberg::format::appends::{Appended, Further};
+use crate::appends::{Appended, Further};
 
 /// The facts about a change on which `apply` decides.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

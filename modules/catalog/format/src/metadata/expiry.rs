@@ -107,7 +107,8 @@ impl Table<'_> {
     }
 
     /// Returns what expires at `now_ms`. `used_ms` tells when a snapshot stopped being a head.
-    pub(crate) fn expiry_by_use(
+    #[doc(hidden)]
+    pub fn expiry_by_use(
         &self,
         policy: &Policy,
         now_ms: i64,
@@ -241,3 +242,5 @@ impl Expiry {
 fn after(time_ms: i64, age_ms: i64) -> i64 {
     if age_ms == FOREVER { FOREVER } else { time_ms.saturating_add(age_ms) }
 }
+
+crate::shared::times::dated! { Size: oldest_ms; }

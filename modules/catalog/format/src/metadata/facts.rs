@@ -13,7 +13,7 @@ use super::evidence::Evidence;
 use super::long_values::LongValues;
 use super::stayed::Stayed;
 use super::structure::Structure;
-use crate::iceberg::format::rows::Findings;
+use crate::rows::Findings;
 
 /// A type of facts. Each type limits its own size.
 pub trait Carried: Clone + Into<Fact> {
@@ -101,7 +101,8 @@ fn section(text: &str) -> Option<(Vec<u8>, &str)> {
 
 impl Summary {
     /// Returns false for the summaries of release 0.2.3 and earlier, which have no facts.
-    pub(crate) fn has_facts(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_facts(&self) -> bool {
         self.facts.is_some() && self.effects.is_some()
     }
 
@@ -110,17 +111,20 @@ impl Summary {
     }
 
     /// Returns whether the summary has a fact of this type.
-    pub(crate) fn carries<T: Carried>(&self) -> bool {
+    #[doc(hidden)]
+    pub fn carries<T: Carried>(&self) -> bool {
         self.find::<T>().is_some()
     }
 
     /// Returns the fact of this type.
-    pub(crate) fn carried<T: Carried>(&self) -> Option<T> {
+    #[doc(hidden)]
+    pub fn carried<T: Carried>(&self) -> Option<T> {
         self.find().cloned()
     }
 
     /// Adds a fact, in the place of any of the same type.
-    pub(crate) fn carry<T: Carried>(&mut self, fact: &T) {
+    #[doc(hidden)]
+    pub fn carry<T: Carried>(&mut self, fact: &T) {
         let facts = self.facts.get_or_insert_default();
         facts.retain(|other| T::of(other).is_none());
         facts.insert(0, fact.clone().into());

@@ -10,6 +10,7 @@ use super::holds::is_reserved;
 use super::json::{Object, Output};
 use super::snapshot::{MAIN, SnapshotRef};
 use super::table::{Numbered, Table, find};
+use crate::shared::times::{Dated, Redating};
 
 /// The size of the earlier properties in a command, in bytes. The longest values are left out.
 const PROPERTIES_BYTES_MAX: usize = 256 << 10;
@@ -196,4 +197,11 @@ fn cut(items: &mut Vec<Numbered<'_>>, (used, last): (i64, i64), what: &str) -> R
 
 fn small(id: i64) -> Result<i32> {
     i32::try_from(id).map_err(|_| Error::Invalid(format!("Invalid id: {id}")))
+}
+
+impl Dated for Heads {
+    fn redate(&mut self, to: Redating) {
+        self.updated_ms.redate(to);
+        self.logged.iter_mut().for_each(|(time_ms, _)| time_ms.redate(to));
+    }
 }

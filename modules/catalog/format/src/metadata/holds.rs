@@ -230,7 +230,8 @@ impl<'a> Table<'a> {
     }
 
     /// Cancels the expiry of held snapshots that are heads again, so that their age begins anew.
-    pub(crate) fn revive_heads(&mut self) {
+    #[doc(hidden)]
+    pub fn revive_heads(&mut self) {
         if self.holds().next().is_none() {
             return;
         }

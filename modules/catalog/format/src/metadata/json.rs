@@ -58,12 +58,14 @@ pub(super) fn measure(text: &str) -> Extent {
 
 /// Returns the text of a request. Fails if it is not UTF-8, or exceeds [`DEPTH_MAX`] or
 /// [`VALUES_MAX`].
-pub(in crate::iceberg) fn request(body: &[u8]) -> Result<&str> {
+#[doc(hidden)]
+pub fn request(body: &[u8]) -> Result<&str> {
     limited(body, VALUES_MAX)
 }
 
 /// Works as [`request`] with another limit for the number of values.
-pub(in crate::iceberg) fn limited(bytes: &[u8], values_max: usize) -> Result<&str> {
+#[doc(hidden)]
+pub fn limited(bytes: &[u8], values_max: usize) -> Result<&str> {
     let text = text_of(bytes)?;
     let Extent { depth, values, .. } = measure(text);
     ensure(depth <= DEPTH_MAX, || {
@@ -77,31 +79,33 @@ pub(in crate::iceberg) fn limited(bytes: &[u8], values_max: usize) -> Result<&st
 }
 
 /// Returns the bytes as text.
-pub(in crate::iceberg) fn text_of(bytes: &[u8]) -> Result<&str> {
+pub(crate) fn text_of(bytes: &[u8]) -> Result<&str> {
     std::str::from_utf8(bytes).map_err(|error| Error::Invalid(format!("Invalid JSON: {error}")))
 }
 
 /// Reads a value of which the text consists.
-pub(in crate::iceberg) fn read<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T> {
+pub(crate) fn read<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T> {
     serde_json::from_str(text).map_err(|error| Error::Invalid(format!("Invalid JSON: {error}")))
 }
 
 /// An object whose values are not parsed yet. Names are unique.
 #[derive(Debug, Clone, Default)]
-pub(in crate::iceberg) struct Object<'a> {
+#[doc(hidden)]
+pub struct Object<'a> {
     fields: Vec<(Cow<'a, str>, &'a str)>,
 }
 
 impl<'a> Object<'a> {
     /// Reads an object.
-    pub(in crate::iceberg) fn parse(text: &'a str) -> Result<Self> {
+    #[doc(hidden)]
+    pub fn parse(text: &'a str) -> Result<Self> {
         Self::parse_with(text, []).map(|(object, [])| object)
     }
 
     /// Reads an object, and the items of the fields that `lists` names. A missing list is empty.
     /// This passes over the text only once, which matters for the history of a table: it is most of
     /// a document.
-    pub(in crate::iceberg) fn parse_with<const N: usize>(
+    pub(crate) fn parse_with<const N: usize>(
         text: &'a str,
         lists: [&str; N],
     ) -> Result<(Self, [Vec<&'a str>; N])> {
@@ -112,23 +116,26 @@ impl<'a> Object<'a> {
     }
 
     /// Returns the text of a field, unless it is missing or null.
-    pub(in crate::iceberg) fn raw(&self, name: &str) -> Option<&'a str> {
+    #[doc(hidden)]
+    pub fn raw(&self, name: &str) -> Option<&'a str> {
         let found = self.fields.iter().find(|(field, _)| field == name);
         found.map(|(_, text)| *text).filter(|text| *text != "null")
     }
 
     /// Returns the names of the fields that are null.
-    pub(in crate::iceberg) fn nulls(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn nulls(&self) -> impl Iterator<Item = &str> {
         self.fields.iter().filter(|(_, text)| *text == "null").map(|(name, _)| &**name)
     }
 
     /// Returns the text of a field that must be there.
-    pub(in crate::iceberg) fn need_raw(&self, name: &str) -> Result<&'a str> {
+    #[doc(hidden)]
+    pub fn need_raw(&self, name: &str) -> Result<&'a str> {
         self.raw(name).ok_or_else(|| missing(name))
     }
 
     /// Returns the value of a field, or `None` if it is missing or null.
-    pub(in crate::iceberg) fn get<T: Deserialize<'a>>(&self, name: &str) -> Result<Option<T>> {
+    #[doc(hidden)]
+    pub fn get<T: Deserialize<'a>>(&self, name: &str) -> Result<Option<T>> {
         let Some(text) = self.raw(name) else { return Ok(None) };
         let value = serde_json::from_str(text).map_err(|error| {
             // The position is one in this field, which the client cannot see.
@@ -140,18 +147,19 @@ impl<'a> Object<'a> {
     }
 
     /// Returns the value of a field that must be there.
-    pub(in crate::iceberg) fn need<T: Deserialize<'a>>(&self, name: &str) -> Result<T> {
+    #[doc(hidden)]
+    pub fn need<T: Deserialize<'a>>(&self, name: &str) -> Result<T> {
         self.get(name)?.ok_or_else(|| missing(name))
     }
 
     /// Returns the names and texts of all fields except those in `known`.
-    pub(in crate::iceberg) fn others(&self, known: &[&str]) -> Vec<(String, Json<'a>)> {
+    pub(crate) fn others(&self, known: &[&str]) -> Vec<(String, Json<'a>)> {
         let unknown = self.fields.iter().filter(|(name, _)| !known.contains(&&**name));
         unknown.map(|(name, text)| (name.to_string(), Cow::Borrowed(*text))).collect()
     }
 
     /// Returns the text of the object with other numbers in some fields.
-    pub(in crate::iceberg) fn with_numbers(&self, numbers: &[(&str, i32)]) -> String {
+    pub(crate) fn with_numbers(&self, numbers: &[(&str, i32)]) -> String {
         let mut out = Output::default();
         out.open('{');
         for (name, number) in numbers {
@@ -173,15 +181,12 @@ fn missing(name: &str) -> Error {
 
 /// Returns the number in a field of an object of which the text consists. Reads no further than to
 /// this field. The text must be valid JSON.
-pub(in crate::iceberg) fn find_number(text: &str, name: &str) -> Result<i64> {
+pub(crate) fn find_number(text: &str, name: &str) -> Result<i64> {
     find_numbers(text, [name]).map(|[number]| number)
 }
 
 /// Works as [`find_number`] for several fields.
-pub(in crate::iceberg) fn find_numbers<const N: usize>(
-    text: &str,
-    names: [&str; N],
-) -> Result<[i64; N]> {
+pub(crate) fn find_numbers<const N: usize>(text: &str, names: [&str; N]) -> Result<[i64; N]> {
     struct Search<'n, const N: usize>([(&'n str, Option<i64>); N]);
 
     impl<'de, const N: usize> Visitor<'de> for &mut Search<'_, N> {
@@ -306,73 +311,84 @@ impl<'de, const N: usize> Visitor<'de> for ObjectVisitor<'_, N> {
 
 /// Writes a JSON text. It sets the commas by itself.
 #[derive(Debug, Default)]
-pub(in crate::iceberg) struct Output {
+#[doc(hidden)]
+pub struct Output {
     text: Vec<u8>,
 }
 
 impl Output {
     /// Creates an output with room for this many bytes.
-    pub(in crate::iceberg) fn with_capacity(bytes: usize) -> Self {
+    #[doc(hidden)]
+    pub fn with_capacity(bytes: usize) -> Self {
         Self { text: Vec::with_capacity(bytes) }
     }
 
     /// Begins an object or array.
-    pub(in crate::iceberg) fn open(&mut self, bracket: char) {
+    #[doc(hidden)]
+    pub fn open(&mut self, bracket: char) {
         self.raw(bracket.encode_utf8(&mut [0; 4]));
     }
 
     /// Ends an object or array.
-    pub(in crate::iceberg) fn close(&mut self, bracket: char) {
+    #[doc(hidden)]
+    pub fn close(&mut self, bracket: char) {
         self.text.extend(bracket.encode_utf8(&mut [0; 4]).as_bytes());
     }
 
     /// Writes the name of a field. Its value must follow.
-    pub(in crate::iceberg) fn field(&mut self, name: &str) -> &mut Self {
+    #[doc(hidden)]
+    pub fn field(&mut self, name: &str) -> &mut Self {
         self.string(name);
         self.text.push(b':');
         self
     }
 
     /// Writes a string.
-    pub(in crate::iceberg) fn string(&mut self, text: &str) {
+    #[doc(hidden)]
+    pub fn string(&mut self, text: &str) {
         self.separate();
         serde_json::to_writer(&mut self.text, text).expect("a string can be written to memory");
     }
 
     /// Writes an integer.
-    pub(in crate::iceberg) fn number(&mut self, number: impl Into<i64>) {
+    #[doc(hidden)]
+    pub fn number(&mut self, number: impl Into<i64>) {
         self.separate();
         let number: i64 = number.into();
         serde_json::to_writer(&mut self.text, &number).expect("a number can be written to memory");
     }
 
     /// Writes `true` or `false`.
-    pub(in crate::iceberg) fn flag(&mut self, flag: bool) {
+    #[doc(hidden)]
+    pub fn flag(&mut self, flag: bool) {
         self.raw(if flag { "true" } else { "false" });
     }
 
     /// Writes a value that is JSON already.
-    pub(in crate::iceberg) fn raw(&mut self, text: &str) {
+    #[doc(hidden)]
+    pub fn raw(&mut self, text: &str) {
         self.separate();
         self.text.extend(text.as_bytes());
     }
 
     /// Writes an array of values that are JSON already.
-    pub(in crate::iceberg) fn list<'t>(&mut self, texts: impl IntoIterator<Item = &'t str>) {
+    pub(crate) fn list<'t>(&mut self, texts: impl IntoIterator<Item = &'t str>) {
         self.open('[');
         texts.into_iter().for_each(|text| self.raw(text));
         self.close(']');
     }
 
     /// Writes an array of strings.
-    pub(in crate::iceberg) fn strings(&mut self, texts: impl IntoIterator<Item: AsRef<str>>) {
+    #[doc(hidden)]
+    pub fn strings(&mut self, texts: impl IntoIterator<Item: AsRef<str>>) {
         self.open('[');
         texts.into_iter().for_each(|text| self.string(text.as_ref()));
         self.close(']');
     }
 
     /// Writes an array with an object for each item.
-    pub(in crate::iceberg) fn objects<T>(&mut self, items: &[T], fields: impl Fn(&mut Self, &T)) {
+    #[doc(hidden)]
+    pub fn objects<T>(&mut self, items: &[T], fields: impl Fn(&mut Self, &T)) {
         self.open('[');
         for item in items {
             self.open('{');
@@ -383,7 +399,8 @@ impl Output {
     }
 
     /// Writes an object of strings.
-    pub(in crate::iceberg) fn map(&mut self, pairs: &BTreeMap<String, String>) {
+    #[doc(hidden)]
+    pub fn map(&mut self, pairs: &BTreeMap<String, String>) {
         self.open('{');
         for (key, value) in pairs {
             self.field(key).string(value);
@@ -392,17 +409,21 @@ impl Output {
     }
 
     /// Returns the text.
-    pub(in crate::iceberg) fn finish(self) -> String {
+    #[doc(hidden)]
+    pub fn finish(self) -> String {
         String::from_utf8(self.text).expect("only UTF-8 was written")
     }
 
     /// Returns the number of bytes written so far.
-    pub(in crate::iceberg) fn len(&self) -> usize {
+    #[doc(hidden)]
+    #[expect(clippy::len_without_is_empty, reason = "callers compare it with limits")]
+    pub fn len(&self) -> usize {
         self.text.len()
     }
 
     /// Returns the text as bytes.
-    pub(in crate::iceberg) fn into_bytes(self) -> Vec<u8> {
+    #[doc(hidden)]
+    pub fn into_bytes(self) -> Vec<u8> {
         self.text
     }
 

@@ -28,7 +28,8 @@ pub fn may_be_cut(name: &str, value: &str) -> bool {
 
 impl Summary {
     /// Adds the long values of the changed properties, as many as fit.
-    pub(crate) fn carry_values(&mut self, old: Option<&Properties>, new: &Properties) {
+    #[doc(hidden)]
+    pub fn carry_values(&mut self, old: Option<&Properties>, new: &Properties) {
         let mut room = BYTES_MAX;
         let [after, before] = [Some(new), old].map(|side| {
             let changed = self.properties.iter().filter_map(|it| side?.get_key_value(&it.name));

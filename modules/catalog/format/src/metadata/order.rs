@@ -30,11 +30,13 @@ pub struct SortField {
 }
 
 impl SortField {
-    pub(crate) fn direction(&self) -> &'static str {
+    #[doc(hidden)]
+    pub fn direction(&self) -> &'static str {
         if self.descending { "desc" } else { "asc" }
     }
 
-    pub(crate) fn null_order(&self) -> &'static str {
+    #[doc(hidden)]
+    pub fn null_order(&self) -> &'static str {
         if self.nulls_first { "nulls-first" } else { "nulls-last" }
     }
 }

@@ -7,12 +7,13 @@ use super::error::{Error, Result, ensure, invalid};
 use super::mapping::{MAPPING, Mapping};
 use super::schema::{Index, Schema};
 use super::table::Table;
-use crate::iceberg::format::maintenance::resembled;
+use crate::maintenance::resembled;
 
 mod steering;
 mod values;
 
-pub(crate) use steering::steers;
+#[doc(hidden)]
+pub use steering::steers;
 pub use values::check_value;
 
 type Properties = BTreeMap<String, String>;
@@ -45,10 +46,12 @@ pub const CHECK_APPENDS: &str = "commit.check-appends";
 /// The property that switches the merging of appends on.
 pub const MERGE_APPENDS: &str = "commit.merge-appends";
 /// The condition for new rows, and its maximum length in characters.
-pub(crate) const ROW_CONDITION: &str = "rule.rows";
+#[doc(hidden)]
+pub const ROW_CONDITION: &str = "rule.rows";
 pub(crate) const CONDITION_CHARS_MAX: usize = 2000;
 /// The property that says whether files of the table may be deleted.
-pub(crate) const GC: &str = "gc.enabled";
+#[doc(hidden)]
+pub const GC: &str = "gc.enabled";
 /// The property that has the documents deleted which a table no longer remembers.
 pub(crate) const DELETE_AFTER_COMMIT: &str = "write.metadata.delete-after-commit.enabled";
 /// The property with the compression of metadata files.
@@ -58,7 +61,8 @@ const ENCRYPTION: [&str; 2] = ["encryption.key-id", "encryption.data-key-length"
 /// The beginning of the properties that say which statistics the files have for a column.
 pub const COLUMN_METRICS: &str = "write.metadata.metrics.column.";
 /// The beginnings of the properties whose names end with a column.
-pub(crate) const OF_COLUMN: [&str; 5] = [
+#[doc(hidden)]
+pub const OF_COLUMN: [&str; 5] = [
     COLUMN_METRICS,
     "write.parquet.bloom-filter-enabled.column.",
     "write.parquet.bloom-filter-fpp.column.",
@@ -66,8 +70,8 @@ pub(crate) const OF_COLUMN: [&str; 5] = [
     "write.parquet.stats-enabled.column.",
 ];
 /// The properties whose values are columns, separated by commas.
-pub(crate) const COLUMN_LISTS: [&str; 2] =
-    ["write.orc.bloom.filter.columns", "orc.bloom.filter.columns"];
+#[doc(hidden)]
+pub const COLUMN_LISTS: [&str; 2] = ["write.orc.bloom.filter.columns", "orc.bloom.filter.columns"];
 
 /// Returns a flag as Iceberg's Java library reads it: each value but `true` is false.
 fn flag(properties: &Properties, name: &str) -> Option<bool> {

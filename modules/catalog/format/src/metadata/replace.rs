@@ -5,7 +5,8 @@ use super::snapshot::{MAIN, SnapshotRef};
 
 impl Commit<'_> {
     /// Returns whether the commit continues `main` with one `replace`, and does nothing else.
-    pub(crate) fn only_replaces(&self) -> bool {
+    #[doc(hidden)]
+    pub fn only_replaces(&self) -> bool {
         let [add, set] = &self.updates[..] else { return false };
         if (add.action, set.action) != ("add-snapshot", "set-snapshot-ref") || self.creates() {
             return false;

@@ -121,7 +121,8 @@ impl SnapshotFacts {
     }
 
     /// Returns whether the summary counts new delete files, or new deletes by position.
-    pub(crate) fn adds_deletes(&self) -> bool {
+    #[doc(hidden)]
+    pub fn adds_deletes(&self) -> bool {
         ["added-delete-files", "added-position-deletes"].iter().any(|it| self.count(it) > Some(0))
     }
 

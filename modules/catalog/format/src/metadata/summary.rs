@@ -14,7 +14,7 @@ use super::schema::{Index, Schema};
 use super::snapshot::Snapshot;
 use super::table::{Table, find};
 use super::view::View;
-use crate::iceberg::format::names::is_snake_case;
+use crate::names::is_snake_case;
 
 mod format;
 
@@ -28,12 +28,14 @@ const BYTES_MAX: usize = 800_000;
 /// The number of changed properties that a summary names.
 const PROPERTIES_MAX: usize = 1000;
 /// The length of a name or value in a summary, in characters. The rest is left out.
-pub(crate) const TEXT_MAX: usize = 256;
+#[doc(hidden)]
+pub const TEXT_MAX: usize = 256;
 /// The length of the names and values of these properties together, in bytes. Those that the state
 /// needs do not count.
 const PROPERTIES_BYTES_MAX: usize = 200_000;
 /// The number of dropped, of renamed and of irregular names in a summary.
-pub(crate) const NAMES_MAX: usize = 100;
+#[doc(hidden)]
+pub const NAMES_MAX: usize = 100;
 
 /// A change of a table or view, in comparison with its previous document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

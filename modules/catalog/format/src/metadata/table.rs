@@ -130,7 +130,8 @@ impl Table<'_> {
     }
 
     /// Returns the manifest list of a snapshot, if the table has it and it is not encrypted.
-    pub(crate) fn list_of(&self, snapshot: i64) -> Option<String> {
+    #[doc(hidden)]
+    pub fn list_of(&self, snapshot: i64) -> Option<String> {
         self.snapshot(snapshot).ok()??.list()
     }
 
@@ -162,7 +163,8 @@ impl Table<'_> {
     }
 
     /// Returns whether the snapshot log has a snapshot. A thin table may lack the entry.
-    pub(crate) fn has_logged(&self, snapshot: i64) -> std::result::Result<bool, Cold> {
+    #[doc(hidden)]
+    pub fn has_logged(&self, snapshot: i64) -> std::result::Result<bool, Cold> {
         let is_logged = self.snapshot_log.iter().any(|(_, id)| *id == snapshot);
         if is_logged || !self.is_thin() { Ok(is_logged) } else { Err(Cold) }
     }
@@ -198,7 +200,8 @@ impl Table<'_> {
 
     /// Takes back the entries of the metadata log that `old` has and this successor has dropped, if
     /// they name one of the `wanted` documents.
-    pub(crate) fn keep_documents(&mut self, old: &Self, wanted: impl FnOnce() -> Vec<String>) {
+    #[doc(hidden)]
+    pub fn keep_documents(&mut self, old: &Self, wanted: impl FnOnce() -> Vec<String>) {
         let dropped =
             old.metadata_log.iter().take_while(|one| Some(*one) != self.metadata_log.first());
         let mut kept: Vec<_> = dropped.filter_map(|entry| logged_document(entry)).collect();

@@ -130,7 +130,8 @@ impl Primitive {
     }
 
     /// Returns whether all engines read values of this type as `new`.
-    pub(crate) fn may_become(&self, new: &Self) -> bool {
+    #[doc(hidden)]
+    pub fn may_become(&self, new: &Self) -> bool {
         use Primitive::{Decimal, Double, Float, Int, Long};
         match (self, new) {
             (Int, Long) | (Float, Double) => true,

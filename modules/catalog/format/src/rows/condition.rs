@@ -9,8 +9,8 @@ use quorate_sql::{Token, TokenKind, tokens};
 use super::statistics::Spread;
 use super::value::Value;
 use super::{Leaf, short};
-use crate::iceberg::format::metadata::properties::CONDITION_CHARS_MAX;
-use crate::iceberg::format::metadata::{Field, Schema, Type};
+use crate::metadata::properties::CONDITION_CHARS_MAX;
+use crate::metadata::{Field, Schema, Type};
 
 /// A part of a condition, as the user wrote the part.
 #[derive(Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use quorate_avro::manifests::File;
 
 use super::Leaf;
 use super::value::Value;
-use crate::iceberg::format::metadata::json::Output;
+use crate::metadata::json::Output;
 
 /// The statistics of one column. A part is `None` if a file does not state that part.
 #[derive(Debug, Clone, Copy)]

@@ -1,6 +1,6 @@
 //! The values of the types whose bounds are exact: numbers, dates and timestamps.
 
-use crate::iceberg::format::metadata::Primitive::{
+use crate::metadata::Primitive::{
     self, Date, Decimal, Double, Float, Int, Long, Timestamp, TimestampNs, Timestamptz,
     TimestamptzNs,
 };

@@ -4,12 +4,12 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::Change;
-use crate::iceberg::state::branches;
-use crate::iceberg::state::given::given;
-use crate::iceberg::state::model::{Properties, Warehouse};
-use crate::iceberg::state::rules::{self, Switches, provenance};
 use crate::shared::grants::{ObjectType, Securable};
 use crate::shared::keys::GRANTS;
+use crate::state::branches;
+use crate::state::given::given;
+use crate::state::model::{Properties, Warehouse};
+use crate::state::rules::{self, Switches, provenance};
 
 /// The number of grants on an object, and on each set with it, that are read for a warning.
 const GRANTS_MAX: usize = 256;

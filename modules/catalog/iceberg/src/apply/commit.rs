@@ -4,22 +4,22 @@ use std::borrow::Cow;
 
 use super::folders::Claimant;
 use super::{Change, Event, Place};
-use crate::iceberg::format::metadata::properties::is_essential;
-use crate::iceberg::format::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
-use crate::iceberg::format::names::{self, dotted};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::changes::Details;
-use crate::iceberg::state::command::{Swap, Target};
-use crate::iceberg::state::delegation::Keys;
-use crate::iceberg::state::holds::ledger::CommitChange;
-use crate::iceberg::state::keys::{self, OBJECTS, STAGED};
-use crate::iceberg::state::lifecycle::{self, AcceptedCommit};
-use crate::iceberg::state::maintenance::{registration, settings};
-use crate::iceberg::state::model::{Definition, Kind, Object, Pointer};
-use crate::iceberg::state::owners::Holder;
-use crate::iceberg::state::removal::{self, Removal, STAGED_US};
-use crate::iceberg::state::rules::portrait::Portrait;
-use crate::iceberg::state::rules::{self, FullCase, Operation, Side, Switches, provenance};
+use crate::format::metadata::properties::is_essential;
+use crate::format::metadata::{Effects, PropertyChange, SnapshotSummary, Summary};
+use crate::format::names::{self, dotted};
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::changes::Details;
+use crate::state::command::{Swap, Target};
+use crate::state::delegation::Keys;
+use crate::state::holds::ledger::CommitChange;
+use crate::state::keys::{self, OBJECTS, STAGED};
+use crate::state::lifecycle::{self, AcceptedCommit};
+use crate::state::maintenance::{registration, settings};
+use crate::state::model::{Definition, Kind, Object, Pointer};
+use crate::state::owners::Holder;
+use crate::state::removal::{self, Removal, STAGED_US};
+use crate::state::rules::portrait::Portrait;
+use crate::state::rules::{self, FullCase, Operation, Side, Switches, provenance};
 
 /// The size of the properties in a definition, in bytes, from which only essential ones are added.
 const PROPERTIES_BYTES_MAX: usize = 300_000;

@@ -11,17 +11,17 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::Change;
-use crate::iceberg::format::maintenance::SWITCH;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Swap, Target};
-use crate::iceberg::state::creators::{PROPERTY, is_entitled, occupied_folder};
-use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys::{self, OBJECT_NAMES, OWNERS};
-use crate::iceberg::state::maintenance::settings::{check_database, is_registered};
-use crate::iceberg::state::model::{Kind, Namespace, Object, Place, Warehouse};
+use crate::format::maintenance::SWITCH;
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Grant, ObjectType, Privileges, Securable};
 use crate::shared::keys::GRANTS;
+use crate::state::command::{Action, Swap, Target};
+use crate::state::creators::{PROPERTY, is_entitled, occupied_folder};
+use crate::state::holds::Observed;
+use crate::state::keys::{self, OBJECT_NAMES, OWNERS};
+use crate::state::maintenance::settings::{check_database, is_registered};
+use crate::state::model::{Kind, Namespace, Object, Place, Warehouse};
 
 /// The maximum number of tables and views whose privileges are read for one drop of a database.
 const CHECKED_MAX: usize = 1000;

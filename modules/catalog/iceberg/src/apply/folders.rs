@@ -8,26 +8,24 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Place, tenure};
-use crate::iceberg::format::branches::check_outside;
-use crate::iceberg::format::folders::{self, is_in};
-use crate::iceberg::format::metadata::properties::PATHS;
-use crate::iceberg::format::metadata::{Effects, Origin, Path};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::delegation::{gives_keys, is_nameable};
-use crate::iceberg::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
-use crate::iceberg::state::holds::UNREGISTERED;
-use crate::iceberg::state::keys::{
-    DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
-};
-use crate::iceberg::state::model::{Kind, Namespace, Warehouse};
-use crate::iceberg::state::owners::databases::{self, LOCATION};
-use crate::iceberg::state::owners::{
-    self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration,
-};
-use crate::iceberg::state::{branches, lifecycle, removal};
+use crate::format::branches::check_outside;
+use crate::format::folders::{self, is_in};
+use crate::format::metadata::properties::PATHS;
+use crate::format::metadata::{Effects, Origin, Path};
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Securable};
 use crate::shared::keys::Tail;
+use crate::state::delegation::{gives_keys, is_nameable};
+use crate::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::state::holds::UNREGISTERED;
+use crate::state::keys::{
+    DEFINITIONS, DROPPED, FOLDERS, Levels, OBJECTS, OWNERS, WAREHOUSES, live_namespace,
+};
+use crate::state::model::{Kind, Namespace, Warehouse};
+use crate::state::owners::databases::{self, LOCATION};
+use crate::state::owners::{self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration};
+use crate::state::{branches, lifecycle, removal};
 
 /// The number of folders of a table: its location, its paths, and the earlier ones.
 const FOLDERS_MAX: usize = 256;

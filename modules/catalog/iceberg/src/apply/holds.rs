@@ -7,21 +7,21 @@ use quorate_sql::SystemPrivilege;
 
 use super::publication::given_up;
 use super::{Change, Event};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::holds::sharing::{Sharing, TENURES};
-use crate::iceberg::state::holds::{
-    BACKUP_MOMENT, BACKUPS, BackupHold, Care, Observed, WAREHOUSE_HOLDS, WarehouseHolds,
-};
-use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
-use crate::iceberg::state::maintenance::leases::check_worker;
-use crate::iceberg::state::maintenance::model::{Lease, Work};
-use crate::iceberg::state::maintenance::reach::{self, Note};
-use crate::iceberg::state::maintenance::{due, jobs, leases, offers, queue};
-use crate::iceberg::state::moments::TAG_ORDER;
-use crate::iceberg::state::owners::migration;
-use crate::iceberg::state::publication::Lock;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
+use crate::state::holds::sharing::{Sharing, TENURES};
+use crate::state::holds::{
+    BACKUP_MOMENT, BACKUPS, BackupHold, Care, Observed, WAREHOUSE_HOLDS, WarehouseHolds,
+};
+use crate::state::keys::{OWNERS, WAREHOUSES};
+use crate::state::maintenance::leases::check_worker;
+use crate::state::maintenance::model::{Lease, Work};
+use crate::state::maintenance::reach::{self, Note};
+use crate::state::maintenance::{due, jobs, leases, offers, queue};
+use crate::state::moments::TAG_ORDER;
+use crate::state::owners::migration;
+use crate::state::publication::Lock;
 
 /// The number of backups that are held at once.
 const BACKUPS_MAX: usize = 2000;

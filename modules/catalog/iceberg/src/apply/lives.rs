@@ -5,19 +5,19 @@ use std::collections::BTreeSet;
 use quorate_guest::{Codec, Context, Job, Key, WriteStore};
 
 use super::Change;
-use crate::iceberg::format::branches::{of_table, root};
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::state::branches::Branch;
-use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::holds::former::has_backup;
-use crate::iceberg::state::holds::lives::{self, ENDED, Ended, Garbage, Life, SAVED, Saved};
-use crate::iceberg::state::keys::{self, OBJECTS, WAREHOUSES};
-use crate::iceberg::state::lifecycle::PURGED_US;
-use crate::iceberg::state::maintenance::due;
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::moments::HELD;
-use crate::iceberg::state::removal;
+use crate::format::branches::{of_table, root};
+use crate::format::folders::is_in;
 use crate::shared::keys::tag;
+use crate::state::branches::Branch;
+use crate::state::holds::Observed;
+use crate::state::holds::former::has_backup;
+use crate::state::holds::lives::{self, ENDED, Ended, Garbage, Life, SAVED, Saved};
+use crate::state::keys::{self, OBJECTS, WAREHOUSES};
+use crate::state::lifecycle::PURGED_US;
+use crate::state::maintenance::due;
+use crate::state::model::Warehouse;
+use crate::state::moments::HELD;
+use crate::state::removal;
 
 /// The number of lives that one job examines.
 const STEP_LIVES: usize = 64;

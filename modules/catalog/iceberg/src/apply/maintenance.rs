@@ -4,12 +4,12 @@ use quorate_guest::Reply;
 use quorate_sql::ObjectPrivilege;
 
 use super::Change;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::maintenance::leases::check_worker;
-use crate::iceberg::state::maintenance::model::{Order, Round, Step, Task, Work};
-use crate::iceberg::state::maintenance::settings::{Settings, check_deletion};
-use crate::iceberg::state::maintenance::{leases, queue};
-use crate::iceberg::state::model::{Namespace, Object};
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::maintenance::leases::check_worker;
+use crate::state::maintenance::model::{Order, Round, Step, Task, Work};
+use crate::state::maintenance::settings::{Settings, check_deletion};
+use crate::state::maintenance::{leases, queue};
+use crate::state::model::{Namespace, Object};
 
 impl Change<'_> {
     /// Checks the privileges for a step, and applies it.

@@ -4,25 +4,25 @@ use quorate_guest::Key;
 use quorate_guest::store::prefix_end;
 
 use super::{Change, Event};
-use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches;
-use crate::iceberg::state::holds::{UNREGISTERED, WAREHOUSE_HOLDS, is_tagged};
-use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
-use crate::iceberg::state::maintenance::due;
-use crate::iceberg::state::maintenance::settings::doubts::Doubt;
-use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
-use crate::iceberg::state::model::{Dropped, Warehouse};
-use crate::iceberg::state::moments::{
-    self, ERASED, HELD, JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, Tag, prune,
-};
-use crate::iceberg::state::owners::{self, Part};
-use crate::iceberg::state::restore::ending::RESTORE_TAGS;
-use crate::iceberg::state::webhooks::parts;
-use crate::iceberg::state::{lifecycle, removal};
+use crate::format::metadata::properties::may_delete_files;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::duration;
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
+use crate::state::branches;
+use crate::state::holds::{UNREGISTERED, WAREHOUSE_HOLDS, is_tagged};
+use crate::state::keys::{DEFINITIONS, OBJECTS};
+use crate::state::maintenance::due;
+use crate::state::maintenance::settings::doubts::Doubt;
+use crate::state::maintenance::settings::{LONGEST_WRITE, Settings};
+use crate::state::model::{Dropped, Warehouse};
+use crate::state::moments::{
+    self, ERASED, HELD, JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, Tag, prune,
+};
+use crate::state::owners::{self, Part};
+use crate::state::restore::ending::RESTORE_TAGS;
+use crate::state::webhooks::parts;
+use crate::state::{lifecycle, removal};
 
 /// The number of tags of a catalog, without those of restores: one for each day of 27 years.
 pub(super) const TAGS_MAX: u64 = 10_000;

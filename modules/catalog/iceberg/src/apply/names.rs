@@ -3,21 +3,21 @@
 use quorate_guest::{HttpAnswer, ReadStore};
 
 use super::{Change, Details, Event, Place};
-use crate::iceberg::format::names::{check_levels, dotted};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::{
-    self, DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSE_NAMES, WAREHOUSES,
-};
-use crate::iceberg::state::maintenance::{due, settings};
-use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
-use crate::iceberg::state::owners::databases::{self, LOCATION};
-use crate::iceberg::state::owners::{check_warehouse, migration};
-use crate::iceberg::state::removal::content;
-use crate::iceberg::state::rules::{Switches, bindings, guards};
-use crate::iceberg::state::{answer, rules};
+use crate::format::names::{check_levels, dotted};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::fold;
+use crate::state::keys::{
+    self, DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSE_NAMES, WAREHOUSES,
+};
+use crate::state::maintenance::{due, settings};
+use crate::state::model::{Namespace, Properties, Warehouse};
+use crate::state::owners::databases::{self, LOCATION};
+use crate::state::owners::{check_warehouse, migration};
+use crate::state::removal::content;
+use crate::state::rules::{Switches, bindings, guards};
+use crate::state::{answer, rules};
 
 /// The maximum size of the properties of a warehouse or namespace, in bytes.
 const PROPERTIES_BYTES_MAX: usize = 256 << 10;

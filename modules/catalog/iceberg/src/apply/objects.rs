@@ -3,21 +3,19 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Event, Place};
-use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::format::names::{check_name, dotted};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::{Findings, Verdict};
-use crate::iceberg::state::command::Named;
-use crate::iceberg::state::holds::UNREGISTERED;
-use crate::iceberg::state::keys::{
-    self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key,
-};
-use crate::iceberg::state::lifecycle;
-use crate::iceberg::state::model::{Dropped, Kind, Object};
-use crate::iceberg::state::moments::Past;
-use crate::iceberg::state::rules::rows::{Inspected, inherited, meets_checks};
-use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches, provenance};
+use crate::format::metadata::properties::may_delete_files;
+use crate::format::names::{check_name, dotted};
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::{Findings, Verdict};
 use crate::shared::grants::ALL;
+use crate::state::command::Named;
+use crate::state::holds::UNREGISTERED;
+use crate::state::keys::{self, DEFINITIONS, DROPPED, Levels, OBJECT_NAMES, OBJECTS, name_key};
+use crate::state::lifecycle;
+use crate::state::model::{Dropped, Kind, Object};
+use crate::state::moments::Past;
+use crate::state::rules::rows::{Inspected, inherited, meets_checks};
+use crate::state::rules::{FullCase, Operation, Side, Switches, provenance};
 
 impl Change<'_> {
     pub(super) fn rename(

@@ -23,15 +23,13 @@
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
 use super::Change;
-use crate::iceberg::format::metadata::{Need, Summary};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Swap, Target};
-use crate::iceberg::state::keys::{
-    DROPPED, Levels, NAMESPACE_NAMES, OBJECTS, WAREHOUSES, live_namespace,
-};
-use crate::iceberg::state::model::{Namespace, Object};
+use crate::format::metadata::{Need, Summary};
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Securable};
+use crate::state::command::{Action, Swap, Target};
+use crate::state::keys::{DROPPED, Levels, NAMESPACE_NAMES, OBJECTS, WAREHOUSES, live_namespace};
+use crate::state::model::{Namespace, Object};
 
 /// The maximum number of nested namespaces that a caller without a privilege on all namespaces
 /// drops at once. The privileges on each are read.

@@ -1,4 +1,4 @@
-//! The life of a [publication](crate::iceberg::state::publication).
+//! The life of a [publication](crate::state::publication).
 
 use quorate_guest::store::{JOB_CHANGES_MAX, prefix_end};
 use quorate_guest::{Context, Failure, Job, Key, ReadStore, Reply, WriteStore};
@@ -6,22 +6,20 @@ use quorate_guest::{Context, Failure, Job, Key, ReadStore, Reply, WriteStore};
 use self::edits::Mode;
 use super::Change;
 use super::rules::WARNINGS_MAX;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys::DROPPED_PLACES;
-use crate::iceberg::state::merge::MERGES;
-use crate::iceberg::state::moments::Recorder;
-use crate::iceberg::state::owners::migration;
-use crate::iceberg::state::publication::layer::{
-    self, BYTE_WORK, CALL_WORK, LAYERS, Layered, PENDING_LSN,
-};
-use crate::iceberg::state::publication::lease::{IDLE_US, LEASES, Lease, Sequel};
-use crate::iceberg::state::publication::{BATCHES, Batch, Edit, Lock, PUBLICATIONS, Publication};
-use crate::iceberg::state::webhooks::parts::{self, WHOLES};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::changes;
 use crate::shared::draft::Draft;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, tag};
 use crate::shared::model::Stamp;
+use crate::state::holds::Observed;
+use crate::state::keys::DROPPED_PLACES;
+use crate::state::merge::MERGES;
+use crate::state::moments::Recorder;
+use crate::state::owners::migration;
+use crate::state::publication::layer::{self, BYTE_WORK, CALL_WORK, LAYERS, Layered, PENDING_LSN};
+use crate::state::publication::lease::{IDLE_US, LEASES, Lease, Sequel};
+use crate::state::publication::{BATCHES, Batch, Edit, Lock, PUBLICATIONS, Publication};
+use crate::state::webhooks::parts::{self, WHOLES};
 
 pub(super) mod edits;
 pub mod gate;

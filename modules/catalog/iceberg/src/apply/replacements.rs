@@ -2,15 +2,15 @@
 //! of another one, or comes back to a place in which rules have not seen its changes.
 
 use super::{Change, Place};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::{Findings, Verdict};
-use crate::iceberg::state::keys::{self, OBJECTS};
-use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::removal::RECOVERABLE_US;
-use crate::iceberg::state::rules::json::Further;
-use crate::iceberg::state::rules::portrait::{DEPARTURES, Portrait};
-use crate::iceberg::state::rules::rows::ROWS;
-use crate::iceberg::state::rules::{FullCase, Operation, Side, Switches, bindings};
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::{Findings, Verdict};
+use crate::state::keys::{self, OBJECTS};
+use crate::state::model::{Kind, Object};
+use crate::state::removal::RECOVERABLE_US;
+use crate::state::rules::json::Further;
+use crate::state::rules::portrait::{DEPARTURES, Portrait};
+use crate::state::rules::rows::ROWS;
+use crate::state::rules::{FullCase, Operation, Side, Switches, bindings};
 
 /// The number of databases with rules that one table or view has left.
 const DEPARTURES_MAX: usize = 64;

@@ -9,23 +9,21 @@ use quorate_sql::ObjectPrivilege;
 use super::moments::TAGS_MAX;
 use super::publication::edits::Mode;
 use super::{Change, Event};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::keys::{self, OBJECTS};
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::moments::JOURNALS;
-use crate::iceberg::state::publication::PUBLICATIONS;
-use crate::iceberg::state::restore::ending::{Ending, IDLE_US, RESTORE_TAGS, UNDO_US};
-use crate::iceberg::state::restore::model::{
-    DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored,
-};
-use crate::iceberg::state::restore::plan::{Database, Plan};
-use crate::iceberg::state::restore::{CHANGED_MAX, answer, draft, edits, running, too_large};
-use crate::iceberg::state::webhooks::parts;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
+use crate::state::command::{Action, Client, Command};
+use crate::state::keys::{self, OBJECTS};
+use crate::state::model::Warehouse;
+use crate::state::moments::JOURNALS;
+use crate::state::publication::PUBLICATIONS;
+use crate::state::restore::ending::{Ending, IDLE_US, RESTORE_TAGS, UNDO_US};
+use crate::state::restore::model::{DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored};
+use crate::state::restore::plan::{Database, Plan};
+use crate::state::restore::{CHANGED_MAX, answer, draft, edits, running, too_large};
+use crate::state::webhooks::parts;
 
-pub(crate) mod large;
+#[doc(hidden)] /*V*/ pub mod large;
 
 /// The number of unfinished restores of one user.
 const RUNNING_MAX: usize = 16;

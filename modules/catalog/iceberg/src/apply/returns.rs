@@ -6,16 +6,16 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Place};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::command::{Swap, Target};
-use crate::iceberg::state::holds::UNREGISTERED;
-use crate::iceberg::state::keys::{self, DEFINITIONS};
-use crate::iceberg::state::maintenance::settings::is_registered;
-use crate::iceberg::state::model::{Dropped, Kind, Object};
-use crate::iceberg::state::owners::{self, Part};
-use crate::iceberg::state::removal::DroppedKey;
-use crate::iceberg::state::{lifecycle, removal};
+use crate::format::refusal::Refusal;
 use crate::shared::grants::{ALL, Securable};
+use crate::state::command::{Swap, Target};
+use crate::state::holds::UNREGISTERED;
+use crate::state::keys::{self, DEFINITIONS};
+use crate::state::maintenance::settings::is_registered;
+use crate::state::model::{Dropped, Kind, Object};
+use crate::state::owners::{self, Part};
+use crate::state::removal::DroppedKey;
+use crate::state::{lifecycle, removal};
 
 impl Change<'_> {
     /// Returns the dropped table or view whose file a swap registers under a free name.

@@ -4,23 +4,19 @@ use quorate_guest::{Failure, Reply, WriteStore, errors};
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Event};
-use crate::iceberg::format::metadata::columns;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::Findings;
-use crate::iceberg::state::keys::{
-    self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS,
-};
-use crate::iceberg::state::model::{Namespace, Object, Warehouse};
-use crate::iceberg::state::publication::Warning;
-use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
-use crate::iceberg::state::rules::counts::{self, Counted, Refused};
-use crate::iceberg::state::rules::json::Further;
-use crate::iceberg::state::rules::{
-    FullCase, Judge, Operation, Side, Switches, expression, guards,
-};
-use crate::iceberg::state::{changes, removal};
+use crate::format::metadata::columns;
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::Findings;
 use crate::shared::grants::Securable;
+use crate::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS};
+use crate::state::model::{Namespace, Object, Warehouse};
+use crate::state::publication::Warning;
+use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
+use crate::state::rules::counts::{self, Counted, Refused};
+use crate::state::rules::json::Further;
+use crate::state::rules::{FullCase, Judge, Operation, Side, Switches, expression, guards};
+use crate::state::{changes, removal};
 
 /// The number of warnings of one command.
 pub(super) const WARNINGS_MAX: usize = 64;
@@ -82,7 +78,7 @@ impl Change<'_> {
             verdicts.judge.further = Further::default();
             return Ok(());
         }
-        for mut objection in verdicts.judge.ask_all(self.context, case, switches) {
+        for mut objection in verdicts.judge.objections_to(self.context, case, switches) {
             objection.warns |= verdicts.only_warns;
             let message = objection.message_on(case);
             if verdicts.judge.is_outdated {

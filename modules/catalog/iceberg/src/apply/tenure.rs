@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use super::Change;
 use super::folders::Claimant;
-use crate::iceberg::format::branches;
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::format::metadata::Origin;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::delegation::{Ways, fits_policy};
-use crate::iceberg::state::holds::sharing::{self, Sharing, TENURES};
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::owners::{self, Folder, Owner, Part, Role};
+use crate::format::branches;
+use crate::format::folders::is_in;
+use crate::format::metadata::Origin;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::ALL;
+use crate::state::delegation::{Ways, fits_policy};
+use crate::state::holds::sharing::{self, Sharing, TENURES};
+use crate::state::keys::WAREHOUSES;
+use crate::state::owners::{self, Folder, Owner, Part, Role};
 
 impl Change<'_> {
     /// Decides the sharing of the folders that an owner is about to get, once and for good. Their

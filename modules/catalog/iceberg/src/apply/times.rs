@@ -3,21 +3,21 @@
 use quorate_guest::{Codec, Context, WriteStore};
 
 use super::{Change, branches, holds};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::command::{Action, Swap};
-use crate::iceberg::state::holds::{BackupHold, Care, Observed};
-use crate::iceberg::state::keys::{DEFINITIONS, Levels, OUTCOMES};
-use crate::iceberg::state::maintenance::model::TASKS;
-use crate::iceberg::state::model::Dropped;
-use crate::iceberg::state::moments::undo::decoded;
-use crate::iceberg::state::moments::{JOURNALS, Recorder, prune};
-use crate::iceberg::state::removal::{self, RECOVERABLE_US, Removal};
-use crate::iceberg::state::restore::ending::Ending;
-use crate::iceberg::state::times::mended;
+use crate::format::refusal::Refusal;
 use crate::shared::check::decoded_key;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 use crate::shared::times::Redating;
+use crate::state::command::{Action, Swap};
+use crate::state::holds::{BackupHold, Care, Observed};
+use crate::state::keys::{DEFINITIONS, Levels, OUTCOMES};
+use crate::state::maintenance::model::TASKS;
+use crate::state::model::Dropped;
+use crate::state::moments::undo::decoded;
+use crate::state::moments::{JOURNALS, Recorder, prune};
+use crate::state::removal::{self, RECOVERABLE_US, Removal};
+use crate::state::restore::ending::Ending;
+use crate::state::times::mended;
 
 /// Returns whether a job deletes something because of its age.
 pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {

@@ -3,13 +3,13 @@
 use quorate_sql::is_catalog_property;
 use quorate_sql::limits::NEAR_CHARS_MAX;
 
-use crate::iceberg::format::maintenance::{SLIPS_MAX, is_near};
-use crate::iceberg::format::metadata::checked::Checked;
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::given::{for_tables, switches_on};
-use crate::iceberg::state::maintenance::settings::doubts::Doubt;
-use crate::iceberg::state::owners::databases::{LOCATION, is_folder};
-use crate::iceberg::state::rules;
+use crate::format::maintenance::{SLIPS_MAX, is_near};
+use crate::format::metadata::checked::Checked;
+use crate::state::command::Action;
+use crate::state::given::{for_tables, switches_on};
+use crate::state::maintenance::settings::doubts::Doubt;
+use crate::state::owners::databases::{LOCATION, is_folder};
+use crate::state::rules;
 
 /// The maximum number of warnings about the properties of one statement, as in MySQL.
 const WARNINGS_MAX: usize = 64;

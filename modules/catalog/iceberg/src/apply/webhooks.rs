@@ -5,14 +5,15 @@
 
 use quorate_guest::{Context, Failure, Reply, WriteStore, errors};
 
-use crate::iceberg::state::maintenance::SECOND_US;
-use crate::iceberg::state::maintenance::leases::check_worker;
-use crate::iceberg::state::webhooks::{
-    Report, Step, Subscription, WEBHOOKS, Webhook, WebhookCommand, next_change,
-};
 use crate::shared::grants::Access;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::answer::Columns;
+use crate::state::access_of;
+use crate::state::maintenance::SECOND_US;
+use crate::state::maintenance::leases::check_worker;
+use crate::state::webhooks::{
+    Report, Step, Subscription, WEBHOOKS, Webhook, WebhookCommand, next_change,
+};
 
 /// The number of all webhooks, and of those that a user creates without being an administrator.
 const WEBHOOKS_MAX: usize = 100;
@@ -32,7 +33,7 @@ pub fn apply(
     store: &mut dyn WriteStore,
     WebhookCommand { name, generation, step }: WebhookCommand,
 ) -> Result<Reply, Failure> {
-    let (access, found) = (Access::new(context, store), WEBHOOKS.get(store, &name));
+    let (access, found) = (access_of(context, store), WEBHOOKS.get(store, &name));
     let (now_us, version) = (context.time_us, context.lsn);
     let (webhook, reply) = match step {
         Step::Create { subscription } => {

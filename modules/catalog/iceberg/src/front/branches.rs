@@ -2,12 +2,12 @@
 
 use quorate_guest::{Evaluation, Then, Writing};
 
-use crate::iceberg::apply::branches::run::admit;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::branches::command::BranchCommand;
-use crate::iceberg::state::branches::{Branch, Branched};
-use crate::iceberg::state::command::Command;
-use crate::iceberg::state::delegation::Ways;
+use crate::apply::branches::run::admit;
+use crate::format::refusal::Refusal;
+use crate::state::branches::command::BranchCommand;
+use crate::state::branches::{Branch, Branched};
+use crate::state::command::Command;
+use crate::state::delegation::Ways;
 
 pub mod relation;
 pub mod statements;

@@ -2,24 +2,24 @@
 
 use quorate_guest::Table;
 
-use crate::iceberg::format::metadata::structure::Structure;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::appends::Counts;
-use crate::iceberg::state::history::notes::{Branches, Note};
-use crate::iceberg::state::keys::{
-    DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
-    OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
-};
-use crate::iceberg::state::model::{
-    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
-};
-use crate::iceberg::state::outcome::Outcome;
-use crate::iceberg::state::restore::model::{RESTORES, Restore, Stored};
-use crate::iceberg::state::webhooks::Webhook;
-use crate::iceberg::state::webhooks::parts::Run;
+use crate::format::metadata::structure::Structure;
+use crate::format::names::dotted;
 use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown_tag};
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
+use crate::state::appends::Counts;
+use crate::state::history::notes::{Branches, Note};
+use crate::state::keys::{
+    DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
+    OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
+};
+use crate::state::model::{
+    Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
+};
+use crate::state::outcome::Outcome;
+use crate::state::restore::model::{RESTORES, Restore, Stored};
+use crate::state::webhooks::Webhook;
+use crate::state::webhooks::parts::Run;
 
 mod branches;
 mod holds;

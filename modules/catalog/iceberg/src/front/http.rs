@@ -2,7 +2,7 @@
 //!
 //! [`routes`] finds the operation. Reads are answered from the state; metadata documents are
 //! inserted by the host and never enter the module. Writes become documents and commands with the
-//! functions of [`prepare`](crate::iceberg::prepare).
+//! functions of [`prepare`](crate::prepare).
 //!
 //! Clients delete their data files after an answer with a status from 400 to 499, and ask again
 //! after 503 with `Retry-After`. So both mean that surely nothing was changed: see [`failure`].
@@ -12,21 +12,21 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::state::answer;
-use crate::iceberg::state::branches::Branched;
-use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::delegation::{Keys, is_wanted};
-use crate::iceberg::state::keys::{self, OBJECTS, live_namespace};
-use crate::iceberg::state::model::Object;
-use crate::iceberg::state::moments::shown::Shown;
-use crate::iceberg::state::outcome::Outcome;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::Scope;
 use crate::shared::grants::Securable;
+use crate::state::answer;
+use crate::state::branches::Branched;
+use crate::state::command::{Action, Client, Command};
+use crate::state::delegation::{Keys, is_wanted};
+use crate::state::keys::{self, OBJECTS, live_namespace};
+use crate::state::model::Object;
+use crate::state::moments::shown::Shown;
+use crate::state::outcome::Outcome;
 
 mod acting;
 mod batch;
-pub(crate) mod branches;
+#[doc(hidden)] /*V*/ pub mod branches;
 mod config;
 mod copies;
 mod delegation;
@@ -133,7 +133,7 @@ impl Call<'_> {
     }
 
     fn run(&self, operation: Operation) -> Evaluated {
-        use crate::iceberg::state::model::Kind::{Table, View};
+        use crate::state::model::Kind::{Table, View};
         match operation {
             Operation::Config => self.config(),
             Operation::ListNamespaces => self.list_namespaces(),

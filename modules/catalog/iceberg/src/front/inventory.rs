@@ -11,24 +11,24 @@ use quorate_guest::{
 use quorate_sql::SystemPrivilege;
 
 use super::maintenance::relations::{cleaned, cleans_catalog};
-use crate::iceberg::format::branches::root;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::holds::{UNREGISTERED, lives, sharing};
-use crate::iceberg::state::keys::{
-    DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
-    is_attached,
-};
-use crate::iceberg::state::model::{Dropped, Object, Warehouse};
-use crate::iceberg::state::moments::{HELD, Held};
-use crate::iceberg::state::owners::{Folder, Holder, Owner, Role, migration};
-use crate::iceberg::state::publication::{Lock, layer};
-use crate::iceberg::state::removal::{self, DroppedKey};
+use crate::format::branches::root;
+use crate::format::names::dotted;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::draft::Draft;
 use crate::shared::grants::Access;
+use crate::state::holds::{UNREGISTERED, lives, sharing};
+use crate::state::keys::{
+    DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
+    is_attached,
+};
+use crate::state::model::{Dropped, Object, Warehouse};
+use crate::state::moments::{HELD, Held};
+use crate::state::owners::{Folder, Holder, Owner, Role, migration};
+use crate::state::publication::{Lock, layer};
+use crate::state::removal::{self, DroppedKey};
 
-pub(crate) mod filtered;
+#[doc(hidden)] /*V*/ pub mod filtered;
 
 /// The number of rows of a page.
 const PAGE_ROWS: u32 = 500;

@@ -1,9 +1,9 @@
 //! The statements and relations of maintenance.
 
-pub(crate) mod engines;
+#[doc(hidden)] /*V*/ pub mod engines;
 mod execute;
-pub(crate) mod filtered;
+#[doc(hidden)] /*V*/ pub mod filtered;
 pub mod health;
-pub(crate) mod parts;
+#[doc(hidden)] /*V*/ pub mod parts;
 pub mod relations;
 pub mod statements;

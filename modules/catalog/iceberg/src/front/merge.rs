@@ -5,18 +5,18 @@ use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
 
 use super::restore::large;
 use super::sql::Lake;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::merge::Merger;
-use crate::iceberg::prepare::restore::large::tried;
-use crate::iceberg::state::branches;
-use crate::iceberg::state::merge::plan::Plan;
-use crate::iceberg::state::merge::{MERGES, Merge, SmallMerge, check_right};
-use crate::iceberg::state::publication::Lock;
-use crate::iceberg::state::publication::lease::latest;
-use crate::iceberg::state::restore::large::{LargeStep, Stage};
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::Scope;
+use crate::prepare::merge::Merger;
+use crate::prepare::restore::large::tried;
 use crate::shared::grants::Securable;
 use crate::shared::sql;
+use crate::state::branches;
+use crate::state::merge::plan::Plan;
+use crate::state::merge::{MERGES, Merge, SmallMerge, check_right};
+use crate::state::publication::Lock;
+use crate::state::publication::lease::latest;
+use crate::state::restore::large::{LargeStep, Stage};
 
 pub mod explain;
 

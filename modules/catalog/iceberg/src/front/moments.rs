@@ -5,16 +5,16 @@ use quorate_guest::{
     clock,
 };
 
-use crate::iceberg::front::search::Search;
-use crate::iceberg::state::holds::is_tagged;
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::moments::{JOURNALS, Journal, TAG_ORDER};
+use crate::front::search::Search;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::duration;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::sql::filter::{self, Wanted, narrowed};
 use crate::shared::sql::page::Row;
+use crate::state::holds::is_tagged;
+use crate::state::keys::WAREHOUSES;
+use crate::state::moments::{JOURNALS, Journal, TAG_ORDER};
 
 /// The name of the relation.
 pub const NAME: &str = "history";
@@ -41,7 +41,8 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 }
 
 /// Works as [`scan`], for the catalogs that the constraints name.
-pub(crate) fn filtered(
+#[doc(hidden)] /*V*/
+pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],
     cursor: Option<&[u8]>,

@@ -1,7 +1,7 @@
 //! The statements and the relation of commit rules.
 
-pub(crate) mod admission;
-pub(crate) mod doubts;
+#[doc(hidden)] /*V*/ pub mod admission;
+#[doc(hidden)] /*V*/ pub mod doubts;
 pub mod relation;
 pub mod statements;
 pub mod trial;

@@ -7,19 +7,20 @@
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Key, ReadStore};
 
-use crate::iceberg::state::keys::{
-    self, DROPPED, DROPPED_PLACES, Levels, NAMESPACE_NAMES, OBJECT_NAMES, WAREHOUSE_NAMES,
-};
 use crate::shared::grants::Securable;
 use crate::shared::keys::tag;
 use crate::shared::names::Name;
 use crate::shared::sql::filter::{Budget, Wanted};
+use crate::state::keys::{
+    self, DROPPED, DROPPED_PLACES, Levels, NAMESPACE_NAMES, OBJECT_NAMES, WAREHOUSE_NAMES,
+};
 
 /// A row of [`NAMESPACE_NAMES`].
 pub(crate) type NamedNamespace = ((u64, u64, String), u64);
 
 /// A search in the indexes of names.
-pub(crate) struct Search<'a> {
+#[doc(hidden)] /*V*/
+pub struct Search<'a> {
     pub store: &'a dyn ReadStore,
     pub wanted: &'a Wanted,
     pub budget: &'a Budget,

@@ -14,15 +14,15 @@ use quorate_guest::turns;
 
 use self::files::Files;
 use super::Scope;
-use crate::iceberg::format::branches::is_within;
-use crate::iceberg::format::metadata::properties::{CHECK_APPENDS, MERGE_APPENDS};
-use crate::iceberg::format::metadata::{Cold, Commit};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::appends::{COUNTS, Counts};
-use crate::iceberg::state::keys::{NAMESPACES, SNAPSHOTS};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::model::{Object, Warehouse};
+use crate::format::branches::is_within;
+use crate::format::metadata::properties::{CHECK_APPENDS, MERGE_APPENDS};
+use crate::format::metadata::{Cold, Commit};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
+use crate::state::appends::{COUNTS, Counts};
+use crate::state::keys::{NAMESPACES, SNAPSHOTS};
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::{Object, Warehouse};
 
 mod check;
 mod files;

@@ -4,15 +4,15 @@ use std::borrow::Cow;
 
 use super::Scope;
 use super::metadata::Metadata;
-use crate::iceberg::apply::branches::run::check_properties;
-use crate::iceberg::format::branches::life_of;
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::Commit;
-use crate::iceberg::format::metadata::properties::PATHS;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches::{self, Branch, layer};
-use crate::iceberg::state::keys::SNAPSHOTS;
-use crate::iceberg::state::model::{Object, Properties, Warehouse};
+use crate::apply::branches::run::check_properties;
+use crate::format::branches::life_of;
+use crate::format::folders;
+use crate::format::metadata::Commit;
+use crate::format::metadata::properties::PATHS;
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::branches::{self, Branch, layer};
+use crate::state::keys::SNAPSHOTS;
+use crate::state::model::{Object, Properties, Warehouse};
 
 pub(super) mod deletes;
 

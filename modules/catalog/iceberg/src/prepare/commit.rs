@@ -26,24 +26,24 @@ use super::metadata::Metadata;
 use super::rows::RowChange;
 use super::source::Source;
 use super::{Documents, Place, Prepared, Scope, obsolete_documents};
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::outline::Wanted;
-use crate::iceberg::format::metadata::properties::deletes_old_documents;
-use crate::iceberg::format::metadata::{
+use crate::format::folders;
+use crate::format::metadata::outline::Wanted;
+use crate::format::metadata::properties::deletes_old_documents;
+use crate::format::metadata::{
     Cleanup, Commit, Earlier, Effects, Error, Need, PropertyChange, Table,
 };
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches::{self, Branch};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::holds::former::pinned;
-use crate::iceberg::state::holds::list::Hold;
-use crate::iceberg::state::keys::RECENT;
-use crate::iceberg::state::maintenance::settings::{self, SWITCH};
-use crate::iceberg::state::model::{Kind, Object, Properties, Warehouse};
-use crate::iceberg::state::steering;
-use crate::iceberg::state::{holds, keys, moments, owners};
+use crate::format::random::Random;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
+use crate::state::branches::{self, Branch};
+use crate::state::command::Action;
+use crate::state::holds::former::pinned;
+use crate::state::holds::list::Hold;
+use crate::state::keys::RECENT;
+use crate::state::maintenance::settings::{self, SWITCH};
+use crate::state::model::{Kind, Object, Properties, Warehouse};
+use crate::state::steering;
+use crate::state::{holds, keys, moments, owners};
 
 /// The privileges of which a caller needs one for any update.
 const WRITES: [ObjectPrivilege; 4] = [Insert, Update, Delete, Alter];

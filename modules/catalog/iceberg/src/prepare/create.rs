@@ -4,16 +4,16 @@ use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument};
 use super::rows::RowChange;
 use super::{Documents, Place, Prepared, Scope, in_warehouse};
-use crate::iceberg::format::folders::{self, Spelling};
-use crate::iceberg::format::metadata::{Effects, NewTable, NewView, Origin, Table};
-use crate::iceberg::format::names::check_name;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::command::{Action, Swap, Target};
-use crate::iceberg::state::given::{given, with_given};
-use crate::iceberg::state::model::Kind;
-use crate::iceberg::state::owners::databases;
-use crate::iceberg::state::steering;
+use crate::format::folders::{self, Spelling};
+use crate::format::metadata::{Effects, NewTable, NewView, Origin, Table};
+use crate::format::names::check_name;
+use crate::format::random::Random;
+use crate::format::refusal::Refusal;
+use crate::state::command::{Action, Swap, Target};
+use crate::state::given::{given, with_given};
+use crate::state::model::Kind;
+use crate::state::owners::databases;
+use crate::state::steering;
 
 /// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
 /// is a document beside the folder of the table, which Trino wants empty.

@@ -6,12 +6,12 @@ use super::Scope;
 use super::commit::{CommitStop, damaged};
 use super::metadata::Metadata;
 use super::source::Source;
-use crate::iceberg::format::metadata::{Effects, Need, Table};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::command::Swap;
-use crate::iceberg::state::holds::former::pinned;
-use crate::iceberg::state::model::{Object, Warehouse};
-use crate::iceberg::state::moments;
+use crate::format::metadata::{Effects, Need, Table};
+use crate::format::refusal::Refusal;
+use crate::state::command::Swap;
+use crate::state::holds::former::pinned;
+use crate::state::model::{Object, Warehouse};
+use crate::state::moments;
 
 impl Scope<'_> {
     /// Prepares the commit that mends the dates of a table, unless they are right. The host must
@@ -19,7 +19,8 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the document is gone or damaged.
-    pub(crate) fn redate(
+    #[doc(hidden)] /*V*/
+    pub fn redate(
         &self,
         warehouse: &Warehouse,
         object: &Object,

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::iceberg::format::folders::{self, Spelling, is_in};
-use crate::iceberg::format::metadata::Table;
-use crate::iceberg::format::metadata::properties::{
-    METADATA_PATH, deletes_old_documents, is_compressed,
-};
-use crate::iceberg::state::model::{Properties, Warehouse};
+use crate::format::folders::{self, Spelling, is_in};
+use crate::format::metadata::Table;
+use crate::format::metadata::properties::{METADATA_PATH, deletes_old_documents, is_compressed};
+use crate::state::model::{Properties, Warehouse};
 
 /// Returns the location of a new document. `folder` is that of its table or view. A table from the
 /// catalog 1.0.0 may name a path outside of the warehouse, where no frontend can write.

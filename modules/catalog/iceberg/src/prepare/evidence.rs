@@ -4,13 +4,13 @@ use quorate_guest::Codec;
 
 use super::metadata::Metadata;
 use super::{COMMAND_BYTES_MAX, Scope};
-use crate::iceberg::format::metadata::Commit;
-use crate::iceberg::format::metadata::evidence::Evidence;
-use crate::iceberg::state::command::{Action, Swap, Target};
-use crate::iceberg::state::keys::{NAMESPACES, OBJECTS};
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::rules::structures::STRUCTURES;
-use crate::iceberg::state::rules::{Switches, bindings};
+use crate::format::metadata::Commit;
+use crate::format::metadata::evidence::Evidence;
+use crate::state::command::{Action, Swap, Target};
+use crate::state::keys::{NAMESPACES, OBJECTS};
+use crate::state::model::Warehouse;
+use crate::state::rules::structures::STRUCTURES;
+use crate::state::rules::{Switches, bindings};
 
 /// The size of the swaps of one command, in bytes, above which they leave out facts for rules.
 const SWAPS_BYTES_MAX: usize = COMMAND_BYTES_MAX - (16 << 10);

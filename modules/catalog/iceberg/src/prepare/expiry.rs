@@ -9,18 +9,18 @@ use super::commit::{CommitStop, damaged};
 use super::metadata::Metadata;
 use super::source::Source;
 use super::{Place, Scope, appends};
-use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::format::metadata::stayed::Stayed;
-use crate::iceberg::format::metadata::{
+use crate::format::metadata::properties::may_delete_files;
+use crate::format::metadata::stayed::Stayed;
+use crate::format::metadata::{
     Cleanup, Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
 };
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::holds::former::pinned;
-use crate::iceberg::state::holds::ledger::Ledger;
-use crate::iceberg::state::maintenance::model::{Order, Round};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::model::Object;
-use crate::iceberg::state::moments;
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::holds::former::pinned;
+use crate::state::holds::ledger::Ledger;
+use crate::state::maintenance::model::{Order, Round};
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::Object;
+use crate::state::moments;
 
 /// The number of snapshots that one commit removes. Their ids take 200 KB of its command.
 const ROUND_SNAPSHOTS: usize = 20_000;

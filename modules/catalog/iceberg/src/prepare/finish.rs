@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::evidence::Cause;
 use super::metadata::{Metadata, NextDocument};
 use super::{Documents, Prepared, Scope};
-use crate::iceberg::format::metadata::{Effects, Table};
-use crate::iceberg::format::rows::Findings;
-use crate::iceberg::state::command::{Action, Swap};
-use crate::iceberg::state::model::Warehouse;
+use crate::format::metadata::{Effects, Table};
+use crate::format::rows::Findings;
+use crate::state::command::{Action, Swap};
+use crate::state::model::Warehouse;
 
 /// The results of the earlier stages, which `apply` needs.
 #[derive(Default)]

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use super::Scope;
-use crate::iceberg::format::branches;
-use crate::iceberg::format::folders::{self, is_in};
-use crate::iceberg::format::metadata::properties::METADATA_PATH;
-use crate::iceberg::format::metadata::{Commit, Table};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::OWNERS;
-use crate::iceberg::state::owners::{self, Holder, Part};
+use crate::format::branches;
+use crate::format::folders::{self, is_in};
+use crate::format::metadata::properties::METADATA_PATH;
+use crate::format::metadata::{Commit, Table};
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::keys::OWNERS;
+use crate::state::owners::{self, Holder, Part};
 
 impl Scope<'_> {
     /// Checks the new snapshots of a commit whose result is `table`. A new table has no `id`.

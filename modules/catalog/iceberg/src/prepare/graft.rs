@@ -15,22 +15,22 @@ use super::metadata::{Metadata, NextDocument};
 use super::rows::RowChange;
 use super::source::Source;
 use super::{Documents, Place, Scope};
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::graft::{Donor, Route, Sides};
-use crate::iceberg::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH};
-use crate::iceberg::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::branches::{self, Branch, Branched};
-use crate::iceberg::state::command::Swap;
-use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
-use crate::iceberg::state::holds::former::pinned;
-use crate::iceberg::state::keys::{self, NAMESPACES};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::model::{Kind, Object, Warehouse};
-use crate::iceberg::state::moments::newest;
-use crate::iceberg::state::rules::Switches;
-use crate::iceberg::state::rules::rows::RULES;
+use crate::format::folders;
+use crate::format::metadata::graft::{Donor, Route, Sides};
+use crate::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH};
+use crate::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
+use crate::format::random::Random;
+use crate::format::refusal::Refusal;
+use crate::state::branches::{self, Branch, Branched};
+use crate::state::command::Swap;
+use crate::state::history::notes::{NOTES, have_same_rows};
+use crate::state::holds::former::pinned;
+use crate::state::keys::{self, NAMESPACES};
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::{Kind, Object, Warehouse};
+use crate::state::moments::newest;
+use crate::state::rules::Switches;
+use crate::state::rules::rows::RULES;
 
 mod files;
 mod new;
@@ -147,7 +147,8 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if a document is gone or damaged, or if the request can read no more.
-    pub(crate) fn graft(&self, graft: &Graft<'_>, random: &mut Random) -> Result<Grafted, Refusal> {
+    #[doc(hidden)] /*V*/
+    pub fn graft(&self, graft: &Graft<'_>, random: &mut Random) -> Result<Grafted, Refusal> {
         let made = match graft.onto {
             Onto::Existing(now) => self.graft_onto(graft, now, random),
             Onto::New { place, replaced } => self.transplant(graft, (place, replaced), random),

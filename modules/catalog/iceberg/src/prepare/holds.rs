@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use quorate_guest::{ReadStore, Request, folders, turns};
 
-use crate::iceberg::format::metadata::{Origin, plain, streaming_writers};
-use crate::iceberg::prepare;
-use crate::iceberg::state::command::{Action, Swap, Target};
-use crate::iceberg::state::delegation::Ways;
-use crate::iceberg::state::holds::{Observed, sharing};
-use crate::iceberg::state::keys::OBJECTS;
-use crate::iceberg::state::maintenance::settings::is_registered;
+use crate::format::metadata::{Origin, plain, streaming_writers};
+use crate::prepare;
 use crate::shared::sql::Scope;
+use crate::state::command::{Action, Swap, Target};
+use crate::state::delegation::Ways;
+use crate::state::holds::{Observed, sharing};
+use crate::state::keys::OBJECTS;
+use crate::state::maintenance::settings::is_registered;
 
 /// The number of folders that one change has listed. Further ones count as not empty.
 const SURVEYS_MAX: usize = 32;

@@ -4,13 +4,13 @@ use quorate_guest::{Evaluation, Reply};
 
 use super::Scope;
 use super::commit::damaged;
-use crate::iceberg::format::metadata::Table;
-use crate::iceberg::format::metadata::outline::{Draft, Held, List, Outline, Piece, Wanted};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::answer;
-use crate::iceberg::state::command::Command;
-use crate::iceberg::state::delegation::Keys;
-use crate::iceberg::state::model::Object;
+use crate::format::metadata::Table;
+use crate::format::metadata::outline::{Draft, Held, List, Outline, Piece, Wanted};
+use crate::format::refusal::Refusal;
+use crate::state::answer;
+use crate::state::command::Command;
+use crate::state::delegation::Keys;
+use crate::state::model::Object;
 
 /// The size of metadata that the module itself puts into an answer, in bytes.
 pub const SHOWN_BYTES_MAX: usize = 24 << 20;

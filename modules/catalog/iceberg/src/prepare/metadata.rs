@@ -1,21 +1,19 @@
 //! The metadata of a table or of a view.
 
 use super::{DOCUMENT_BYTES_MAX, Documents, Prepared, documents, in_warehouse};
-use crate::iceberg::format::folders::{self, Spelling};
-use crate::iceberg::format::metadata::checked::Checked;
-use crate::iceberg::format::metadata::outline::Outline;
-use crate::iceberg::format::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
-use crate::iceberg::format::metadata::structure::Parts;
-use crate::iceberg::format::metadata::{
-    Effects, Path, Schema, Size, Summary, Table, View, compressed,
-};
-use crate::iceberg::format::random::{Random, parse_uuid};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Swap, Target};
-use crate::iceberg::state::model::{Kind, Pointer, Properties, Warehouse};
-use crate::iceberg::state::moments::shown::check_unfenced;
-use crate::iceberg::state::steering;
+use crate::format::folders::{self, Spelling};
+use crate::format::metadata::checked::Checked;
+use crate::format::metadata::outline::Outline;
+use crate::format::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
+use crate::format::metadata::structure::Parts;
+use crate::format::metadata::{Effects, Path, Schema, Size, Summary, Table, View, compressed};
+use crate::format::random::{Random, parse_uuid};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
+use crate::state::command::{Action, Swap, Target};
+use crate::state::model::{Kind, Pointer, Properties, Warehouse};
+use crate::state::moments::shown::check_unfenced;
+use crate::state::steering;
 
 /// The advice for a document that is too large.
 pub const SHRINK: &str =

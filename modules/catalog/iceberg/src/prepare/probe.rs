@@ -6,10 +6,10 @@ use quorate_guest::folders::{is_empty, survey};
 use quorate_guest::parts::{self, Reading};
 
 use super::Scope;
-use crate::iceberg::format::folders::{self, is_in};
-use crate::iceberg::format::metadata::Table;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::model::{Kind, Object};
+use crate::format::folders::{self, is_in};
+use crate::format::metadata::Table;
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::model::{Kind, Object};
 
 /// The size of a manifest list that is parsed, and of a manifest that is read past the cache.
 const FILE_BYTES_MAX: u64 = 16 << 20;

@@ -6,21 +6,21 @@ use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument, SHRINK};
 use super::rows::RowChange;
 use super::{DOCUMENT_BYTES_MAX, Place, Prepared, Scope, in_warehouse, no_file};
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::format::metadata::checked::Checked;
-use crate::iceberg::format::metadata::json::limited;
-use crate::iceberg::format::metadata::{
+use crate::format::folders::is_in;
+use crate::format::metadata::checked::Checked;
+use crate::format::metadata::json::limited;
+use crate::format::metadata::{
     Column, Effects, Field, Need, Origin, Primitive, Schema, Type, plain,
 };
-use crate::iceberg::format::names::{check_name, document_number};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Swap, Target};
-use crate::iceberg::state::given::given;
-use crate::iceberg::state::keys;
-use crate::iceberg::state::model::{Kind, Object, Pointer, Properties};
-use crate::iceberg::state::rules::{self, Switches};
-use crate::iceberg::state::steering;
+use crate::format::names::{check_name, document_number};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
+use crate::state::command::{Action, Swap, Target};
+use crate::state::given::given;
+use crate::state::keys;
+use crate::state::model::{Kind, Object, Pointer, Properties};
+use crate::state::rules::{self, Switches};
+use crate::state::steering;
 
 /// The number of values in a registered document. Real ones of the largest size have two thirds.
 const VALUES_MAX: usize = 24_000_000;
@@ -31,6 +31,9 @@ impl Scope<'_> {
     ///
     /// A document that is compressed, that lacks something, or that is not in the folder of its
     /// table is copied there. So deleting the files of another table does no harm to this one.
+    ///
+    /// An import makes no exception from a rule, although its user may: the properties are those of
+    /// another catalog's users.
     ///
     /// # Errors
     /// Fails if the document does not exist or is invalid, or if it or its table are not in the

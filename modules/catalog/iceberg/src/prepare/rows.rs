@@ -9,17 +9,17 @@ use self::inspection::Inspection;
 use self::shelf::Shelf;
 use super::appends::Halt;
 use super::{Place, Prepared, Scope};
-use crate::iceberg::format::metadata::{Schema, Summary, Table};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::condition::{Term, Test, parse};
-use crate::iceberg::format::rows::{Findings, Leaf, Verdict, leaves};
-use crate::iceberg::state::branches;
-use crate::iceberg::state::given::given;
-use crate::iceberg::state::keys::{self, NAMESPACES};
-use crate::iceberg::state::model::{Object, Properties, Warehouse};
-use crate::iceberg::state::rules::Switches;
-use crate::iceberg::state::rules::provenance::was_logged_here;
-use crate::iceberg::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid};
+use crate::format::metadata::{Schema, Table};
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::condition::{Term, Test, parse};
+use crate::format::rows::{Findings, Leaf, Verdict, leaves};
+use crate::state::branches;
+use crate::state::given::given;
+use crate::state::keys::{self, NAMESPACES};
+use crate::state::model::{Object, Properties, Warehouse};
+use crate::state::rules::Switches;
+use crate::state::rules::provenance::was_logged_here;
+use crate::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid};
 
 mod inspection;
 mod moves;
@@ -50,15 +50,6 @@ impl<'a> RowChange<'a> {
     pub fn creating(place: &'a Place, new: &'a Table<'a>, tables: usize) -> Self {
         let (warehouse, namespace) = (&place.warehouse, place.namespace.id);
         Self { warehouse, namespace, object: None, old: None, new, lists: &[], tables }
-    }
-}
-
-impl Findings {
-    /// Lets a summary carry the findings, if there are any.
-    pub(super) fn attach(&self, summary: &mut Summary) {
-        if *self != Self::default() {
-            summary.carry(self);
-        }
     }
 }
 

@@ -9,18 +9,18 @@ use quorate_guest::{Document, ReadStore};
 use super::Scope;
 use super::commit::{CommitStop, Passed};
 use super::metadata::{Before, Metadata, NextDocument, check_size};
-use crate::iceberg::format::metadata::Commit;
-use crate::iceberg::format::metadata::outline::{
+use crate::format::metadata::Commit;
+use crate::format::metadata::outline::{
     Draft, Fields, Held, LARGE_BYTES, Outline, Piece, Thin, Wanted,
 };
-use crate::iceberg::format::metadata::properties::is_compressed;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::state::branches;
-use crate::iceberg::state::command::Target;
-use crate::iceberg::state::history::notes::TABLE_REFS;
-use crate::iceberg::state::keys::RECENT;
-use crate::iceberg::state::model::{Object, Warehouse};
+use crate::format::metadata::properties::is_compressed;
+use crate::format::random::Random;
 use crate::shared::digest::digest;
+use crate::state::branches;
+use crate::state::command::Target;
+use crate::state::history::notes::TABLE_REFS;
+use crate::state::keys::RECENT;
+use crate::state::model::{Object, Warehouse};
 
 /// A document that the host has read for the request.
 pub(super) struct Remote<'r> {
@@ -73,7 +73,8 @@ impl<'a> Scope<'a> {
     }
 
     /// Lets a document stay with the host. The module then needs memory for one copy at most.
-    pub(crate) fn hold(&self, location: &str) {
+    #[doc(hidden)] /*V*/
+    pub fn hold(&self, location: &str) {
         parts::read_as(self.store, location, Reading { is_held: true, ..Reading::default() });
     }
 

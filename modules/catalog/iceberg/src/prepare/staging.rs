@@ -10,14 +10,14 @@ use super::evidence::Cause;
 use super::metadata::Metadata;
 use super::rows::RowChange;
 use super::{Place, Prepared, Scope};
-use crate::iceberg::format::metadata::{Commit, Effects, Origin};
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::given::given;
-use crate::iceberg::state::keys;
-use crate::iceberg::state::model::Kind;
-use crate::iceberg::state::outcome::LIFETIME_US;
-use crate::iceberg::state::steering;
+use crate::format::metadata::{Commit, Effects, Origin};
+use crate::format::random::Random;
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::given::given;
+use crate::state::keys;
+use crate::state::model::Kind;
+use crate::state::outcome::LIFETIME_US;
+use crate::state::steering;
 
 impl Scope<'_> {
     /// Creates a table from the updates of a commit.

@@ -2,10 +2,10 @@
 
 use super::appends::Company;
 use super::{Prepared, Scope};
-use crate::iceberg::format::metadata::{Commit, Identifier, columns};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::model::Kind;
+use crate::format::metadata::{Commit, Identifier, columns};
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::command::Action;
+use crate::state::model::Kind;
 
 /// The maximum number of tables in a transaction. The host reads and writes at most 256 documents
 /// for a request.

@@ -5,13 +5,13 @@ use quorate_guest::parts::{self, Reading};
 use super::commit::damaged;
 use super::metadata::Metadata;
 use super::{DOCUMENT_BYTES_MAX, Documents, Scope};
-use crate::iceberg::format::metadata::outline::Wanted;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::format::{branches, folders};
-use crate::iceberg::state::model::{Object, Pointer};
-use crate::iceberg::state::steering::{self, CHECKED};
+use crate::format::metadata::outline::Wanted;
+use crate::format::random::Random;
+use crate::format::refusal::Refusal;
+use crate::format::{branches, folders};
 use crate::shared::digest::digest;
+use crate::state::model::{Object, Pointer};
+use crate::state::steering::{self, CHECKED};
 
 /// The document that a client gets.
 pub(crate) enum Served {

@@ -5,12 +5,12 @@ use quorate_guest::codec;
 use super::maintenance;
 use super::metadata::{Effects, Summary};
 use super::restore::model::Step;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::appends::Further;
-pub use crate::iceberg::state::command::*;
-use crate::iceberg::state::model::{Pointer, Properties};
-use crate::iceberg::state::rules::bindings::Edit;
+use crate::format::refusal::Refusal;
 use crate::shared::model::{Ref, Stamp};
+use crate::state::appends::Further;
+pub use crate::state::command::*;
+use crate::state::model::{Pointer, Properties};
+use crate::state::rules::bindings::Edit;
 
 /// A change, and the client that waits for its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,14 +1,14 @@
 //! The tasks that expire snapshots, compact small files and delete garbage.
 
-pub use crate::iceberg::front::maintenance::*;
-pub use crate::iceberg::state::maintenance::*;
+pub use crate::front::maintenance::*;
+pub use crate::state::maintenance::*;
 
 /// The rows and commands of maintenance.
 pub mod model {
     use quorate_guest::{codec, versioned};
 
     use super::super::command::Swap;
-    pub use crate::iceberg::state::maintenance::model::*;
+    pub use crate::state::maintenance::model::*;
 
     /// A command of maintenance.
     #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,10 +66,10 @@ pub mod due {
     use quorate_guest::WriteStore;
 
     use super::super::metadata::Summary;
-    use crate::iceberg::state::Place;
-    use crate::iceberg::state::maintenance::due as product;
-    pub use crate::iceberg::state::maintenance::due::*;
-    use crate::iceberg::state::model::{Object, Properties};
+    use crate::state::Place;
+    use crate::state::maintenance::due as product;
+    pub use crate::state::maintenance::due::*;
+    use crate::state::model::{Object, Properties};
 
     /// Takes in a commit. `properties` are those that the table or view has then.
     pub fn committed(
@@ -87,9 +87,9 @@ pub mod leases {
     use quorate_guest::WriteStore;
 
     use super::model::{Round, Task};
-    use crate::iceberg::state::command::Swap;
-    pub use crate::iceberg::state::maintenance::leases::*;
-    use crate::iceberg::state::maintenance::{leases as product, model};
+    use crate::state::command::Swap;
+    pub use crate::state::maintenance::leases::*;
+    use crate::state::maintenance::{leases as product, model};
 
     /// Takes in a round of an expiry, whose commit was applied. `task` is from before that commit,
     /// which must not make the same expiry due again.
@@ -107,11 +107,11 @@ pub mod leases {
 pub mod settings {
     use super::super::metadata::Summary;
     use super::super::twin::twin;
-    use crate::iceberg::format::refusal::Refusal;
-    use crate::iceberg::state::maintenance::settings as product;
-    pub use crate::iceberg::state::maintenance::settings::*;
-    use crate::iceberg::state::model::{Object, Warehouse};
+    use crate::format::refusal::Refusal;
     use crate::shared::grants::Access;
+    use crate::state::maintenance::settings as product;
+    pub use crate::state::maintenance::settings::*;
+    use crate::state::model::{Object, Warehouse};
 
     /// Checks the properties that a commit sets. A registered document may have any.
     ///
@@ -139,8 +139,8 @@ pub mod statements {
 
     use super::super::command::Command;
     use super::super::twin::evaluation;
-    use crate::iceberg::front::maintenance::statements as product;
-    pub use crate::iceberg::front::maintenance::statements::*;
+    use crate::front::maintenance::statements as product;
+    pub use crate::front::maintenance::statements::*;
     use crate::shared::sql::Scope;
 
     /// Evaluates a statement that names no table.

@@ -3,8 +3,8 @@
 use quorate_guest::{Codec, DecodeError, Reader, Writer};
 
 use super::twin::twin;
-pub use crate::iceberg::format::metadata::*;
-use crate::iceberg::format::metadata::{self as product, columns};
+use crate::format::metadata as product;
+pub use crate::format::metadata::*;
 
 /// A change of a table or view, in comparison with its previous document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -54,7 +54,7 @@ impl Codec for Summary {
             Some(effects) => {
                 effects.encode(out);
                 self.columns.is_some().encode(out);
-                self.columns.iter().for_each(|list| columns::encode(list, out));
+                self.columns.iter().for_each(|list| product::columns::encode(list, out));
                 self.extent.encode(out);
             }
         }
@@ -80,7 +80,9 @@ impl Codec for Summary {
             removed: Codec::decode(input)?,
             effects: has_effects.then(|| Codec::decode(input)).transpose()?,
             columns: match has_effects {
-                true => bool::decode(input)?.then(|| columns::decode(input)).transpose()?,
+                true => {
+                    bool::decode(input)?.then(|| product::columns::decode(input)).transpose()?
+                }
                 false => Codec::decode(input)?,
             },
             extent: if has_effects { Codec::decode(input)? } else { Extent::Unknown },

@@ -4,13 +4,13 @@ use quorate_guest::{Evaluation, Reply};
 
 use super::command::{Action, Client, Command};
 use super::twin::{evaluation, twin};
-use crate::iceberg::format::metadata::{Commit, Identifier, NewTable, NewView};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::prepare as product;
-use crate::iceberg::prepare::appends::Company;
-pub use crate::iceberg::prepare::*;
-use crate::iceberg::state::delegation::Keys;
-use crate::iceberg::state::model::{Kind, Object};
+use crate::format::metadata::{Commit, Identifier, NewTable, NewView};
+use crate::format::refusal::Refusal;
+use crate::prepare as product;
+use crate::prepare::appends::Company;
+pub use crate::prepare::*;
+use crate::state::delegation::Keys;
+use crate::state::model::{Kind, Object};
 
 /// The next step of a request.
 pub enum Prepared {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use self::model::Rewound;
-use crate::iceberg::state::restore::plan::Plan;
-pub use crate::iceberg::state::restore::{CHANGED_MAX, answer, plan, too_large};
+use crate::state::restore::plan::Plan;
+pub use crate::state::restore::{CHANGED_MAX, answer, plan, too_large};
 
 /// The tags that restores create, and the jobs that remove them and the drafts.
 pub mod ending {
-    pub use crate::iceberg::apply::restore::run_job;
-    pub use crate::iceberg::state::restore::ending::*;
+    pub use crate::apply::restore::run_job;
+    pub use crate::state::restore::ending::*;
 }
 
 /// The rows and commands of restores.
@@ -17,8 +17,8 @@ pub mod model {
     use quorate_guest::{Table, versioned};
 
     use super::super::command::Swap;
-    pub use crate::iceberg::state::restore::model::*;
     use crate::shared::keys::tag;
+    pub use crate::state::restore::model::*;
 
     /// The documents that restores have written, by number and object id.
     pub const DRAFTS: Table<(u64, u64), Stored> = Table::new(tag::RESTORE_DRAFTS);
@@ -70,12 +70,12 @@ pub mod steps {
     use super::super::command::Command;
     use super::super::twin::{evaluation, twin};
     use super::model::Rewound;
-    use crate::iceberg::front::restore::steps as product;
-    pub use crate::iceberg::front::restore::steps::*;
-    use crate::iceberg::prepare;
-    use crate::iceberg::state::model::Warehouse;
-    use crate::iceberg::state::restore::plan::Item;
+    use crate::front::restore::steps as product;
+    pub use crate::front::restore::steps::*;
+    use crate::prepare;
     use crate::shared::sql::Scope;
+    use crate::state::model::Warehouse;
+    use crate::state::restore::plan::Item;
 
     /// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
     ///
@@ -103,7 +103,7 @@ impl Plan {
     /// Returns the differences from the moment that remain, each with the name of its object.
     pub fn warnings(&self, drafts: &BTreeMap<u64, Rewound>) -> Vec<String> {
         let own = |Rewound { id, version, warnings, .. }: &Rewound| {
-            crate::iceberg::state::restore::model::Rewound {
+            crate::state::restore::model::Rewound {
                 id: *id,
                 version: *version,
                 swap: None,

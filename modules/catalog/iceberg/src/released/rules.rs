@@ -4,12 +4,12 @@ use quorate_guest::{Context, ReadStore};
 
 use super::metadata::Summary;
 use super::twin::twin;
-use crate::iceberg::format::metadata::Summary as OwnSummary;
-use crate::iceberg::format::refusal::Refusal;
-pub use crate::iceberg::front::rules::*;
-use crate::iceberg::state::model::{Definition, Namespace, Object, Warehouse};
-use crate::iceberg::state::rules as product;
-pub use crate::iceberg::state::rules::*;
+use crate::format::metadata::Summary as OwnSummary;
+use crate::format::refusal::Refusal;
+pub use crate::front::rules::*;
+use crate::state::model::{Definition, Namespace, Object, Warehouse};
+use crate::state::rules as product;
+pub use crate::state::rules::*;
 
 /// A change after which the table or view exists.
 pub struct Case<'a> {
@@ -108,7 +108,7 @@ impl Judge {
         case: &FullCase<'_>,
         switches: (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Vec<Objection> {
-        self.ask_all(context, &case.own(case.summary.map(Summary::own).as_ref()), switches)
+        self.objections_to(context, &case.own(case.summary.map(Summary::own).as_ref()), switches)
     }
 }
 
@@ -126,8 +126,8 @@ pub mod statements {
 
     use super::super::command::Command;
     use super::super::twin::evaluation;
-    use crate::iceberg::front::rules::statements as product;
-    pub use crate::iceberg::front::rules::statements::*;
+    use crate::front::rules::statements as product;
+    pub use crate::front::rules::statements::*;
     use crate::shared::sql::Scope;
 
     /// Turns a statement into a command or a list.

@@ -4,7 +4,7 @@
 
 use quorate_guest::{Codec, Evaluation, Then, Writing};
 
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::refusal::{Reason, Refusal};
 
 /// Returns the value of another type that has the same bytes.
 ///

@@ -4,8 +4,8 @@ use quorate_guest::{BodyPart, Delegation, HttpAnswer, S3Request};
 
 use super::delegation::Keys;
 use super::model::{Namespace, Object};
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::metadata::json::Output;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest;
 
 /// The end of an answer after the keys of its last credential.

@@ -3,7 +3,7 @@
 use quorate_guest::{Table, WriteStore, versioned};
 
 use super::keys::OBJECTS;
-pub use crate::iceberg::format::appends::{Appended, Further, Tally, name_of};
+pub use crate::format::appends::{Appended, Further, Tally, name_of};
 use crate::shared::keys::tag;
 
 const SECOND_US: u64 = 1_000_000;

@@ -7,8 +7,8 @@ use quorate_guest::WriteStore;
 
 pub(crate) use self::details::Details;
 use super::model::Object;
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
+use crate::format::metadata::json::Output;
+use crate::format::metadata::{SnapshotSummary, Summary};
 use crate::shared::changes::Change;
 pub use crate::shared::changes::{CHANGES_MAX, record};
 use crate::shared::grants::Securable;

@@ -14,8 +14,8 @@ use super::maintenance;
 use super::model::{Kind, Pointer, Properties};
 use super::restore::model::Step;
 use super::rules::bindings::Edit;
-use crate::iceberg::format::metadata::{Effects, Summary};
-use crate::iceberg::format::refusal::Refusal;
+use crate::format::metadata::{Effects, Summary};
+use crate::format::refusal::Refusal;
 use crate::shared::model::{Ref, Stamp};
 
 /// A change, and the client that waits for its answer.

@@ -22,8 +22,8 @@ use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
 use super::{branches, creators};
-use crate::iceberg::format::folders::{Spelling, is_in};
-use crate::iceberg::format::names::encode_levels;
+use crate::format::folders::{Spelling, is_in};
+use crate::format::names::encode_levels;
 use crate::shared::grants::{ALL, Access, Securable};
 
 /// The property of a catalog that lets engines get keys. StarRocks gives it to its own catalogs.
@@ -58,7 +58,8 @@ pub struct Keys {
 
 /// The ways to use the storage that a client asks for, or that a catalog offers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Ways {
+#[doc(hidden)] /*V*/
+pub struct Ways {
     pub keys: bool,
     pub signatures: bool,
 }

@@ -2,12 +2,12 @@
 
 use quorate_sql::is_catalog_property;
 
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::properties::{METADATA_PATH, PATHS, check_alone};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::maintenance::settings::SWITCH;
-use crate::iceberg::state::model::{Properties, Warehouse};
-use crate::iceberg::state::rules;
+use crate::format::folders;
+use crate::format::metadata::properties::{METADATA_PATH, PATHS, check_alone};
+use crate::format::refusal::Refusal;
+use crate::state::maintenance::settings::SWITCH;
+use crate::state::model::{Properties, Warehouse};
+use crate::state::rules;
 
 /// The beginning of warehouse properties that new tables get unless the request has other values.
 /// Clients get them too, and apply them as well.

@@ -41,7 +41,7 @@ use super::model::{
 use super::outcome::Outcome;
 use super::owners::Owner;
 use super::owners::migration::Progress;
-use crate::iceberg::format::names::{dotted, is_possible};
+use crate::format::names::{dotted, is_possible};
 use crate::shared::grants::{Names, Securable, Visible};
 pub use crate::shared::keys::CHANGES;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
@@ -286,7 +286,8 @@ pub(crate) fn new_id(store: &mut dyn WriteStore) -> u64 {
 
 /// Returns the newest dropped tables and views with the name of a live one, and whether older ones
 /// may exist.
-pub(crate) fn dropped_namesakes(
+#[doc(hidden)] /*V*/
+pub fn dropped_namesakes(
     store: &dyn ReadStore,
     id: u64,
     limit: u32,

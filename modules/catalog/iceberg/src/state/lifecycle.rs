@@ -23,11 +23,11 @@ use super::rules::portrait::DEPARTURES;
 use super::rules::structures::{self, STRUCTURES};
 use super::rules::{bindings, guards, inherited_bindings};
 use super::{history, moments};
-use crate::iceberg::format::metadata::Effects;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::steering;
+use crate::format::metadata::Effects;
+use crate::format::refusal::Refusal;
 use crate::shared::grants;
 use crate::shared::model::Stamp;
+use crate::state::steering;
 
 /// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
 /// others.

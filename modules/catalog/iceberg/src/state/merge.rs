@@ -14,7 +14,7 @@ use quorate_sql::ObjectPrivilege;
 use super::branches::{self, Branch};
 use super::command::Swap;
 use super::publication::Edit;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::tag;
 

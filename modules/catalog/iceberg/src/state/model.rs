@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use quorate_guest::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
 pub(crate) use super::Place;
-use crate::iceberg::format::folders::Spelling;
-use crate::iceberg::format::metadata::outline::Outline;
-use crate::iceberg::format::metadata::{Column, Extent, Size, SnapshotSummary, columns};
+use crate::format::folders::Spelling;
+use crate::format::metadata::outline::Outline;
+use crate::format::metadata::{Column, Extent, Size, SnapshotSummary, columns};
 pub use crate::shared::changes::Change;
 use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
@@ -111,13 +111,13 @@ codec!(struct Entry { id, kind });
 pub struct Pointer {
     /// The URL of the document, in the spelling of the location of its table or view.
     pub location: String,
-    /// The [digest](crate::iceberg::format::metadata::outline::has_digest) of its content.
+    /// The [digest](crate::format::metadata::outline::has_digest) of its content.
     pub digest: [u8; 16],
 }
 codec!(struct Pointer { location, digest });
 
 /// The definition of a table or view, for SQL and for commit rules. Long values of properties are
-/// cut: see [`Summary`](crate::iceberg::format::metadata::Summary).
+/// cut: see [`Summary`](crate::format::metadata::Summary).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Definition {
     /// The columns.

@@ -23,7 +23,7 @@
 use quorate_guest::{Table, versioned};
 
 use super::model::{Kind, Object};
-pub use crate::iceberg::format::maintenance::RETENTION;
+pub use crate::format::maintenance::RETENTION;
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
 

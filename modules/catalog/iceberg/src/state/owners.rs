@@ -15,8 +15,8 @@ use quorate_guest::{ReadStore, WriteStore, codec, versioned};
 
 use super::holds;
 use super::keys::{FOLDER_OWNERS, OWNERS, WAREHOUSES};
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::folders::is_in;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::Tail;
 
 pub mod databases;

@@ -12,8 +12,8 @@ use super::holds::sharing::{self, Sharing};
 use super::keys::OWNERS;
 use super::model::{Kind, Object, Warehouse};
 use super::owners::{self, OVERLAPS_MAX, Owner, Part, databases, migration};
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::folders::is_in;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 
 /// The endings of the files that have rows or lead to rows. The creator of a catalog can put a

@@ -18,8 +18,8 @@ use self::plan::Item;
 use super::maintenance::settings::Settings;
 use super::model::Warehouse;
 use super::rules::bindings;
-use crate::iceberg::format::metadata::evidence::Evidence;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::metadata::evidence::Evidence;
+use crate::format::refusal::{Reason, Refusal};
 
 pub mod answer;
 mod changed;

@@ -16,18 +16,18 @@
 use quorate_guest::ReadStore;
 
 use super::model::{Definition, Namespace, Object, Properties, Warehouse};
-use crate::iceberg::format::metadata::Summary;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::metadata::Summary;
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 
 mod append_only;
 pub mod bindings;
 mod columns;
-pub(crate) mod counts;
-pub(crate) mod expression;
+#[doc(hidden)] /*V*/ pub mod counts;
+#[doc(hidden)] /*V*/ pub mod expression;
 mod format;
 pub mod guards;
-pub(crate) mod inherited_bindings;
+#[doc(hidden)] /*V*/ pub mod inherited_bindings;
 pub(crate) mod json;
 pub(crate) mod judge;
 mod naming;
@@ -36,7 +36,7 @@ pub(crate) mod portrait;
 pub(crate) mod provenance;
 mod required;
 pub(crate) mod rows;
-pub(crate) mod structures;
+#[doc(hidden)] /*V*/ pub mod structures;
 mod switches;
 
 pub use judge::{Judge, Objection};

@@ -7,6 +7,7 @@ use quorate_guest::ReadStore;
 
 use super::keys;
 use super::model::Namespace;
+use crate::shared::grants::{Names, Securable};
 
 /// The maximum number of dots in a name for which both meanings are tried. All others separate
 /// levels. Each dot doubles the number of reads for a name that does not exist.
@@ -35,4 +36,21 @@ pub fn split(name: &str, kept: usize) -> Vec<String> {
         }
     }
     levels
+}
+
+/// Returns whether a catalog can have this name. The name of a moment or a branch is no such name.
+pub fn is_catalog_name(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// Returns the names by which a `GRANT` means exactly this object, if there are any. The names at a
+/// moment do not count: other objects may have them today.
+pub fn in_grant(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    let is_meant =
+        |name| meanings(store, on.catalog, name).next().is_some_and(|it| it.id == on.database);
+    let names = keys::names_of(store, on)?;
+    let leads_there = names.catalog.as_deref().is_some_and(is_catalog_name)
+        && names.database.as_deref().is_none_or(is_meant);
+    leads_there.then_some(names)
 }

@@ -12,10 +12,10 @@ use quorate_guest::{Table, WriteStore};
 
 use super::given::given;
 use super::model::{Properties, Warehouse};
-use crate::iceberg::format::metadata::Summary;
-use crate::iceberg::format::metadata::checked::{Checked, WHY, short};
-use crate::iceberg::format::metadata::properties::steers;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::metadata::Summary;
+use crate::format::metadata::checked::{Checked, WHY, short};
+use crate::format::metadata::properties::steers;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::tag;
 
 pub const CHECKED: Table<u64, bool> = Table::new(tag::CHECKED);

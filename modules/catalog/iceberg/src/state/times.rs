@@ -25,7 +25,7 @@ use super::restore::model::{Restore, Stored};
 use super::rules::bindings::Binding;
 use super::rules::counts::Objections;
 use super::webhooks::Webhook;
-use crate::iceberg::format::metadata::{Heads, Size};
+use crate::format::metadata::Heads;
 use crate::shared::keys::tag;
 use crate::shared::times::{Dated, Redating, dated};
 
@@ -56,7 +56,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::LAKE_BRANCHES => Redating::row::<Branch>,
         tag::PLANS => Redating::row::<Plan>,
         tag::TASKS => Redating::row::<Task>,
-        tag::OFFERS => Redating::row::<(u64, Offer)>,
+        tag::OFFERS => Redating::row::<Offered>,
         tag::ROUNDS => Redating::row::<Rounds>,
         tag::WEBHOOKS => Redating::row::<Webhook>,
         tag::APPENDS => Redating::row::<Counts>,
@@ -95,7 +95,6 @@ dated! {
     Owner: folders;
     Folder: chosen_us;
     Recent: partitioned_us, size;
-    Size: oldest_ms;
     Journal: floor;
     Tag: at, created;
     Held: object;
@@ -111,22 +110,23 @@ dated! {
     Ended: time_us;
 }
 
-impl Dated for Heads {
-    fn redate(&mut self, to: Redating) {
-        self.updated_ms.redate(to);
-        self.logged.iter_mut().for_each(|(time_ms, _)| time_ms.redate(to));
-    }
-}
-
 impl Dated for Note {
     fn redate(&mut self, to: Redating) {
         self.times.iter_mut().for_each(|(_, time_ms)| time_ms.redate(to));
     }
 }
 
-impl Dated for (u64, Offer) {
+/// The row of an offer, which has the time at which it was made.
+#[derive(Clone, PartialEq)]
+struct Offered {
+    time_us: u64,
+    offer: Offer,
+}
+quorate_guest::codec!(struct Offered { time_us, offer });
+
+impl Dated for Offered {
     fn redate(&mut self, to: Redating) {
-        self.0.redate(to);
+        self.time_us.redate(to);
     }
 }
 

@@ -7,8 +7,8 @@ use quorate_guest::store::range;
 use quorate_guest::{Codec, Table, WriteStore, versioned};
 
 use super::Change;
-use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure};
-use crate::shared::keys::{CHANGES, NEXT_ID, SPARED_COUNTER, tag};
+use crate::check::{Audit, Verdict, decoded, decoded_key, ensure};
+use crate::keys::{CHANGES, NEXT_ID, SPARED_COUNTER, tag};
 
 /// The number of changes that are sorted out together, so that most commands do nothing for it.
 const STEP: u64 = 16;
@@ -106,10 +106,10 @@ mod tests {
     use quorate_guest::testing::MemoryStore;
 
     use super::*;
-    use crate::shared::changes::{CHANGES_MAX, record};
-    use crate::shared::grants::Securable;
-    use crate::shared::keys::CHANGE_COUNTER;
-    use crate::shared::model::Stamp;
+    use crate::changes::{CHANGES_MAX, record};
+    use crate::grants::Securable;
+    use crate::keys::CHANGE_COUNTER;
+    use crate::model::Stamp;
 
     fn change(user: &str) -> Change {
         let [object, action, details] = Default::default();

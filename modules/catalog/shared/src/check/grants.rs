@@ -3,8 +3,8 @@
 use quorate_guest::Table;
 
 use super::{Audit, Verdict, decoded, decoded_key, ensure};
-use crate::shared::grants::{ALL, Grant, INTERNAL, Securable};
-use crate::shared::keys::{GRANTS_OF, tag};
+use crate::grants::{ALL, Grant, INTERNAL, Securable};
+use crate::keys::{GRANTS_OF, tag};
 
 /// The grants without their index, for look-ups that do not panic on damaged data.
 const GRANTS: Table<(Securable, u64), Grant> = Table::new(tag::GRANTS);

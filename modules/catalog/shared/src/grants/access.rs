@@ -5,7 +5,7 @@ use quorate_guest::{Context, Failure, Key, ReadStore, errors};
 use quorate_sql::{ObjectPrivilege, SystemPrivilege};
 
 use super::{ALL, Grant, INTERNAL, ObjectType, Privileges, Securable, advice};
-use crate::shared::keys::{GRANTS, GRANTS_OF};
+use crate::keys::{GRANTS, GRANTS_OF};
 
 /// The number of the host itself, for which jobs and checks run.
 const HOST: u64 = 0;
@@ -17,6 +17,8 @@ pub struct Access<'a> {
     /// The context with the caller.
     pub context: &'a Context,
     is_full: bool,
+    /// Names an object in the advice of a refusal.
+    pub(super) namer: super::Namer,
 }
 
 /// The refusal for a caller who lacks a privilege. It has the text of StarRocks.
@@ -31,10 +33,10 @@ impl From<Denied> for Failure {
 
 impl<'a> Access<'a> {
     /// Returns the access of the caller in the context.
-    pub fn new(context: &'a Context, store: &'a dyn ReadStore) -> Self {
+    pub fn new(context: &'a Context, store: &'a dyn ReadStore, namer: super::Namer) -> Self {
         let is_admin = |role: &u64| [ROOT_ROLE, DB_ADMIN].contains(role);
         let is_full = context.caller.id == HOST || context.caller.roles.iter().any(is_admin);
-        Self { store, context, is_full }
+        Self { store, context, is_full, namer }
     }
 
     /// Returns whether the caller may do everything with all objects. Then no grant is read.
@@ -59,7 +61,7 @@ impl<'a> Access<'a> {
     }
 
     /// Returns whether the caller has a privilege on a database as its creator, and by no `GRANT`.
-    pub(crate) fn may_only_as_creator(&self, wanted: ObjectPrivilege, on: Securable) -> bool {
+    pub fn may_only_as_creator(&self, wanted: ObjectPrivilege, on: Securable) -> bool {
         let (own, marks) = ((on, self.context.caller.id), Privileges::from(wanted).marks());
         let held = |key| GRANTS.get(self.store, &key).unwrap_or_default().privileges;
         let sets = on.sets();
@@ -174,7 +176,7 @@ impl<'a> Access<'a> {
     }
 
     /// Returns the privileges that grants give to user and roles on an object.
-    pub(crate) fn held(&self, on: Securable) -> Privileges {
+    pub fn held(&self, on: Securable) -> Privileges {
         let own = GRANTS.get(self.store, &(on, self.context.caller.id)).unwrap_or_default();
         self.sum(on, own).privileges
     }

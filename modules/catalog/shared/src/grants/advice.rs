@@ -12,11 +12,9 @@ pub const FIXED_ROLES: std::ops::RangeInclusive<u64> = 1..=5;
 /// The length of a refusal with a statement, in bytes. A longer refusal could be cut on its way.
 const MESSAGE_BYTES_MAX: usize = 1500;
 
-/// An object that `GRANT` can name. `route` implements the trait, because it knows both catalogs.
-pub trait Nameable {
-    /// Returns the names that lead a `GRANT` to exactly this object, if there are any.
-    fn names_in_grant(self, store: &dyn ReadStore) -> Option<Names>;
-}
+/// Returns the names that lead a `GRANT` to exactly this object, if there are any. Only the catalog
+/// of an object knows them.
+pub type Namer = fn(&dyn ReadStore, Securable) -> Option<Names>;
 
 /// Returns `privilege ON object` for a refusal that calls the object `name`. Without `wanted`, any
 /// privilege would do.
@@ -31,7 +29,7 @@ pub(super) fn on_object(
     if on != home && !access.sees(home) {
         return None;
     }
-    let Names { catalog, database, object } = on.names_in_grant(access.store)?;
+    let Names { catalog, database, object } = (access.namer)(access.store, on)?;
     let (own, least) = match on.object_type {
         ObjectType::Catalog => (&catalog, "USAGE"),
         ObjectType::Database => (&database, "READER"),

@@ -16,7 +16,7 @@ codec!(struct Privileges(bits));
 impl Privileges {
     /// A mark that is never stored. With the mark, a store says that these are all privileges of
     /// the caller on an object, whatever roles and sets have.
-    pub(crate) const FINAL: Self = Self(1 << 29);
+    pub const FINAL: Self = Self(1 << 29);
 
     /// Returns whether the set has no privileges.
     pub fn is_empty(self) -> bool {
@@ -45,7 +45,7 @@ impl Privileges {
 
     /// Returns the marks for these privileges. In a grant on a database, a mark says that the user
     /// has the privilege only as the creator. The privilege then spares the tables of others.
-    pub(crate) fn marks(self) -> Self {
+    pub fn marks(self) -> Self {
         Self(MARKS.iter().filter(|(privilege, _)| self.has(*privilege)).map(|(_, bit)| bit).sum())
     }
 

@@ -6,7 +6,7 @@
 
 use quorate_guest::{Job, WriteStore};
 
-use crate::shared::keys::{GRANTS, Tail, tag};
+use crate::keys::{GRANTS, Tail, tag};
 
 /// The number of grants that one step removes. A step takes some milliseconds, while other commands
 /// wait.

@@ -3,8 +3,8 @@
 use quorate_guest::{Codec, DecodeError, Key, codec};
 
 use super::Privileges;
-use crate::shared::keys::Tail;
-use crate::shared::model::Kind;
+use crate::keys::Tail;
+use crate::model::Kind;
 
 /// The id of the internal catalog. Ids of other catalogs are those of their warehouses.
 pub const INTERNAL: u64 = 1;

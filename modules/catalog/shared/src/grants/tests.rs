@@ -5,7 +5,7 @@ use quorate_guest::{Key, WriteStore};
 use quorate_sql::ObjectPrivilege;
 
 use super::*;
-use crate::shared::keys::GRANTS;
+use crate::keys::GRANTS;
 
 fn grant() -> Grant {
     let privileges = [ObjectPrivilege::Select, ObjectPrivilege::Refresh];

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{ALL, Access, INTERNAL, ObjectType, Securable};
-use crate::shared::keys::{GRANTS_OF, tag};
+use crate::keys::{GRANTS_OF, tag};
 
 /// The number of tables and views in a database whose privileges are read at once. If a caller has
 /// more, the privileges of each are looked up when the list passes its name.

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use quorate_guest::{Column, ColumnType, Failure, Reply, SortKey, Value};
 use quorate_sql::{OrderBy, ShowFilter, like_match};
 
-use crate::shared::refusal;
+use crate::refusal;
 
 /// Columns of information_schema that a condition can name, as in StarRocks, each with the start of
 /// the name of the first column for which it stands.

@@ -9,7 +9,7 @@ use quorate_sql::{DataType, Describe, IndexDef, KeyKind, Rollup, ShowColumns, Sh
 use super::answer::{Answer, Columns};
 use super::page::{Page, Position, Row};
 use super::{CHARSET, COLLATION};
-use crate::shared::names::Name;
+use crate::names::Name;
 
 /// The columns of `DESC` and `SHOW COLUMNS`.
 const COLUMNS: &str = "Field, Type, Null, Key, Default, Extra";

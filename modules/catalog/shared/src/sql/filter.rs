@@ -12,8 +12,8 @@ use quorate_guest::{
 };
 
 use super::page::Row;
-use crate::shared::names::{Name, fold};
-use crate::shared::refusal::invalid;
+use crate::names::{Name, fold};
+use crate::refusal::invalid;
 
 /// The names of the columns with the catalog, the database and the table.
 const PLACES: [[&str; 2]; 3] =

@@ -8,7 +8,7 @@ use quorate_guest::{Failure, Reply};
 use quorate_sql::{AlterJob, ShowFilter, Tail};
 
 use super::answer::{Answer, Columns};
-use crate::shared::names::Name;
+use crate::names::Name;
 
 /// The schema name of the relations that hold the rows of `SHOW` statements. The name of such a
 /// relation is the text of its statement.

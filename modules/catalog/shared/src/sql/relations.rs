@@ -9,8 +9,8 @@ use quorate_guest::{ColumnType, Constraint, Failure, RelationColumn, RelationNam
 
 use super::columns::{Described, Line, Type};
 use super::filter;
-use crate::shared::names::{INFORMATION_SCHEMA, Name};
-use crate::shared::{edition, refusal};
+use crate::names::{INFORMATION_SCHEMA, Name};
+use crate::{edition, refusal};
 
 mod layout;
 

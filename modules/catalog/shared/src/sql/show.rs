@@ -10,7 +10,7 @@ use quorate_sql::{
 use super::answer::Answer;
 use super::relations::Relation;
 use super::{CHARSET, COLLATION};
-use crate::shared::refusal;
+use crate::refusal;
 
 /// The maximum number of warnings about one statement, and of characters in each.
 const GAPS_MAX: usize = 64;

@@ -7,7 +7,7 @@ use quorate_guest::Value;
 use super::answer::Columns;
 use super::page::Row;
 use super::{CHARSET, COLLATION};
-use crate::shared::calendar::timestamp_text;
+use crate::calendar::timestamp_text;
 
 /// A table, view or relation in `information_schema.tables`.
 pub struct TableRow<'a> {

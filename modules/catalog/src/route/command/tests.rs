@@ -3,9 +3,9 @@
 use quorate_guest::testing::assert_golden;
 
 use super::*;
-use crate::iceberg::state::command::{Action, Client};
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
+use catalog_iceberg::state::command::{Action, Client};
 
 #[test]
 fn a_command_of_the_internal_catalog_is_logged_as_it_is() {

@@ -3,14 +3,14 @@
 use quorate_guest::{Failure, ReadStore};
 use quorate_sql::{DatabaseName, GrantTarget, ObjectName, ObjectPrivilege};
 
-use crate::iceberg;
-use crate::iceberg::state::branches::Branched;
 use crate::route::choice::choose;
-use crate::shared::grants::{ALL, INTERNAL, Nameable, Names, ObjectType, Securable};
+use crate::shared::grants::{ALL, INTERNAL, Names, ObjectType, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema, is_system};
 use crate::shared::refusal;
 use crate::shared::sql::{Scope, relations};
 use crate::starrocks;
+use catalog_iceberg as iceberg;
+use catalog_iceberg::state::branches::Branched;
 
 /// Returns the objects of a `GRANT` with their names. A set has the name of its place. `within` is
 /// the catalog of `ALL DATABASES`, if that is not the session's.
@@ -146,10 +146,10 @@ pub(super) fn of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
     }
 }
 
-impl Nameable for Securable {
-    fn names_in_grant(self, store: &dyn ReadStore) -> Option<Names> {
-        let names = of(store, self)?;
-        (self.catalog == INTERNAL || iceberg::front::sql::names::lead_to(store, &names, self))
-            .then_some(names)
+/// Returns the names that lead a `GRANT` to exactly this object of any catalog, if there are any.
+pub fn namer(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    match on.catalog {
+        INTERNAL => starrocks::names_of(store, on),
+        _ => iceberg::state::sql_names::in_grant(store, on),
     }
 }

@@ -13,13 +13,13 @@ use quorate_guest::{
 use quorate_sql::SystemPrivilege;
 
 use super::names;
-use crate::iceberg::front::search::Search;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::{GRANTS, GRANTS_OF, tag};
 use crate::shared::sql::filter::{self, Wanted, narrowed};
 use crate::shared::sql::page::Row;
 use crate::starrocks;
+use catalog_iceberg::front::search::Search;
 
 /// The name of the relation.
 pub const NAME: &str = "object_grants";

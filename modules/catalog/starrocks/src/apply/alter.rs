@@ -9,14 +9,14 @@ use quorate_guest::{Codec, Failure, Reply, errors};
 use quorate_sql::{AlterAction, Distribution, ObjectPrivilege, PartitionItem};
 
 use super::{Change, Event, Fate, columns, fields};
+use crate::colocation;
+use crate::command::Target;
+use crate::define::{self, Extents, rollups};
+use crate::keys::{self, PARTITIONS};
+use crate::model::{self, Database, Object, Partition, Table};
 use crate::shared::grants::{INTERNAL, ObjectType, Securable};
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::colocation;
-use crate::starrocks::command::Target;
-use crate::starrocks::define::{self, Extents, rollups};
-use crate::starrocks::keys::{self, PARTITIONS};
-use crate::starrocks::model::{self, Database, Object, Partition, Table};
 
 impl Change<'_> {
     pub(super) fn alter_table(

@@ -1,4 +1,4 @@
-//! Moves objects into the [recycle bin](crate::starrocks::bin), and recovers them.
+//! Moves objects into the [recycle bin](crate::bin), and recovers them.
 //!
 //! The privileges are those of StarRocks: `CREATE DATABASE` for a database, `CREATE TABLE` for a
 //! table, `INSERT` and `ALTER` for a partition. The caller gains none on what it recovers.
@@ -8,16 +8,16 @@ use quorate_guest::{Failure, Reply};
 use quorate_sql::{AlterAction, ObjectPrivilege};
 
 use super::{Change, Event, full_name};
+use crate::bin::{self, Kept, Parent, TOP};
+use crate::colocation;
+use crate::command::Target;
+use crate::define::Extents;
+use crate::keys;
+use crate::model::{Object, Partition, Table};
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal;
-use crate::starrocks::bin::{self, Kept, Parent, TOP};
-use crate::starrocks::colocation;
-use crate::starrocks::command::Target;
-use crate::starrocks::define::Extents;
-use crate::starrocks::keys;
-use crate::starrocks::model::{Object, Partition, Table};
 
 /// The effect of a drop on the object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,10 +4,10 @@
 use quorate_guest::Failure;
 use quorate_sql::{AggregateType, ColumnDef, ColumnPosition, DataType, KeyKind};
 
+use crate::define::{self, generated, listed, rollups};
+use crate::model::{Column, Table};
 use crate::shared::model::COLUMNS_MAX;
 use crate::shared::refusal;
-use crate::starrocks::define::{self, generated, listed, rollups};
-use crate::starrocks::model::{Column, Table};
 
 /// Returns the column with this name.
 pub(super) fn find<'t>(table: &'t mut Table, name: &str) -> Result<&'t mut Column, Failure> {

@@ -4,14 +4,14 @@ use quorate_guest::{Failure, Reply};
 use quorate_sql::{ObjectPrivilege, Property};
 
 use super::{Change, Event, Fate, Owner};
+use crate::bin::{Kept, TOP};
+use crate::keys::{self, DATABASE_NAMES, DATABASES};
+use crate::model::{self, Database};
+use crate::removal;
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::{CATALOG, fold, is_system};
 use crate::shared::refusal::{self, noted_if};
-use crate::starrocks::bin::{Kept, TOP};
-use crate::starrocks::keys::{self, DATABASE_NAMES, DATABASES};
-use crate::starrocks::model::{self, Database};
-use crate::starrocks::removal;
 
 impl Change<'_> {
     pub(super) fn create_database(

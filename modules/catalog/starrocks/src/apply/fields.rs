@@ -5,9 +5,9 @@ use quorate_sql::limits::{DEPTH_MAX, LIST_ITEMS_MAX};
 use quorate_sql::{ColumnPosition, DataType, FieldPath, StructField};
 
 use super::columns;
+use crate::define;
+use crate::model::Table;
 use crate::shared::refusal;
-use crate::starrocks::define;
-use crate::starrocks::model::Table;
 
 /// `MODIFY COLUMN .. ADD FIELD`. The type of the column stays within the limits of the parser, so
 /// that its definition can be read again.

@@ -9,15 +9,15 @@ use quorate_sql::{
 };
 
 use super::{Change, Event, Owner};
+use crate::command::Target;
+use crate::keys::{self, SYNCHRONOUS};
+use crate::model::{self, Analysis, Database, Kind, Materialized, Object, Table, View};
 use crate::shared::calendar::parse_datetime;
 use crate::shared::grants::ObjectType;
 use crate::shared::model::Ref;
 use crate::shared::names::fold;
 use crate::shared::refusal::{self, noted_if};
-use crate::starrocks::command::Target;
-use crate::starrocks::keys::{self, SYNCHRONOUS};
-use crate::starrocks::model::{self, Analysis, Database, Kind, Materialized, Object, Table, View};
-use crate::starrocks::views;
+use crate::views;
 
 /// The maximum number of synchronous materialized views in a database, and the maximum size of
 /// each. To find one by its name reads them all.

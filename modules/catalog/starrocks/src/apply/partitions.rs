@@ -9,15 +9,15 @@ use quorate_sql::{
 };
 
 use super::{Change, Fate, Owner};
+use crate::clock::{floor, shift};
+use crate::colocation;
+use crate::define::{self, Extents, Places};
+use crate::keys::{self, PARTITIONS};
+use crate::model::{self, Extent, Partition, Table};
+use crate::schedule::bound;
 use crate::shared::calendar::parse_datetime;
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::clock::{floor, shift};
-use crate::starrocks::colocation;
-use crate::starrocks::define::{self, Extents, Places};
-use crate::starrocks::keys::{self, PARTITIONS};
-use crate::starrocks::model::{self, Extent, Partition, Table};
-use crate::starrocks::schedule::bound;
 
 /// The maximum number of partitions that one action changes. With more, other statements would wait
 /// too long.

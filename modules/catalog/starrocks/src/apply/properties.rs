@@ -4,10 +4,10 @@ use quorate_guest::{Failure, Warning};
 use quorate_sql::{AlterAction, CreateTable, PartitionItem, Property};
 
 use super::Change;
-use crate::starrocks::colocation::{self, COLOCATE_WITH};
-use crate::starrocks::define::properties::{self, Owner, WARNINGS_MAX};
-use crate::starrocks::define::{self, listed};
-use crate::starrocks::model::{self, Table};
+use crate::colocation::{self, COLOCATE_WITH};
+use crate::define::properties::{self, Owner, WARNINGS_MAX};
+use crate::define::{self, listed};
+use crate::model::{self, Table};
 
 impl Change<'_> {
     /// Returns the properties of a statement sorted by key, and warns of unknown ones. Fails if a

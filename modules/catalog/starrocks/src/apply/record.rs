@@ -4,10 +4,10 @@ use quorate_sql::AlterAction;
 use serde_json::json;
 
 use super::{Change, Event, Subject};
+use crate::command::Command;
 use crate::shared::changes;
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
-use crate::starrocks::command::Command;
 
 /// The maximum number of actions, properties or partitions that a row names.
 const ITEMS_MAX: usize = 20;

@@ -12,15 +12,15 @@ use quorate_sql::{
 use serde_json::json;
 
 use super::{Change, Event, Fate, record};
+use crate::clock::DAY_SECONDS;
+use crate::colocation;
+use crate::define::period_name;
+use crate::keys::{self, DATABASES, OBJECTS, PARTITIONS, ROWS, SCHEDULES, SPANS};
+use crate::model::{Object, Table};
+use crate::scalar::packed;
+use crate::schedule::{self, DYNAMIC, Dynamic, IDLE, Plan, Schedule, ZONE, bound};
 use crate::shared::keys::Tail;
 use crate::shared::refusal;
-use crate::starrocks::clock::DAY_SECONDS;
-use crate::starrocks::colocation;
-use crate::starrocks::define::period_name;
-use crate::starrocks::keys::{self, DATABASES, OBJECTS, PARTITIONS, ROWS, SCHEDULES, SPANS};
-use crate::starrocks::model::{Object, Table};
-use crate::starrocks::scalar::packed;
-use crate::starrocks::schedule::{self, DYNAMIC, Dynamic, IDLE, Plan, Schedule, ZONE, bound};
 
 /// The number of partitions that one run of the job drops. Other commands wait meanwhile.
 const STEP_PARTITIONS: usize = 64;

@@ -4,18 +4,18 @@ use quorate_guest::{Failure, Reply};
 use quorate_sql::{CreateTable, ObjectPrivilege};
 
 use super::{Change, Event, Fate, full_name, securable};
+use crate::bin::Kept;
+use crate::colocation;
+use crate::command::Target;
+use crate::define::{self, Extents, Places};
+use crate::keys::{self, MEMBERS, OBJECTS, PARTITIONS};
+use crate::model::{self, Database, Kind, Object, Partition, Table};
+use crate::removal;
+use crate::schedule;
 use crate::shared::model::Ref;
 use crate::shared::names::fold;
 use crate::shared::refusal::noted_if;
 use crate::shared::{grants, refusal};
-use crate::starrocks::bin::Kept;
-use crate::starrocks::colocation;
-use crate::starrocks::command::Target;
-use crate::starrocks::define::{self, Extents, Places};
-use crate::starrocks::keys::{self, MEMBERS, OBJECTS, PARTITIONS};
-use crate::starrocks::model::{self, Database, Kind, Object, Partition, Table};
-use crate::starrocks::removal;
-use crate::starrocks::schedule;
 
 /// The maximum number of partitions that `CREATE TABLE LIKE` copies, or that `TRUNCATE TABLE`
 /// without a list of partitions changes. With more, other statements would wait too long.

@@ -7,11 +7,11 @@ use quorate_guest::{Failure, Reply, errors};
 use quorate_sql::{CreateView, ObjectPrivilege, ViewColumn};
 
 use super::{Change, Event, full_name, securable};
+use crate::command::Target;
+use crate::model::{Analysis, Database, Kind, Object, Source, View};
 use crate::shared::model::Ref;
 use crate::shared::refusal::{self, noted_if};
-use crate::starrocks::command::Target;
-use crate::starrocks::model::{Analysis, Database, Kind, Object, Source, View};
-use crate::starrocks::{keys, views};
+use crate::{keys, views};
 
 impl Change<'_> {
     pub(super) fn define_view(

@@ -10,12 +10,12 @@
 use quorate_guest::{Codec, Key, codec};
 
 use super::Check;
+use crate::keys::{OBJECT_NAMES, PARTITIONS};
+use crate::model::{Entry, Extent, Object, Partition};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::digest::digest;
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
-use crate::starrocks::keys::{OBJECT_NAMES, PARTITIONS};
-use crate::starrocks::model::{Entry, Extent, Object, Partition};
 
 /// The progress of the first reading of [`OBJECTS`](super::OBJECTS), [`OBJECT_NAMES`] and
 /// [`PARTITIONS`].

@@ -3,11 +3,11 @@
 use quorate_guest::store::prefix_end;
 
 use super::{Check, sound};
+use crate::bin::{AWAITED, Dropped, ENTRIES, KEPT, Kept, NAMES, Slot, TIMES, TOP};
+use crate::keys::{DATABASES, OBJECTS, PARTITIONS};
+use crate::model::{Database, Object};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure, unknown_tag};
 use crate::shared::keys::tag;
-use crate::starrocks::bin::{AWAITED, Dropped, ENTRIES, KEPT, Kept, NAMES, Slot, TIMES, TOP};
-use crate::starrocks::keys::{DATABASES, OBJECTS, PARTITIONS};
-use crate::starrocks::model::{Database, Object};
 
 /// The first dropped table of a database from some id on.
 #[derive(Clone, Copy)]

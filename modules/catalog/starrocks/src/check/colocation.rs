@@ -4,12 +4,12 @@ use quorate_guest::Codec;
 use quorate_guest::store::prefix_end;
 
 use super::Check;
+use crate::colocation::{self, Group};
+use crate::keys::{GROUPS, MEMBERS, OBJECTS, REMOVALS};
+use crate::model::Object;
+use crate::removal::{ALL_TABLES, Removal};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
-use crate::starrocks::colocation::{self, Group};
-use crate::starrocks::keys::{GROUPS, MEMBERS, OBJECTS, REMOVALS};
-use crate::starrocks::model::Object;
-use crate::starrocks::removal::{ALL_TABLES, Removal};
 
 impl Check<'_> {
     /// Checks a row of a group. `stored` is its key, which begins with `tag`.

@@ -9,14 +9,14 @@ use std::rc::Rc;
 use quorate_guest::codec;
 
 use super::Check;
+use crate::bin::Kept;
+use crate::define::{Extents, Places};
+use crate::keys::{OBJECTS, PARTITIONS, ROWS, SPANS};
+use crate::model::{Extent, Object, Partition, Span, Table};
+use crate::schedule::{self, Plan, Schedule};
 use crate::shared::check::{Verdict, decoded, ensure};
 use crate::shared::keys::Tail;
 use crate::shared::names::fold;
-use crate::starrocks::bin::Kept;
-use crate::starrocks::define::{Extents, Places};
-use crate::starrocks::keys::{OBJECTS, PARTITIONS, ROWS, SPANS};
-use crate::starrocks::model::{Extent, Object, Partition, Span, Table};
-use crate::starrocks::schedule::{self, Plan, Schedule};
 
 /// The number of partitions of one table that were checked so far.
 pub(super) struct Counted {

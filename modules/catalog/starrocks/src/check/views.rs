@@ -1,8 +1,8 @@
 //! Checks the records of views and materialized views.
 
 use super::Check;
+use crate::model::View;
 use crate::shared::check::{Verdict, ensure};
-use crate::starrocks::model::View;
 
 impl Check<'_> {
     /// Checks a synchronous materialized view.

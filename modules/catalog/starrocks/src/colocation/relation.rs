@@ -7,10 +7,10 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
 use quorate_sql::SystemPrivilege;
 
+use crate::keys::{DATABASES, GROUPS, MEMBERS, OBJECTS};
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
 use crate::shared::sql::page::Row;
-use crate::starrocks::keys::{DATABASES, GROUPS, MEMBERS, OBJECTS};
 
 /// The name of the relation.
 pub const NAME: &str = "colocation_groups";

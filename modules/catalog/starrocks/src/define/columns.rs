@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use quorate_guest::Failure;
 use quorate_sql::{AggregateType, ColumnDef, DataType, DefaultValue, KeyKind, Literal, TableKey};
 
+use crate::model::Column;
+use crate::scalar::is_default;
 use crate::shared::model::COLUMNS_MAX;
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::model::Column;
-use crate::starrocks::scalar::is_default;
 
 /// The maximum number of columns and bytes of a default key, as in StarRocks.
 const SHORT_KEY_COLUMNS_MAX: usize = 3;

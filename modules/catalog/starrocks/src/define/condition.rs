@@ -8,12 +8,12 @@ use quorate_guest::{Failure, ReadStore};
 use quorate_sql::{Comparison, DataType, Filter, Operand, PartitionTerm, RelativeTime, TimeUnit};
 
 use super::expressions::{range_type, step};
+use crate::clock::{DAY_SECONDS, floor, shift};
+use crate::keys::{PARTITIONS, ROWS, SPANS};
+use crate::model::{Extent, Table};
+use crate::scalar::{Scalar, packed};
+use crate::schedule::{is_time, zone};
 use crate::shared::refusal;
-use crate::starrocks::clock::{DAY_SECONDS, floor, shift};
-use crate::starrocks::keys::{PARTITIONS, ROWS, SPANS};
-use crate::starrocks::model::{Extent, Table};
-use crate::starrocks::scalar::{Scalar, packed};
-use crate::starrocks::schedule::{is_time, zone};
 
 /// The maximum number of intervals in a time. With their amounts, it keeps the sum in range.
 const SHIFTS_MAX: usize = 16;

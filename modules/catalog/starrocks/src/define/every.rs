@@ -5,11 +5,11 @@ use quorate_sql::{DataType, Every, Literal, TimeUnit};
 
 use super::expressions::automatic_step;
 use super::partitions::wrong_value;
+use crate::clock::{DAY_SECONDS, floor};
+use crate::model::Table;
+use crate::scalar::Scalar;
 use crate::shared::calendar::{Date, split};
 use crate::shared::refusal;
-use crate::starrocks::clock::{DAY_SECONDS, floor};
-use crate::starrocks::model::Table;
-use crate::starrocks::scalar::Scalar;
 
 /// The maximum number of partitions that one `EVERY` creates, as in StarRocks
 /// (`max_partitions_in_one_batch`).

@@ -6,10 +6,10 @@ use quorate_sql::{
 };
 
 use super::key_type;
+use crate::clock::unit_named;
+use crate::model::Table;
+use crate::schedule::is_time;
 use crate::shared::refusal;
-use crate::starrocks::clock::unit_named;
-use crate::starrocks::model::Table;
-use crate::starrocks::schedule::is_time;
 
 /// The functions whose values can be split into ranges.
 const RANGED: [&str; 5] =

@@ -9,9 +9,9 @@ use quorate_sql::{DataType, Token, TokenKind, data_type, quote_ident, tokens};
 
 use self::scan::{Use, closing};
 use super::Columns;
+use crate::model::{Column, Table};
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::model::{Column, Table};
 
 mod scan;
 

@@ -3,8 +3,8 @@
 use quorate_guest::Failure;
 use quorate_sql::{DataType, IndexDef};
 
+use crate::model::{Column, Table};
 use crate::shared::refusal;
-use crate::starrocks::model::{Column, Table};
 
 /// The kind of index that is a Bloom filter of the parts of a text.
 pub const NGRAMS: &str = "NGRAMBF";

@@ -9,9 +9,9 @@ use quorate_sql::{DataType, Property};
 
 use super::properties::shown;
 use super::{Columns, indexes};
+use crate::model::Table;
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::model::Table;
 
 const BLOOM: &str = "bloom_filter_columns";
 const UNIQUE: &str = "unique_constraints";

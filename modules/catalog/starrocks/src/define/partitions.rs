@@ -11,12 +11,12 @@ use quorate_sql::{
 
 use super::Origin;
 use super::every;
+use crate::keys::{self, PARTITIONS, ROWS, SPANS};
+use crate::model::{Extent, Partition, Span, Table};
+use crate::scalar::{Edge, Scalar, pack_edge, pack_value};
 use crate::shared::keys::Tail;
 use crate::shared::names::fold;
 use crate::shared::refusal;
-use crate::starrocks::keys::{self, PARTITIONS, ROWS, SPANS};
-use crate::starrocks::model::{Extent, Partition, Span, Table};
-use crate::starrocks::scalar::{Edge, Scalar, pack_edge, pack_value};
 
 /// The maximum number of partitions of a table, as in StarRocks (`max_partition_number_per_table`).
 const PARTITIONS_MAX: usize = 100_000;

@@ -9,7 +9,7 @@ use quorate_sql::Property;
 use self::Owner::{Database, Index, MaterializedView, Partition, Rollup, Table};
 use self::values::Values::{self, Boolean, Fraction, Integer, Limit, Text, Words};
 use crate::shared::refusal;
-use crate::starrocks::{model, schedule};
+use crate::{model, schedule};
 
 mod values;
 

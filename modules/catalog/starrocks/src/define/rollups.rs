@@ -2,8 +2,8 @@
 
 use quorate_guest::Failure;
 
+use crate::model::Table;
 use crate::shared::refusal;
-use crate::starrocks::model::Table;
 
 /// `RENAME ROLLUP`.
 ///

@@ -104,7 +104,7 @@ codec!(struct Materialized { layout, is_paused, creator });
 
 impl Source {
     /// Returns what stands for a table of a catalog that this cluster lacks. No object has this id.
-    pub(crate) fn elsewhere() -> Securable {
+    pub fn elsewhere() -> Securable {
         Securable::catalog(u64::MAX)
     }
 }

@@ -3,9 +3,9 @@
 use quorate_guest::ReadStore;
 use quorate_sql::{DefaultValue, KeyKind, Rollup};
 
+use crate::model::{Column, Database, Object};
 use crate::shared::sql::columns::{Described, Line, Type};
-use crate::starrocks::model::{Column, Database, Object};
-use crate::starrocks::views;
+use crate::views;
 
 /// Returns the description of a table or view.
 pub(super) fn describe(store: &dyn ReadStore, database: &Database, object: &Object) -> Described {

@@ -5,10 +5,10 @@ use quorate_sql::ObjectName;
 
 use super::walk::Named;
 use super::{Found, Internal};
+use crate::model::{Database, Kind, Object};
 use crate::shared::refusal;
 use crate::shared::sql::answer::Answer;
 use crate::shared::sql::page::Row;
-use crate::starrocks::model::{Database, Kind, Object};
 
 /// The columns of the list of a database.
 pub(super) const COLUMNS: [&str; 3] = ["TableName", "Size", "ReplicaCount"];

@@ -9,6 +9,8 @@ use quorate_sql::{
 
 use super::walk::{Named, Rows, Walk};
 use super::{Found, Internal, data, database, find, materialized, partitions, schedules};
+use crate::keys::ROWS;
+use crate::model::{Kind, Object};
 use crate::shared::grants::Access;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
 use crate::shared::refusal;
@@ -17,8 +19,6 @@ use crate::shared::sql::list::{SHOW, beginning};
 use crate::shared::sql::page::{Page, Row};
 use crate::shared::sql::relations;
 use crate::shared::sql::table_rows::StatusRow;
-use crate::starrocks::keys::ROWS;
-use crate::starrocks::model::{Kind, Object};
 
 /// The source of the rows that a statement shows.
 struct List {

@@ -5,15 +5,15 @@ use quorate_sql::{MaterializedStatement, ObjectName, PartitionTerm};
 
 use super::Internal;
 use super::show::view_statement;
+use crate::command::{Command, Target};
+use crate::model::{Database, Kind, Object, View};
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
 use crate::shared::refusal::{self, noted_if};
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
 use crate::shared::sql::show::{self, Gaps};
-use crate::starrocks::command::{Command, Target};
-use crate::starrocks::model::{Database, Kind, Object, View};
-use crate::starrocks::{keys, views};
+use crate::{keys, views};
 
 /// The columns of `SHOW MATERIALIZED VIEWS`. `information_schema.materialized_views` has the same
 /// values.

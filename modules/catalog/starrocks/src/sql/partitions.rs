@@ -4,11 +4,11 @@ use quorate_guest::Value;
 use quorate_sql::{DistributionMethod, Literal, PartitionTerm, PartitionValue, quote_ident};
 
 use super::walk::Part;
+use crate::define::key_type;
+use crate::model::{Extent, Partition, Table};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
-use crate::starrocks::define::key_type;
-use crate::starrocks::model::{Extent, Partition, Table};
 
 /// The value that StarRocks shows for partitions without a cooldown time.
 const NO_COOLDOWN: &str = "9999-12-31 23:59:59";

@@ -2,13 +2,13 @@
 
 use quorate_guest::RelationPage;
 
+use crate::bin::{self, BIN, Dropped, Slot, TOP};
+use crate::keys::{self, DATABASES};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::{Access, INTERNAL, Securable};
 use crate::shared::model::RECOVERABLE_US;
 use crate::shared::names::CATALOG;
 use crate::shared::sql::page::Row;
-use crate::starrocks::bin::{self, BIN, Dropped, Slot, TOP};
-use crate::starrocks::keys::{self, DATABASES};
 
 /// The number of entries that are visited for one page.
 const PAGE_VISITS: u32 = 250;

@@ -4,12 +4,12 @@ use quorate_guest::Value;
 use quorate_sql::TimeUnit;
 
 use super::walk::{Item, Subject};
+use crate::keys::SCHEDULES;
+use crate::model::Object;
+use crate::schedule::{self, DYNAMIC, Dynamic};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
-use crate::starrocks::keys::SCHEDULES;
-use crate::starrocks::model::Object;
-use crate::starrocks::schedule::{self, DYNAMIC, Dynamic};
 
 const WEEKDAYS: [&str; 7] =
     ["MONDAY", "TUESDAY", "WEDNESDAY", "THURSDAY", "FRIDAY", "SATURDAY", "SUNDAY"];

@@ -8,13 +8,13 @@ use quorate_sql::{
 };
 
 use super::{Found, Internal, database};
+use crate::keys;
+use crate::model::{Column, Extent, Object, Partition, Table, View};
+use crate::schedule;
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::names::{CATALOG, is_information_schema};
 use crate::shared::refusal;
 use crate::shared::sql::show::{self, Gaps};
-use crate::starrocks::keys;
-use crate::starrocks::model::{Column, Extent, Object, Partition, Table, View};
-use crate::starrocks::schedule;
 
 impl Internal<'_> {
     /// Answers `SHOW CREATE` for a database, table or view.

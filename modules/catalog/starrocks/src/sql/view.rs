@@ -13,6 +13,9 @@ use quorate_sql::{
 };
 
 use super::{Internal, database};
+use crate::command::Command;
+use crate::model::{Analysis, Database, Kind, Source};
+use crate::query::{self, Found, Shape};
 use crate::shared::changes;
 use crate::shared::grants::{INTERNAL, ObjectType, Securable};
 use crate::shared::model::COLUMNS_MAX;
@@ -20,10 +23,7 @@ use crate::shared::names::{CATALOG, fold, is_information_schema, is_system};
 use crate::shared::refusal;
 use crate::shared::sql::columns::{Described, Line, Type};
 use crate::shared::sql::relations;
-use crate::starrocks::command::Command;
-use crate::starrocks::model::{Analysis, Database, Kind, Source};
-use crate::starrocks::query::{self, Found, Shape};
-use crate::starrocks::{keys, views};
+use crate::{keys, views};
 
 /// The maximum length of the name that a column gets from its expression, in characters.
 const NAME_CHARS_MAX: usize = 1024;

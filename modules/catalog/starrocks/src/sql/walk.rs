@@ -9,13 +9,13 @@ use quorate_guest::ReadStore;
 use super::columns::describe;
 use super::materialized;
 use super::select::DEF;
+use crate::keys::{self, DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS, SYNCHRONOUS};
+use crate::model::{Database, Entry, Kind, Object, Partition, Table};
 use crate::shared::grants::{Access, INTERNAL, Visible};
 use crate::shared::keys::tag;
 use crate::shared::names::{INFORMATION_SCHEMA, Name, fold};
 use crate::shared::sql::page::{Page, Position, Row};
 use crate::shared::sql::relations::{self, Relation};
-use crate::starrocks::keys::{self, DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS, SYNCHRONOUS};
-use crate::starrocks::model::{Database, Entry, Kind, Object, Partition, Table};
 
 /// The source of a relation's rows.
 #[derive(Clone, Copy)]

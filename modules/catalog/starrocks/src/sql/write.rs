@@ -1,7 +1,7 @@
 //! Turns statements that change databases, tables and views into commands.
 //!
 //! Names are resolved here; a name without a database refers to the session's database. All other
-//! rules are in [`apply`](mod@crate::starrocks::apply).
+//! rules are in [`apply`](mod@crate::apply).
 
 use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{
@@ -10,12 +10,12 @@ use quorate_sql::{
 };
 
 use super::{Internal, check_length, database};
+use crate::command::{Command, Target};
+use crate::define::properties::{DATA_QUOTA, REPLICA_QUOTA};
+use crate::keys;
 use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal::{self, noted_if};
-use crate::starrocks::command::{Command, Target};
-use crate::starrocks::define::properties::{DATA_QUOTA, REPLICA_QUOTA};
-use crate::starrocks::keys;
 
 impl Internal<'_> {
     /// Returns the command for a statement, or a reply if the object to drop does not exist.

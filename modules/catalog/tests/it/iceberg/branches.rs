@@ -5,7 +5,7 @@ use quorate_guest::{Body, Context, Machine, Request};
 use serde_json::Value;
 
 use super::client::{Client, DAY_US, ORDERS, TABLES, append, cell_texts, request};
-use crate::WholeCatalog;
+use catalog::WholeCatalog;
 
 mod fence;
 mod random;

@@ -6,11 +6,11 @@ use quorate_guest::{
 };
 use serde_json::{Value, json};
 
-use crate::WholeCatalog;
-use crate::iceberg::format::metadata::plain;
-use crate::iceberg::front::http::failure;
-use crate::iceberg::released::twin::twin;
-use crate::iceberg::state::command::{Action, Client as Sender, Command};
+use catalog::WholeCatalog;
+use catalog_format::metadata::plain;
+use catalog_iceberg::front::http::failure;
+use catalog_iceberg::released::twin::twin;
+use catalog_iceberg::state::command::{Action, Client as Sender, Command};
 
 /// A command as the module logs it.
 pub type Logged = <WholeCatalog as Machine>::Command;
@@ -259,8 +259,12 @@ pub fn cell_texts(row: &[quorate_guest::Value]) -> Vec<String> {
 
 /// Returns the command for a change that a statement makes.
 pub fn logged(action: Action) -> Logged {
-    let command = Command { action, client: Sender::Sql };
-    twin::<catalog::iceberg::command::Command>(&command).unwrap().into()
+    logged_command(&Command { action, client: Sender::Sql })
+}
+
+/// Returns a command of the Iceberg catalog as the module logs it.
+pub fn logged_command(command: &Command) -> Logged {
+    twin::<catalog::iceberg::command::Command>(command).unwrap().into()
 }
 
 /// Returns the command of the Iceberg catalog that a logged command runs.

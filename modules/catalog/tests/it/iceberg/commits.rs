@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::client::{Client, ORDERS, TRANSACTION, append, new_table, snapshot, to_schema};
-use crate::iceberg::state::keys::HISTORY;
-use crate::shared::keys::CHANGES;
+use catalog_iceberg::state::keys::HISTORY;
+use catalog_shared::keys::CHANGES;
 
 #[test]
 fn a_requirement_that_does_not_hold_is_a_conflict() {

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, NAMESPACES, TABLES};
 use super::staging::{creation, staged};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::front::http::failure;
+use catalog_format::refusal::{Reason, Refusal};
+use catalog_iceberg::front::http::failure;
 
 #[test]
 fn a_client_without_a_known_warehouse_learns_which_ones_exist() {

@@ -7,7 +7,7 @@ use super::client::{
     snapshot, update,
 };
 use super::staging::{creation, staged};
-use crate::shared::keys::GRANTS;
+use catalog_shared::keys::GRANTS;
 
 const MAY_CREATE: &str = "GRANT CREATE TABLE ON DATABASE lake.shop TO jack";
 const KEYS: &str = "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')";

@@ -4,10 +4,10 @@ use quorate_guest::{Context, Machine, Then};
 use serde_json::json;
 
 use super::client::{Client, ORDERS, append, request, snapshot};
-use crate::WholeCatalog;
-use crate::iceberg::apply;
-use crate::shared::draft::Draft;
-use crate::shared::keys::tag;
+use catalog::WholeCatalog;
+use catalog_iceberg::apply;
+use catalog_shared::draft::Draft;
+use catalog_shared::keys::tag;
 
 #[test]
 fn a_rehearsed_commit_has_the_answer_and_events_of_the_real_one_without_its_upkeep() {
@@ -25,8 +25,8 @@ fn a_rehearsed_commit_has_the_answer_and_events_of_the_real_one_without_its_upke
     let schema = WholeCatalog::describe().schema;
     let context = Context { caller, time_us, schema, ..Context::default() };
     let [mut real, mut rehearsed] = [(); 2].map(|()| Draft::new(&client.harness.store));
-    let reply = apply::run(&context, &mut real, (*command).clone()).unwrap();
-    assert_eq!(apply::rehearse(&context, &mut rehearsed, *command).0.unwrap(), reply);
+    let reply = apply::run(&context, &mut real, (command).clone()).unwrap();
+    assert_eq!(apply::rehearse(&context, &mut rehearsed, command).0.unwrap(), reply);
     assert_eq!((rehearsed.largest(), rehearsed.notices().1), (real.largest(), real.notices().1));
     let retires = |draft: Draft<'_>| draft.into_writes().keys().any(|key| key[0] == tag::RETIRED);
     assert_eq!([real, rehearsed].map(retires), [true, false]);

@@ -7,11 +7,11 @@ use quorate_guest::{Constraint, Context, Machine, Operator, Relation, Value, Wri
 use serde_json::json;
 
 use super::client::{Client, DAY_US, JACK, NAMESPACES, append, new_table, snapshot};
-use crate::WholeCatalog;
-use crate::iceberg::format::names::encode_levels;
-use crate::shared::keys::tag;
-use crate::shared::sql::page::Row;
-use crate::shared::testing::Counting;
+use crate::counting::Counting;
+use catalog::WholeCatalog;
+use catalog_format::names::encode_levels;
+use catalog_shared::keys::tag;
+use catalog_shared::sql::page::Row;
 
 /// The columns with a catalog, a database, a table, and another text that narrows a scan.
 const COLUMNS: [&[&str]; 4] = [
@@ -22,6 +22,8 @@ const COLUMNS: [&[&str]; 4] = [
 ];
 /// The beginning of the names of the relations for workers, which have full names of tables.
 const INVENTORY: &str = "warehouse";
+/// The number of tables above which a search for a column reads the definitions as one range.
+const WALKED_MAX: usize = 1000;
 
 /// The texts for [`COLUMNS`], with `*` for any.
 type Filter<'a> = [&'a str; 4];
@@ -151,6 +153,10 @@ fn select(client: &Client, relation: &Relation, all: &[Constraint]) -> (Vec<Row>
 
 /// Checks that each filter gives the rows that fit among all rows.
 fn compare(client: &Client) {
+    compare_in(client, relations(client));
+}
+
+fn compare_in(client: &Client, relations: Vec<Relation>) {
     let (long, dots) = ("x".repeat(10_000), ".".repeat(1500));
     let mut filters = vec![[&long, "*", "*", "*"], ["*", &dots, "*", "*"], ["*", "*", &long, "*"]];
     for database in ["*", "Shop", "SHOP.eu", "é%", "É%", "shop.", "", "shop\0"] {
@@ -172,7 +178,7 @@ fn compare(client: &Client) {
     ] {
         filters.extend([["*", "*", "*", other], ["lake", "shop", "*", other]]);
     }
-    for relation in relations(client) {
+    for relation in relations {
         let all = select(client, &relation, &[]).0;
         let mut sets: Vec<_> = filters.iter().map(|it| constraints(&relation, *it)).collect();
         sets.retain(|set| set.iter().any(|it| relation.columns[it.column as usize].constrainable));
@@ -209,6 +215,18 @@ fn a_filter_gives_the_rows_that_fit_in_each_relation() {
     client.run_as_root(&["DROP DATABASE lake.shop FORCE"]);
     compare(&client);
     assert_eq!(client.harness.check().unwrap(), []);
+}
+
+#[test]
+fn a_search_for_a_column_in_a_large_lake_gives_the_rows_that_fit() {
+    let mut client = lake();
+    (0..WALKED_MAX).for_each(|number| drop(client.create(&format!("t{number}"))));
+    let is_columns = |relation: &Relation| relation.name.name == "columns";
+    let columns = |client: &Client| relations(client).into_iter().filter(is_columns).collect();
+    compare_in(&client, columns(&client));
+    // `jack` sees all databases, but only some tables.
+    client.run_for_jack(&["SET CATALOG lake", "GRANT CREATE VIEW ON ALL DATABASES TO jack"]);
+    compare_in(&client, columns(&client));
 }
 
 #[test]
@@ -266,7 +284,7 @@ fn a_search_for_a_table_or_a_column_reads_at_most_one_row_for_each_table() {
         ("quorate.table_names", ["*"; 4]),
         ("lake.information_schema.columns", ["*", "*", "*", "absent"]),
     ];
-    let [small, large] = [0..120, 120..150].map(|numbers| {
+    let [small, large] = [0..WALKED_MAX, WALKED_MAX..WALKED_MAX + 30].map(|numbers| {
         numbers.for_each(|number| drop(client.create(&format!("t{number}"))));
         searches.map(|(name, filter)| {
             let relation =

@@ -9,7 +9,7 @@ use super::client::{
 };
 use super::staging::{creation, staged};
 use super::views::view;
-use crate::iceberg::state::removal::{RECOVERABLE_US, STAGED_US};
+use catalog_iceberg::state::removal::{RECOVERABLE_US, STAGED_US};
 
 const KEYS: (&str, &str) = ("x-iceberg-access-delegation", "vended-credentials");
 

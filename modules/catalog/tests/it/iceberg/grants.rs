@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use super::client::{
     Client, JACK, LAKE, ORDERS, REGISTER, TABLES, append, new_table, renaming, request, snapshot,
 };
-use crate::iceberg::state::removal::RECOVERABLE_US;
-use crate::shared::keys::GRANTS;
+use catalog_iceberg::state::removal::RECOVERABLE_US;
+use catalog_shared::keys::GRANTS;
 
 const JILL: u64 = 101;
 

@@ -7,9 +7,9 @@ use super::client::{
     update,
 };
 use super::folders::{client, moved, opened};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::keys::{DEFINITIONS, WAREHOUSES};
-use crate::shared::model::Ref;
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::keys::{DEFINITIONS, WAREHOUSES};
+use catalog_shared::model::Ref;
 
 /// Stores an edited document of `orders`, and returns the request that replaces the table by it.
 fn edited(client: &mut Client, edit: impl FnOnce(&mut Value)) -> Value {

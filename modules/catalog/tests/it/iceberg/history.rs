@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use super::client::{
     Client, DAY_US, ORDERS, append, cell_texts, logged, reference, request, set, update,
 };
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::history::notes::{NOTES, TABLE_REFS};
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::history::notes::{NOTES, TABLE_REFS};
 
 /// Returns the commit of the next snapshot. The counts are the added, removed and total ones.
 pub(super) fn write(id: i64, operation: &str, records: [u64; 3], positions: [u64; 3]) -> Value {

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::client::{Answer, Client, ORDERS, TABLES, append, new_table, request, snapshot};
-use crate::iceberg::state::keys::OUTCOMES;
-use crate::iceberg::state::outcome::LIFETIME_US;
+use catalog_iceberg::state::keys::OUTCOMES;
+use catalog_iceberg::state::outcome::LIFETIME_US;
 
 const KEY: &str = "017F22E2-79B0-7CC3-98C4-DC0C0C07398F";
 
@@ -122,11 +122,12 @@ fn a_key_belongs_to_one_request_until_it_expires() {
 
 #[test]
 fn an_answer_that_an_earlier_release_has_recorded_is_repeated() {
-    use crate::iceberg::format::refusal::{Reason, Refusal};
-    use crate::iceberg::state::command::{Action, Client as Sender, Command};
+    use catalog_format::refusal::{Reason, Refusal};
+    use catalog_iceberg::state::command::{Action, Client as Sender, Command};
     let mut client = Client::with_table();
-    let key = crate::iceberg::format::random::parse_uuid(KEY);
+    let key = catalog_format::random::parse_uuid(KEY);
     let action = Action::Refuse(Refusal::new(Reason::NoTable, "earlier"));
-    client.harness.apply(&Command { action, client: Sender::Http { key } }.into()).unwrap();
+    let logged = super::client::logged_command(&Command { action, client: Sender::Http { key } });
+    client.harness.apply(&logged).unwrap();
     assert_eq!(send(&mut client, KEY, "DELETE", ORDERS, &Value::Null).error().2, "earlier");
 }

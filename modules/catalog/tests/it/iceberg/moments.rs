@@ -4,7 +4,7 @@ use quorate_guest::{Body, Evaluation, ReadStore, Request};
 use serde_json::{Value, json};
 
 use super::client::{Client, DAY_US, JACK, ORDERS, TABLES, append, request, set, update};
-use crate::shared::keys::tag;
+use catalog_shared::keys::tag;
 
 mod bytes;
 mod fence;
@@ -275,9 +275,9 @@ fn a_catalog_of_an_earlier_release_keeps_its_name_and_properties() {
     let mut client = with_snapshots(1);
     client.create_warehouse("lake@t", "s3://bucket/other", &[]);
     client.done("POST", "/v1/lake@t/namespaces", &json!({ "namespace": ["own"] }));
-    let mut lake = crate::iceberg::state::keys::warehouse(&client.harness.store, "lake").unwrap();
+    let mut lake = catalog_iceberg::state::keys::warehouse(&client.harness.store, "lake").unwrap();
     lake.properties.insert("history.retention".to_owned(), "for ever".to_owned());
-    crate::iceberg::state::keys::WAREHOUSES.put(&mut client.harness.store, &lake.id, &lake);
+    catalog_iceberg::state::keys::WAREHOUSES.put(&mut client.harness.store, &lake.id, &lake);
     client.harness.evaluate(Request::Text("ALTER CATALOG lake SET ('comment' = 'old')")).unwrap();
     client.done("GET", TABLES, &Value::Null);
     assert_eq!(rows_of_moments(&client), 0);

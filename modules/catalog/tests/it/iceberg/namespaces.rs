@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::client::Client;
-use crate::iceberg::state::keys::NAMESPACES;
+use catalog_iceberg::state::keys::NAMESPACES;
 
 fn create(client: &mut Client, levels: &[&str]) {
     client.done("POST", "/v1/lake/namespaces", &json!({ "namespace": levels }));

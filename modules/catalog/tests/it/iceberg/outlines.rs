@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use super::client::{
     Client, Logged, ORDERS, TRANSACTION, reference, request, set, to_schema, update,
 };
-use crate::iceberg::format::metadata::outline::{Fields, List, Outline, Run};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::keys::{OBJECTS, RECENT};
-use crate::iceberg::state::model::{Object, Recent};
+use catalog_format::metadata::outline::{Fields, List, Outline, Run};
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::keys::{OBJECTS, RECENT};
+use catalog_iceberg::state::model::{Object, Recent};
 
 mod random;
 

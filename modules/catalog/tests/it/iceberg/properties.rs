@@ -7,9 +7,9 @@ use super::client::{
     update,
 };
 use super::staging::{creation, staged};
-use crate::iceberg::format::metadata::{Extent, Table, compressed};
-use crate::iceberg::prepare::{DOCUMENT_BYTES_MAX, obsolete_documents};
-use crate::iceberg::state::keys::{DEFINITIONS, DROPPED};
+use catalog_format::metadata::{Extent, Table, compressed};
+use catalog_iceberg::prepare::{DOCUMENT_BYTES_MAX, obsolete_documents};
+use catalog_iceberg::state::keys::{DEFINITIONS, DROPPED};
 
 /// Writes a document of another catalog, and returns the request that registers it.
 fn foreign(client: &mut Client, name: &str, content: impl Into<Vec<u8>>) -> Value {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, ORDERS, TABLES, placed, set};
 use super::folders::moved;
-use crate::iceberg::state::removal::RECOVERABLE_US;
+use catalog_iceberg::state::removal::RECOVERABLE_US;
 
 const GRANT: &str = "GRANT SELECT, INSERT, ALTER ON TABLE lake.shop.orders TO USER jack";
 const CREATOR: &str = "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack";
@@ -51,8 +51,11 @@ fn a_reader_gets_files_only_from_the_present_and_earlier_folders_of_the_table() 
 fn a_path_opens_nothing_outside_of_the_warehouse_and_nothing_of_another_table() {
     let (mut client, _) = with_folder();
     let other = client.create("wages").text("/metadata/location").to_owned();
-    for path in ["s3://bucket", "s3://bucket/private", LAKE, &format!("{LAKE}/shop"), &other] {
-        client.ask("POST", ORDERS, &set(json!({ "write.data.path": path })));
+    let shop = format!("{LAKE}/shop");
+    let paths = [("s3://bucket", 200), ("s3://bucket/private", 200), (LAKE, 200)];
+    for (path, answer) in paths.into_iter().chain([(&*shop, 400), (&other, 400)]) {
+        let commit = set(json!({ "write.data.path": path }));
+        assert_eq!(client.ask("POST", ORDERS, &commit).status, answer, "{path}");
         assert_eq!(status(&mut client, ORDERS, path), 403, "{path}");
         assert_eq!(status(&mut client, ORDERS, &other), 403, "{path}");
     }

@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 
 use super::client::{Client, Logged, ORDERS, logged, snapshot};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::keys::{
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::keys::{
     DEFINITIONS, DROPPED, HISTORY, last_dropped, namespace_id, warehouse_id,
 };
-use crate::iceberg::state::removal::RECOVERABLE_US;
+use catalog_iceberg::state::removal::RECOVERABLE_US;
 
 /// Returns the command that recovers the last dropped table `shop.orders` as `name`.
 fn recover(client: &Client, name: &str) -> Option<Logged> {

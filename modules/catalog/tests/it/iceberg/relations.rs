@@ -4,7 +4,7 @@ use quorate_guest::Value as Cell;
 use serde_json::Value;
 
 use super::client::{Client, LAKE, snapshot};
-use crate::iceberg::state::removal::RECOVERABLE_US;
+use catalog_iceberg::state::removal::RECOVERABLE_US;
 
 fn text(cell: &Cell) -> &str {
     match cell {

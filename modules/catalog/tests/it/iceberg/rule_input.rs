@@ -11,7 +11,7 @@ use super::client::{
     to_schema, update,
 };
 use super::history::{accident, back_to, filled, write};
-use crate::iceberg::state::rules::structures::STRUCTURES;
+use catalog_iceberg::state::rules::structures::STRUCTURES;
 
 /// The inputs of a rule that accepts everything.
 #[derive(Clone, Default)]

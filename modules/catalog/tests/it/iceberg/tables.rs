@@ -6,7 +6,7 @@ use super::client::{
     Client, LAKE, ORDERS, REGISTER, TABLES, append, new_table, placed, renaming, request, snapshot,
     update,
 };
-use crate::iceberg::state::removal::RECOVERABLE_US;
+use catalog_iceberg::state::removal::RECOVERABLE_US;
 
 #[test]
 fn an_impossible_table_is_refused_and_leaves_no_file() {

@@ -88,7 +88,7 @@ fn the_hold_outlasts_the_database_and_ends_with_the_catalog() {
     for (statement, left) in [("DROP DATABASE lake.shop FORCE", 1), ("DROP CATALOG lake", 0)] {
         client.run_as_root(&[statement]);
         client.pass(100 * DAY_US);
-        let held = crate::iceberg::state::holds::UNREGISTERED.iter(&client.harness.store);
+        let held = catalog_iceberg::state::holds::UNREGISTERED.iter(&client.harness.store);
         assert_eq!((states(&client).len(), held.count()), (left, left));
         client.check();
     }

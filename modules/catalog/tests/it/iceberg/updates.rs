@@ -7,7 +7,7 @@ use super::client::{
     to_schema, update,
 };
 use super::staging::{creation, staged};
-use crate::iceberg::format::random::Random;
+use catalog_format::random::Random;
 
 /// Returns a snapshot whose id is also its sequence number.
 fn snapshot(id: i64, parent: Option<i64>, summary: Value) -> Value {

@@ -1,17 +1,19 @@
 //! Tests that the check finds every kind of damage, and reports nothing else.
 
+use catalog_shared::keys::tag;
+use catalog_starrocks::keys::{DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS};
+use catalog_starrocks::model::{Object, Table};
 use quorate_guest::store::PAGE_ROWS_MAX;
 use quorate_guest::testing::Harness;
 use quorate_guest::{Machine, Severity, WriteStore};
 
-use super::*;
-use crate::Catalog;
-use crate::shared::grants::{Grant, INTERNAL, Securable};
-use crate::shared::keys::{FIRST_ID, GRANTS, NEXT_ID, Tail};
-use crate::shared::model::Stamp;
-use crate::shared::testing::Counting;
-use crate::starrocks::keys::{self, ROWS, SPANS};
-use crate::starrocks::model::Partition;
+use crate::counting::Counting;
+use catalog::Catalog;
+use catalog_shared::grants::{Grant, INTERNAL, Securable};
+use catalog_shared::keys::{FIRST_ID, GRANTS, NEXT_ID, Tail};
+use catalog_shared::model::Stamp;
+use catalog_starrocks::keys::{self, ROWS, SPANS};
+use catalog_starrocks::model::Partition;
 
 fn harness() -> Harness<Catalog> {
     let mut harness = Harness::new();
@@ -150,7 +152,7 @@ fn a_partition_without_a_table_is_found() {
     let (database, table) = (FIRST_ID, FIRST_ID + 1);
     let stray = found(|store| {
         let created = Stamp { lsn: 1, time_us: 1 };
-        let extent = crate::starrocks::model::Extent::All;
+        let extent = catalog_starrocks::model::Extent::All;
         let name = "x".to_owned();
         let partition =
             Partition { id: table, name, extent, buckets: None, properties: Vec::new(), created };

@@ -5,9 +5,9 @@ use quorate_guest::{
     Caller, Context, Evaluation, Listing, Machine, ReadStore, Request, Session, Value,
 };
 
-use crate::Catalog;
-use crate::shared::draft::Draft;
-use crate::shared::testing::Counting;
+use crate::counting::Counting;
+use catalog::Catalog;
+use catalog_shared::draft::Draft;
 
 fn evaluate(store: &dyn ReadStore, statement: &str) -> Evaluation<<Catalog as Machine>::Command> {
     let session = Session { id: 1, database: Some("d".into()) };

@@ -3,9 +3,9 @@
 use quorate_guest::testing::Harness;
 use quorate_sql::{IndexDef, Property};
 
-use crate::Catalog;
-use crate::starrocks::keys::{self, GROUPS, MEMBERS, OBJECTS};
-use crate::starrocks::model::{self, Object, Table};
+use catalog::Catalog;
+use catalog_starrocks::keys::{self, GROUPS, MEMBERS, OBJECTS};
+use catalog_starrocks::model::{self, Object, Table};
 
 /// Returns a catalog with the table `d.t`, whose record `change` has changed.
 fn stored(change: impl FnOnce(&mut Table)) -> (Harness<Catalog>, (u64, u64)) {

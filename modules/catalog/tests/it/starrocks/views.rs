@@ -1,9 +1,11 @@
 //! Tests of views that were stored without an analysis.
 
+use catalog_starrocks::keys::{self, OBJECTS};
+use catalog_starrocks::model::{Object, View};
 use quorate_guest::testing::Harness;
 
-use super::*;
-use crate::Catalog;
+use catalog::Catalog;
+use catalog_starrocks::views::*;
 
 #[test]
 fn a_view_without_an_analysis_shows_what_its_author_could_read() {

@@ -3,8 +3,8 @@
 
 use super::history::CLOCK_SKEW_MS;
 use super::{Change, Result};
-use crate::iceberg::format::metadata::json::{Object, Output, find_number};
-use crate::iceberg::format::metadata::table::Table;
+use crate::metadata::json::{Object, Output, find_number};
+use crate::metadata::table::Table;
 
 const TIME: &str = "timestamp-ms";
 
@@ -14,7 +14,8 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if a snapshot or an entry of the metadata log is damaged.
-    pub(crate) fn redated(&self, now_ms: i64) -> Result<Option<Self>> {
+    #[doc(hidden)]
+    pub fn redated(&self, now_ms: i64) -> Result<Option<Self>> {
         let entries = self.snapshots.iter().map(|one| &one.json).chain(&self.metadata_log);
         let times = entries.filter_map(|json| find_number(json, TIME).ok());
         let logged = self.snapshot_log.iter().map(|(time_ms, _)| *time_ms);
@@ -45,7 +46,8 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if the table breaks a rule of the format.
-    pub(crate) fn repeated(&self, location: &str, now_ms: i64) -> Result<Self> {
+    #[doc(hidden)]
+    pub fn repeated(&self, location: &str, now_ms: i64) -> Result<Self> {
         let change = Change { is_changed: true, ..Change::of(self.clone(), &[], now_ms, i64::MIN) };
         Ok(change.finish(self.last_updated_ms, location)?.expect("the table counts as changed"))
     }

@@ -1,8 +1,8 @@
 //! Updates of statistics files and encryption keys.
 
 use super::{Change, Json, Result, ensure};
-use crate::iceberg::format::metadata::commit::outdated;
-use crate::iceberg::format::metadata::shapes;
+use crate::metadata::commit::outdated;
+use crate::metadata::shapes;
 
 /// The first format version that has encryption keys.
 const ENCRYPTION_VERSION: u8 = 3;

@@ -8,12 +8,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Change, Restored, Result, Table};
-use crate::iceberg::format::metadata::append::{MERGED_FROM, mark};
-use crate::iceberg::format::metadata::error::conflict;
-use crate::iceberg::format::metadata::holds::is_reserved;
-use crate::iceberg::format::metadata::json::{Output, find_number};
-use crate::iceberg::format::metadata::snapshot::MAIN;
-use crate::iceberg::format::metadata::{Snapshot, SnapshotFacts, SnapshotRef};
+use crate::metadata::append::{MERGED_FROM, mark};
+use crate::metadata::error::conflict;
+use crate::metadata::holds::is_reserved;
+use crate::metadata::json::{Output, find_number};
+use crate::metadata::snapshot::MAIN;
+use crate::metadata::{Snapshot, SnapshotFacts, SnapshotRef};
 
 mod columns;
 mod parts;
@@ -267,7 +267,8 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// Fails if a snapshot is invalid.
-    pub(crate) fn transplanted(&self, branch: Donor<'_>, now_ms: i64) -> Result<Self> {
+    #[doc(hidden)]
+    pub fn transplanted(&self, branch: Donor<'_>, now_ms: i64) -> Result<Self> {
         let mut new = Self {
             snapshots: Vec::new(),
             snapshot_log: Vec::new(),
@@ -283,7 +284,8 @@ impl<'a> Table<'a> {
     }
 
     /// Returns the snapshots that merges have added, each with the life of its [`Donor`].
-    pub(crate) fn merged_snapshots(&self) -> impl Iterator<Item = (i64, u64)> {
+    #[doc(hidden)]
+    pub fn merged_snapshots(&self) -> impl Iterator<Item = (i64, u64)> {
         let marked = self.snapshots.iter().filter(|one| one.json.contains(LIFE));
         marked.filter_map(|one| Some((one.id, one.facts().ok()?.summary.get(LIFE)?.parse().ok()?)))
     }

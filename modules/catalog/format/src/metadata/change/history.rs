@@ -1,10 +1,10 @@
 //! Updates of snapshots and references, and the log of current snapshots.
 
 use super::{Change, Result, ensure};
-use crate::iceberg::format::metadata::commit::outdated;
-use crate::iceberg::format::metadata::error::Error;
-use crate::iceberg::format::metadata::json::{Object, find_number};
-use crate::iceberg::format::metadata::snapshot::{
+use crate::metadata::commit::outdated;
+use crate::metadata::error::Error;
+use crate::metadata::json::{Object, find_number};
+use crate::metadata::snapshot::{
     MAIN, NUMBER_MAX, NewSnapshot, Snapshot, SnapshotFacts, SnapshotRef,
 };
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::{Additions, Change, Json, Numbered, Result, ensure};
-use crate::iceberg::format::metadata::commit::outdated;
-use crate::iceberg::format::metadata::error::invalid;
-use crate::iceberg::format::metadata::json::Object;
-use crate::iceberg::format::metadata::order::SortOrder;
-use crate::iceberg::format::metadata::partition::PartitionSpec;
-use crate::iceberg::format::metadata::schema::{Index, Schema};
+use crate::metadata::commit::outdated;
+use crate::metadata::error::invalid;
+use crate::metadata::json::Object;
+use crate::metadata::order::SortOrder;
+use crate::metadata::partition::PartitionSpec;
+use crate::metadata::schema::{Index, Schema};
 
 /// Returns the id of the object that an update selects. `place` is for example "current schema" and
 /// `kind` "schema".

@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 
 use super::{Change, Result};
-use crate::iceberg::format::metadata::commit::outdated;
-use crate::iceberg::format::metadata::json::{Object, find_number};
-use crate::iceberg::format::metadata::snapshot::{MAIN, SnapshotFacts};
+use crate::metadata::commit::outdated;
+use crate::metadata::json::{Object, find_number};
+use crate::metadata::snapshot::{MAIN, SnapshotFacts};
 
 /// The property with the age at which expiry removes branches and tags without one of their own.
 const REF_AGE: &str = "history.expire.max-ref-age-ms";

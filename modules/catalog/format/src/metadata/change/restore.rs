@@ -7,13 +7,13 @@
 use std::collections::BTreeSet;
 
 use super::{Change, Json, Numbered, Requirement, Result, Table, ensure};
-use crate::iceberg::format::metadata::additions::LAST_ADDED;
-use crate::iceberg::format::metadata::holds::is_reserved;
-use crate::iceberg::format::metadata::mapping::MAPPING;
-use crate::iceberg::format::metadata::properties::restored;
-use crate::iceberg::format::metadata::schema::Schema;
-use crate::iceberg::format::metadata::snapshot::MAIN;
-use crate::iceberg::format::metadata::{Need, PartitionSpec};
+use crate::metadata::additions::LAST_ADDED;
+use crate::metadata::holds::is_reserved;
+use crate::metadata::mapping::MAPPING;
+use crate::metadata::properties::restored;
+use crate::metadata::schema::Schema;
+use crate::metadata::snapshot::MAIN;
+use crate::metadata::{Need, PartitionSpec};
 use crate::shared::model::Kind;
 
 pub(super) mod later;

@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 
 use super::{Change, Numbered, Requirement, Result, Table};
-use crate::iceberg::format::metadata::commit::outdated;
-use crate::iceberg::format::metadata::schema::{Index, Schema};
-use crate::iceberg::format::metadata::table::find;
-use crate::iceberg::format::metadata::{PartitionField, PartitionSpec, Transform, Type};
+use crate::metadata::commit::outdated;
+use crate::metadata::schema::{Index, Schema};
+use crate::metadata::table::find;
+use crate::metadata::{PartitionField, PartitionSpec, Transform, Type};
 
 /// The numbers of a table before a commit.
 pub(super) struct Base {

@@ -6,8 +6,8 @@ use std::ops::Range;
 use crc32fast::Hasher;
 
 use super::{Fields, List, Outline, RECENT_RUN_MAX, RECENT_SNAPSHOTS, Run, digest_of};
-use crate::iceberg::format::metadata::table::Items;
-use crate::iceberg::format::metadata::{Result, Table};
+use crate::metadata::table::Items;
+use crate::metadata::{Result, Table};
 
 /// The number of branches and tags whose snapshots stay hot. Each can divide a run.
 const HEADS_MAX: usize = 128;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use quorate_guest::codec;
 
-use crate::iceberg::format::metadata::schema::Index;
-use crate::iceberg::format::metadata::{Result, Schema, Table};
+use crate::metadata::schema::Index;
+use crate::metadata::{Result, Schema, Table};
 use crate::shared::digest::digest;
 
 /// The number of former names that an outline keeps.

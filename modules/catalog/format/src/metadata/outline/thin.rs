@@ -6,10 +6,10 @@ use crc32fast::Hasher;
 use serde_core::de::IgnoredAny;
 
 use super::{List, Outline, RECENT_RUN_MAX, RECENT_SNAPSHOTS, Run, mark};
-use crate::iceberg::format::metadata::commit::Update;
-use crate::iceberg::format::metadata::json::find_number;
-use crate::iceberg::format::metadata::snapshot::MAIN;
-use crate::iceberg::format::metadata::{Commit, Result, Table};
+use crate::metadata::commit::Update;
+use crate::metadata::json::find_number;
+use crate::metadata::snapshot::MAIN;
+use crate::metadata::{Commit, Result, Table};
 
 /// The number of snapshots that a commit to a thin table can add, describe and remove. Each is
 /// sought in the cold ranges.

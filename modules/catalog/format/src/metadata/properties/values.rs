@@ -1,9 +1,9 @@
 //! The values of standard properties. Engines fail on a value that they cannot parse.
 
 use super::{CODEC, FORMAT_VERSION, PATHS, is_setting};
-use crate::iceberg::format::metadata::error::{Result, ensure};
-use crate::iceberg::format::metadata::summary::TEXT_MAX;
-use crate::iceberg::format::metadata::table::FORMAT_VERSION_MAX;
+use crate::metadata::error::{Result, ensure};
+use crate::metadata::summary::TEXT_MAX;
+use crate::metadata::table::FORMAT_VERSION_MAX;
 
 /// The values that a property can have.
 enum Values {
@@ -137,8 +137,8 @@ pub fn check_value(name: &str, value: &str) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::iceberg::format::metadata::mapping::MAPPING;
-    use crate::iceberg::format::metadata::properties::{ENCRYPTION, GC};
+    use crate::metadata::mapping::MAPPING;
+    use crate::metadata::properties::{ENCRYPTION, GC};
 
     #[test]
     fn a_catalog_can_give_each_standard_property_to_its_tables() {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::Structure;
-use crate::iceberg::format::metadata::partition::FIRST_FIELD_ID;
-use crate::iceberg::format::metadata::schema::Index;
-use crate::iceberg::format::metadata::{Field, Part, PartitionSpec, Schema, SortOrder, Type};
+use crate::metadata::partition::FIRST_FIELD_ID;
+use crate::metadata::schema::Index;
+use crate::metadata::{Field, Part, PartitionSpec, Schema, SortOrder, Type};
 
 /// The ids that fields get in the place of their own.
 #[derive(Default)]
@@ -18,7 +18,8 @@ struct Ids {
 impl Structure {
     /// Returns this structure and a `new` one in such a form that equal parts have equal texts.
     /// With `by_name`, each new field gets the id of the field with its path, or else a free one.
-    pub(crate) fn paired(&self, new: &Self, by_name: bool) -> Option<[(Self, Schema); 2]> {
+    #[doc(hidden)]
+    pub fn paired(&self, new: &Self, by_name: bool) -> Option<[(Self, Schema); 2]> {
         let parse = |of: &Self| Schema::parse(of.schema.as_deref()?).ok();
         let (before, mut after, mut ids) = (parse(self)?, parse(new)?, Ids::default());
         if by_name {

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Numbered, Result, Table};
-use crate::iceberg::format::metadata::error::{Error, ensure};
-use crate::iceberg::format::metadata::json::Object;
-use crate::iceberg::format::metadata::order::SortOrder;
-use crate::iceberg::format::metadata::partition::PartitionSpec;
-use crate::iceberg::format::metadata::schema::Index;
-use crate::iceberg::format::metadata::shapes;
-use crate::iceberg::format::metadata::snapshot::{MAIN, NUMBER_MAX, SnapshotFacts, SnapshotRef};
+use crate::metadata::error::{Error, ensure};
+use crate::metadata::json::Object;
+use crate::metadata::order::SortOrder;
+use crate::metadata::partition::PartitionSpec;
+use crate::metadata::schema::Index;
+use crate::metadata::shapes;
+use crate::metadata::snapshot::{MAIN, NUMBER_MAX, SnapshotFacts, SnapshotRef};
 
 /// Returns the object with this number. `what` names its kind in the error.
 pub(in super::super) fn find<'t>(

@@ -5,10 +5,10 @@ use std::borrow::Cow;
 use serde_json::value::RawValue;
 
 use super::{BTreeMap, Json, Numbered, Result, Snapshot, SnapshotRef, Table};
-use crate::iceberg::format::metadata::error::{Error, ensure, invalid};
-use crate::iceberg::format::metadata::json::{Object, find_number, find_numbers, text_of};
-use crate::iceberg::format::metadata::partition::{FIRST_FIELD_ID, PartitionSpec};
-use crate::iceberg::format::metadata::snapshot::MAIN;
+use crate::metadata::error::{Error, ensure, invalid};
+use crate::metadata::json::{Object, find_number, find_numbers, text_of};
+use crate::metadata::partition::{FIRST_FIELD_ID, PartitionSpec};
+use crate::metadata::snapshot::MAIN;
 
 /// The highest format version that this program knows.
 pub(in super::super) const FORMAT_VERSION_MAX: u8 = 3;

@@ -4,8 +4,8 @@ use serde_json::value::RawValue;
 
 use super::read::KNOWN;
 use super::{MAIN, Numbered, Object, Result, Snapshot, Table};
-use crate::iceberg::format::metadata::json::{Output, text_of};
-use crate::iceberg::format::metadata::partition::PartitionSpec;
+use crate::metadata::json::{Output, text_of};
+use crate::metadata::partition::PartitionSpec;
 
 impl Table<'_> {
     /// Completes the snapshots. Returns whether the document from which the table was read has all

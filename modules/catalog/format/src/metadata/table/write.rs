@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use super::{Result, Table, check};
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::metadata::outline::List;
-use crate::iceberg::format::metadata::partition::PartitionSpec;
+use crate::metadata::json::Output;
+use crate::metadata::outline::List;
+use crate::metadata::partition::PartitionSpec;
 
 /// Room for the fields of a document beside those that are copied, in bytes.
 const FIELDS_BYTES: usize = 2048;

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 
 use super::*;
-use crate::iceberg::format::metadata::plain;
+use crate::metadata::plain;
 
 /// A document of version 1, from before there were lists of schemas and specs.
 const OLD: &str = r#"{"format-version": 1, "location": "s3://lake/old/", "last-updated-ms": 1600000000000,

@@ -9,7 +9,7 @@ use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
 use serde_json::{Value, json};
 
 use super::{Commit, NOW, Table, json, orders};
-use crate::iceberg::format::metadata::{Expiry, FOREVER, Policy};
+use crate::metadata::{Expiry, FOREVER, Policy};
 
 const POLICY: Policy = Policy { age_ms: 10, keep: 1, ref_age_ms: FOREVER, pause_ms: 100 };
 

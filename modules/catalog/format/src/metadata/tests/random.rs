@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::iceberg::format::metadata::Summary;
+use crate::metadata::Summary;
 
 /// Updates with small numbers, so that they often refer to something that exists.
 fn update() -> impl Strategy<Value = String> {

@@ -3,7 +3,7 @@
 use quorate_guest::Codec;
 
 use super::*;
-use crate::iceberg::format::metadata::{Column, Extent, PropertyChange, SnapshotSummary, Summary};
+use crate::metadata::{Column, Extent, PropertyChange, SnapshotSummary, Summary};
 
 fn summary(old: Option<&[u8]>, new: &[u8]) -> Summary {
     let old = old.map(|old| Table::parse(old).unwrap());

@@ -1,7 +1,7 @@
 //! Views: creation, replacement and the limits of their history.
 
 use super::*;
-use crate::iceberg::format::metadata::{NewView, Summary, View};
+use crate::metadata::{NewView, Summary, View};
 
 const VIEW: &str = r#"{"name": "recent", "properties": {"comment": "c"},
     "schema": {"type": "struct", "schema-id": 5, "fields": [

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::{
     FORMAT_VERSION, Json, Numbered, Object, Result, Schema, View, ViewVersion, ensure, find,
 };
-use crate::iceberg::format::metadata::additions::{Additions, LAST_ADDED};
-use crate::iceberg::format::metadata::commit::Update;
-use crate::iceberg::format::metadata::error::{Error, invalid};
-use crate::iceberg::format::metadata::properties::{check_codec, restored};
-use crate::iceberg::format::metadata::table::{FORMAT_VERSION_MAX, without_slash};
-use crate::iceberg::format::metadata::{Need, Restored};
+use crate::metadata::additions::{Additions, LAST_ADDED};
+use crate::metadata::commit::Update;
+use crate::metadata::error::{Error, invalid};
+use crate::metadata::properties::{check_codec, restored};
+use crate::metadata::table::{FORMAT_VERSION_MAX, without_slash};
+use crate::metadata::{Need, Restored};
 
 /// The property with the number of versions that a view keeps, and its default.
 const HISTORY: (&str, usize) = ("version.history.num-entries", 10);

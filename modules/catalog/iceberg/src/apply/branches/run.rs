@@ -5,20 +5,20 @@
 
 use quorate_guest::{Context, Reply, WriteStore};
 
-use crate::iceberg::apply::{Change, creators, run_in};
-use crate::iceberg::format::metadata::properties::{GC, METADATA_PATH, PATHS, may_delete_files};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches::{self, BRANCHES, Branch, Branched, layer};
-use crate::iceberg::state::command::{Action, Command};
-use crate::iceberg::state::delegation::Ways;
-use crate::iceberg::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
-use crate::iceberg::state::maintenance::settings::is_registered;
-use crate::iceberg::state::model::{Kind, Properties, Warehouse};
-use crate::iceberg::state::moments::undo::is_recorded;
-use crate::iceberg::state::owners::databases;
-use crate::iceberg::state::publication;
-use crate::iceberg::state::removal::content::{self, STEP_OBJECTS};
+use crate::apply::{Change, creators, run_in};
+use crate::format::metadata::properties::{GC, METADATA_PATH, PATHS, may_delete_files};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::draft::{Draft, Writes};
+use crate::state::branches::{self, BRANCHES, Branch, Branched, layer};
+use crate::state::command::{Action, Command};
+use crate::state::delegation::Ways;
+use crate::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
+use crate::state::maintenance::settings::is_registered;
+use crate::state::model::{Kind, Properties, Warehouse};
+use crate::state::moments::undo::is_recorded;
+use crate::state::owners::databases;
+use crate::state::publication;
+use crate::state::removal::content::{self, STEP_OBJECTS};
 
 /// The number of steps in which one command drops the content of a database.
 const DROP_STEPS_MAX: usize = 4;
@@ -102,12 +102,12 @@ pub fn check_properties(kind: Kind, properties: &Properties) -> Result<(), Refus
 
 impl Change<'_> {
     /// Returns whether the command runs on a branch of this warehouse.
-    pub(in crate::iceberg::apply) fn is_on_branch(&self, warehouse: &Warehouse) -> bool {
+    pub(in crate::apply) fn is_on_branch(&self, warehouse: &Warehouse) -> bool {
         branches::of(self.store, warehouse).is_some()
     }
 
     /// Lets a database of the lake own the folder that the database shows on a branch.
-    pub(in crate::iceberg::apply) fn inherit_database(&mut self, warehouse: &Warehouse, id: u64) {
+    pub(in crate::apply) fn inherit_database(&mut self, warehouse: &Warehouse, id: u64) {
         if self.is_on_branch(warehouse)
             && !OWNERS.contains(self.store, &id)
             && let Some(namespace) = NAMESPACES.get(self.store, &id)
@@ -118,7 +118,7 @@ impl Change<'_> {
     }
 
     /// Drops the rest of a dropped database at once, because a branch has no jobs.
-    pub(in crate::iceberg::apply) fn drop_content(&mut self) -> Result<(), Refusal> {
+    pub(in crate::apply) fn drop_content(&mut self) -> Result<(), Refusal> {
         (1..DROP_STEPS_MAX).for_each(|_| content::remove(self.store, self.stamp, None));
         if DROPPED_PLACES.iter(self.store).next().is_none() {
             return Ok(());

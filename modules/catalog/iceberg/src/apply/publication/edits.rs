@@ -1,13 +1,13 @@
 //! Runs changes that take effect together, as the commands that a client would send one by one.
 
-use crate::iceberg::apply::Change;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::command::{Action, Target};
-use crate::iceberg::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
-use crate::iceberg::state::model::Place;
-use crate::iceberg::state::publication::{Edit, PortableChange};
-use crate::iceberg::state::removal::content;
-use crate::iceberg::state::webhooks::{next_change, parts};
+use crate::apply::Change;
+use crate::format::refusal::Refusal;
+use crate::state::command::{Action, Target};
+use crate::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
+use crate::state::model::Place;
+use crate::state::publication::{Edit, PortableChange};
+use crate::state::removal::content;
+use crate::state::webhooks::{next_change, parts};
 
 /// The occasion on which edits run.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum Mode {
 
 impl Change<'_> {
     /// Runs edits in a warehouse. The caller knows that nothing else has changed their objects.
-    pub(in crate::iceberg::apply) fn edit(
+    pub(in crate::apply) fn edit(
         &mut self,
         warehouse: u64,
         edits: Vec<Edit>,

@@ -6,32 +6,33 @@
 use quorate_guest::{Context, ReadStore, WriteStore};
 
 use super::given_up;
-use crate::iceberg::apply::Change;
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::format::metadata::Origin;
-use crate::iceberg::format::names::is_possible;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::branches;
-use crate::iceberg::state::command::{Action, Named, Swap, Target};
-use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys::{
+use crate::apply::Change;
+use crate::format::folders::is_in;
+use crate::format::metadata::Origin;
+use crate::format::names::is_possible;
+use crate::format::refusal::Refusal;
+use crate::shared::grants::{ALL, Securable};
+use crate::state::access_of;
+use crate::state::branches;
+use crate::state::command::{Action, Named, Swap, Target};
+use crate::state::holds::Observed;
+use crate::state::keys::{
     self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, OWNERS, WAREHOUSES,
 };
-use crate::iceberg::state::maintenance::model::Step;
-use crate::iceberg::state::merge::MERGES;
-use crate::iceberg::state::model::{Namespace, Properties};
-use crate::iceberg::state::owners::databases::{self, LOCATION};
-use crate::iceberg::state::owners::{self, Holder, Part};
-use crate::iceberg::state::publication::Lock;
-use crate::iceberg::state::publication::layer::{self, Layered};
-use crate::iceberg::state::publication::lease::Lease;
-use crate::iceberg::state::restore::model::RESTORES;
-use crate::iceberg::state::rules::bindings::{BINDINGS, Edit};
-use crate::shared::grants::{ALL, Access, Securable};
+use crate::state::maintenance::model::Step;
+use crate::state::merge::MERGES;
+use crate::state::model::{Namespace, Properties};
+use crate::state::owners::databases::{self, LOCATION};
+use crate::state::owners::{self, Holder, Part};
+use crate::state::publication::Lock;
+use crate::state::publication::layer::{self, Layered};
+use crate::state::publication::lease::Lease;
+use crate::state::restore::model::RESTORES;
+use crate::state::rules::bindings::{BINDINGS, Edit};
 
 impl Change<'_> {
     /// Fails with the advice to wait if a lock stops a command.
-    pub(in crate::iceberg::apply) fn pass_gate(&mut self, action: &Action) -> Result<(), Refusal> {
+    pub(in crate::apply) fn pass_gate(&mut self, action: &Action) -> Result<(), Refusal> {
         // A command on a branch changes nothing that a publication reads.
         self.pass_locks(|lock, store| {
             branches::current(store).is_none() && Gate { store, lock }.stops(action)
@@ -39,10 +40,7 @@ impl Change<'_> {
     }
 
     /// Fails with the advice to wait if a warehouse has a lock.
-    pub(in crate::iceberg::apply) fn pass_lock_of(
-        &mut self,
-        warehouse: u64,
-    ) -> Result<(), Refusal> {
+    pub(in crate::apply) fn pass_lock_of(&mut self, warehouse: u64) -> Result<(), Refusal> {
         self.pass_locks(|lock, _| lock.warehouse == warehouse)
     }
 }
@@ -60,7 +58,7 @@ pub fn granted(
 ) -> Result<(), Refusal> {
     for lock in Lock::all(store).iter().filter(|lock| [lock.warehouse, ALL].contains(&on.catalog)) {
         let owner = Context { caller: lock.publication(store).caller(), ..context.clone() };
-        let access = Access::new(&owner, store);
+        let access = access_of(&owner, store);
         if !access.is_full() && access.grantees().any(|one| Some(one) == loser) {
             let why = given_up("its user has lost a privilege");
             Change::new(context, store, &Observed::default()).give_up(lock, why)?;

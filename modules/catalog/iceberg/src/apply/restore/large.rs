@@ -3,21 +3,21 @@
 use quorate_guest::{Codec, Context, WriteStore};
 use quorate_sql::ObjectPrivilege;
 
-use crate::iceberg::apply::publication::given_up;
-use crate::iceberg::apply::{Change, Event};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys;
-use crate::iceberg::state::merge::{MERGES, noun};
-use crate::iceberg::state::moments::Past;
-use crate::iceberg::state::publication::lease::{Covers, LEASE_US, LEASES, Lease, Sequel};
-use crate::iceberg::state::publication::{Lock, PUBLICATIONS, Publication};
-use crate::iceberg::state::restore::ending::Ending;
-use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, own};
-use crate::iceberg::state::restore::model::{RESTORES, Restore};
-use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
-use crate::iceberg::state::restore::{running, unknown};
+use crate::apply::publication::given_up;
+use crate::apply::{Change, Event};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Securable};
+use crate::state::holds::Observed;
+use crate::state::keys;
+use crate::state::merge::{MERGES, noun};
+use crate::state::moments::Past;
+use crate::state::publication::lease::{Covers, LEASE_US, LEASES, Lease, Sequel};
+use crate::state::publication::{Lock, PUBLICATIONS, Publication};
+use crate::state::restore::ending::Ending;
+use crate::state::restore::large::{Large, LargeStep, Stage, own};
+use crate::state::restore::model::{RESTORES, Restore};
+use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::{running, unknown};
 
 /// Runs a command.
 ///
@@ -54,7 +54,7 @@ fn gone_on() -> Refusal {
 
 impl Change<'_> {
     /// Begins a restore, or the merge of the life of a branch.
-    pub(in crate::iceberg::apply) fn begin_large(
+    pub(in crate::apply) fn begin_large(
         &mut self,
         number: u64,
         first: Option<Restore>,

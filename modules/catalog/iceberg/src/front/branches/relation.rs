@@ -7,8 +7,7 @@ use quorate_guest::{
 };
 
 use super::statements::NEVER;
-use crate::iceberg::front::search::Search;
-use crate::iceberg::state::branches::{self, BRANCHES, Branch};
+use crate::front::search::Search;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::duration;
@@ -16,6 +15,7 @@ use crate::shared::grants::{Access, Securable};
 use crate::shared::sql::answer::{Answer, Columns};
 use crate::shared::sql::filter::{self, Wanted, narrowed};
 use crate::shared::sql::page::Row;
+use crate::state::branches::{self, BRANCHES, Branch};
 
 /// The name of the relation.
 pub const NAME: &str = "branches";

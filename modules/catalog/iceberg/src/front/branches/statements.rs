@@ -3,17 +3,17 @@
 use quorate_guest::{Evaluation, Failure, Tokens, errors};
 
 use super::relation;
-use crate::iceberg::apply::branches::apply;
-use crate::iceberg::front::sql::Lake;
-use crate::iceberg::state::branches::command::BranchCommand;
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::{branches, moments};
+use crate::apply::branches::apply;
+use crate::front::sql::Lake;
 use crate::shared::draft::Draft;
 use crate::shared::duration;
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal::{invalid, noted_if};
 use crate::shared::sql::Scope;
+use crate::state::branches::command::BranchCommand;
+use crate::state::model::Warehouse;
+use crate::state::{branches, moments};
 
 /// The forms, for the description of the module.
 pub const FORMS: [&str; 3] = ["CREATE BRANCH ..", "ALTER BRANCH ..", "DROP BRANCH .."];

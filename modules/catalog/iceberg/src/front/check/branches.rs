@@ -3,14 +3,14 @@
 use quorate_guest::{Codec, Table};
 
 use super::Check;
-use crate::iceberg::state::branches::layer::LAYERS;
-use crate::iceberg::state::branches::{BY_ID, Branch};
-use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES, name_key, namespace_key};
-use crate::iceberg::state::model::{Commit, Definition, Entry, Namespace, Object, Warehouse};
-use crate::iceberg::state::moments::{TAGS, Tag};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::OnBranch;
 use crate::shared::keys::{Tail, tag};
+use crate::state::branches::layer::LAYERS;
+use crate::state::branches::{BY_ID, Branch};
+use crate::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES, name_key, namespace_key};
+use crate::state::model::{Commit, Definition, Entry, Namespace, Object, Warehouse};
+use crate::state::moments::{TAGS, Tag};
 
 /// The branches without their index, for look-ups that do not panic on damaged data.
 const BRANCHES: Table<(u64, String), Branch> = Table::new(tag::LAKE_BRANCHES);

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use super::Check;
-use crate::iceberg::state::holds::ledger::Ledger;
-use crate::iceberg::state::holds::lives::{self, Ended, Saved};
-use crate::iceberg::state::holds::retired::Retired;
-use crate::iceberg::state::holds::sharing::Sharing;
-use crate::iceberg::state::holds::{BackupHold, WarehouseHolds};
-use crate::iceberg::state::keys::{OWNERS, SNAPSHOTS, WAREHOUSES};
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::moments::TAG_ORDER;
-use crate::iceberg::state::owners::Owner;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
+use crate::state::holds::ledger::Ledger;
+use crate::state::holds::lives::{self, Ended, Saved};
+use crate::state::holds::retired::Retired;
+use crate::state::holds::sharing::Sharing;
+use crate::state::holds::{BackupHold, WarehouseHolds};
+use crate::state::keys::{OWNERS, SNAPSHOTS, WAREHOUSES};
+use crate::state::model::Warehouse;
+use crate::state::moments::TAG_ORDER;
+use crate::state::owners::Owner;
 
 impl Check<'_> {
     /// Checks that a row decodes, and that its warehouse, owner or snapshot exists.

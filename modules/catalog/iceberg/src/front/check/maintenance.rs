@@ -3,16 +3,16 @@
 use quorate_guest::Table;
 
 use super::Check;
-use crate::iceberg::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
-use crate::iceberg::state::maintenance::model::{
-    CONTROL, Control, ORDERS, PLANS, Plan, QUEUE, Slot, State, Switch, TALLIES, Tally, Task, Work,
-};
-use crate::iceberg::state::maintenance::offers::Offer;
-use crate::iceberg::state::maintenance::reach::{Attempt, FRONTIER, REACH, Rounds, UNCONFINED};
-use crate::iceberg::state::model::{Object, Warehouse};
-use crate::iceberg::state::owners::Owner;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
+use crate::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
+use crate::state::maintenance::model::{
+    CONTROL, Control, ORDERS, PLANS, Plan, QUEUE, Slot, State, Switch, TALLIES, Tally, Task, Work,
+};
+use crate::state::maintenance::offers::Offer;
+use crate::state::maintenance::reach::{Attempt, FRONTIER, REACH, Rounds, UNCONFINED};
+use crate::state::model::{Object, Warehouse};
+use crate::state::owners::Owner;
 
 /// The tasks without their index, for look-ups that do not panic on damaged data.
 const TASKS: Table<u64, Task> = Table::new(tag::TASKS);

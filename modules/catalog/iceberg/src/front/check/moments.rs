@@ -1,16 +1,14 @@
 //! Checks the rows of moments against each other.
 
 use super::Check;
-use crate::iceberg::format::metadata::{Heads, Refs, Values};
-use crate::iceberg::state::holds::lives::{self, SAVED, Saved};
-use crate::iceberg::state::holds::{BACKUP_MOMENT, BACKUPS, BackupHold};
-use crate::iceberg::state::keys::OBJECTS;
-use crate::iceberg::state::model::{Definition, Entry, Namespace, Object};
-use crate::iceberg::state::moments::{
-    Held, JOURNALS, Journal, TAG_ORDER, TAGS, Tag, UNDO, Undo, undo,
-};
+use crate::format::metadata::{Heads, Refs, Values};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::{Tail, tag};
+use crate::state::holds::lives::{self, SAVED, Saved};
+use crate::state::holds::{BACKUP_MOMENT, BACKUPS, BackupHold};
+use crate::state::keys::OBJECTS;
+use crate::state::model::{Definition, Entry, Namespace, Object};
+use crate::state::moments::{Held, JOURNALS, Journal, TAG_ORDER, TAGS, Tag, UNDO, Undo, undo};
 
 impl Check<'_> {
     /// Checks a row about moments. `stored` is its key with the tag.

@@ -1,14 +1,14 @@
 //! Checks the index of folders against the owners, and the owners against their records.
 
 use super::Check;
-use crate::iceberg::state::keys::{
-    DROPPED, FOLDER_OWNERS, Levels, MIGRATION, NAMESPACES, OBJECTS, OWNERS, STAGED, WAREHOUSES,
-};
-use crate::iceberg::state::model::{Dropped, Namespace, Object, Warehouse};
-use crate::iceberg::state::owners::migration::Progress;
-use crate::iceberg::state::owners::{self, Folder, Holder, Owner, Role};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::{Tail, tag};
+use crate::state::keys::{
+    DROPPED, FOLDER_OWNERS, Levels, MIGRATION, NAMESPACES, OBJECTS, OWNERS, STAGED, WAREHOUSES,
+};
+use crate::state::model::{Dropped, Namespace, Object, Warehouse};
+use crate::state::owners::migration::Progress;
+use crate::state::owners::{self, Folder, Holder, Owner, Role};
 
 impl Check<'_> {
     /// Checks a row about folders. `key` is without its tag.

@@ -1,15 +1,15 @@
 //! Checks the rows of publications against each other.
 
 use super::Check;
-use crate::iceberg::state::keys::OBJECTS;
-use crate::iceberg::state::merge::Merge;
-use crate::iceberg::state::moments::{TAGS, Tag};
-use crate::iceberg::state::publication::layer::{LAYERS, is_layered};
-use crate::iceberg::state::publication::lease::Lease;
-use crate::iceberg::state::publication::{BATCHES, Batch, LOCKS, Lock, PUBLICATIONS, Publication};
-use crate::iceberg::state::restore::large::Large;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::{Tail, tag};
+use crate::state::keys::OBJECTS;
+use crate::state::merge::Merge;
+use crate::state::moments::{TAGS, Tag};
+use crate::state::publication::layer::{LAYERS, is_layered};
+use crate::state::publication::lease::Lease;
+use crate::state::publication::{BATCHES, Batch, LOCKS, Lock, PUBLICATIONS, Publication};
+use crate::state::restore::large::Large;
 
 impl Check<'_> {
     /// Checks a row about publications. `key` lacks the tag.

@@ -3,15 +3,15 @@
 use quorate_guest::Table;
 
 use super::Check;
-use crate::iceberg::state::keys::{DEFINITIONS, Levels, NAMESPACES, OBJECTS, WAREHOUSES};
-use crate::iceberg::state::model::{Definition, Namespace, Object, Properties, Warehouse};
-use crate::iceberg::state::rules::bindings::{BY_PLACE, BY_RULE, Binding};
-use crate::iceberg::state::rules::counts::Objections;
-use crate::iceberg::state::rules::portrait::Portrait;
-use crate::iceberg::state::rules::provenance::Provenance;
-use crate::iceberg::state::rules::{self, guards};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
+use crate::state::keys::{DEFINITIONS, Levels, NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::state::model::{Definition, Namespace, Object, Properties, Warehouse};
+use crate::state::rules::bindings::{BY_PLACE, BY_RULE, Binding};
+use crate::state::rules::counts::Objections;
+use crate::state::rules::portrait::Portrait;
+use crate::state::rules::provenance::Provenance;
+use crate::state::rules::{self, guards};
 
 /// The bindings without their indexes, for look-ups that do not panic on damaged data.
 const BINDINGS: Table<String, Binding> = Table::new(tag::BINDINGS);

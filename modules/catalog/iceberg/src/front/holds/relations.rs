@@ -8,16 +8,11 @@ use quorate_guest::{
 use quorate_holds::{Columns, Hold as Kept};
 use quorate_sql::ObjectPrivilege;
 
-use crate::iceberg::format::branches::root;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::front::inventory::filtered::{OWNERS_SCHEMA, owners};
-use crate::iceberg::front::maintenance::statements::check_worker;
-use crate::iceberg::front::search::Search;
-use crate::iceberg::state::holds::list::{self, Hold, Holding};
-use crate::iceberg::state::holds::lives::{Ended, Garbage};
-use crate::iceberg::state::holds::sharing::Sharing;
-use crate::iceberg::state::moments::HELD;
-use crate::iceberg::state::owners::migration;
+use crate::format::branches::root;
+use crate::format::names::dotted;
+use crate::front::inventory::filtered::{OWNERS_SCHEMA, owners};
+use crate::front::maintenance::statements::check_worker;
+use crate::front::search::Search;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::{DATABASE, lower_bound};
 use crate::shared::draft::Draft;
@@ -25,6 +20,11 @@ use crate::shared::grants::{Access, Securable};
 use crate::shared::names::Name;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::filter::{self, Wanted, narrowed};
+use crate::state::holds::list::{self, Hold, Holding};
+use crate::state::holds::lives::{Ended, Garbage};
+use crate::state::holds::sharing::Sharing;
+use crate::state::moments::HELD;
+use crate::state::owners::migration;
 
 /// The name of the relation for people.
 pub const FOR_PEOPLE: &str = "holds";
@@ -96,7 +96,8 @@ pub fn scan(
 }
 
 /// Returns one page of the relation for people, for the objects that the constraints name.
-pub(crate) fn filtered(
+#[doc(hidden)] /*V*/
+pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
@@ -126,7 +127,8 @@ pub(crate) fn filtered(
 }
 
 /// Returns one page of the relation for a clean, for the name in the constraints.
-pub(crate) fn named(
+#[doc(hidden)] /*V*/
+pub fn named(
     access: &Access<'_>,
     constraints: &[Constraint],
     cursor: Option<&[u8]>,

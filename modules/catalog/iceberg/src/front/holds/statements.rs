@@ -5,17 +5,17 @@ use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
 use quorate_sql::ObjectName;
 
-use crate::iceberg::apply::holds::{apply, check_backups};
-use crate::iceberg::format::folders;
-use crate::iceberg::front::maintenance::statements::check_worker;
-use crate::iceberg::front::sql::Lake;
-use crate::iceberg::state::holds::sharing::Sharing;
-use crate::iceberg::state::holds::{BACKUPS, Care};
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::maintenance::settings::time_us;
+use crate::apply::holds::{apply, check_backups};
+use crate::format::folders;
+use crate::front::maintenance::statements::check_worker;
+use crate::front::sql::Lake;
 use crate::shared::draft::Draft;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
+use crate::state::holds::sharing::Sharing;
+use crate::state::holds::{BACKUPS, Care};
+use crate::state::keys::WAREHOUSES;
+use crate::state::maintenance::settings::time_us;
 
 /// The forms, for the description of the module.
 pub const FORMS: [&str; 5] = [

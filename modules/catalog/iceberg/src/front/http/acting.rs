@@ -8,12 +8,12 @@ use quorate_guest::roles::actor;
 
 use super::branches::copy_of_base;
 use super::{Call, Evaluated, reply};
-use crate::iceberg::format::metadata::View;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::SHOWN_BYTES_MAX;
-use crate::iceberg::state::answer;
-use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::steering;
+use crate::format::metadata::View;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::SHOWN_BYTES_MAX;
+use crate::state::answer;
+use crate::state::model::{Kind, Object};
+use crate::state::steering;
 
 const OWNER: &str = "trino.run-as-owner";
 

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use quorate_guest::{Evaluation, HttpRequest, Then, turns};
 
 use super::{Call, Evaluated, Key};
-use crate::iceberg::format::metadata::Commit;
-use crate::iceberg::prepare::appends::{Company, Waiting};
-use crate::iceberg::state::appends::Further;
-use crate::iceberg::state::command::Client;
-use crate::iceberg::state::rules::counts::Refused;
+use crate::format::metadata::Commit;
+use crate::prepare::appends::{Company, Waiting};
+use crate::state::appends::Further;
+use crate::state::command::Client;
+use crate::state::rules::counts::Refused;
 
 /// The maximum size of a request that is parsed in each round of an evaluation, in bytes.
 pub(super) const SHORT_BYTES_MAX: usize = 64 << 10;

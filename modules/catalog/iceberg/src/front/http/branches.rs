@@ -5,15 +5,15 @@ use quorate_guest::{Evaluation, HttpAnswer, HttpRequest, Reply};
 use super::copies::MetadataCopy;
 use super::routes::{self, Operation};
 use super::{Call, Evaluated, answered, path};
-use crate::iceberg::format::folders::empty_folders;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::front::branches::confined;
-use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
-use crate::iceberg::state::branches::command::BranchCommand;
-use crate::iceberg::state::branches::{self, Branched};
-use crate::iceberg::state::delegation::Ways;
-use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::{answer, keys};
+use crate::format::folders::empty_folders;
+use crate::format::refusal::{Reason, Refusal};
+use crate::front::branches::confined;
+use crate::prepare::{SHOWN_BYTES_MAX, Scope};
+use crate::state::branches::command::BranchCommand;
+use crate::state::branches::{self, Branched};
+use crate::state::delegation::Ways;
+use crate::state::model::{Kind, Object};
+use crate::state::{answer, keys};
 
 /// Answers a request whose prefix names a branch. Returns `None` for any other.
 pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<BranchCommand>> {

@@ -3,17 +3,17 @@
 use quorate_guest::{HttpAnswer, percent_encode};
 
 use super::{Call, Evaluated, reply, routes};
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
-use crate::iceberg::state::branches::{self, Branched};
-use crate::iceberg::state::keys::{self, WAREHOUSES};
-use crate::iceberg::state::model::{Properties, Warehouse};
-use crate::iceberg::state::moments::shown::Shown;
-use crate::iceberg::state::outcome;
-use crate::iceberg::state::steering::STORAGE;
+use crate::format::folders;
+use crate::format::metadata::json::Output;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
 use crate::shared::grants::Securable;
+use crate::state::branches::{self, Branched};
+use crate::state::keys::{self, WAREHOUSES};
+use crate::state::model::{Properties, Warehouse};
+use crate::state::moments::shown::Shown;
+use crate::state::outcome;
+use crate::state::steering::STORAGE;
 
 /// The number of warehouses that a message names.
 const NAMES_MAX: usize = 20;

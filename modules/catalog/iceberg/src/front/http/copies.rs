@@ -8,11 +8,11 @@ use quorate_guest::parts::{self, Reading};
 use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
 
 use super::{Call, Evaluated, reply};
-use crate::iceberg::format::folders::Spelling;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::SHOWN_BYTES_MAX;
-use crate::iceberg::state::model::Object;
+use crate::format::folders::Spelling;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::SHOWN_BYTES_MAX;
 use crate::shared::digest;
+use crate::state::model::Object;
 
 /// The metadata of an answer, and its file.
 pub(super) struct MetadataCopy {

@@ -6,13 +6,13 @@ use quorate_guest::{KeyScope, S3Request};
 use quorate_sql::ObjectPrivilege;
 
 use super::{Call, Evaluated, reply};
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::format::names::is_possible;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::signing::{self, Touch};
-use crate::iceberg::state::answer;
-use crate::iceberg::state::delegation::{Keys, PROPERTY, SIGNING, Ways, is_wanted};
-use crate::iceberg::state::model::{Kind, Object};
+use crate::format::folders::is_in;
+use crate::format::names::is_possible;
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::signing::{self, Touch};
+use crate::state::answer;
+use crate::state::delegation::{Keys, PROPERTY, SIGNING, Ways, is_wanted};
+use crate::state::model::{Kind, Object};
 
 impl Call<'_> {
     /// Returns the keys that come with a loaded table.

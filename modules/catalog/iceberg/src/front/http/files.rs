@@ -5,11 +5,11 @@ use quorate_sql::ObjectPrivilege;
 
 use super::path::parameter;
 use super::{Call, Evaluated, reply};
-use crate::iceberg::format::folders;
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::model::Kind;
-use crate::iceberg::state::readable;
-use crate::shared::grants::Access;
+use crate::format::folders;
+use crate::state::access_of;
+use crate::state::keys::WAREHOUSES;
+use crate::state::model::Kind;
+use crate::state::readable;
 
 impl Call<'_> {
     /// Answers with two encoded URLs in headers: the file that was checked, and the folder below
@@ -22,7 +22,7 @@ impl Call<'_> {
         let present = self.moment.map_or(scope.store, |shown| shown.past.present);
         let present = self.branch.map_or(present, |branched| branched.past.present);
         let warehouse = WAREHOUSES.get(present, &id).expect("a name leads to a warehouse");
-        let lake = Access::new(scope.context, present);
+        let lake = access_of(scope.context, present);
         match self.branch.map(|branched| (&branched.warehouse, branched.origin(table.id))) {
             None => readable::check(&lake, &warehouse, &table, &file)?,
             Some((own, None)) => readable::check(&scope.access(), own, &table, &file)?,

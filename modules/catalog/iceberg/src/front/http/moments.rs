@@ -5,13 +5,13 @@ use quorate_guest::{Evaluation, HttpAnswer};
 use super::copies::MetadataCopy;
 use super::routes::Operation;
 use super::{Call, Evaluated};
-use crate::iceberg::format::folders::Spelling;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::{SHOWN_BYTES_MAX, Scope};
-use crate::iceberg::state::answer;
-use crate::iceberg::state::delegation::Keys;
-use crate::iceberg::state::model::Object;
-use crate::iceberg::state::moments::shown::{Shown, fence, fence_folder, read_only};
+use crate::format::folders::Spelling;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::{SHOWN_BYTES_MAX, Scope};
+use crate::state::answer;
+use crate::state::delegation::Keys;
+use crate::state::model::Object;
+use crate::state::moments::shown::{Shown, fence, fence_folder, read_only};
 
 impl Call<'_> {
     /// Answers a request whose prefix names a moment. Returns `None` for any other.

@@ -7,16 +7,16 @@ use quorate_sql::ObjectPrivilege::{self, Alter, CreateDatabase, Drop};
 
 use super::pages::Page;
 use super::{Call, Evaluated, reply};
-use crate::iceberg::format::metadata::json::{Object, request};
-use crate::iceberg::format::names::check_levels;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::Place;
-use crate::iceberg::state::answer;
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::keys::{self, NAMESPACE_NAMES};
-use crate::iceberg::state::model::Properties;
-use crate::iceberg::state::owners::databases;
+use crate::format::metadata::json::{Object, request};
+use crate::format::names::check_levels;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::Place;
 use crate::shared::grants::{ALL, Securable};
+use crate::state::answer;
+use crate::state::command::Action;
+use crate::state::keys::{self, NAMESPACE_NAMES};
+use crate::state::model::Properties;
+use crate::state::owners::databases;
 
 impl Call<'_> {
     pub(super) fn list_namespaces(&self) -> Evaluated {

@@ -7,18 +7,18 @@ use super::batch::SHORT_BYTES_MAX;
 use super::pages::Page;
 use super::path::parameter;
 use super::{Call, Evaluated, reply};
-use crate::iceberg::format::metadata::json::{Object as Json, request};
-use crate::iceberg::format::metadata::{Cleanup, Commit, Identifier, NewTable, NewView};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::appends::Company;
-use crate::iceberg::prepare::unchecked::Served;
-use crate::iceberg::prepare::{Place, Prepared};
-use crate::iceberg::state::command::{Action, Command, Named};
-use crate::iceberg::state::delegation::Keys;
-use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::{answer, keys};
+use crate::format::metadata::json::{Object as Json, request};
+use crate::format::metadata::{Cleanup, Commit, Identifier, NewTable, NewView};
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::appends::Company;
+use crate::prepare::unchecked::Served;
+use crate::prepare::{Place, Prepared};
 use crate::shared::grants::Securable;
 use crate::shared::names::Name;
+use crate::state::command::{Action, Command, Named};
+use crate::state::delegation::Keys;
+use crate::state::model::{Kind, Object};
+use crate::state::{answer, keys};
 
 impl Call<'_> {
     pub(super) fn list(&self, kind: Kind) -> Evaluated {

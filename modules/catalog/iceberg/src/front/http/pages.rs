@@ -7,9 +7,9 @@
 use quorate_guest::{HttpAnswer, HttpRequest};
 
 use super::path::parameter;
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::names::is_possible;
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::metadata::json::Output;
+use crate::format::names::is_possible;
+use crate::format::refusal::{Reason, Refusal};
 
 /// The number of names in a page if the client does not say one, and the maximum number.
 const PAGE_NAMES: usize = 1000;

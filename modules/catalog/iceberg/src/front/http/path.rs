@@ -5,8 +5,8 @@
 
 use quorate_guest::{HttpRequest, percent_decode};
 
-pub use crate::iceberg::format::names::{encode_levels, levels};
-use crate::iceberg::format::refusal::{Reason, Refusal};
+pub use crate::format::names::{encode_levels, levels};
+use crate::format::refusal::{Reason, Refusal};
 
 /// Decodes a part of a path. Java's clients write `+` for a blank; others encode a real `+`.
 ///

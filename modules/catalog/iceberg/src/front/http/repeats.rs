@@ -7,12 +7,12 @@ use quorate_guest::{Codec, HttpRequest, clock};
 use serde_json::Value;
 
 use super::batch::SHORT_BYTES_MAX;
-use crate::iceberg::format::random::parse_uuid;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::state::keys::OUTCOMES;
-use crate::iceberg::state::outcome::{LIFETIME_US, Outcome};
+use crate::format::random::parse_uuid;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::Scope;
 use crate::shared::digest::digest;
+use crate::state::keys::OUTCOMES;
+use crate::state::outcome::{LIFETIME_US, Outcome};
 
 /// The key of a request.
 #[derive(Clone, Copy)]

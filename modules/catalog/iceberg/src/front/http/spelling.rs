@@ -8,12 +8,12 @@ use quorate_guest::{HttpRequest, ReadStore};
 
 use super::routes::{self, Operation};
 use super::{Call, path};
-use crate::iceberg::format::names::is_possible;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches;
-use crate::iceberg::state::keys::{self, STAGED};
-use crate::iceberg::state::model::Kind;
-use crate::iceberg::state::moments::shown::Shown;
+use crate::format::names::is_possible;
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::branches;
+use crate::state::keys::{self, STAGED};
+use crate::state::model::Kind;
+use crate::state::moments::shown::Shown;
 
 /// A way to decode a name.
 #[derive(Clone, Copy)]

@@ -3,13 +3,13 @@
 use quorate_guest::{Constraint, Failure, RelationPage};
 
 use super::{FOLDERS, WAREHOUSES_NAME, folder_of_branches, folders_of, tables_of};
-use crate::iceberg::front::maintenance::statements::check_worker;
-use crate::iceberg::front::search::Search;
-use crate::iceberg::state::keys::{OWNERS, STAGED, WAREHOUSES};
-use crate::iceberg::state::moments::HELD;
+use crate::front::maintenance::statements::check_worker;
+use crate::front::search::Search;
 use crate::shared::grants::Access;
 use crate::shared::names::{Name, fold};
 use crate::shared::sql::filter::{self, Wanted, narrowed};
+use crate::state::keys::{OWNERS, STAGED, WAREHOUSES};
+use crate::state::moments::HELD;
 
 /// The positions of the columns with the catalog, the full name and the state.
 const CATALOG_AT: usize = 0;
@@ -24,7 +24,8 @@ pub(super) fn narrows(relation: &str, at: usize) -> bool {
 }
 
 /// Works as [`super::scan`], for the objects that the constraints name.
-pub(crate) fn scan(
+#[doc(hidden)] /*V*/
+pub fn scan(
     access: &Access<'_>,
     name: &str,
     constraints: &[Constraint],

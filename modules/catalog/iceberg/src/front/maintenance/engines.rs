@@ -5,21 +5,21 @@ use quorate_guest::{Evaluation, Failure, Reply, Tokens};
 
 use super::parts::items;
 use super::statements::{NAME_CHARS_MAX, check_worker};
-use crate::iceberg::apply::holds::apply;
-use crate::iceberg::format::metadata::Commit;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::prepare::{self, appends::Company};
-use crate::iceberg::state::command::{Client, Command};
-use crate::iceberg::state::holds::Care;
-use crate::iceberg::state::maintenance::leases;
-use crate::iceberg::state::maintenance::model::{Lease, Work};
-use crate::iceberg::state::maintenance::offers::Offer;
-use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
-use crate::iceberg::state::model::Kind;
+use crate::apply::holds::apply;
+use crate::format::metadata::Commit;
+use crate::format::refusal::Refusal;
+use crate::prepare::{self, appends::Company};
 use crate::shared::draft::Draft;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
+use crate::state::command::{Client, Command};
+use crate::state::holds::Care;
+use crate::state::maintenance::leases;
+use crate::state::maintenance::model::{Lease, Work};
+use crate::state::maintenance::offers::Offer;
+use crate::state::maintenance::settings::{LONGEST_WRITE, Settings};
+use crate::state::model::Kind;
 
 /// The number of catalogs that an offer names.
 const CATALOGS_MAX: usize = 1000;

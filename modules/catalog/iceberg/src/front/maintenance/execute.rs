@@ -6,21 +6,19 @@ use quorate_sql::{Cutoff, ObjectName, ObjectPrivilege, Procedure, TaskStatement}
 use serde_json::json;
 
 use super::relations::{int, sees};
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::front::sql::{Found, Lake};
-use crate::iceberg::prepare::{self, Place};
-use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::maintenance::model::{
-    Lease, Order, Round, State, Step, TASKS, Task, Work,
-};
-use crate::iceberg::state::maintenance::settings::{LONGEST_WRITE, Settings};
-use crate::iceberg::state::maintenance::{SECOND_US, leases, queue};
-use crate::iceberg::state::model::{Kind, Object};
+use crate::format::folders;
+use crate::format::metadata::properties::may_delete_files;
+use crate::front::sql::{Found, Lake};
+use crate::prepare::{self, Place};
 use crate::shared::calendar::{parse_datetime, timestamp_text};
 use crate::shared::refusal::{self, invalid};
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
+use crate::state::command::{Action, Client, Command};
+use crate::state::maintenance::model::{Lease, Order, Round, State, Step, TASKS, Task, Work};
+use crate::state::maintenance::settings::{LONGEST_WRITE, Settings};
+use crate::state::maintenance::{SECOND_US, leases, queue};
+use crate::state::model::{Kind, Object};
 
 /// The size of the arguments of a merge, in bytes.
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;

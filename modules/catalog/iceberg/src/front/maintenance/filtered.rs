@@ -3,16 +3,17 @@
 use quorate_guest::{Constraint, Failure, RelationPage};
 
 use super::{health, relations};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::front::search::Search;
-use crate::iceberg::state::keys::OBJECTS;
-use crate::iceberg::state::maintenance::model::{ENDED, ORDERS, PLANS, Subject, TALLIES, TASKS};
-use crate::iceberg::state::maintenance::queue::{ORDERS_SCHEMA, control};
+use crate::format::names::dotted;
+use crate::front::search::Search;
 use crate::shared::grants::Access;
 use crate::shared::sql::filter::{Wanted, narrowed};
+use crate::state::keys::OBJECTS;
+use crate::state::maintenance::model::{ENDED, ORDERS, PLANS, Subject, TALLIES, TASKS};
+use crate::state::maintenance::queue::{ORDERS_SCHEMA, control};
 
 /// Returns one page of a relation, or `None` if the name is none of these.
-pub(crate) fn scan(
+#[doc(hidden)] /*V*/
+pub fn scan(
     access: &Access<'_>,
     name: &str,
     constraints: &[Constraint],

@@ -3,19 +3,19 @@
 use quorate_guest::{ReadStore, RelationPage, Value};
 
 use super::relations::{PAGE_ROWS, int};
-use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::prepare::appends::is_merging;
-use crate::iceberg::state::appends::COUNTS;
-use crate::iceberg::state::history;
-use crate::iceberg::state::history::rows::Totals;
-use crate::iceberg::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
-use crate::iceberg::state::maintenance::model::{PLANS, State, TASKS, Task, Work};
-use crate::iceberg::state::maintenance::queue::{FAILING, control};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::maintenance::{due, offers};
-use crate::iceberg::state::model::{Kind, Object};
+use crate::format::metadata::properties::may_delete_files;
+use crate::format::names::dotted;
+use crate::prepare::appends::is_merging;
 use crate::shared::grants::Access;
+use crate::state::appends::COUNTS;
+use crate::state::history;
+use crate::state::history::rows::Totals;
+use crate::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
+use crate::state::maintenance::model::{PLANS, State, TASKS, Task, Work};
+use crate::state::maintenance::queue::{FAILING, control};
+use crate::state::maintenance::settings::Settings;
+use crate::state::maintenance::{due, offers};
+use crate::state::model::{Kind, Object};
 
 /// The number of snapshots, and the size of the metadata in bytes, from which commits are slow.
 const SNAPSHOTS_MANY: u64 = 1000;

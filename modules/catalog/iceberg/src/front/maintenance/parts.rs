@@ -8,21 +8,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_guest::{Evaluation, Failure, ReadStore, Reply, StatementKind, Tokens, Value};
 
 use super::statements::check_worker;
-use crate::iceberg::apply::holds::apply;
-use crate::iceberg::front::holds::relations::for_clean;
-use crate::iceberg::front::inventory;
-use crate::iceberg::state::holds::{Care, list};
-use crate::iceberg::state::keys::{OWNERS, WAREHOUSES};
-use crate::iceberg::state::maintenance::model::{Lease, Task};
-use crate::iceberg::state::maintenance::reach::{self, IDS_MAX, LITTERED, Note, PARTS, ROUNDS};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::maintenance::{SECOND_US, leases, namesakes};
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::owners::{self, OVERLAPS_MAX, migration};
+use crate::apply::holds::apply;
+use crate::front::holds::relations::for_clean;
+use crate::front::inventory;
 use crate::shared::draft::Draft;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
+use crate::state::holds::{Care, list};
+use crate::state::keys::{OWNERS, WAREHOUSES};
+use crate::state::maintenance::model::{Lease, Task};
+use crate::state::maintenance::reach::{self, IDS_MAX, LITTERED, Note, PARTS, ROUNDS};
+use crate::state::maintenance::settings::Settings;
+use crate::state::maintenance::{SECOND_US, leases, namesakes};
+use crate::state::model::Warehouse;
+use crate::state::owners::{self, OVERLAPS_MAX, migration};
 
 const COLUMNS: [&str; 9] =
     ["Part", "Name", "Type", "State", "Location", "Detail", "Id", "Catalog", "Sharing"];

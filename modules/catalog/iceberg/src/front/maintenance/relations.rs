@@ -11,24 +11,22 @@ use quorate_sql::ObjectPrivilege;
 
 use super::health;
 use super::statements::check_worker;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::holds::UNREGISTERED;
-use crate::iceberg::state::keys::{
-    DEFINITIONS, DROPPED, Levels, OBJECTS, WAREHOUSES, live_namespace,
-};
-use crate::iceberg::state::maintenance::model::{
-    NEVER, QUEUE, SWITCHES, State, TALLIES, TASKS, Tally, Task, Work,
-};
-use crate::iceberg::state::maintenance::queue::{self, control};
-use crate::iceberg::state::maintenance::settings::{self, Settings};
-use crate::iceberg::state::model::{Kind, Warehouse};
-use crate::iceberg::state::owners::{Folder, Holder, Owner};
+use crate::format::names::dotted;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::tag;
 use crate::shared::sql::filter;
 use crate::shared::sql::page::Row;
+use crate::state::holds::UNREGISTERED;
+use crate::state::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, WAREHOUSES, live_namespace};
+use crate::state::maintenance::model::{
+    NEVER, QUEUE, SWITCHES, State, TALLIES, TASKS, Tally, Task, Work,
+};
+use crate::state::maintenance::queue::{self, control};
+use crate::state::maintenance::settings::{self, Settings};
+use crate::state::model::{Kind, Warehouse};
+use crate::state::owners::{Folder, Holder, Owner};
 
 /// The names of the relations with the counts of tasks, and with the health of tables.
 pub(super) const COUNTS: &str = "maintenance_counts";

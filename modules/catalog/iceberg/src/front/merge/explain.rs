@@ -5,20 +5,20 @@ use std::collections::BTreeMap;
 use quorate_guest::{Codec, Evaluation, Failure, Listing, RelationName, RelationPage, Reply};
 
 use self::rows::{Findings, Rows};
-use crate::iceberg::apply::merge::rehearse;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::merge::Merger;
-use crate::iceberg::prepare::merge::batch::{Batch, Ready};
-use crate::iceberg::state::branches;
-use crate::iceberg::state::merge::plan::{Plan, Step};
-use crate::iceberg::state::merge::{SmallMerge, check_right};
-use crate::iceberg::state::publication::Lock;
-use crate::iceberg::state::restore::answer::with_warnings;
-use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
+use crate::apply::merge::rehearse;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::merge::Merger;
+use crate::prepare::merge::batch::{Batch, Ready};
 use crate::shared::draft::Draft;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::refusal::invalid;
 use crate::shared::sql::list::SHOW;
+use crate::state::branches;
+use crate::state::merge::plan::{Plan, Step};
+use crate::state::merge::{SmallMerge, check_right};
+use crate::state::publication::Lock;
+use crate::state::restore::answer::with_warnings;
+use crate::state::restore::plan::parts::{Cursor, Pass};
 
 mod rows;
 

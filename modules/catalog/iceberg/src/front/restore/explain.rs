@@ -7,29 +7,29 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
-use crate::iceberg::format::metadata::Column;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::restore::batch::{self, Batch, Ready};
-use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::history::rows::Totals;
-use crate::iceberg::state::keys::DEFINITIONS;
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::moments::{self, Past};
-use crate::iceberg::state::publication::Lock;
-use crate::iceberg::state::publication::lease::Covers;
-use crate::iceberg::state::restore::answer::with_warnings;
-use crate::iceberg::state::restore::model::{End, Reach, Restore, Step};
-use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
-use crate::iceberg::state::restore::plan::{Database, Item, Plan};
-use crate::iceberg::state::rules::counts::Refused;
+use crate::format::metadata::Column;
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::Scope;
+use crate::prepare::restore::batch::{self, Batch, Ready};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::table_rows::number;
+use crate::state::command::{Action, Client, Command};
+use crate::state::history::rows::Totals;
+use crate::state::keys::DEFINITIONS;
+use crate::state::model::Warehouse;
+use crate::state::moments::{self, Past};
+use crate::state::publication::Lock;
+use crate::state::publication::lease::Covers;
+use crate::state::restore::answer::with_warnings;
+use crate::state::restore::model::{End, Reach, Restore, Step};
+use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::{Database, Item, Plan};
+use crate::state::rules::counts::Refused;
 
 /// The number of columns that a row names for each kind of change.
 const NAMES_MAX: usize = 20;

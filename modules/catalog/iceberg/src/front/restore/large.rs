@@ -6,20 +6,20 @@ use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
 use quorate_sql::{CatalogStatement, RestoreStatement, catalog_statement_in};
 
 use super::steps;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::restore::large::{next, tried};
-use crate::iceberg::state::command::Command;
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::merge::MERGES;
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::publication::lease::{Lease, latest};
-use crate::iceberg::state::publication::{Lock, PUBLICATIONS};
-use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, own, step_size};
-use crate::iceberg::state::restore::model::{Reach, Restore};
-use crate::iceberg::state::restore::plan::Plan;
-use crate::iceberg::state::restore::{answer, unknown};
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::Scope;
+use crate::prepare::restore::large::{next, tried};
 use crate::shared::sql;
+use crate::state::command::Command;
+use crate::state::keys::WAREHOUSES;
+use crate::state::merge::MERGES;
+use crate::state::model::Warehouse;
+use crate::state::publication::lease::{Lease, latest};
+use crate::state::publication::{Lock, PUBLICATIONS};
+use crate::state::restore::large::{Large, LargeStep, Stage, own, step_size};
+use crate::state::restore::model::{Reach, Restore};
+use crate::state::restore::plan::Plan;
+use crate::state::restore::{answer, unknown};
 
 /// The form of the statement that only this file knows, for the description of the module.
 pub const CANCEL: &str = "CANCEL RESTORE number";
@@ -103,7 +103,7 @@ fn choose(
 /// Resumes any row of `quorate.restores`, also a merge.
 fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refusal> {
     if let Some(merge) = MERGES.get(scope.store, &number) {
-        return crate::iceberg::front::merge::resume(scope, number, &merge, false);
+        return crate::front::merge::resume(scope, number, &merge, false);
     }
     let follow_up = RestoreStatement::Resume(number).to_string();
     proceed(scope, number, &follow_up, |warehouse, large| next(scope, warehouse, number, large))

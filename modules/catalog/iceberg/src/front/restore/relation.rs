@@ -2,15 +2,15 @@
 
 use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
 
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::merge::MERGES;
-use crate::iceberg::state::publication::{Lock, PUBLICATIONS, Publication};
-use crate::iceberg::state::restore::large::Large;
-use crate::iceberg::state::restore::plan::parts::Pass;
+use crate::format::names::dotted;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::{Access, Securable};
+use crate::state::keys::WAREHOUSES;
+use crate::state::merge::MERGES;
+use crate::state::publication::{Lock, PUBLICATIONS, Publication};
+use crate::state::restore::large::Large;
+use crate::state::restore::plan::parts::Pass;
 
 /// The name of the relation.
 pub const NAME: &str = "restores";

@@ -7,23 +7,23 @@ use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{RestoreStatement, RestoreTarget};
 
 use super::explain;
-use crate::iceberg::format::metadata::Need;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::front::sql::{Lake, names};
-use crate::iceberg::prepare;
-use crate::iceberg::prepare::restore::batch::{self, Batch, Ready};
-use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::moments::{self, Past};
-use crate::iceberg::state::restore::model::{DRAFTS, End, Reach, Restore, Rewound, Step};
-use crate::iceberg::state::restore::plan::{Item, Plan};
-use crate::iceberg::state::restore::{self, CHANGED_MAX, answer, too_large, unknown};
-use crate::iceberg::state::sql_names::meanings;
+use crate::format::metadata::Need;
+use crate::format::refusal::{Reason, Refusal};
+use crate::front::sql::{Lake, names};
+use crate::prepare;
+use crate::prepare::restore::batch::{self, Batch, Ready};
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
+use crate::state::command::{Action, Client, Command};
+use crate::state::keys::WAREHOUSES;
+use crate::state::model::Warehouse;
+use crate::state::moments::{self, Past};
+use crate::state::restore::model::{DRAFTS, End, Reach, Restore, Rewound, Step};
+use crate::state::restore::plan::{Item, Plan};
+use crate::state::restore::{self, CHANGED_MAX, answer, too_large, unknown};
+use crate::state::sql_names::meanings;
 
 /// The number of steps that prepare objects again which have changed meanwhile.
 const REPEATS_MAX: u64 = 10;

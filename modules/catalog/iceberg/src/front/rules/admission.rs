@@ -7,15 +7,15 @@ use quorate_guest::rules::{self, Verdict};
 use quorate_guest::{Failure, Reply, Tokens, Value, errors};
 
 use super::trial::sample::{self, Part, Subject};
-use crate::iceberg::apply;
-use crate::iceberg::state::command::{Action, Command};
-use crate::iceberg::state::rules::bindings::{BINDINGS, Binding};
-use crate::iceberg::state::rules::expression;
-use crate::iceberg::state::rules::judge::plain;
+use crate::apply;
 use crate::shared::draft::Draft;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
+use crate::state::command::{Action, Command};
+use crate::state::rules::bindings::{BINDINGS, Binding};
+use crate::state::rules::expression;
+use crate::state::rules::judge::plain;
 
 /// The forms of the dry run, for the description of the module.
 pub const FORMS: [&str; 2] = ["EXPLAIN CREATE COMMIT RULE ..", "EXPLAIN ALTER COMMIT RULE .."];

@@ -4,20 +4,20 @@
 use quorate_guest::ReadStore;
 use quorate_sql::RuleUse;
 
-use crate::iceberg::format::metadata::{Schema, columns};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::rows::condition::{Term, parse};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::given::for_tables;
-use crate::iceberg::state::keys::{
+use crate::format::metadata::{Schema, columns};
+use crate::format::names::dotted;
+use crate::format::rows::condition::{Term, parse};
+use crate::shared::grants::{ALL, Access, ObjectType, Securable};
+use crate::state::command::Action;
+use crate::state::given::for_tables;
+use crate::state::keys::{
     self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSES,
 };
-use crate::iceberg::state::model::{Definition, Kind, Namespace, Properties, Warehouse};
-use crate::iceberg::state::rules::bindings::{self, BINDINGS, BY_PLACE, Edit};
-use crate::iceberg::state::rules::rows::{ROWS, STATISTICS};
-use crate::iceberg::state::rules::structures::STRUCTURES;
-use crate::iceberg::state::rules::{self, Switches, expression};
-use crate::shared::grants::{ALL, Access, ObjectType, Securable};
+use crate::state::model::{Definition, Kind, Namespace, Properties, Warehouse};
+use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Edit};
+use crate::state::rules::rows::{ROWS, STATISTICS};
+use crate::state::rules::structures::STRUCTURES;
+use crate::state::rules::{self, Switches, expression};
 
 /// The number of databases, tables and views that a statement looks at, and the size of their
 /// columns and properties in bytes.
@@ -139,7 +139,8 @@ impl Seen {
 }
 
 /// Returns the warnings for the command of a statement.
-pub(crate) fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
+#[doc(hidden)] /*V*/
+pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
     let store = access.store;
     let (set, place) = match action {
         Action::CreateWarehouse { properties, .. } | Action::CreateNamespace { properties, .. } => {
@@ -204,7 +205,8 @@ fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String>
 }
 
 /// Returns the warning for a `GRANT` of `ALTER` that lets its grantee end a rule.
-pub(crate) fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
+#[doc(hidden)] /*V*/
+pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
     let (store, warehouse) = (access.store, WAREHOUSES.get(access.store, &on.catalog)?);
     let id = match on.object_type {
         ObjectType::Catalog => return None,

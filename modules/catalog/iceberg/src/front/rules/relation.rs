@@ -2,16 +2,16 @@
 
 use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage, Value};
 
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::front::search::Search;
-use crate::iceberg::state::rules::bindings::{self, BINDINGS, Binding};
-use crate::iceberg::state::rules::counts::OBJECTIONS;
+use crate::format::metadata::json::Output;
+use crate::front::search::Search;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::Access;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::filter::{self, Wanted, narrowed};
 use crate::shared::sql::page::Row;
+use crate::state::rules::bindings::{self, BINDINGS, Binding};
+use crate::state::rules::counts::OBJECTIONS;
 
 /// The name of the relation.
 pub const NAME: &str = "commit_rules";
@@ -39,7 +39,8 @@ pub fn scan(access: &Access<'_>, catalog: Option<&str>, cursor: Option<&[u8]>) -
 }
 
 /// Works as [`scan`], for the catalogs that the constraints name.
-pub(crate) fn filtered(
+#[doc(hidden)] /*V*/
+pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],
     cursor: Option<&[u8]>,

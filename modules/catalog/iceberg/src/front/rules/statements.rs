@@ -5,19 +5,19 @@ use quorate_sql::{DatabaseName, ObjectName, Property, RuleStatement, RuleTarget,
 
 use super::relation;
 use super::trial::{self, Trial};
-use crate::iceberg::front::sql::names;
-use crate::iceberg::prepare;
-use crate::iceberg::state::branches;
-use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::keys;
-use crate::iceberg::state::model::Properties;
-use crate::iceberg::state::rules::bindings::{BINDINGS, Edit};
-use crate::iceberg::state::rules::{PREFIX, expression};
+use crate::front::sql::names;
+use crate::prepare;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::names::CATALOG;
 use crate::shared::refusal::{self, noted_if};
 use crate::shared::sql::Scope;
 use crate::shared::sql::list::SHOW;
+use crate::state::branches;
+use crate::state::command::{Action, Client, Command};
+use crate::state::keys;
+use crate::state::model::Properties;
+use crate::state::rules::bindings::{BINDINGS, Edit};
+use crate::state::rules::{PREFIX, expression};
 
 /// The length of the name of a binding, and of a rule with its version, in bytes.
 const NAME_BYTES_MAX: usize = 64;

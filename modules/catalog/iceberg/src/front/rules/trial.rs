@@ -7,16 +7,8 @@ use quorate_guest::{Codec, Failure, RelationPage, Value, codec, errors};
 use quorate_sql::{RuleStatement, RuleUse};
 
 use super::statements::{check_rule, find, key, settings, unknown};
-use crate::iceberg::format::metadata::columns;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, WAREHOUSES, live_namespace};
-use crate::iceberg::state::model::{Object, Properties};
-use crate::iceberg::state::removal;
-use crate::iceberg::state::rules::bindings::{self, BINDINGS};
-use crate::iceberg::state::rules::judge::plain;
-use crate::iceberg::state::rules::{
-    FullCase, FullRule, Judge, Operation, PREFIX, Side, Switches, check_properties, json,
-};
+use crate::format::metadata::columns;
+use crate::format::names::dotted;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::Change;
 use crate::shared::grants::{Access, ObjectType};
@@ -24,6 +16,14 @@ use crate::shared::keys::tag;
 use crate::shared::refusal;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
+use crate::state::keys::{DEFINITIONS, OBJECTS, WAREHOUSES, live_namespace};
+use crate::state::model::{Object, Properties};
+use crate::state::removal;
+use crate::state::rules::bindings::{self, BINDINGS};
+use crate::state::rules::judge::plain;
+use crate::state::rules::{
+    FullCase, FullRule, Judge, Operation, PREFIX, Side, Switches, check_properties, json,
+};
 
 mod example;
 mod past;
@@ -322,14 +322,14 @@ impl<'a> Trial<'a> {
 
 /// Returns the built-in rule with this property.
 fn built_in(property: &str) -> Result<FullRule, Failure> {
-    if crate::iceberg::state::rules::rows::RULES.iter().any(|rule| rule.property == property) {
+    if crate::state::rules::rows::RULES.iter().any(|rule| rule.property == property) {
         return Err(refusal::invalid(format!(
             "CHECK COMMIT RULE reads no files, so it cannot try {property}. Set a check on a \
              table, with warn: before the value. That statement warns of present rows"
         )));
     }
     FullRule::find(property).ok_or_else(|| {
-        let known = crate::iceberg::state::rules::properties().collect::<Vec<_>>().join(", ");
+        let known = crate::state::rules::properties().collect::<Vec<_>>().join(", ");
         refusal::invalid(format!("Unknown commit rule '{property}'. Built in are {known}"))
     })
 }

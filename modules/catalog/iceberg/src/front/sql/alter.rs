@@ -9,13 +9,11 @@ use super::defaults::{self, INITIAL, WRITE};
 use super::properties::{self, LOCATION};
 use super::types::{self, Fields};
 use super::{broken, definition, json_text, paths, unsupported, unsupported_but};
-use crate::iceberg::format::metadata::properties::{
-    COMMENT, FORMAT_VERSION, check_columns, format_version,
-};
-use crate::iceberg::format::metadata::{Schema, Table};
-use crate::iceberg::state::maintenance::settings::SWITCH;
-use crate::iceberg::state::model::Properties;
+use crate::format::metadata::properties::{COMMENT, FORMAT_VERSION, check_columns, format_version};
+use crate::format::metadata::{Schema, Table};
 use crate::shared::refusal;
+use crate::state::maintenance::settings::SWITCH;
+use crate::state::model::Properties;
 
 mod duties;
 mod warnings;

@@ -4,13 +4,13 @@ use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{CatalogStatement, ObjectName, Show, catalog_statement_in, unset_properties};
 
 use super::{Lake, rollback};
-use crate::iceberg::front::branches::confined;
-use crate::iceberg::state::branches::command::BranchCommand;
-use crate::iceberg::state::branches::{Branched, only_in_lake};
-use crate::iceberg::state::command::Command;
+use crate::front::branches::confined;
 use crate::shared::grants::Securable;
 use crate::shared::sql::columns::Described;
 use crate::shared::sql::{Catalog, Scope};
+use crate::state::branches::command::BranchCommand;
+use crate::state::branches::{Branched, only_in_lake};
+use crate::state::command::Command;
 
 /// Evaluates a statement that changes a database, table or view on a branch. Returns `None` for any
 /// other.

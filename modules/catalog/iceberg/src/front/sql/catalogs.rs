@@ -6,21 +6,22 @@ use quorate_sql::{
 };
 
 use super::Lake;
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::properties::COMMENT;
-use crate::iceberg::prepare;
-use crate::iceberg::state::command::{Action, Client, Command};
-use crate::iceberg::state::creators;
-use crate::iceberg::state::delegation::{PROPERTY, SIGNING};
-use crate::iceberg::state::given::for_tables;
-use crate::iceberg::state::keys;
-use crate::iceberg::state::model::{Properties, Warehouse};
+use crate::format::folders;
+use crate::format::metadata::properties::COMMENT;
+use crate::prepare;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Ref;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal::{self, noted_if};
 use crate::shared::sql::Scope;
 use crate::shared::sql::show::{self, Gaps};
+use crate::state::command::{Action, Client, Command};
+use crate::state::creators;
+use crate::state::delegation::{PROPERTY, SIGNING};
+use crate::state::given::for_tables;
+use crate::state::keys;
+use crate::state::model::{Properties, Warehouse};
+use crate::state::sql_names::is_catalog_name;
 
 /// The property with the kind of a catalog, which must be `iceberg`.
 const TYPE: &str = "type";
@@ -89,9 +90,8 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
 
 /// Checks the name of a new catalog: the rules are those of StarRocks. Clients also use the name in
 /// URLs, and before a dot.
-pub(super) fn check_name(name: &str) -> Result<(), Failure> {
-    let begins = name.starts_with(|c: char| c.is_ascii_alphabetic());
-    match begins && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
+fn check_name(name: &str) -> Result<(), Failure> {
+    match is_catalog_name(name) {
         true => Ok(()),
         false => {
             let rule = "a catalog's name has letters, digits and _, and begins with a letter";

@@ -11,17 +11,17 @@ use quorate_guest::Codec;
 
 use super::columns::stored;
 use super::walk::Walk;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::front::search::Search;
-use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, live_namespace};
+use crate::format::names::dotted;
+use crate::front::search::Search;
 use crate::shared::keys::tag;
 use crate::shared::names::Name;
 use crate::shared::sql::filter::{Budget, Wanted};
 use crate::shared::sql::page::{Page, Position};
+use crate::state::keys::{DEFINITIONS, OBJECTS, live_namespace};
 
 /// The number of databases and tables up to which a catalog is walked. The range has the
 /// definitions of all catalogs, and a small one must not pay for a large one.
-const WALKED_MAX: usize = if cfg!(test) { 60 } else { 1000 };
+const WALKED_MAX: usize = 1000;
 /// The database in the positions of this search. No position of a walk has it.
 const MARK: &str = "*";
 

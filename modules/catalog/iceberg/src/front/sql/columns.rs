@@ -4,10 +4,10 @@ use quorate_guest::Failure;
 use quorate_sql::KeyKind;
 
 use super::{Found, Lake, broken};
-use crate::iceberg::format::metadata::properties::COMMENT;
-use crate::iceberg::format::metadata::{Column, Extent, Table, View, columns};
-use crate::iceberg::state::model::{Definition, Kind};
+use crate::format::metadata::properties::COMMENT;
+use crate::format::metadata::{Column, Extent, Table, View, columns};
 use crate::shared::sql::columns::{Described, Line, Type};
+use crate::state::model::{Definition, Kind};
 
 /// The number of characters that the state has of a property, and in the catalog 1.0.0 of the
 /// comment of a column.

@@ -8,14 +8,12 @@ use super::properties;
 pub use super::properties::LOCATION;
 use super::types::{self, Fields};
 use super::{broken, layout, unsupported};
-pub use crate::iceberg::format::metadata::properties::COMMENT;
-use crate::iceberg::format::metadata::properties::{check_columns, format_version};
-use crate::iceberg::format::metadata::{
-    FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder,
-};
-use crate::iceberg::prepare::with_given;
-use crate::iceberg::state::model::Properties;
+pub use crate::format::metadata::properties::COMMENT;
+use crate::format::metadata::properties::{check_columns, format_version};
+use crate::format::metadata::{FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder};
+use crate::prepare::with_given;
 use crate::shared::refusal;
+use crate::state::model::Properties;
 
 /// Returns the request for the table that a statement defines. `given` has the defaults and the
 /// overrides of the catalog.

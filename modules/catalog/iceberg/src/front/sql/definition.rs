@@ -14,13 +14,13 @@ use quorate_sql::{
 use super::defaults::{self, INITIAL, WRITE};
 use super::properties::{self, LOCATION};
 use super::{broken, create, layout, paths};
-use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
-use crate::iceberg::format::metadata::properties::{COMMENT, FORMAT_VERSION, RESERVED};
-use crate::iceberg::format::metadata::{
+use crate::format::metadata::mapping::{MAPPING, Mapping};
+use crate::format::metadata::properties::{COMMENT, FORMAT_VERSION, RESERVED};
+use crate::format::metadata::{
     Field, PartitionSpec, Primitive, Schema, SortOrder, Table, Transform, Type, sources,
 };
-use crate::iceberg::state::model::{Definition, Properties};
 use crate::shared::sql::show::Gaps;
+use crate::state::model::{Definition, Properties};
 
 /// Returns the statement for a table. `location` is its folder.
 ///

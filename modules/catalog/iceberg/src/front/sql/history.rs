@@ -8,15 +8,15 @@ use quorate_guest::{
     Codec, Failure, Key, ReadStore, RelationColumn, RelationPage, Value, codec, errors,
 };
 
-use crate::iceberg::format::metadata::annex::{REFS_BYTES_MAX, RefList};
-use crate::iceberg::state::branches::Branched;
-use crate::iceberg::state::history::notes::{NOTES, TABLE_REFS, noted_from};
-use crate::iceberg::state::keys::{HISTORY, RECENT, SNAPSHOTS};
-use crate::iceberg::state::model::{Commit, Object};
-use crate::iceberg::state::moments::{Past, refs_at};
+use crate::format::metadata::annex::{REFS_BYTES_MAX, RefList};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::table_rows::number;
+use crate::state::branches::Branched;
+use crate::state::history::notes::{NOTES, TABLE_REFS, noted_from};
+use crate::state::keys::{HISTORY, RECENT, SNAPSHOTS};
+use crate::state::model::{Commit, Object};
+use crate::state::moments::{Past, refs_at};
 
 /// The number of snapshots in a page, and of the shorter rows of `$history`.
 const PAGE_SNAPSHOTS: u32 = 500;

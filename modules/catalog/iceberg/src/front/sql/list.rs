@@ -11,7 +11,6 @@ use quorate_sql::{
 use super::columns::comment;
 use super::walk::{Item, Rows, Visited, Walk};
 use super::{Lake, names, unsupported, unsupported_but};
-use crate::iceberg::state::model::{Kind, Namespace, Warehouse};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, Name, is_information_schema};
 use crate::shared::refusal;
@@ -20,6 +19,7 @@ use crate::shared::sql::list::{SHOW, beginning};
 use crate::shared::sql::page::{Page, Row};
 use crate::shared::sql::relations;
 use crate::shared::sql::table_rows::StatusRow;
+use crate::state::model::{Kind, Namespace, Warehouse};
 
 /// The source of the rows that a statement shows.
 struct List {

@@ -7,13 +7,7 @@ use quorate_sql::{CatalogStatement, MomentStatement, ObjectName, Show};
 
 use super::catalogs::log;
 use super::{Lake, names};
-use crate::iceberg::format::names::is_possible;
-use crate::iceberg::state::branches;
-use crate::iceberg::state::command::{Action, Command};
-use crate::iceberg::state::keys::{self, DROPPED, Levels, OBJECT_NAMES, name_key};
-use crate::iceberg::state::model::{Entry, Kind};
-use crate::iceberg::state::moments::shown::{Shown, read_only};
-use crate::iceberg::state::moments::{self, HELD, TAG_ORDER, TAGS, UNDO};
+use crate::format::names::is_possible;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::Securable;
 use crate::shared::keys::Tail;
@@ -21,6 +15,12 @@ use crate::shared::refusal::{self, noted_if};
 use crate::shared::sql::answer::{Answer, Columns};
 use crate::shared::sql::columns::Described;
 use crate::shared::sql::{Catalog, Scope};
+use crate::state::branches;
+use crate::state::command::{Action, Command};
+use crate::state::keys::{self, DROPPED, Levels, OBJECT_NAMES, name_key};
+use crate::state::model::{Entry, Kind};
+use crate::state::moments::shown::{Shown, read_only};
+use crate::state::moments::{self, HELD, TAG_ORDER, TAGS, UNDO};
 
 /// The number of tables with one name that a command erases. Each adds up to 20 jobs.
 const ERASED_MAX: usize = 32;

@@ -6,22 +6,12 @@
 
 use quorate_guest::ReadStore;
 
-use super::catalogs::check_name;
-use crate::iceberg::state::model::Namespace;
-use crate::iceberg::state::sql_names::{meanings, split};
-use crate::shared::grants::{Names, Securable};
+use crate::state::model::Namespace;
+use crate::state::sql_names::{meanings, split};
 
 /// Returns the namespace that SQL calls `name`.
 pub fn namespace(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Namespace> {
     meanings(store, warehouse, name).next()
-}
-
-/// Returns whether a statement with these names means this object. The names at a moment do not
-/// count: other objects may have them today. The name of a moment is no valid name of a catalog.
-pub fn lead_to(store: &dyn ReadStore, names: &Names, on: Securable) -> bool {
-    let is_meant = |name| namespace(store, on.catalog, name).is_some_and(|it| it.id == on.database);
-    names.catalog.as_deref().is_some_and(|name| check_name(name).is_ok())
-        && names.database.as_deref().is_none_or(is_meant)
 }
 
 /// Returns the levels of a new namespace.
@@ -32,7 +22,7 @@ pub fn levels(name: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::iceberg::state::sql_names::DOTS_MAX;
+    use crate::state::sql_names::DOTS_MAX;
 
     #[test]
     fn a_name_is_split_at_the_dots_that_are_not_kept() {

@@ -2,7 +2,7 @@
 
 use quorate_sql::Property;
 
-use crate::iceberg::state::model::Properties;
+use crate::state::model::Properties;
 
 /// The property in statements that is the table's folder.
 pub const LOCATION: &str = "location";

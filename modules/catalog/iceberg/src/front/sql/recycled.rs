@@ -3,14 +3,14 @@
 use quorate_guest::{Evaluation, Failure, RelationPage, Value};
 use quorate_sql::ShowFilter;
 
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::holds::UNREGISTERED;
-use crate::iceberg::state::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
-use crate::iceberg::state::model::{Dropped, Kind};
-use crate::iceberg::state::moments::held_until;
-use crate::iceberg::state::removal::RECOVERABLE_US;
+use crate::format::names::dotted;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::Access;
+use crate::state::holds::UNREGISTERED;
+use crate::state::keys::{DEFINITIONS, DROPPED, Levels, WAREHOUSES};
+use crate::state::model::{Dropped, Kind};
+use crate::state::moments::held_until;
+use crate::state::removal::RECOVERABLE_US;
 
 /// The number of dropped objects that are visited for one page.
 const PAGE_VISITS: u32 = 500;

@@ -6,14 +6,14 @@ use quorate_sql::{ObjectName, ObjectPrivilege};
 use serde_json::json;
 
 use super::{Lake, broken};
-use crate::iceberg::format::metadata::{Commit, Table};
-use crate::iceberg::prepare;
-use crate::iceberg::prepare::appends::{Appends, Company, Halt};
-use crate::iceberg::state::command::{Client, Command};
-use crate::iceberg::state::model::Kind;
+use crate::format::metadata::{Commit, Table};
+use crate::prepare;
+use crate::prepare::appends::{Appends, Company, Halt};
 use crate::shared::names::CATALOG;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
+use crate::state::command::{Client, Command};
+use crate::state::model::Kind;
 
 /// Evaluates a rollback. Returns `None` for any other statement.
 ///

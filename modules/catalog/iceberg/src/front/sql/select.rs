@@ -11,11 +11,6 @@ use super::history::{MetadataTable, Subject};
 use super::list::table_type;
 use super::walk::{Rows, Visited, Walk};
 use super::{column_search, names, warehouse};
-use crate::iceberg::state::branches::Branched;
-use crate::iceberg::state::history::rows::Totals;
-use crate::iceberg::state::keys;
-use crate::iceberg::state::model::{Kind, Warehouse};
-use crate::iceberg::state::moments::shown::Shown;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
 use crate::shared::refusal;
@@ -23,6 +18,12 @@ use crate::shared::sql::list::SHOW;
 use crate::shared::sql::page::{Page, Row};
 use crate::shared::sql::table_rows::{TableRow, number, schema_row, view_row};
 use crate::shared::sql::{filter, relations};
+use crate::state::access_of;
+use crate::state::branches::Branched;
+use crate::state::history::rows::Totals;
+use crate::state::keys;
+use crate::state::model::{Kind, Warehouse};
+use crate::state::moments::shown::Shown;
 
 /// The end of the name of a table's history.
 const SNAPSHOTS: &str = "$snapshots";
@@ -50,10 +51,10 @@ const VERSION_COLUMNS: [(&str, ColumnType); 9] = [
 pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
     let Some(catalog) = &name.catalog else { return Ok(None) };
     let branched = Branched::open(access.context, access.store, catalog)?;
-    let access = &Access::new(access.context, branched.as_ref().map_or(access.store, |it| it));
+    let access = &access_of(access.context, branched.as_ref().map_or(access.store, |it| it));
     let shown = Shown::for_relation(access, catalog)?;
     let store = shown.as_ref().map_or(access.store, |shown| shown);
-    let access = &Access::new(access.context, store);
+    let access = &access_of(access.context, store);
     let Some(warehouse) = keys::warehouse(store, catalog) else { return Ok(None) };
     access.check_seen(Securable::catalog(warehouse.id), &warehouse.name)?;
     let unknown = || Failure::of(errors::UNKNOWN_TABLE, format!("Unknown table '{name}'"));
@@ -120,9 +121,9 @@ pub fn scan(
 ) -> Result<RelationPage, Failure> {
     let catalog = name.catalog.as_deref().unwrap_or_default();
     let branched = Branched::open(access.context, access.store, catalog)?;
-    let access = &Access::new(access.context, branched.as_ref().map_or(access.store, |it| it));
+    let access = &access_of(access.context, branched.as_ref().map_or(access.store, |it| it));
     let shown = Shown::for_relation(access, catalog)?;
-    let access = &Access::new(access.context, shown.as_ref().map_or(access.store, |shown| shown));
+    let access = &access_of(access.context, shown.as_ref().map_or(access.store, |shown| shown));
     let warehouse = warehouse(access.store, catalog)?;
     match name.schema.as_str() {
         SHOW => super::list::scan(access, &warehouse, &name.name, cursor),

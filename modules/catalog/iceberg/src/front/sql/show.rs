@@ -4,16 +4,16 @@ use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{CreateOf, CreateView, ObjectName, ObjectPrivilege, ViewColumn};
 
 use super::{Found, Lake, broken, definition, names};
-use crate::iceberg::format::folders::Spelling;
-use crate::iceberg::format::metadata::properties::COMMENT;
-use crate::iceberg::format::metadata::{Table, View};
-use crate::iceberg::state::command::Command;
-use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::owners::databases;
+use crate::format::folders::Spelling;
+use crate::format::metadata::properties::COMMENT;
+use crate::format::metadata::{Table, View};
 use crate::shared::grants::Securable;
 use crate::shared::names::is_information_schema;
 use crate::shared::refusal;
 use crate::shared::sql::show::{self, Gaps};
+use crate::state::command::Command;
+use crate::state::model::{Kind, Object};
+use crate::state::owners::databases;
 
 /// The dialect in which a view is shown, if it has several.
 const DIALECT: &str = "starrocks";

@@ -6,7 +6,6 @@ use std::ops::ControlFlow;
 use quorate_guest::{Codec, ColumnType, Constraint, Failure, Relation, RelationName, RelationPage};
 
 use super::walk::{Item, Rows, Visited, Walk};
-use crate::iceberg::state::keys::{WAREHOUSE_NAMES, WAREHOUSES};
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::tag;
@@ -14,6 +13,7 @@ use crate::shared::names::{Name, fold};
 use crate::shared::refusal::invalid;
 use crate::shared::sql::filter::{self, Wanted};
 use crate::shared::sql::page::{Page, Row};
+use crate::state::keys::{WAREHOUSE_NAMES, WAREHOUSES};
 
 /// The name of the relation.
 pub const NAME: &str = "table_names";

@@ -6,16 +6,16 @@ use std::ops::ControlFlow;
 use quorate_guest::{Codec, ReadStore};
 
 use super::columns::stored;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::front::search::{NamedNamespace, Search};
-use crate::iceberg::state::history::rows::Totals;
-use crate::iceberg::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
-use crate::iceberg::state::model::{Definition, Entry, Namespace, Object, Warehouse};
+use crate::format::names::dotted;
+use crate::front::search::{NamedNamespace, Search};
 use crate::shared::grants::Access;
 use crate::shared::names::{INFORMATION_SCHEMA, Name};
 use crate::shared::sql::filter::{Budget, Wanted};
 use crate::shared::sql::page::{Page, Position, Row};
 use crate::shared::sql::relations::{self, Relation};
+use crate::state::history::rows::Totals;
+use crate::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
+use crate::state::model::{Definition, Entry, Namespace, Object, Warehouse};
 
 /// The number of reads for finding a database by its name. After them, all names are passed.
 const DATABASE_READS_MAX: usize = 1000;

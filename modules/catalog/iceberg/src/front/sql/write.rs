@@ -9,17 +9,17 @@ use quorate_sql::{
 
 use super::catalogs::log;
 use super::{Lake, alter, broken, create, names, unsupported, unsupported_but};
-use crate::iceberg::format::metadata::outline::Thin;
-use crate::iceberg::format::metadata::{Commit, Table, plain};
-use crate::iceberg::front::maintenance::statements::execute;
-use crate::iceberg::prepare::appends::Company;
-use crate::iceberg::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
-use crate::iceberg::state::branches;
-use crate::iceberg::state::command::{Action, Client, Command, Named};
-use crate::iceberg::state::keys;
-use crate::iceberg::state::model::{Kind, Properties};
+use crate::format::metadata::outline::Thin;
+use crate::format::metadata::{Commit, Table, plain};
+use crate::front::maintenance::statements::execute;
+use crate::prepare::appends::Company;
+use crate::prepare::{self, DOCUMENT_BYTES_MAX, Place, Prepared};
 use crate::shared::names::is_system;
 use crate::shared::refusal::{self, noted_if};
+use crate::state::branches;
+use crate::state::command::{Action, Client, Command, Named};
+use crate::state::keys;
+use crate::state::model::{Kind, Properties};
 
 impl Lake<'_> {
     /// Evaluates a statement that changes the catalog, or a database, table or view in it. Fails if
@@ -125,15 +125,15 @@ impl Lake<'_> {
             let failure = refusal::table_exists(&table.name.name);
             return noted_if(table.if_not_exists, failure).map(Evaluation::Reply);
         }
-        let request =
-            create::new_table(statement, crate::iceberg::prepare::given(&self.warehouse))?;
+        let request = create::new_table(statement, crate::prepare::given(&self.warehouse))?;
         let prepare = prepare::Scope::of(self.scope);
         let prepared = prepare.prepare_table(&place, request)?;
         Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
     }
 
     /// Evaluates `ALTER TABLE .. UNSET TBLPROPERTIES`.
-    pub(crate) fn unset_properties(
+    #[doc(hidden)] /*V*/
+    pub fn unset_properties(
         &self,
         unset: &UnsetProperties,
     ) -> Result<Evaluation<Command>, Failure> {

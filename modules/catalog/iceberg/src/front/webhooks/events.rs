@@ -4,17 +4,18 @@ use quorate_guest::requests::generation;
 use quorate_guest::roles::PUBLIC;
 use quorate_guest::{Caller, Context, Failure, Reply, Value};
 
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::state::webhooks::Webhook;
-use crate::iceberg::state::webhooks::backlog::Backlog;
+use crate::format::metadata::json::Output;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::Change;
-use crate::shared::grants::{Access, Securable};
+use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
+use crate::state::access_of;
+use crate::state::webhooks::Webhook;
+use crate::state::webhooks::backlog::Backlog;
 
 /// Returns the next events, each with the cursor after the event. The last row has only a cursor.
 /// The worker names the owner's roles, because a module can ask only for those of its caller.
@@ -28,7 +29,7 @@ pub fn read(
     let roles = roles.iter().filter_map(|role| scope.context.find_role(role)).chain([PUBLIC]);
     let caller = Caller { id, name: owner, roles: roles.collect() };
     let context = Context { caller, ..scope.context.clone() };
-    let backlog = Backlog::of(&Access::new(&context, scope.store), webhook);
+    let backlog = Backlog::of(&access_of(&context, scope.store), webhook);
 
     let (source, mut rows) = ((name, generation(scope.store)), Vec::new());
     if backlog.has_gap() {

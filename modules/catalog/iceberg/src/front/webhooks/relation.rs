@@ -2,15 +2,15 @@
 
 use quorate_guest::{Relation, RelationColumn, RelationName, RelationPage, Value};
 
-use crate::iceberg::apply::webhooks::manages;
-use crate::iceberg::state::keys::{self, WAREHOUSES};
-use crate::iceberg::state::webhooks::backlog::Backlog;
-use crate::iceberg::state::webhooks::{Subscription, WEBHOOKS, Webhook, next_change};
+use crate::apply::webhooks::manages;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::grants::Access;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
+use crate::state::keys::{self, WAREHOUSES};
+use crate::state::webhooks::backlog::Backlog;
+use crate::state::webhooks::{Subscription, WEBHOOKS, Webhook, next_change};
 
 /// The name of the relation.
 pub const NAME: &str = "webhooks";

@@ -5,16 +5,16 @@ use quorate_guest::{Evaluation, Failure, Listing, Reply, StatementKind, Tokens, 
 use quorate_sql::{DatabaseName, ObjectName, RuleTarget};
 
 use super::{events, relation};
-use crate::iceberg::apply::webhooks::{apply, leased, manages, unknown};
-use crate::iceberg::front::maintenance::parts::items;
-use crate::iceberg::front::rules::statements::{find, qualified};
-use crate::iceberg::state::maintenance::SECOND_US;
-use crate::iceberg::state::rules::bindings::locate;
-use crate::iceberg::state::webhooks::filter::{ACTIONS, Filter};
-use crate::iceberg::state::webhooks::{Report, Step, Subscription, WEBHOOKS, WebhookCommand};
+use crate::apply::webhooks::{apply, leased, manages, unknown};
+use crate::front::maintenance::parts::items;
+use crate::front::rules::statements::{find, qualified};
 use crate::shared::draft::Draft;
 use crate::shared::refusal::{invalid, noted_if};
 use crate::shared::sql::Scope;
+use crate::state::maintenance::SECOND_US;
+use crate::state::rules::bindings::locate;
+use crate::state::webhooks::filter::{ACTIONS, Filter};
+use crate::state::webhooks::{Report, Step, Subscription, WEBHOOKS, WebhookCommand};
 
 /// The length of the name of a webhook or receiver, in bytes.
 const NAME_BYTES_MAX: usize = 64;

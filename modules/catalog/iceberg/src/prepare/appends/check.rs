@@ -14,10 +14,10 @@ use quorate_avro::lists;
 
 use super::files::Files;
 use super::{Appends, Halt};
-use crate::iceberg::format::metadata::annex::Deletes;
-use crate::iceberg::format::metadata::{Commit, SnapshotFacts, Table};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::appends::{Appended, Tally, name_of};
+use crate::format::metadata::annex::Deletes;
+use crate::format::metadata::{Commit, SnapshotFacts, Table};
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::appends::{Appended, Tally, name_of};
 
 /// The maximum number of lists that are read for one table.
 const LISTS_MAX: usize = 16;

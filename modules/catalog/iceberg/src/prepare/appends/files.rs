@@ -7,11 +7,11 @@ use quorate_avro::Budget;
 use quorate_guest::parts::{self, Reading};
 
 use super::Halt;
-use crate::iceberg::format::folders::{self, is_in};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::state::model::{Object, Warehouse};
-use crate::iceberg::state::owners;
+use crate::format::folders::{self, is_in};
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::Scope;
+use crate::state::model::{Object, Warehouse};
+use crate::state::owners;
 
 /// The maximum size of one file, in bytes. Java's library ends a manifest at 8 MiB.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;

@@ -10,12 +10,12 @@ use quorate_guest::parts::{self, Reading};
 use self::manifests::{Inherited, Own};
 use super::files::{FILE_BYTES_MAX, Files};
 use super::{Appends, Halt};
-use crate::iceberg::format::metadata::{
+use crate::format::metadata::{
     Append, Commit, Rebased, Snapshot, SnapshotFacts, Table, rebased_request,
 };
-use crate::iceberg::format::random::Random;
-use crate::iceberg::state::appends::{Appended, Further, Tally, name_of};
-use crate::iceberg::state::history;
+use crate::format::random::Random;
+use crate::state::appends::{Appended, Further, Tally, name_of};
+use crate::state::history;
 
 mod manifests;
 

@@ -7,9 +7,9 @@
 use quorate_guest::parts::{self, Reading};
 
 use super::{Appends, Halt};
-use crate::iceberg::format::metadata::Commit;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::maintenance::settings::Settings;
+use crate::format::metadata::Commit;
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::maintenance::settings::Settings;
 
 /// The maximum number of lists that are looked for in one table. The first ones are the oldest.
 const SUSPECTS_MAX: usize = 16;

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use quorate_guest::documents::DELETIONS_MAX;
 
-use crate::iceberg::format::metadata::Commit;
-use crate::iceberg::state::appends::Further;
+use crate::format::metadata::Commit;
+use crate::state::appends::Further;
 
 /// A request of the same user to the same table, which waits for its turn.
 pub struct Waiting<'a> {

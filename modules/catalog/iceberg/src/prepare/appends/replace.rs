@@ -10,8 +10,8 @@ use quorate_avro::lists;
 
 use super::files::{FILE_BYTES_MAX, Files};
 use super::{Appends, Halt};
-use crate::iceberg::format::metadata::{Commit, SnapshotFacts, Table};
-use crate::iceberg::format::refusal::{Reason, Refusal};
+use crate::format::metadata::{Commit, SnapshotFacts, Table};
+use crate::format::refusal::{Reason, Refusal};
 
 /// The maximum number of lists that are read for all tables in a request, and their bytes.
 const LISTS_MAX: usize = 8;

@@ -7,11 +7,11 @@
 use quorate_guest::{Evaluation, Reply, Then, Writing, parts};
 
 use super::{Appends, Company, Halt};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::{Scope, holds};
-use crate::iceberg::state::answer;
-use crate::iceberg::state::command::Command;
-use crate::iceberg::state::keys::RECENT;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::{Scope, holds};
+use crate::state::answer;
+use crate::state::command::Command;
+use crate::state::keys::RECENT;
 
 /// The size of a document from which making it twice takes longer than a trip, in bytes: if it is
 /// parsed whole, and if it is spliced.

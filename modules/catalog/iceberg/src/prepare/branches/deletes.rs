@@ -10,19 +10,19 @@ use std::convert::Infallible;
 use quorate_avro::lists::{self, Entry, Writer};
 use quorate_avro::manifests::ADDED;
 
-use crate::iceberg::format::branches::{is_in_fork, life_of};
-use crate::iceberg::format::folders::{self, is_in};
-use crate::iceberg::format::metadata::{Commit, SnapshotFacts};
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::appends::{Halt, list_header};
-use crate::iceberg::prepare::rows::RowChange;
-use crate::iceberg::prepare::rows::shelf::KEPT_BYTES_MAX;
-use crate::iceberg::prepare::rows::shelf::{Shelf, file_name};
-use crate::iceberg::prepare::{Documents, Scope};
-use crate::iceberg::state::branches::Branch;
-use crate::iceberg::state::delegation::may_inherit;
-use crate::iceberg::state::model::Object;
+use crate::format::branches::{is_in_fork, life_of};
+use crate::format::folders::{self, is_in};
+use crate::format::metadata::{Commit, SnapshotFacts};
+use crate::format::random::Random;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::appends::{Halt, list_header};
+use crate::prepare::rows::RowChange;
+use crate::prepare::rows::shelf::KEPT_BYTES_MAX;
+use crate::prepare::rows::shelf::{Shelf, file_name};
+use crate::prepare::{Documents, Scope};
+use crate::state::branches::Branch;
+use crate::state::delegation::may_inherit;
+use crate::state::model::Object;
 
 /// The size of the entries of a copied list without compression, in bytes.
 const LIST_BYTES_MAX: usize = 32 << 20;
@@ -39,7 +39,7 @@ pub struct Copies {
 }
 
 /// Returns the copies that a commit to `table` needs. Reads no file unless the commit adds deletes.
-pub(in crate::iceberg::prepare) fn copy(
+pub(in crate::prepare) fn copy(
     scope: &Scope<'_>,
     (branch, table): (&Branch, &Object),
     (commit, change): (&Commit<'_>, &RowChange<'_>),

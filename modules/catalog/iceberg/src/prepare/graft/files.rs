@@ -11,16 +11,16 @@ use quorate_sql::ObjectPrivilege;
 
 use self::homes::{Home, Homes};
 use super::{Graft, Stop};
-use crate::iceberg::format::appends::name_of;
-use crate::iceberg::format::metadata::{Error, Table};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::short;
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::rows::RowChange;
-use crate::iceberg::prepare::rows::shelf::{READS_MAX, Shelf, file_name};
-use crate::iceberg::state::keys::NAMESPACES;
-use crate::iceberg::state::rules::Switches;
-use crate::iceberg::state::rules::rows::is_strict;
+use crate::format::appends::name_of;
+use crate::format::metadata::{Error, Table};
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::short;
+use crate::prepare::Scope;
+use crate::prepare::rows::RowChange;
+use crate::prepare::rows::shelf::{READS_MAX, Shelf, file_name};
+use crate::state::keys::NAMESPACES;
+use crate::state::rules::Switches;
+use crate::state::rules::rows::is_strict;
 
 mod homes;
 

@@ -1,22 +1,22 @@
 //! The first document in the lake of a table or view that a branch has created.
 
 use super::{Graft, MergedTable, Stop};
-use crate::iceberg::format::folders::empty_folders;
-use crate::iceberg::format::metadata::graft::kept_guards;
-use crate::iceberg::format::metadata::properties::{GC, PATHS, is_guard};
-use crate::iceberg::format::metadata::{Effects, Origin};
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::rows::Findings;
-use crate::iceberg::prepare::commit::damaged;
-use crate::iceberg::prepare::create::created;
-use crate::iceberg::prepare::evidence::Cause;
-use crate::iceberg::prepare::finish::Results;
-use crate::iceberg::prepare::metadata::Metadata;
-use crate::iceberg::prepare::rows::RowChange;
-use crate::iceberg::prepare::{Place, Scope, given};
-use crate::iceberg::state::keys;
-use crate::iceberg::state::model::{Kind, Object, Properties};
-use crate::iceberg::state::rules::{PREFIX, Switches, is_weaker};
+use crate::format::folders::empty_folders;
+use crate::format::metadata::graft::kept_guards;
+use crate::format::metadata::properties::{GC, PATHS, is_guard};
+use crate::format::metadata::{Effects, Origin};
+use crate::format::random::Random;
+use crate::format::rows::Findings;
+use crate::prepare::commit::damaged;
+use crate::prepare::create::created;
+use crate::prepare::evidence::Cause;
+use crate::prepare::finish::Results;
+use crate::prepare::metadata::Metadata;
+use crate::prepare::rows::RowChange;
+use crate::prepare::{Place, Scope, given};
+use crate::state::keys;
+use crate::state::model::{Kind, Object, Properties};
+use crate::state::rules::{PREFIX, Switches, is_weaker};
 
 /// The property of a table that Spark has made from the files of another table.
 const BORROWS_FILES: &str = "snapshot";

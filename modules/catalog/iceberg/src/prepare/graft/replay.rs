@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 use quorate_avro::lists::{self, Entry, Writer};
 
 use super::Stop;
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::Table;
-use crate::iceberg::format::metadata::graft::{Added, Replay, Route, Sides};
-use crate::iceberg::format::random::Random;
-use crate::iceberg::prepare::appends::list_header;
-use crate::iceberg::prepare::rows::RowChange;
-use crate::iceberg::prepare::rows::shelf::Shelf;
-use crate::iceberg::prepare::{Documents, Scope, documents};
-use crate::iceberg::state::model::Object;
+use crate::format::folders;
+use crate::format::metadata::Table;
+use crate::format::metadata::graft::{Added, Replay, Route, Sides};
+use crate::format::random::Random;
+use crate::prepare::appends::list_header;
+use crate::prepare::rows::RowChange;
+use crate::prepare::rows::shelf::Shelf;
+use crate::prepare::{Documents, Scope, documents};
 use crate::shared::digest::digest;
+use crate::state::model::Object;
 
 /// The number of manifests that a replay copies. One request reads and writes them.
 const MANIFESTS_MAX: usize = 192;

@@ -2,23 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, Halt};
+use crate::prepare::appends::{DOCUMENTS_MAX, Halt};
 use quorate_guest::{ReadStore, parts};
 
 use super::Merger;
-use crate::iceberg::apply::merge::rehearse;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::graft::{Graft, Grafted, MergedTable, Onto};
-use crate::iceberg::prepare::restore::batch::SNAPSHOTS_MAX;
-use crate::iceberg::prepare::rows::shelf::READS_MAX;
-use crate::iceberg::prepare::{Documents, Scope};
-use crate::iceberg::state::keys::{self, RECENT};
-use crate::iceberg::state::merge::edits;
-use crate::iceberg::state::merge::plan::{Item, Step, Subject};
-use crate::iceberg::state::publication::{Edit, PortableChange};
-use crate::iceberg::state::restore::plan::parts::Pass;
+use crate::apply::merge::rehearse;
+use crate::format::random::Random;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::graft::{Graft, Grafted, MergedTable, Onto};
+use crate::prepare::restore::batch::SNAPSHOTS_MAX;
+use crate::prepare::rows::shelf::READS_MAX;
+use crate::prepare::{Documents, Scope};
 use crate::shared::draft::Draft;
+use crate::state::keys::{self, RECENT};
+use crate::state::merge::edits;
+use crate::state::merge::plan::{Item, Step, Subject};
+use crate::state::publication::{Edit, PortableChange};
+use crate::state::restore::plan::parts::Pass;
 
 /// The size of the lists and manifests that several tables of a batch decode, in bytes.
 const MANIFEST_BYTES_MAX: u64 = 32 << 20;

@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use quorate_guest::Codec;
 
-use crate::iceberg::format::metadata::Restored;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::prepare::{Probe, Scope};
-use crate::iceberg::state::keys::RECENT;
-use crate::iceberg::state::model::{Object, Warehouse};
-use crate::iceberg::state::moments::{Past, newest};
-use crate::iceberg::state::restore::model::Rewound;
-use crate::iceberg::state::restore::plan::Item;
+use crate::format::metadata::Restored;
+use crate::format::random::Random;
+use crate::format::refusal::Refusal;
+use crate::prepare::{Probe, Scope};
+use crate::state::keys::RECENT;
+use crate::state::model::{Object, Warehouse};
+use crate::state::moments::{Past, newest};
+use crate::state::restore::model::Rewound;
+use crate::state::restore::plan::Item;
 
 /// The number of reads for the objects in a batch. The host makes no more for a request.
 const READS_MAX: usize = 256;

@@ -6,19 +6,19 @@ use quorate_guest::requests::generation;
 use quorate_guest::{Codec, Evaluation, Then, Writing};
 
 use super::batch::{self, Batch, Ready};
-use crate::iceberg::apply::restore::large::run;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::prepare::{COMMAND_BYTES_MAX, Scope};
-use crate::iceberg::state::keys::OBJECT_NAMES;
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::publication::layer::Layered;
-use crate::iceberg::state::publication::lease::Lease;
-use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, Tally, step_size};
-use crate::iceberg::state::restore::plan::Plan;
-use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
-use crate::iceberg::state::restore::{CHANGED_MAX, answer, edits};
+use crate::apply::restore::large::run;
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::{COMMAND_BYTES_MAX, Scope};
 use crate::shared::draft::Draft;
+use crate::state::keys::OBJECT_NAMES;
+use crate::state::model::Warehouse;
+use crate::state::publication::layer::Layered;
+use crate::state::publication::lease::Lease;
+use crate::state::restore::large::{Large, LargeStep, Stage, Tally, step_size};
+use crate::state::restore::plan::Plan;
+use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::{CHANGED_MAX, answer, edits};
 
 /// The number of objects that one step changes.
 pub const STEP_OBJECTS_MAX: usize = 128;

@@ -10,12 +10,12 @@ use quorate_avro::lists::Entry;
 use quorate_avro::manifests::{EXISTING, File};
 
 use super::shelf::{Shelf, file_name};
-use crate::iceberg::format::appends::name_of;
-use crate::iceberg::format::metadata::{Cold, Table};
-use crate::iceberg::format::rows::condition::Test;
-use crate::iceberg::format::rows::statistics::{Spread, Statistics};
-use crate::iceberg::format::rows::{Leaf, Verdict};
-use crate::iceberg::prepare::appends::Halt;
+use crate::format::appends::name_of;
+use crate::format::metadata::{Cold, Table};
+use crate::format::rows::condition::Test;
+use crate::format::rows::statistics::{Spread, Statistics};
+use crate::format::rows::{Leaf, Verdict};
+use crate::prepare::appends::Halt;
 
 /// The number of snapshots between two heads up to which one is known to descend from the other.
 const STEPS_MAX: usize = 10_000;

@@ -1,22 +1,22 @@
 //! Checks the rows of a table that moves under the checks of another database.
 
 use super::RowChange;
-use crate::iceberg::apply;
-use crate::iceberg::format::metadata::Table;
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::appends::Halt;
-use crate::iceberg::state::command::{Action, Command};
-use crate::iceberg::state::holds::Observed;
-use crate::iceberg::state::keys::{self, NAMESPACES, OBJECTS, WAREHOUSES};
-use crate::iceberg::state::model::Object;
-use crate::iceberg::state::rules::Switches;
-use crate::iceberg::state::rules::rows::{Inspected, meets_checks};
+use crate::apply;
+use crate::format::metadata::Table;
+use crate::format::refusal::Refusal;
+use crate::prepare::Scope;
+use crate::prepare::appends::Halt;
 use crate::shared::draft::Draft;
+use crate::state::command::{Action, Command};
+use crate::state::holds::Observed;
+use crate::state::keys::{self, NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::state::model::Object;
+use crate::state::rules::Switches;
+use crate::state::rules::rows::{Inspected, meets_checks};
 
 impl Scope<'_> {
     /// Returns the findings on all rows of a table, if a move to a namespace needs any.
-    pub(in crate::iceberg::prepare) fn inspect(
+    pub(in crate::prepare) fn inspect(
         &self,
         table: &Object,
         namespace: u64,
@@ -44,7 +44,8 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the rules refuse the move with these facts.
-    pub(crate) fn observe_move(
+    #[doc(hidden)] /*V*/
+    pub fn observe_move(
         &self,
         command: &Command,
     ) -> Result<Option<Result<Observed, Vec<String>>>, Refusal> {

@@ -11,18 +11,18 @@ use quorate_avro::manifests::{self, DELETED, File};
 use quorate_guest::parts::{self, Reading};
 
 use super::RowChange;
-use crate::iceberg::format::appends::name_of;
-use crate::iceberg::format::folders::{self, is_in};
-use crate::iceberg::format::metadata::properties::METADATA_PATH;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::short;
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
-use crate::iceberg::state::owners;
+use crate::format::appends::name_of;
+use crate::format::folders::{self, is_in};
+use crate::format::metadata::properties::METADATA_PATH;
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::short;
+use crate::prepare::Scope;
+use crate::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
+use crate::state::owners;
 
 /// The number of documents that the host reads for a request, if all but a few are optional. Some
 /// engines write one manifest for each append, so one table may take all of these reads.
-pub(in crate::iceberg::prepare) const READS_MAX: usize = 10_240;
+pub(in crate::prepare) const READS_MAX: usize = 10_240;
 /// The number of reads that a request leaves to other checks, and that each table leaves to its
 /// metadata and its lists.
 const READS_OF_REQUEST: usize = 54;
@@ -37,11 +37,11 @@ const SLACK_BYTES: u64 = 256 << 10;
 const ENTRIES_MAX: usize = 200_000;
 /// The memory of the entries and paths that a request keeps, in bytes. Compression makes a list
 /// with long paths small.
-pub(in crate::iceberg::prepare) const KEPT_BYTES_MAX: usize = 16 << 20;
+pub(in crate::prepare) const KEPT_BYTES_MAX: usize = 16 << 20;
 /// The number of late files that are read again. Only the host limits the size of such a read.
 const LATE_MAX: usize = 2;
 
-pub(in crate::iceberg::prepare) struct Shelf<'a> {
+pub(in crate::prepare) struct Shelf<'a> {
     scope: &'a Scope<'a>,
     change: &'a RowChange<'a>,
     /// The folders that the table has before the change.

@@ -2,13 +2,14 @@
 
 use quorate_guest::codec;
 
-use crate::iceberg::state::command::Command;
-use crate::iceberg::state::delegation::Ways;
 use crate::shared::model::Stamp;
+use crate::state::command::Command;
+use crate::state::delegation::Ways;
 
 /// A command for a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum BranchCommand {
+#[doc(hidden)] /*V*/
+pub enum BranchCommand {
     /// Creates a branch at a kept moment, or at the moment of this command.
     Create { warehouse: u64, name: String, at: Option<Stamp>, expiry_us: Option<u64> },
     /// Sets the expiry.

@@ -5,12 +5,12 @@ use std::borrow::Cow;
 use quorate_guest::ReadStore;
 
 use super::Branch;
-use crate::iceberg::format::metadata::properties::METADATA_PATH;
-use crate::iceberg::format::metadata::{Table, View};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::model::{Kind, Object, Warehouse};
-use crate::iceberg::state::moments::{Past, table_at};
-use crate::iceberg::state::steering;
+use crate::format::metadata::properties::METADATA_PATH;
+use crate::format::metadata::{Table, View};
+use crate::format::refusal::Refusal;
+use crate::state::model::{Kind, Object, Warehouse};
+use crate::state::moments::{Past, table_at};
+use crate::state::steering;
 
 /// Returns a table as the table begins on a branch. `then` is its record at the moment of the
 /// branch, and `newest` is the document of its newest record in the lake.

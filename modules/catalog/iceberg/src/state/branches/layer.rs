@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use quorate_guest::{Codec, Indexing, Key, ReadStore, Table, WriteStore};
 
 use super::Branch;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::RECENT;
-use crate::iceberg::state::model::Recent;
-use crate::iceberg::state::moments::undo::{decoded, id_in};
-use crate::iceberg::state::overlay::{LAYERED_BYTES_MAX, Layers};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Grant;
 use crate::shared::keys::{GRANTS_OF, OnBranch, Tail, tag};
+use crate::state::keys::RECENT;
+use crate::state::model::Recent;
+use crate::state::moments::undo::{decoded, id_in};
+use crate::state::overlay::{LAYERED_BYTES_MAX, Layers};
 
 /// The rows by the number of a life and their key.
 pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);

@@ -9,12 +9,13 @@ use quorate_sql::ObjectPrivilege::{
 };
 
 use super::Branched;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::OBJECTS;
-use crate::iceberg::state::moments::HELD;
-use crate::iceberg::state::moments::undo::decoded;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Grant, ObjectType, Privileges, Securable};
 use crate::shared::keys::{GRANTS_OF, tag};
+use crate::state::access_of;
+use crate::state::keys::OBJECTS;
+use crate::state::moments::HELD;
+use crate::state::moments::undo::decoded;
 
 /// The user for whom a branch is read.
 pub(super) struct Caller<'a> {
@@ -25,7 +26,7 @@ pub(super) struct Caller<'a> {
 impl<'a> Branched<'a> {
     /// Returns the store with the privileges that the caller has on the branch.
     pub fn for_caller(self, context: &'a Context) -> Self {
-        let lake = Access::new(context, self.past.present);
+        let lake = access_of(context, self.past.present);
         Self { caller: Some(Caller { may_write: self.branch.is_open_to(&lake), lake }), ..self }
     }
 

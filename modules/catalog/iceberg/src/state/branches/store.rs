@@ -5,21 +5,22 @@ use quorate_guest::{Codec, Context, Page, ReadStore};
 use super::Branch;
 use super::layer::{self, LAYERS};
 use super::rights::Caller;
-use crate::iceberg::format::branches::fence;
-use crate::iceberg::format::metadata::properties::{GC, METADATA_PATH, PATHS};
-use crate::iceberg::format::refusal::Refusal;
-use crate::iceberg::state::given::{TABLE_OVERRIDE, for_tables};
-use crate::iceberg::state::history::notes::Note;
-use crate::iceberg::state::keys::{HISTORY, OBJECTS, WAREHOUSE_NAMES};
-use crate::iceberg::state::model::{Commit, Definition, Object, Recent, Warehouse};
-use crate::iceberg::state::moments::undo::{decoded, id_in};
-use crate::iceberg::state::moments::{Past, newest};
-use crate::iceberg::state::overlay::{Overlay, host_of};
-use crate::iceberg::state::owners::{Holder, Owner};
-use crate::shared::grants::{Access, Securable};
+use crate::format::branches::fence;
+use crate::format::metadata::properties::{GC, METADATA_PATH, PATHS};
+use crate::format::refusal::Refusal;
+use crate::shared::grants::Securable;
 use crate::shared::keys::OnBranch;
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
+use crate::state::access_of;
+use crate::state::given::{TABLE_OVERRIDE, for_tables};
+use crate::state::history::notes::Note;
+use crate::state::keys::{HISTORY, OBJECTS, WAREHOUSE_NAMES};
+use crate::state::model::{Commit, Definition, Object, Recent, Warehouse};
+use crate::state::moments::undo::{decoded, id_in};
+use crate::state::moments::{Past, newest};
+use crate::state::overlay::{Overlay, host_of};
+use crate::state::owners::{Holder, Owner};
 
 /// The store of a branch.
 pub struct Branched<'a> {
@@ -53,7 +54,7 @@ impl<'a> Branched<'a> {
     ) -> Result<Option<Self>, Refusal> {
         let Some(branch) = super::named(store, name) else { return Ok(None) };
         let on = Securable::catalog(branch.warehouse);
-        Access::new(context, store).check_seen(on, &branch.lake(store).name)?;
+        access_of(context, store).check_seen(on, &branch.lake(store).name)?;
         Ok(Some(Self::new(store, &branch).for_caller(context)))
     }
 

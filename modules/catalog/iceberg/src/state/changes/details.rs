@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_guest::ReadStore;
 
 use super::NAMES_MAX;
-use crate::iceberg::format::metadata::annex::RefList;
-use crate::iceberg::format::metadata::stayed::Stayed;
-use crate::iceberg::format::metadata::{Column, Extent, Summary, columns};
-use crate::iceberg::state::history::find;
-use crate::iceberg::state::history::notes::TABLE_REFS;
-use crate::iceberg::state::history::rows::{self, NewCounts};
-use crate::iceberg::state::model::{Definition, Object};
+use crate::format::metadata::annex::RefList;
+use crate::format::metadata::stayed::Stayed;
+use crate::format::metadata::{Column, Extent, Summary, columns};
+use crate::state::history::find;
+use crate::state::history::notes::TABLE_REFS;
+use crate::state::history::rows::{self, NewCounts};
+use crate::state::model::{Definition, Object};
 
 /// The members of an event besides those of an [`Event`](super::Event).
 #[derive(Default)]

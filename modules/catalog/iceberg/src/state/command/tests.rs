@@ -4,7 +4,7 @@
 use quorate_guest::testing::assert_golden;
 
 use super::*;
-use crate::iceberg::format::refusal::Reason;
+use crate::format::refusal::Reason;
 
 fn text(text: &str) -> String {
     text.to_owned()

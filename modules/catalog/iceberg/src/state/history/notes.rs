@@ -8,11 +8,11 @@
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
 
 use super::rows::{Deleted, NewCounts};
-use crate::iceberg::format::metadata::annex::{Annex, DESCRIBED_MAX, RefList, TIMES_MAX};
-use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
-use crate::iceberg::state::keys::SNAPSHOTS;
-use crate::iceberg::state::model::Object;
+use crate::format::metadata::annex::{Annex, DESCRIBED_MAX, RefList, TIMES_MAX};
+use crate::format::metadata::{SnapshotSummary, Summary};
 use crate::shared::keys::tag;
+use crate::state::keys::SNAPSHOTS;
+use crate::state::model::Object;
 
 /// The notes on snapshots. A note ends with its snapshot.
 pub const NOTES: Table<(u64, i64), Note> = Table::new(tag::SNAPSHOT_NOTES);

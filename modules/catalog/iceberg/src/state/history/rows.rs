@@ -12,10 +12,10 @@ use quorate_guest::{ReadStore, codec};
 
 use super::find;
 use super::notes::{NOTES, noted_from};
-use crate::iceberg::format::metadata::annex::{DESCRIBED_MAX, Deletes};
-use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
-use crate::iceberg::state::keys::{HISTORY, RECENT, SNAPSHOTS};
-use crate::iceberg::state::model::{Kind, Object};
+use crate::format::metadata::annex::{DESCRIBED_MAX, Deletes};
+use crate::format::metadata::{SnapshotSummary, Summary};
+use crate::state::keys::{HISTORY, RECENT, SNAPSHOTS};
+use crate::state::model::{Kind, Object};
 
 /// The effect of the delete files of a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -10,11 +10,11 @@ use quorate_guest::{Key, ReadStore, codec};
 
 use super::BACKUPS;
 use super::ledger::LEDGERS;
-use crate::iceberg::state::keys::DEFINITIONS;
-use crate::iceberg::state::model::{Dropped, Object, Warehouse};
-use crate::iceberg::state::moments::{ERASED, HELD, JOURNALS, records_at};
-use crate::iceberg::state::owners::{self, Part};
 use crate::shared::keys::tag;
+use crate::state::keys::DEFINITIONS;
+use crate::state::model::{Dropped, Object, Warehouse};
+use crate::state::moments::{ERASED, HELD, JOURNALS, records_at};
+use crate::state::owners::{self, Part};
 
 /// The number of former ids of a table, one for each possible backup. The oldest are forgotten.
 const IDS_MAX: usize = 2000;

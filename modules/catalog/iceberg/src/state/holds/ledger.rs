@@ -6,14 +6,14 @@ use quorate_guest::{ReadStore, Table, WriteStore, clock, codec, versioned};
 
 use super::former::Former;
 use super::{Observed, WAREHOUSE_HOLDS};
-use crate::iceberg::format::metadata::{Summary, snapshots_of};
-use crate::iceberg::state::history::{self, USED};
-use crate::iceberg::state::keys::SNAPSHOTS;
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::model::Object;
-use crate::iceberg::state::moments::{NO_JOURNAL, REFS_TOLD_MAX};
+use crate::format::metadata::{Summary, snapshots_of};
 use crate::shared::keys::tag;
 use crate::shared::times::{Dated, Redating};
+use crate::state::history::{self, USED};
+use crate::state::keys::SNAPSHOTS;
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::Object;
+use crate::state::moments::{NO_JOURNAL, REFS_TOLD_MAX};
 
 /// The ledgers of tables and views. One that has had no commit since an earlier release has none.
 pub const LEDGERS: Table<u64, Ledger> = Table::new(tag::LEDGERS);

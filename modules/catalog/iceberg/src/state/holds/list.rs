@@ -10,15 +10,15 @@ use super::lives::{self, Ended, Life, SAVED};
 use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, UNREGISTERED, WAREHOUSE_HOLDS};
-use crate::iceberg::format::folders::{is_in, resolve};
-use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::state::branches;
-use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS, OWNERS, WAREHOUSES, live_namespace};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::model::{Object, Warehouse};
-use crate::iceberg::state::moments::{HELD, JOURNALS, TAG_ORDER};
-use crate::iceberg::state::removal;
+use crate::format::folders::{is_in, resolve};
+use crate::format::metadata::properties::may_delete_files;
 use crate::shared::keys::tag;
+use crate::state::branches;
+use crate::state::keys::{DEFINITIONS, OBJECTS, OWNERS, WAREHOUSES, live_namespace};
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::{Object, Warehouse};
+use crate::state::moments::{HELD, JOURNALS, TAG_ORDER};
+use crate::state::removal;
 
 /// A reason to keep snapshots or files. Times are in microseconds since 1970.
 #[derive(Debug, Clone, PartialEq, Eq)]

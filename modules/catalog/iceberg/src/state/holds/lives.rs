@@ -15,10 +15,10 @@
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
 use super::list::Hold;
-use crate::iceberg::state::branches::{self, Branch};
-use crate::iceberg::state::maintenance::settings::Settings;
-use crate::iceberg::state::model::Warehouse;
 use crate::shared::keys::tag;
+use crate::state::branches::{self, Branch};
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::Warehouse;
 
 pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_LIVES);
 pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_LIVES);

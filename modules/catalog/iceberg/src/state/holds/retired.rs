@@ -7,9 +7,9 @@ use quorate_guest::{ReadStore, Table, WriteStore, clock, versioned};
 
 use super::ledger::{CommitChange, Ledger};
 use super::sharing::{self, Sharing};
-use crate::iceberg::state::keys::OWNERS;
-use crate::iceberg::state::maintenance::settings::Settings;
 use crate::shared::keys::tag;
+use crate::state::keys::OWNERS;
+use crate::state::maintenance::settings::Settings;
 
 /// The documents by the ids of their tables and by [`OLDER`] or [`NEWER`], the oldest first.
 const RETIRED: Table<(u64, u8), Vec<Retired>> = Table::new(tag::RETIRED);

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use quorate_guest::{ReadStore, Table, codec};
 
 use super::WAREHOUSE_HOLDS;
-use crate::iceberg::format::folders::is_in;
-use crate::iceberg::format::metadata::{Effects, Origin};
-use crate::iceberg::state::keys::OWNERS;
-use crate::iceberg::state::owners::{self, Folder, Holder, Owner, Part};
-use crate::iceberg::state::removal;
+use crate::format::folders::is_in;
+use crate::format::metadata::{Effects, Origin};
 use crate::shared::keys::tag;
+use crate::state::keys::OWNERS;
+use crate::state::owners::{self, Folder, Holder, Owner, Part};
+use crate::state::removal;
 
 /// The sharing of the folders of a table or view, by URL. Folders of earlier releases are missing.
 pub const TENURES: Table<u64, BTreeMap<String, Sharing>> = Table::new(tag::TENURES);

@@ -9,12 +9,12 @@ use super::model::{Load, PLANS, Plan, SWITCHES, Switch, TALLIES, Work};
 use super::queue::{self, subject};
 use super::reach::{self, ROUNDS};
 use super::settings::{self, SWITCH, Settings, doubts};
-use crate::iceberg::format::maintenance::resembled;
-use crate::iceberg::format::metadata::properties::may_delete_files;
-use crate::iceberg::format::metadata::{Size, Summary};
-use crate::iceberg::state::history;
-use crate::iceberg::state::keys::{self, DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
-use crate::iceberg::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
+use crate::format::maintenance::resembled;
+use crate::format::metadata::properties::may_delete_files;
+use crate::format::metadata::{Size, Summary};
+use crate::state::history;
+use crate::state::keys::{self, DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
+use crate::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
 
 /// The number of times that merges without a gain double the files that the next one waits for.
 const DOUBLINGS_MAX: u32 = 10;

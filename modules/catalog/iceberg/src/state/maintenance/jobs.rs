@@ -6,12 +6,12 @@ use super::model::{ORDERS, PLANS, State, TALLIES, TASKS, Task, Work};
 use super::offers::{self, INSTALL};
 use super::settings::Settings;
 use super::{SECOND_US, due, queue};
-use crate::iceberg::state::keys::{
+use crate::shared::keys::tag;
+use crate::state::keys::{
     NAMESPACE_NAMES, OBJECT_NAMES, OBJECTS, WAREHOUSES, live_namespace, name_key,
 };
-use crate::iceberg::state::publication::Lock;
-use crate::iceberg::state::removal::{self, Removal};
-use crate::shared::keys::tag;
+use crate::state::publication::Lock;
+use crate::state::removal::{self, Removal};
 
 /// The number of namespaces, tables and plans that one step visits.
 const STEP_ROWS: usize = 64;

@@ -15,12 +15,12 @@ use super::model::{
 use super::queue::{self, control};
 use super::settings::{self, Settings};
 use super::{SECOND_US, due, offers};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::{HISTORY, WAREHOUSES};
-use crate::iceberg::state::model::{Namespace, Object, Warehouse};
-use crate::iceberg::state::publication::Lock;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
+use crate::state::keys::{HISTORY, WAREHOUSES};
+use crate::state::model::{Namespace, Object, Warehouse};
+use crate::state::publication::Lock;
 
 /// The number of tasks without work that one claim removes.
 const STALE_MAX: usize = 64;

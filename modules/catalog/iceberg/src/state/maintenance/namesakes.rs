@@ -6,8 +6,8 @@
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Codec, Key, ReadStore};
 
-use crate::iceberg::state::keys::{NAMESPACE_NAMES, OBJECT_NAMES, WAREHOUSES};
-use crate::iceberg::state::model::Entry;
+use crate::state::keys::{NAMESPACE_NAMES, OBJECT_NAMES, WAREHOUSES};
+use crate::state::model::Entry;
 
 /// The number of rows that one search reads.
 const ROWS_MAX: usize = 5000;

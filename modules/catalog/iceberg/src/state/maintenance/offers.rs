@@ -7,9 +7,9 @@
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
 
 use super::model::{Claim, TALLIES, Work};
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::model::Warehouse;
 use crate::shared::keys::tag;
+use crate::state::keys::WAREHOUSES;
+use crate::state::model::Warehouse;
 
 /// The time and the offer of each worker, by the worker's name.
 pub const OFFERS: Table<String, (u64, Offer)> = Table::new(tag::OFFERS);

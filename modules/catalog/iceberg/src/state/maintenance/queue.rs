@@ -6,8 +6,8 @@ use super::jobs::{self, Job};
 use super::model::{
     CONTROL, Control, ENDED, ORDERS, PLANS, Slot, State, Subject, TALLIES, TASKS, Tally, Task, Work,
 };
-use crate::iceberg::state::keys::{OBJECTS, WAREHOUSES, live_namespace};
-use crate::iceberg::state::model::{Namespace, Object};
+use crate::state::keys::{OBJECTS, WAREHOUSES, live_namespace};
+use crate::state::model::{Namespace, Object};
 
 /// The number of ended tasks that are kept, of the scheduled ones and of the ordered ones.
 pub const ENDED_MAX: u64 = 1000;
@@ -19,7 +19,8 @@ pub(crate) const ORDERS_SCHEMA: u32 = 6;
 const STEP_TASKS: u32 = 1000;
 
 /// Adds the open orders among some tasks to their index. Returns the cursor of the next step.
-pub(crate) fn index_orders(store: &mut dyn WriteStore, cursor: Option<&[u8]>) -> Option<Vec<u8>> {
+#[doc(hidden)] /*V*/
+pub fn index_orders(store: &mut dyn WriteStore, cursor: Option<&[u8]>) -> Option<Vec<u8>> {
     let page = TASKS.page(store, cursor, STEP_TASKS);
     for key in page.entries.iter().filter_map(|(number, task)| ORDERS.stored(number, task)) {
         store.put(&key, &[]);

@@ -20,14 +20,14 @@ use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
 
 use super::model::{TALLIES, TASKS, Task, Work};
 use super::settings;
-use crate::iceberg::state::holds::list;
-use crate::iceberg::state::holds::lives::ENDED;
-use crate::iceberg::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
-use crate::iceberg::state::model::{Object, Warehouse};
-use crate::iceberg::state::moments::HELD;
-use crate::iceberg::state::owners::{self, OVERLAPS_MAX, Part};
-use crate::iceberg::state::removal;
 use crate::shared::keys::tag;
+use crate::state::holds::list;
+use crate::state::holds::lives::ENDED;
+use crate::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
+use crate::state::model::{Object, Warehouse};
+use crate::state::moments::HELD;
+use crate::state::owners::{self, OVERLAPS_MAX, Part};
+use crate::state::removal;
 
 pub const REACH: Table<(u8, u64), u64> = Table::new(tag::REACH);
 pub const LITTERED: Table<(u64, u64), Attempt> = Table::new(tag::LITTERED);

@@ -6,11 +6,11 @@
 use quorate_guest::ReadStore;
 
 use super::model::{TALLIES, TASKS, Work};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::{DEFINITIONS, OBJECTS};
-use crate::iceberg::state::model::Pointer;
-use crate::iceberg::state::owners::{self, Part};
-use crate::iceberg::state::removal;
+use crate::format::refusal::{Reason, Refusal};
+use crate::state::keys::{DEFINITIONS, OBJECTS};
+use crate::state::model::Pointer;
+use crate::state::owners::{self, Part};
+use crate::state::removal;
 
 /// Checks a registered document whose table or view has this `location`.
 ///

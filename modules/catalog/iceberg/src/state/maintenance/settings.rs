@@ -8,17 +8,17 @@ use quorate_sql::ObjectPrivilege;
 use self::doubts::{Doubt, Spared};
 use super::SECOND_US;
 use super::model::{SWITCHES, Switch};
-use crate::iceberg::format::maintenance::{
+use crate::format::maintenance::{
     CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, OF_CATALOG, OF_EXPIRY, REF_AGE,
     SEARCH_INTERVAL, SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT,
 };
-pub use crate::iceberg::format::maintenance::{LONGEST_WRITE, SWITCH};
-use crate::iceberg::format::metadata::{FOREVER, Origin, Policy, Summary};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::{DEFINITIONS, NAMESPACES};
-use crate::iceberg::state::model::{Kind, Namespace, Object, Properties, Warehouse};
+pub use crate::format::maintenance::{LONGEST_WRITE, SWITCH};
+use crate::format::metadata::{FOREVER, Origin, Policy, Summary};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::duration;
 use crate::shared::grants::{ALL, Access, Securable};
+use crate::state::keys::{DEFINITIONS, NAMESPACES};
+use crate::state::model::{Kind, Namespace, Object, Properties, Warehouse};
 
 pub(crate) mod doubts;
 
@@ -322,7 +322,8 @@ fn check_inner(
 
 /// Checks that the caller may have files of `tables` deleted: it must be able to switch maintenance
 /// on for the whole catalog, or to drop them with their files.
-pub(crate) fn check_deletion(
+#[doc(hidden)] /*V*/
+pub fn check_deletion(
     access: &Access<'_>,
     warehouse: &Warehouse,
     tables: Securable,

@@ -2,11 +2,11 @@
 
 use super::Merged;
 use super::plan::{Item, Step, Subject};
-use crate::iceberg::state::command::{Action, Named, Swap};
-use crate::iceberg::state::publication::{Edit, PortableChange};
-use crate::iceberg::state::restore::edits::of_database;
-use crate::iceberg::state::restore::plan::Placed;
-use crate::iceberg::state::restore::plan::parts::Pass;
+use crate::state::command::{Action, Named, Swap};
+use crate::state::publication::{Edit, PortableChange};
+use crate::state::restore::edits::of_database;
+use crate::state::restore::plan::Placed;
+use crate::state::restore::plan::parts::Pass;
 
 /// Returns the changes of a step. `swap` has the new document, if the step commits one.
 pub fn of(step: &Step, swap: Option<Swap>) -> Vec<Edit> {

@@ -7,12 +7,12 @@
 use quorate_guest::{Context, ReadStore, Table, WriteStore};
 
 use super::plan::Plan;
-use crate::iceberg::state::branches::{self, Branch};
-use crate::iceberg::state::delegation::gives_keys;
-use crate::iceberg::state::model::Warehouse;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::{ObjectType, Securable};
 use crate::shared::keys::{GRANTS, tag};
+use crate::state::branches::{self, Branch};
+use crate::state::delegation::gives_keys;
+use crate::state::model::Warehouse;
 
 /// The times at which users last lost the right on branches, in microseconds since 1970.
 pub const REVOKED: Table<u64, u64> = Table::new(tag::REVOKED_BRANCHES);

@@ -7,13 +7,14 @@ use quorate_guest::{Codec, Context, ReadStore};
 use quorate_sql::ObjectPrivilege;
 
 pub use self::objects::{Item, is_only_maintained};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches::{self, Branch, Branched};
-use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
-use crate::iceberg::state::restore::plan::{Database, Placed};
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
 use crate::shared::grants::Access;
+use crate::state::access_of;
+use crate::state::branches::{self, Branch, Branched};
+use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::{Database, Placed};
 
 mod databases;
 mod objects;
@@ -119,7 +120,7 @@ impl Plan {
     /// The caller may become the owner of a new table, and so must be one of its readers.
     pub fn hide(&mut self, context: &Context, store: &dyn ReadStore, branch: &Branch) -> bool {
         let fork = Branched::new(store, branch).for_caller(context);
-        let (in_lake, on_branch) = (Access::new(context, store), Access::new(context, &fork));
+        let (in_lake, on_branch) = (access_of(context, store), access_of(context, &fork));
         let on = |at: &Placed| at.object.securable(branch.warehouse);
         let count = self.steps.len();
         self.steps.retain(|step| match &step.subject {

@@ -3,8 +3,8 @@
 use quorate_guest::testing::assert_golden;
 
 use super::*;
-use crate::iceberg::state::keys::Levels;
 use crate::shared::changes::Change;
+use crate::state::keys::Levels;
 
 const CREATED: Stamp = Stamp { lsn: 1, time_us: 2 };
 const CHANGED: Stamp = Stamp { lsn: 3, time_us: 4 };

@@ -7,9 +7,9 @@ use quorate_guest::{Codec, Page, ReadStore};
 
 use super::undo::{self, decoded, id_in, is_recorded};
 use super::{ERASED, UNDO_ORDER};
-use crate::iceberg::state::keys::NAMESPACES;
-use crate::iceberg::state::model::{Entry, Namespace};
 use crate::shared::keys::tag;
+use crate::state::keys::NAMESPACES;
+use crate::state::model::{Entry, Namespace};
 
 /// The length of the ends of a range in the undo rows, before their tag and an LSN are added.
 const END_BYTES_MAX: usize = KEY_BYTES_MAX - 16;

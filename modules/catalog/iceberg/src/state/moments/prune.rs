@@ -8,11 +8,11 @@ use quorate_guest::{ReadStore, WriteStore, clock};
 use super::resolve::lsn_at;
 use super::undo::{self, decoded, has_tag, id_in};
 use super::{ERASED, HELD, Held, JOURNALS, Journal, UNDO, UNDO_ORDER};
-use crate::iceberg::state::maintenance::{due, reach};
-use crate::iceberg::state::model::Object;
-use crate::iceberg::state::removal::{self, Removal};
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
+use crate::state::maintenance::{due, reach};
+use crate::state::model::Object;
+use crate::state::removal::{self, Removal};
 
 /// The number of undo rows that one step examines. Each may add two jobs.
 const STEP_ROWS: usize = 256;

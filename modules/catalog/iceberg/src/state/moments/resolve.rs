@@ -5,12 +5,12 @@ use quorate_guest::{Context, Key, ReadStore, clock, requests};
 
 use super::undo::{decoded, has_tag};
 use super::{JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, UNDO_ORDER};
-use crate::iceberg::format::names::is_possible;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches;
-use crate::iceberg::state::model::Warehouse;
+use crate::format::names::is_possible;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::calendar::{parse_datetime, timestamp_text};
 use crate::shared::model::Stamp;
+use crate::state::branches;
+use crate::state::model::Warehouse;
 
 /// A moment that is kept.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,17 +6,18 @@ use quorate_sql::ObjectPrivilege;
 use super::resolve::{Clock, resolve_by};
 use super::undo::decoded;
 use super::{Moment, Past, newest, resolve, table_at};
-use crate::iceberg::format::branches::check_outside;
-use crate::iceberg::format::metadata::Table;
-use crate::iceberg::format::metadata::properties::{GC, PATHS};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::branches;
-use crate::iceberg::state::keys::{self, OBJECTS};
-use crate::iceberg::state::model::{Entry, Object, Pointer, Warehouse};
-use crate::iceberg::state::overlay::host_of;
-use crate::iceberg::state::steering;
+use crate::format::branches::check_outside;
+use crate::format::metadata::Table;
+use crate::format::metadata::properties::{GC, PATHS};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
+use crate::state::access_of;
+use crate::state::branches;
+use crate::state::keys::{self, OBJECTS};
+use crate::state::model::{Entry, Object, Pointer, Warehouse};
+use crate::state::overlay::host_of;
+use crate::state::steering;
 
 /// The text between the catalog and the position in the prefix of a moment.
 const AT: &str = "-at-";
@@ -62,7 +63,7 @@ impl<'a> Shown<'a> {
     ) -> Result<Option<Self>, Refusal> {
         let Some((mut warehouse, text, tag)) = split(store, name) else { return Ok(None) };
         let on = Securable::catalog(warehouse.id);
-        Access::new(context, store).check_seen(on, &warehouse.name)?;
+        access_of(context, store).check_seen(on, &warehouse.name)?;
         let tagged = tag.map(|tag| resolve(context, store, &warehouse, tag)).transpose()?;
         let moment = resolve_by(clock, context, store, &warehouse, &text);
         if let Some(Moment { at, tag: Some(tag) }) = tagged
@@ -119,7 +120,7 @@ impl<'a> Shown<'a> {
     /// Returns false for the name or record of a table or view that has moved to a database where
     /// the caller may not read it. Privileges on all tables of the earlier one must not open it.
     fn may_read(&self, key: &[u8], value: &[u8]) -> bool {
-        let access = Access::new(self.context, self.past.present);
+        let access = access_of(self.context, self.past.present);
         let today = match key.split_first() {
             _ if access.is_full() => None,
             Some((&tag::LAKE_OBJECTS, _)) => {

@@ -5,13 +5,13 @@ use quorate_guest::{Codec, Key, ReadStore, WriteStore};
 use super::past::part;
 use super::undo::{self, decoded};
 use super::{ERASED, HELD, Held, JOURNALS, Journal, Past, TAG_ORDER, UNDO};
-use crate::iceberg::format::metadata::{Earlier, Heads, Needed, Refs, Table, snapshots_of};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::holds::lives::SAVED;
-use crate::iceberg::state::keys::OBJECTS;
-use crate::iceberg::state::model::{Dropped, Kind, Object};
+use crate::format::metadata::{Earlier, Heads, Needed, Refs, Table, snapshots_of};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
+use crate::state::holds::lives::SAVED;
+use crate::state::keys::OBJECTS;
+use crate::state::model::{Dropped, Kind, Object};
 
 /// The parts of a document that have undo rows. Never change or reuse a number.
 pub(crate) const HEADS: u8 = 0;

@@ -6,11 +6,11 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{Codec, Deletion, Job, Key, Page, ReadStore, WriteStore};
 
 use super::{ERASED, HELD, Held, JOURNALS, Journal, TAG_ORDER, UNDO, UNDO_ORDER, Undo, prune};
-use crate::iceberg::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
-use crate::iceberg::state::model::{Namespace, Object};
-use crate::iceberg::state::publication::layer;
 use crate::shared::keys::{Behaviour, Tail, tag};
 use crate::shared::model::Stamp;
+use crate::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
+use crate::state::model::{Namespace, Object};
+use crate::state::publication::layer;
 
 /// The number of undo rows of an object among which its nearest record is sought. Only a recovery
 /// leaves a row without one.
@@ -39,7 +39,8 @@ pub fn id_in(changed: &[u8]) -> u64 {
 }
 
 /// Decodes a value of the state.
-pub(crate) fn decoded<V: Codec>(bytes: &[u8]) -> V {
+#[doc(hidden)] /*V*/
+pub fn decoded<V: Codec>(bytes: &[u8]) -> V {
     V::unpack(bytes).expect("stored values decode")
 }
 

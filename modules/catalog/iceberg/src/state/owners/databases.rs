@@ -3,10 +3,10 @@
 use quorate_guest::{ReadStore, WriteStore};
 
 use super::{Holder, OVERLAPS_MAX, Owner, Part, Role, migration, save};
-use crate::iceberg::format::folders::{self, Spelling, is_in};
-use crate::iceberg::state::keys::{NAMESPACES, OWNERS, live_namespace};
-use crate::iceberg::state::model::{Namespace, Warehouse};
+use crate::format::folders::{self, Spelling, is_in};
 use crate::shared::draft::Draft;
+use crate::state::keys::{NAMESPACES, OWNERS, live_namespace};
+use crate::state::model::{Namespace, Warehouse};
 
 /// The property of a namespace that names its folder.
 pub const LOCATION: &str = "location";

@@ -10,16 +10,16 @@
 use quorate_guest::{Codec as _, ReadStore, WriteStore, codec};
 
 use super::{Folder, Holder, Owner, Part, Role, databases, exactly, save};
-use crate::iceberg::format::folders;
-use crate::iceberg::format::metadata::columns;
-use crate::iceberg::format::metadata::properties::{METADATA_PATH, PATHS};
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::{
+use crate::format::folders;
+use crate::format::metadata::columns;
+use crate::format::metadata::properties::{METADATA_PATH, PATHS};
+use crate::format::refusal::{Reason, Refusal};
+use crate::shared::keys::Tail;
+use crate::state::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, FOLDERS, MIGRATION, NAMESPACES, OBJECTS, OWNERS,
     WAREHOUSES,
 };
-use crate::iceberg::state::model::{Namespace, Object};
-use crate::shared::keys::Tail;
+use crate::state::model::{Namespace, Object};
 
 /// The number of rows of a step, and of each of its pages.
 const STEP_ROWS: usize = 512;

@@ -5,11 +5,11 @@ use std::cell::Cell;
 use quorate_guest::{Codec, Page, ReadStore, Table, WriteStore};
 
 use super::Lock;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::keys::OBJECTS;
-use crate::iceberg::state::model::Object;
-use crate::iceberg::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay, host_of};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::{Behaviour, Tail, tag};
+use crate::state::keys::OBJECTS;
+use crate::state::model::Object;
+use crate::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay, host_of};
 
 /// The rows by the number of the publication and their key. `None` hides a row of the state.
 pub const LAYERS: Layers = Table::new(tag::LAYERS);

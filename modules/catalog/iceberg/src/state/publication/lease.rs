@@ -5,9 +5,9 @@
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
-use crate::iceberg::state::branches;
-use crate::iceberg::state::moments::undo;
 use crate::shared::keys::tag;
+use crate::state::branches;
+use crate::state::moments::undo;
 
 /// The leases by the number of their publication, for as long as that is known.
 pub const LEASES: Table<u64, Lease> = Table::new(tag::LOCK_LEASES);

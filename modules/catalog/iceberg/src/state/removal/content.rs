@@ -9,18 +9,18 @@
 use quorate_guest::WriteStore;
 
 use super::{Removal, begin};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::changes::{self, Event};
-use crate::iceberg::state::keys::{
-    DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, namespace_key,
-};
-pub use crate::iceberg::state::lifecycle::dropped as retire;
-use crate::iceberg::state::maintenance::due;
-use crate::iceberg::state::model::{DroppedPlace, Namespace};
-use crate::iceberg::state::owners;
-use crate::iceberg::state::rules::{bindings, guards};
+use crate::format::names::dotted;
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Stamp;
+use crate::state::changes::{self, Event};
+use crate::state::keys::{
+    DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, namespace_key,
+};
+pub use crate::state::lifecycle::dropped as retire;
+use crate::state::maintenance::due;
+use crate::state::model::{DroppedPlace, Namespace};
+use crate::state::owners;
+use crate::state::rules::{bindings, guards};
 
 /// The number of tables, views and namespaces that one step drops. Each changes about a dozen rows.
 pub(crate) const STEP_OBJECTS: usize = 64;

@@ -5,11 +5,11 @@ use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
 
 use super::model::Reach;
 use super::plan::{Item, Placed, Plan};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::moments::Past;
-use crate::iceberg::state::sql_names::meanings;
+use crate::format::names::dotted;
 use crate::shared::sql::answer::Columns;
+use crate::state::model::Warehouse;
+use crate::state::moments::Past;
+use crate::state::sql_names::meanings;
 
 /// The number of warnings in an answer, and the length of each in characters.
 const WARNINGS_MAX: usize = 50;

@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use quorate_guest::ReadStore;
 
 use super::COMPARED_MAX;
-use crate::iceberg::state::keys::{self, NAMESPACE_NAMES, OBJECT_NAMES};
-use crate::iceberg::state::moments::{self, Past, UNDO, undo};
 use crate::shared::keys::{Tail, tag};
+use crate::state::keys::{self, NAMESPACE_NAMES, OBJECT_NAMES};
+use crate::state::moments::{self, Past, UNDO, undo};
 
 /// The number of pages of changes that are read. A page has about 200 commits.
 const PAGES_MAX: usize = 16;

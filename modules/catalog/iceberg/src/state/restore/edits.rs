@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::plan::{Database, Item, Placed, Plan};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::command::{Action, Named, Swap};
-use crate::iceberg::state::publication::{Edit, PortableChange};
+use crate::format::names::dotted;
+use crate::state::command::{Action, Named, Swap};
+use crate::state::publication::{Edit, PortableChange};
 
 /// Returns all changes, in an order in which each finds its name and its folder free.
 pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<Edit> {

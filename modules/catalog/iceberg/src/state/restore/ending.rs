@@ -3,8 +3,8 @@
 use quorate_guest::{Codec, Job, Key, ReadStore, Table, WriteStore, codec};
 
 use super::model::{DRAFTS, RESTORES};
-use crate::iceberg::state::moments::{TAG_ORDER, TAGS};
 use crate::shared::keys::tag;
+use crate::state::moments::{TAG_ORDER, TAGS};
 
 /// The time without a step after which a restore is given up, in microseconds: an hour.
 pub const IDLE_US: u64 = 3_600_000_000;
@@ -13,7 +13,8 @@ pub const UNDO_US: u64 = 7 * 24 * IDLE_US;
 
 /// The tags that restores have created, by warehouse, name of the user and name of the tag. They
 /// count for their user, and not for the catalog. The value is true for the tag of an undo.
-pub(crate) const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
+#[doc(hidden)] /*V*/
+pub const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
 
 /// The work of a job. The tags differ from those of `Removal`.
 #[derive(Debug, Clone, PartialEq, Eq)]

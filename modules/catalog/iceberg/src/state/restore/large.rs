@@ -5,11 +5,11 @@ use quorate_guest::{Codec, Context, ReadStore, codec, versioned};
 use super::model::{Reach, Restore};
 use super::plan::parts::Cursor;
 use super::unknown;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::merge::{Merge, noun};
-use crate::iceberg::state::model::Warehouse;
-use crate::iceberg::state::publication::{Edit, PUBLICATIONS, Publication};
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
+use crate::state::merge::{Merge, noun};
+use crate::state::model::Warehouse;
+use crate::state::publication::{Edit, PUBLICATIONS, Publication};
 
 /// The property of a catalog that limits the objects which one command of a restore changes.
 const STEP_SIZE: &str = "restore.step-size";

@@ -9,20 +9,20 @@ use quorate_guest::{Codec, ReadStore};
 
 use super::model::{Reach, Restore, Rewound};
 use super::{CHANGED_MAX, COMPARED_MAX, changed, too_large};
-use crate::iceberg::format::metadata::properties::restored;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::holds::UNREGISTERED;
-use crate::iceberg::state::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS};
-use crate::iceberg::state::model::{Namespace, Object, Properties};
-use crate::iceberg::state::moments::{self, ERASED, Past};
-use crate::iceberg::state::owners::databases::LOCATION;
-use crate::iceberg::state::removal;
+use crate::format::metadata::properties::restored;
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
 use crate::shared::grants::{Access, Securable};
+use crate::state::holds::UNREGISTERED;
+use crate::state::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS};
+use crate::state::model::{Namespace, Object, Properties};
+use crate::state::moments::{self, ERASED, Past};
+use crate::state::owners::databases::LOCATION;
+use crate::state::removal;
 
 mod left;
-pub(crate) mod parts;
+#[doc(hidden)] /*V*/ pub mod parts;
 
 /// The number of erased tables among which those are sought that a warning names.
 const ERASED_MAX: usize = 256;

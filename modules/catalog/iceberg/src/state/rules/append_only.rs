@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use super::{Check, FullCase, FullRule, Values};
-use crate::iceberg::format::metadata::annex::Deletes;
-use crate::iceberg::format::metadata::{Need, SnapshotSummary, Summary};
-use crate::iceberg::state::history;
-use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
-use crate::iceberg::state::model::Kind;
+use crate::format::metadata::annex::Deletes;
+use crate::format::metadata::{Need, SnapshotSummary, Summary};
+use crate::state::history;
+use crate::state::history::notes::{NOTES, have_same_rows};
+use crate::state::model::Kind;
 
 /// The number of stored snapshots over which `main` can advance at once.
 const ADVANCE_MAX: usize = 1000;

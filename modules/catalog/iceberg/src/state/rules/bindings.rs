@@ -13,13 +13,13 @@ use quorate_guest::{Index, IndexedTable, ReadStore, WriteStore, codec, rules, ve
 
 use super::counts::OBJECTIONS;
 use super::provenance::PROVENANCE;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
-use crate::iceberg::state::model::Properties;
-use crate::iceberg::state::removal::{self, Removal};
+use crate::format::names::dotted;
 use crate::shared::grants::Securable;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
+use crate::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
+use crate::state::model::Properties;
+use crate::state::removal::{self, Removal};
 
 /// The bindings by name.
 pub const BINDINGS: IndexedTable<String, Binding> =

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use quorate_guest::rules::Verdict;
 use quorate_sql::RuleUse;
 
-use crate::iceberg::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
-use crate::iceberg::state::model::Properties;
+use crate::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
+use crate::state::model::Properties;
 
-pub(crate) mod shape;
+#[doc(hidden)] /*V*/ pub mod shape;
 
 /// The name of the rule in a binding. The name of an installed rule has an `@`.
 pub(crate) const RULE: &str = RuleUse::CEL;

@@ -1,7 +1,7 @@
 //! The rule `rule.max-format-version=N`: no table gets a version that some engines cannot read.
 
 use super::{Check, FullCase, FullRule, Values};
-use crate::iceberg::state::model::Kind;
+use crate::state::model::Kind;
 
 pub(super) const RULE: FullRule = FullRule {
     property: "rule.max-format-version",

@@ -8,9 +8,9 @@ use quorate_guest::{ReadStore, Table, WriteStore};
 
 use super::bindings::{self, BINDINGS};
 use super::{FULL_RULES, Switches};
-use crate::iceberg::state::keys::Levels;
-use crate::iceberg::state::model::Properties;
 use crate::shared::keys::tag;
+use crate::state::keys::Levels;
+use crate::state::model::Properties;
 
 /// The ids, by warehouse, levels of the namespace and id.
 pub const GUARDS: Table<(u64, Levels, u64), u64> = Table::new(tag::GUARDS);

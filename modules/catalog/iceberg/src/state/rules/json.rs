@@ -11,15 +11,15 @@ pub(crate) use self::data::totals_of;
 use self::sides::Sides;
 use self::structure::Members;
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
-use crate::iceberg::format::cel::Correction;
-use crate::iceberg::format::metadata::evidence::{Evidence, SNAPSHOTS_MAX};
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::metadata::long_values::{LongValues, may_be_cut};
-use crate::iceberg::format::metadata::summary::{NAMES_MAX, TEXT_MAX};
-use crate::iceberg::format::metadata::{Column, Extent, Summary};
-use crate::iceberg::format::rows::Findings;
-use crate::iceberg::state::model::Properties;
+use crate::format::cel::Correction;
+use crate::format::metadata::evidence::{Evidence, SNAPSHOTS_MAX};
+use crate::format::metadata::json::Output;
+use crate::format::metadata::long_values::{LongValues, may_be_cut};
+use crate::format::metadata::summary::{NAMES_MAX, TEXT_MAX};
+use crate::format::metadata::{Column, Extent, Summary};
+use crate::format::rows::Findings;
 use crate::shared::calendar::timestamp_text;
+use crate::state::model::Properties;
 
 mod data;
 mod sides;
@@ -49,7 +49,8 @@ pub(crate) struct Author<'a> {
 
 /// The facts about a change that neither its case nor the state has.
 #[derive(Default)]
-pub(crate) struct Further {
+#[doc(hidden)] /*V*/
+pub struct Further {
     /// The totals of `main` before and after a change that is no commit.
     pub totals: Option<[data::Totals; 2]>,
     /// The findings on a table that moves under other checks, or replaces another one.

@@ -8,11 +8,11 @@ use quorate_guest::rules::{self, Verdict};
 use super::bindings::Binding;
 use super::expression::{self, Expressions};
 use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json, provenance};
-use crate::iceberg::format::cel::Document;
-use crate::iceberg::format::metadata::Summary;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::model::Properties;
-use crate::shared::grants::Access;
+use crate::format::cel::Document;
+use crate::format::metadata::Summary;
+use crate::format::names::dotted;
+use crate::state::access_of;
+use crate::state::model::Properties;
 
 /// The size of the JSON that all rules get in one call of the catalog, in bytes. The catalog pays
 /// for the fuel with which they read it.
@@ -84,14 +84,14 @@ pub struct Judge {
 impl Judge {
     /// Returns the objections to a change, up to the first that refuses it. `switches` are those of
     /// the place that the object has after it, and `left` those of the place that it leaves.
-    pub(crate) fn ask_all(
+    pub(crate) fn objections_to(
         &mut self,
         context: &Context,
         case: &FullCase<'_>,
         (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Vec<Objection> {
         let own = &case.ruling().definition.properties;
-        let (access, moment) = (&Access::new(context, case.store), self.moment);
+        let (access, moment) = (&access_of(context, case.store), self.moment);
         let yields =
             |on, rule: &str| moment.is_some_and(|at| provenance::yields(access, at, on, rule));
         let built_in = |rule: FullRule| {

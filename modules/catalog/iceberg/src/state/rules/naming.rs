@@ -2,7 +2,7 @@
 //! have small letters, digits and `_` only.
 
 use super::{Case, Rule};
-use crate::iceberg::format::names::is_snake_case;
+use crate::format::names::is_snake_case;
 
 pub(super) const RULE: Rule =
     Rule { property: "rule.naming", on: "snake_case", by_default: || false, check };

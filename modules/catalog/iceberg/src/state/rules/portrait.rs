@@ -11,16 +11,16 @@ use quorate_guest::{ReadStore, Table, versioned};
 
 use super::json;
 use super::structures::STRUCTURES;
-use crate::iceberg::format::metadata::annex::RefList;
-use crate::iceberg::format::metadata::evidence::{Evidence, Move};
-use crate::iceberg::format::metadata::structure::Structure;
-use crate::iceberg::format::metadata::{Column, Effects, Extent, Schema, Summary};
-use crate::iceberg::format::rows::condition::{Term, parse};
-use crate::iceberg::format::rows::short;
-use crate::iceberg::state::history::notes::TABLE_REFS;
-use crate::iceberg::state::keys::DEFINITIONS;
-use crate::iceberg::state::model::{Definition, Kind, Object};
+use crate::format::metadata::annex::RefList;
+use crate::format::metadata::evidence::{Evidence, Move};
+use crate::format::metadata::structure::Structure;
+use crate::format::metadata::{Column, Effects, Extent, Schema, Summary};
+use crate::format::rows::condition::{Term, parse};
+use crate::format::rows::short;
 use crate::shared::keys::tag;
+use crate::state::history::notes::TABLE_REFS;
+use crate::state::keys::DEFINITIONS;
+use crate::state::model::{Definition, Kind, Object};
 
 /// The tables and views that have moved out of the reach of rules, without their properties.
 pub const DEPARTURES: Table<(u64, u64), Portrait> = Table::new(tag::DEPARTURES);

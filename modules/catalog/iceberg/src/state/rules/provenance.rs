@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
 use quorate_sql::ObjectPrivilege;
 
-use crate::iceberg::state::history;
-use crate::iceberg::state::history::notes::NOTES;
-use crate::iceberg::state::model::Object;
 use crate::shared::grants::{Access, ObjectType, Securable};
 use crate::shared::keys::tag;
+use crate::state::history;
+use crate::state::history::notes::NOTES;
+use crate::state::model::Object;
 
 /// The facts by id. Most objects have no row.
 pub const PROVENANCE: Table<u64, Provenance> = Table::new(tag::PROVENANCE);

@@ -6,12 +6,12 @@ use quorate_guest::codec;
 use super::json::Further;
 use super::judge::plain;
 use super::{Check, FullCase, FullRule, OFF, Objection, Operation, Switches, Values, WARN};
-use crate::iceberg::format::appends::name_of;
-use crate::iceberg::format::metadata::properties::ROW_CONDITION;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::format::rows::condition::parse;
-use crate::iceberg::format::rows::{Findings, Verdict};
-use crate::iceberg::state::model::{Kind, Object, Properties};
+use crate::format::appends::name_of;
+use crate::format::metadata::properties::ROW_CONDITION;
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::condition::parse;
+use crate::format::rows::{Findings, Verdict};
+use crate::state::model::{Kind, Object, Properties};
 
 /// New rows fulfil a condition.
 pub const ROWS: FullRule = FullRule {

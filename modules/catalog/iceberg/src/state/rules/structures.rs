@@ -7,8 +7,8 @@
 
 use quorate_guest::{Table, WriteStore};
 
-use crate::iceberg::format::metadata::Summary;
-use crate::iceberg::format::metadata::structure::Structure;
+use crate::format::metadata::Summary;
+use crate::format::metadata::structure::Structure;
 use crate::shared::keys::tag;
 
 /// The structures. A table of an earlier release gets its row with its next commit.

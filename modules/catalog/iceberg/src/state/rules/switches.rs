@@ -6,12 +6,12 @@ use quorate_guest::ReadStore;
 use quorate_sql::ObjectPrivilege;
 
 use super::{FULL_RULES, OFF, PREFIX, is_weaker, lineage, switches_in, unknown};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
-use crate::iceberg::state::keys::NAMESPACES;
-use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
+use crate::format::names::dotted;
+use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, ObjectType, Securable};
+use crate::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
+use crate::state::keys::NAMESPACES;
+use crate::state::model::{Namespace, Properties, Warehouse};
 
 /// The namespaces around a table or namespace, the nearest first, and their warehouse.
 pub struct Switches<'a> {

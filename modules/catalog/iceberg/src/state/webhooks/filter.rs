@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use quorate_guest::codec;
 
-use crate::iceberg::format::metadata::json;
-use crate::iceberg::state::rules::bindings::locate;
+use crate::format::metadata::json;
 use crate::shared::changes::Change;
 use crate::shared::grants::{Access, ObjectType};
 use crate::shared::keys::GRANTS_OF;
+use crate::state::rules::bindings::locate;
 
 /// The actions that a filter can name.
 pub const ACTIONS: &str = "append, overwrite, delete, replace, rollback, expire, alter, rename, \

@@ -6,9 +6,9 @@
 use quorate_sql::{TimeUnit, Token, TokenKind, data_type};
 
 use super::has;
+use crate::define::Columns;
+use crate::model::Column;
 use crate::shared::names::fold;
-use crate::starrocks::define::Columns;
-use crate::starrocks::model::Column;
 
 /// The reserved words after which an operand follows.
 const RESERVED: &str = "AND BETWEEN CASE DISTINCT ELSE FOR FROM IN IS LIKE NOT OR THEN WHEN";

@@ -4,9 +4,9 @@ use quorate_guest::Value;
 use quorate_sql::KeyKind;
 
 use super::DEF;
+use crate::model::{Object, Table};
 use crate::shared::sql::page::Row;
-use crate::starrocks::model::{Object, Table};
-use crate::starrocks::sql::walk::{Item, Subject};
+use crate::sql::walk::{Item, Subject};
 
 /// Returns the name and kind of a table's only constraint: its key, if it is unique.
 fn constraint(table: &Table) -> Option<(&'static str, &'static str)> {

@@ -10,12 +10,12 @@ use quorate_guest::{
 };
 use quorate_sql::{DataType, ObjectPrivilege};
 
+use crate::keys;
+use crate::model::{Database, Object};
 use crate::shared::grants::{Access, INTERNAL, Securable};
 use crate::shared::refusal;
 use crate::shared::sql::columns::{Line, Type};
-use crate::starrocks::keys;
-use crate::starrocks::model::{Database, Object};
-use crate::starrocks::sql::columns::describe;
+use crate::sql::columns::describe;
 
 /// Describes a table or view. Returns `None` if there is none.
 pub(super) fn relation(

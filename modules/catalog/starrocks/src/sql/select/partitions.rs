@@ -3,13 +3,13 @@
 use quorate_guest::Value;
 
 use super::DEF;
+use crate::model::Extent;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::sql::page::Row;
-use crate::starrocks::model::Extent;
-use crate::starrocks::sql::partitions::{
+use crate::sql::partitions::{
     buckets, cooldown, distribution_key, extent_text, medium, partition_key, replication_num,
 };
-use crate::starrocks::sql::walk::Part;
+use crate::sql::walk::Part;
 
 pub(super) fn partitions_meta(part: &Part<'_>) -> Row {
     let Part { schema, table, partition, temporary } = *part;

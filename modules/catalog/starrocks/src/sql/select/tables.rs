@@ -4,13 +4,13 @@ use quorate_guest::ReadStore;
 use quorate_sql::{DistributionMethod, KeyKind, Property, quote_ident};
 
 use super::DEF;
+use crate::keys;
+use crate::model::{Kind, Object, Table, View};
 use crate::shared::sql::page::Row;
 use crate::shared::sql::relations::SYSTEM_VIEW;
 use crate::shared::sql::table_rows::{TableRow, schema_row, view_row};
-use crate::starrocks::keys;
-use crate::starrocks::model::{Kind, Object, Table, View};
-use crate::starrocks::sql::partitions::{distribution_key, partition_key};
-use crate::starrocks::sql::walk::{Item, Named, Subject};
+use crate::sql::partitions::{distribution_key, partition_key};
+use crate::sql::walk::{Item, Named, Subject};
 
 pub(super) fn schemata(store: &dyn ReadStore, name: &str) -> Row {
     let quotas = keys::database(store, name).map(|database| database.quotas());
@@ -157,9 +157,7 @@ pub(super) fn table_summary(subject: &Subject<'_>, rows: &mut Vec<Row>) {
     let Item::Object(database, object) = subject.item else { return };
     let columns = match object {
         Object::Table(table) => table.columns.len(),
-        Object::View(view) => {
-            crate::starrocks::views::analysis(subject.store, database, view).columns.len()
-        }
+        Object::View(view) => crate::views::analysis(subject.store, database, view).columns.len(),
     };
     let (created, _) = object.stamps();
     rows.push(vec![

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::iceberg::tests::branches::{CREATE, grow, on_dev, snapshots};
-use crate::iceberg::tests::client::{
+use crate::iceberg::branches::{CREATE, grow, on_dev, snapshots};
+use crate::iceberg::client::{
     Answer, Client, ORDERS, TABLES, TRANSACTION, append, request, update,
 };
 

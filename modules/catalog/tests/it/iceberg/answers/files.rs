@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::iceberg::format::random::parse_uuid;
-use crate::iceberg::tests::branches::{CREATE, grow, on_dev, with_branch};
-use crate::iceberg::tests::client::{
+use crate::iceberg::branches::{CREATE, grow, on_dev, with_branch};
+use crate::iceberg::client::{
     Answer, Client, JACK, LAKE, NAMESPACES, ORDERS, REGISTER, TABLES, request, set,
 };
-use crate::iceberg::tests::views::view;
+use crate::iceberg::views::view;
+use catalog_format::random::parse_uuid;
 
 const TAG: &str = "CREATE TAG t ON CATALOG lake";
 

@@ -2,11 +2,11 @@
 
 use serde_json::json;
 
-use crate::iceberg::tests::branches::{grow, metadata, on_dev, snapshots, with_branch};
-use crate::iceberg::tests::client::{
+use crate::iceberg::branches::{grow, metadata, on_dev, snapshots, with_branch};
+use crate::iceberg::client::{
     Answer, LAKE, NAMESPACES, TABLES, append, new_table, placed, to_schema,
 };
-use crate::iceberg::tests::views::view;
+use crate::iceberg::views::view;
 
 const MERGE: &str = "MERGE BRANCH dev INTO lake";
 

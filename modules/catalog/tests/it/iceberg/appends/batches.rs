@@ -1,7 +1,7 @@
 //! Appends that wait together.
 
 use super::*;
-use crate::iceberg::tests::client::update;
+use crate::iceberg::client::update;
 
 fn keyed(commit: &Value, key: u8) -> HttpRequest {
     let key = format!("00000000-0000-0000-0000-{key:012}");

@@ -1,7 +1,7 @@
 //! The check of appends.
 
 use super::*;
-use crate::iceberg::tests::client::LAKE;
+use crate::iceberg::client::LAKE;
 
 fn with_two(format: u8) -> Lake {
     let mut lake = Lake::new(format, false);

@@ -3,7 +3,7 @@
 use quorate_guest::Codec;
 
 use super::*;
-use crate::iceberg::state::appends::{Appended, Counts, Further, Tally};
+use catalog_iceberg::state::appends::{Appended, Counts, Further, Tally};
 
 #[test]
 fn a_commit_that_has_lost_is_refused_without_the_metadata() {

@@ -1,7 +1,7 @@
 //! Manifest lists in the folders of other tables.
 
 use super::*;
-use crate::iceberg::tests::client::{LAKE, placed};
+use crate::iceberg::client::{LAKE, placed};
 
 const PAY: &str = "/v1/lake/namespaces/shop/tables/pay";
 

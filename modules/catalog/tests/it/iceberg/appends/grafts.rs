@@ -124,7 +124,7 @@ impl Lake {
     fn merge(&mut self, statement: &str) -> String {
         let answer = format!("{:?}", self.client.harness.text(statement).unwrap());
         let document = self.main().metadata().to_string();
-        let table = crate::iceberg::format::metadata::Table::parse(document.as_bytes());
+        let table = catalog_format::metadata::Table::parse(document.as_bytes());
         table.unwrap().check().unwrap();
         self.client.check();
         answer

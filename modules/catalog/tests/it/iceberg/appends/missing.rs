@@ -1,7 +1,7 @@
 //! Snapshots whose manifest lists do not exist.
 
 use super::*;
-use crate::iceberg::tests::client::{DAY_US, LAKE};
+use crate::iceberg::client::{DAY_US, LAKE};
 
 const MAINTAIN: &str = "ALTER CATALOG lake SET ('maintenance' = 'on')";
 

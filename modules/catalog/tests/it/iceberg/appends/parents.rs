@@ -1,7 +1,7 @@
 //! Snapshots whose parent is not the head that their requirement names.
 
 use super::*;
-use crate::iceberg::tests::client::update;
+use crate::iceberg::client::update;
 
 /// Returns an append that has missed a commit, but has the requirement and numbers from after it.
 fn torn(lake: &mut Lake, branch: &'static str) -> Draft {

@@ -3,7 +3,7 @@
 use quorate_rule::Change;
 
 use super::*;
-use crate::iceberg::tests::rule_input::{Seen, moves};
+use crate::iceberg::rule_input::{Seen, moves};
 
 /// Returns the statuses and the rows after three appends under a rule, of 1, 2 and 4 rows.
 fn judged(refuses: fn(&[u64]) -> bool) -> (Vec<u16>, Vec<u64>) {

@@ -4,8 +4,8 @@ use quorate_guest::testing::{EvaluationStore, Given};
 use quorate_guest::{Body, Context, Document, Evaluation, Machine};
 
 use super::*;
-use crate::Catalog;
-use crate::iceberg::front::http::evaluate;
+use catalog::Catalog;
+use catalog_iceberg::front::http::evaluate;
 
 /// Evaluates a request while the optional reads of some files time out. Returns the status of its
 /// answer, or `None` if it becomes a command.

@@ -1,7 +1,7 @@
 //! The ways in which merging could lose or repeat rows.
 
 use super::*;
-use crate::iceberg::tests::client::{LAKE, to_schema, update};
+use crate::iceberg::client::{LAKE, to_schema, update};
 
 /// Checks that a stale append gets a conflict after a change of it or of its table.
 fn assert_conflict(format: u8, change: impl FnOnce(&mut Lake, &mut Draft)) {

@@ -1,7 +1,7 @@
 //! Counts the trips to the store that a commit waits for, one after the other.
 
 use super::*;
-use crate::iceberg::tests::client::cell_texts;
+use crate::iceberg::client::cell_texts;
 
 impl Lake {
     /// Returns the kinds of files in each trip of the last commit. Leaves out the first trip, which

@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 
 use super::{CREATE, DROP, grow, metadata, on_dev, snapshots, with_branch};
-use crate::iceberg::tests::client::{
+use crate::iceberg::client::{
     Client, LAKE, NAMESPACES, ORDERS, REGISTER, TABLES, append, new_table, placed, reference,
     request, set, update,
 };
-use crate::iceberg::tests::folders::moved;
-use crate::iceberg::tests::views::view;
+use crate::iceberg::folders::moved;
+use crate::iceberg::views::view;
 
 const KEY: [(&str, &str); 1] = [("idempotency-key", "00000000-0000-4000-8000-000000000001")];
 
@@ -116,16 +116,18 @@ fn lake_and_branch_cannot_choose_each_others_folders() {
     let wages = client.create("wages").text("/metadata/location").to_owned();
     let mut theft = append(Some(1), 2);
     theft["updates"][0]["snapshot"]["manifest-list"] = format!("{wages}/metadata/1.avro").into();
-    for (path, body) in [
-        (&*tables, placed("t", &fork)),
-        (&tables, with_path),
-        (&on_dev(NAMESPACES), database(&fork)),
-        (&on_dev(ORDERS), theft),
-        (TABLES, placed("t", &fork)),
-        (ORDERS, set(json!({ "write.data.path": fork }))),
-        (NAMESPACES, database(&format!("{LAKE}/quorate.branches"))),
+    let (outside, fenced) = ("is not in the warehouse", "end with their branches");
+    for (path, body, reason) in [
+        (&*tables, placed("t", &fork), outside),
+        (&tables, with_path, fenced),
+        (&on_dev(NAMESPACES), database(&fork), outside),
+        (&on_dev(ORDERS), theft, "in the folder of another table"),
+        (TABLES, placed("t", &fork), fenced),
+        (ORDERS, set(json!({ "write.data.path": fork })), fenced),
+        (NAMESPACES, database(&format!("{LAKE}/quorate.branches")), fenced),
     ] {
-        assert_eq!(client.refused("POST", path, &body).0, 400, "{path} {body}");
+        let (status, _, message) = client.refused("POST", path, &body);
+        assert!(status == 400 && message.contains(reason), "{path} {body}: {message}");
     }
 }
 

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{CREATE, DAY_US};
-use crate::iceberg::format::random::Random;
-use crate::iceberg::tests::client::{Client, append, new_table, renaming, set};
-use crate::iceberg::tests::staging::{creation, staged};
-use crate::iceberg::tests::views::view;
-use crate::shared::keys::{ID_COUNTER, tag};
+use crate::iceberg::client::{Client, append, new_table, renaming, set};
+use crate::iceberg::staging::{creation, staged};
+use crate::iceberg::views::view;
+use catalog_format::random::Random;
+use catalog_shared::keys::{ID_COUNTER, tag};
 
 const DATABASES: [&str; 2] = ["shop", "more"];
 const NAMES: [&str; 3] = ["orders", "a", "b"];

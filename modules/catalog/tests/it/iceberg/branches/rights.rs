@@ -4,10 +4,8 @@ use quorate_guest::percent_encode;
 use serde_json::{Value, json};
 
 use super::{CREATE, DROP, column, grow, on_dev};
-use crate::iceberg::tests::client::{
-    Client, NAMESPACES, ORDERS, TABLES, append, new_table, renaming,
-};
-use crate::iceberg::tests::staging::{creation, staged};
+use crate::iceberg::client::{Client, NAMESPACES, ORDERS, TABLES, append, new_table, renaming};
+use crate::iceberg::staging::{creation, staged};
 
 const SELECT: &str = "GRANT SELECT ON TABLE lake.shop.orders TO jack";
 const OPEN: &str = "GRANT USAGE ON CATALOG `lake@dev` TO jack";

@@ -3,10 +3,10 @@
 use quorate_guest::{Codec, store};
 
 use super::{CREATE, DROP, with_branch};
-use crate::iceberg::state::branches::layer::{BYTES_MAX, LAYERS, SIZE};
-use crate::iceberg::state::branches::{self, Branch};
-use crate::iceberg::tests::client::Client;
-use crate::shared::keys::Tail;
+use crate::iceberg::client::Client;
+use catalog_iceberg::state::branches::layer::{BYTES_MAX, LAYERS, SIZE};
+use catalog_iceberg::state::branches::{self, Branch};
+use catalog_shared::keys::Tail;
 
 fn size_key(client: &Client) -> (u64, Tail) {
     let Branch { number, .. } = branches::named(&client.harness.store, "lake@dev").unwrap();

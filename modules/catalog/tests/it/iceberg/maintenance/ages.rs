@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::super::client::{Client, ORDERS, reference, update};
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
-use crate::iceberg::state::history::USED;
-use crate::iceberg::state::holds::ledger::LEDGERS;
+use catalog_iceberg::state::history::USED;
+use catalog_iceberg::state::holds::ledger::LEDGERS;
 
 fn point(client: &mut Client, name: &str, id: i64) {
     let set = reference("branch", name, id);

@@ -1,8 +1,8 @@
 //! The facts that a clean gets about branches.
 
 use super::*;
-use crate::iceberg::state::holds::lives::{ENDED, SAVED};
-use crate::iceberg::tests::branches::{CREATE, DROP, grow, metadata, on_dev};
+use crate::iceberg::branches::{CREATE, DROP, grow, metadata, on_dev};
+use catalog_iceberg::state::holds::lives::{ENDED, SAVED};
 
 const NONE: [&str; 0] = [];
 

@@ -1,8 +1,8 @@
 //! A leap of the time deletes nothing, and `MEND TIMES` leaves no time in the future.
 
 use super::*;
-use crate::iceberg::tests::branches::{self, column, metadata, on_dev};
-use crate::iceberg::tests::client::{JACK, set};
+use crate::iceberg::branches::{self, column, metadata, on_dev};
+use crate::iceberg::client::{JACK, set};
 
 const LEAP: u64 = 400 * DAY;
 const BRANCHES: &str = "SHOW BRANCHES FROM lake";

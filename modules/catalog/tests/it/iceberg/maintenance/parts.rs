@@ -6,12 +6,12 @@ use quorate_guest::testing::NativeAccounts;
 use quorate_guest::{Context, Evaluation};
 
 use super::*;
-use crate::iceberg::format::names::encode_levels;
-use crate::iceberg::front::maintenance::parts;
-use crate::iceberg::state::publication::layer;
-use crate::iceberg::tests::client::{JACK, NAMESPACES, new_table, placed, set};
-use crate::shared::sql::Scope;
-use crate::shared::testing::Counting;
+use crate::counting::Counting;
+use crate::iceberg::client::{JACK, NAMESPACES, new_table, placed, set};
+use catalog_format::names::encode_levels;
+use catalog_iceberg::front::maintenance::parts;
+use catalog_iceberg::state::publication::layer;
+use catalog_shared::sql::Scope;
 
 const NONE: [&str; 0] = [];
 
@@ -43,7 +43,13 @@ impl Cleaner {
         let context = &Context { time_us, caller, native_accounts, ..Context::default() };
         let store = &Counting::new(&harness.store);
         let answer = layer::read(store, |store| {
-            let scope = Scope { session: &harness.session, context, store, documents: &[] };
+            let scope = Scope {
+                session: &harness.session,
+                context,
+                store,
+                documents: &[],
+                namer: catalog_iceberg::state::sql_names::in_grant,
+            };
             parts::evaluate(&scope, &format!("READ {} {what}", self.lease)).unwrap()
         });
         let Some(Evaluation::Reply(reply)) = answer else { panic!("{what} is no read") };

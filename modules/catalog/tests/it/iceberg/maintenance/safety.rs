@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::super::client::{Client, LAKE, ORDERS, request};
 use super::{DAY, Maintained, SECOND, maintained};
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::maintenance::settings::Settings;
+use catalog_iceberg::state::keys::WAREHOUSES;
+use catalog_iceberg::state::maintenance::settings::Settings;
 
 /// Returns the status of a registration.
 fn register(client: &mut Client, name: &str, url: &str) -> u16 {

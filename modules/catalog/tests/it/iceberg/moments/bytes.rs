@@ -2,11 +2,11 @@
 
 use quorate_guest::testing::assert_golden;
 
-use crate::iceberg::format::metadata::{Earlier, Effects, Heads};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::moments::{Journal, Tag, Undo};
-use crate::iceberg::state::removal::Removal;
-use crate::shared::model::Stamp;
+use catalog_format::metadata::{Earlier, Effects, Heads};
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::moments::{Journal, Tag, Undo};
+use catalog_iceberg::state::removal::Removal;
+use catalog_shared::model::Stamp;
 
 const AT: Stamp = Stamp { lsn: 5, time_us: 6 };
 

@@ -58,7 +58,7 @@ fn an_unchanged_table_that_is_too_large_for_an_answer_comes_with_its_heads() {
     let mut client = with_snapshots(2);
     let mut table = metadata(&mut client, ORDERS);
     table["snapshots"][0]["summary"]["note"] =
-        "x".repeat(crate::iceberg::prepare::SHOWN_BYTES_MAX).into();
+        "x".repeat(catalog_iceberg::prepare::SHOWN_BYTES_MAX).into();
     let location = format!("{}/metadata/9.metadata.json", table["location"].as_str().unwrap());
     client.harness.documents.put(&location, table.to_string());
     client.overwrite(&location);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::super::client::{new_table, reference};
 use super::super::views::view;
 use super::*;
-use crate::iceberg::format::random::Random;
+use catalog_format::random::Random;
 
 const SEEDS: u8 = 12;
 const STEPS: i64 = 120;
@@ -128,7 +128,7 @@ fn each_kept_moment_reads_as_it_was_and_nothing_is_left_in_the_end() {
                 continue;
             }
             clean(&mut client);
-            let tags = crate::iceberg::state::moments::TAGS.iter(&client.harness.store);
+            let tags = catalog_iceberg::state::moments::TAGS.iter(&client.harness.store);
             let tagged: BTreeSet<_> = tags.map(|(_, tag)| tag.at.lsn).collect();
             for (lsn, wanted) in &model {
                 let prefix = format!("lake@1:{lsn}");
@@ -149,7 +149,7 @@ fn each_kept_moment_reads_as_it_was_and_nothing_is_left_in_the_end() {
             client.pass(days * DAY_US);
         }
         let jobs = client.harness.store.jobs().count();
-        let dropped = crate::iceberg::state::keys::DROPPED.iter(&client.harness.store).count();
+        let dropped = catalog_iceberg::state::keys::DROPPED.iter(&client.harness.store).count();
         assert_eq!((rows_of_moments(&client), jobs, dropped), (0, 0, 0), "seed {seed}");
         client.check();
     }
@@ -178,8 +178,8 @@ fn a_large_database_is_dropped_listed_and_pruned_in_steps() {
     for days in [0, 2] {
         assert_eq!(client.get("/v1/lake@t/namespaces/shop/tables").body, wanted);
         let store = &client.harness.store;
-        let lake = crate::iceberg::state::keys::warehouse_id(store, "lake").unwrap();
-        let past = crate::iceberg::state::moments::Past::new(store, lake, lsn);
+        let lake = catalog_iceberg::state::keys::warehouse_id(store, "lake").unwrap();
+        let past = catalog_iceberg::state::moments::Past::new(store, lake, lsn);
         assert!(names(&past, false) == rows && names(&past, true) == rows);
         client.pass(days * DAY_US);
     }

@@ -8,9 +8,9 @@ use super::{
     MAINTAIN, RETAIN, comparable, document, id, orders, outline, schema, slowly, snapshot,
     statistics, with_history,
 };
-use crate::iceberg::format::metadata::Table;
-use crate::iceberg::format::metadata::outline::has_digest;
-use crate::iceberg::format::random::Random;
+use catalog_format::metadata::Table;
+use catalog_format::metadata::outline::has_digest;
+use catalog_format::random::Random;
 
 const SEEDS: u8 = 8;
 const STEPS: usize = 120;

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{CATALOG, TABLE, new_query, tagged, texts, warnings};
-use crate::iceberg::tests::client::{Client, NAMESPACES, ORDERS, reference, set};
-use crate::iceberg::tests::views::view;
+use crate::iceberg::client::{Client, NAMESPACES, ORDERS, reference, set};
+use crate::iceberg::views::view;
 
 pub(super) fn partition_by(client: &mut Client, source: i32, name: &str) {
     let fields = json!([{ "source-id": source, "name": name, "transform": "identity" }]);

@@ -3,23 +3,23 @@
 use quorate_guest::Codec;
 use quorate_guest::testing::assert_golden;
 
-use crate::AnyCommand;
-use crate::iceberg::format::metadata::Summary;
-use crate::iceberg::format::refusal::{Reason, Refusal};
-use crate::iceberg::state::command::{Action, Named, Swap, Target};
-use crate::iceberg::state::model::Pointer;
-use crate::iceberg::state::publication::layer::{self, LAYERS};
-use crate::iceberg::state::publication::lease::{Covers, LEASES, Lease, Sequel};
-use crate::iceberg::state::publication::{
+use catalog::AnyCommand;
+use catalog_format::metadata::Summary;
+use catalog_format::refusal::{Reason, Refusal};
+use catalog_iceberg::state::command::{Action, Named, Swap, Target};
+use catalog_iceberg::state::model::Pointer;
+use catalog_iceberg::state::publication::layer::{self, LAYERS};
+use catalog_iceberg::state::publication::lease::{Covers, LEASES, Lease, Sequel};
+use catalog_iceberg::state::publication::{
     BATCHES, Batch, Edit, LOCKS, Lock, PUBLICATIONS, PortableChange, Publication, Warning,
 };
-use crate::iceberg::state::restore::ending::Ending;
-use crate::iceberg::state::restore::large::{Large, LargeStep, Stage, Tally};
-use crate::iceberg::state::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
-use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
-use crate::shared::grants::Securable;
-use crate::shared::keys::Tail;
-use crate::shared::model::Stamp;
+use catalog_iceberg::state::restore::ending::Ending;
+use catalog_iceberg::state::restore::large::{Large, LargeStep, Stage, Tally};
+use catalog_iceberg::state::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
+use catalog_iceberg::state::restore::plan::parts::{Cursor, Pass};
+use catalog_shared::grants::Securable;
+use catalog_shared::keys::Tail;
+use catalog_shared::model::Stamp;
 
 #[test]
 fn a_restore_is_logged_and_stored_in_these_bytes() {

@@ -9,12 +9,12 @@ use serde_json::json;
 use super::random::try_change;
 use super::steps::{MINUTE_US, many};
 use super::{CATALOG, DAY_US, path, take_in, texts, warnings};
-use crate::WholeCatalog;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::state::keys::CHANGES;
-use crate::iceberg::state::publication::layer::{self, LAYERS};
-use crate::iceberg::tests::client::{Client, JACK, LAKE, append, cell_texts, request, set};
-use crate::shared::keys::{Tail, tag};
+use crate::iceberg::client::{Client, JACK, LAKE, append, cell_texts, request, set};
+use catalog::WholeCatalog;
+use catalog_format::random::Random;
+use catalog_iceberg::state::keys::CHANGES;
+use catalog_iceberg::state::publication::layer::{self, LAYERS};
+use catalog_shared::keys::{Tail, tag};
 
 mod leases;
 

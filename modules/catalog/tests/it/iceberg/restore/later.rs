@@ -3,10 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{CATALOG, DAY_US, TABLE, tagged, texts, warnings};
-use crate::iceberg::state::moments::UNDO;
-use crate::iceberg::tests::client::{
-    Client, NAMESPACES, ORDERS, TABLES, new_table, set, to_schema,
-};
+use crate::iceberg::client::{Client, NAMESPACES, ORDERS, TABLES, new_table, set, to_schema};
+use catalog_iceberg::state::moments::UNDO;
 
 const MAPPING: &str = "schema.name-mapping.default";
 const TAG: &str = "CREATE TAG m ON CATALOG lake";

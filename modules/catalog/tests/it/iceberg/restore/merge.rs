@@ -11,8 +11,8 @@ use quorate_guest::{ErrorCode, errors};
 use serde_json::{Value, json};
 
 use super::{path, texts, warnings};
-use crate::iceberg::state::keys::{self, OWNERS};
-use crate::iceberg::tests::client::{Client, DAY_US, append, request};
+use crate::iceberg::client::{Client, DAY_US, append, request};
+use catalog_iceberg::state::keys::{self, OWNERS};
 
 const DEV: &str = "lake@dev";
 const CREATE: &str = "CREATE BRANCH dev ON CATALOG lake";

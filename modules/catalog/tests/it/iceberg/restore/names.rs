@@ -1,7 +1,7 @@
 //! Tables and databases that were dropped, created or renamed since the moment.
 
 use super::{CATALOG, DAY_US, TABLE, tagged, texts, warnings};
-use crate::iceberg::tests::client::Client;
+use crate::iceberg::client::Client;
 
 const SHOP: &str = "RESTORE DATABASE lake.shop TO 'm'";
 

@@ -4,8 +4,8 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use super::{DAY_US, new_query, path};
-use crate::iceberg::tests::client::{Client, NAMESPACES, reference, update};
-use crate::iceberg::tests::views::view;
+use crate::iceberg::client::{Client, NAMESPACES, reference, update};
+use crate::iceberg::views::view;
 
 const DATABASES: [&str; 3] = ["shop", "shop.eu", "attic"];
 

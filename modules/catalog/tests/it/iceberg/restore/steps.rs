@@ -10,14 +10,14 @@ use quorate_guest::{
 use serde_json::json;
 
 use super::{CATALOG, TABLE, tagged, texts};
-use crate::WholeCatalog;
-use crate::iceberg::state::keys;
-use crate::iceberg::state::moments::prune;
-use crate::iceberg::state::restore::CHANGED_MAX;
-use crate::iceberg::state::restore::model::{DRAFTS, RESTORES};
-use crate::iceberg::tests::client::{Client, JACK, Logged, ORDERS, set};
-use crate::iceberg::tests::rule_input::{Seen, moves};
-use crate::shared::model::Stamp;
+use crate::iceberg::client::{Client, JACK, Logged, ORDERS, set};
+use crate::iceberg::rule_input::{Seen, moves};
+use catalog::WholeCatalog;
+use catalog_iceberg::state::keys;
+use catalog_iceberg::state::moments::prune;
+use catalog_iceberg::state::restore::CHANGED_MAX;
+use catalog_iceberg::state::restore::model::{DRAFTS, RESTORES};
+use catalog_shared::model::Stamp;
 
 pub(super) const MINUTE_US: u64 = 60_000_000;
 

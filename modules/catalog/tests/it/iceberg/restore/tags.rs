@@ -1,7 +1,7 @@
 //! The tags of restores count for their users.
 
 use super::{Client, DAY_US, JACK, TABLE, tagged, texts};
-use crate::iceberg::state::moments::JOURNALS;
+use catalog_iceberg::state::moments::JOURNALS;
 
 const CHANGE: &str = "ALTER TABLE lake.shop.orders SET ('x' = '1')";
 

@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 
 use super::content::partition_by;
 use super::{CATALOG, DAY_US, TABLE, new_query, tagged, warnings};
-use crate::iceberg::state::keys::{self, DEFINITIONS};
-use crate::iceberg::tests::client::{
+use crate::iceberg::client::{
     Client, JACK, NAMESPACES, ORDERS, REGISTER, TABLES, placed, to_schema,
 };
-use crate::iceberg::tests::views::view;
+use crate::iceberg::views::view;
+use catalog_iceberg::state::keys::{self, DEFINITIONS};
 
 const SHOP: &str = "RESTORE DATABASE lake.shop TO 'm'";
 const IN_STEPS: &str = "ALTER CATALOG lake SET ('restore.step-size' = '1')";

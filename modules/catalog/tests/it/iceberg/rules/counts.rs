@@ -1,7 +1,7 @@
 //! The counts of a binding's objections.
 
 use super::trial::{client, rows};
-use crate::iceberg::tests::client::{Client, ORDERS, append};
+use crate::iceberg::client::{Client, ORDERS, append};
 
 /// Ends the last request as the host does. Returns the refusals, warnings and failures.
 fn counts(client: &mut Client) -> String {

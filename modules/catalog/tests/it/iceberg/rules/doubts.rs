@@ -1,6 +1,6 @@
 //! A rule that cannot work as its author means it says so in the answer.
 
-use crate::iceberg::tests::client::Client;
+use crate::iceberg::client::Client;
 
 const WRITER: &str = "GRANT WRITER ON DATABASE lake.shop TO USER jack";
 

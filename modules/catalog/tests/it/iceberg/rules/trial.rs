@@ -3,10 +3,10 @@
 use quorate_guest::{Body, errors};
 use quorate_rule::{Change, Operation, SETTINGS_CALL, SETTINGS_TAG};
 
-use crate::iceberg::state::keys::{self, DEFINITIONS, OBJECT_NAMES, OBJECTS};
-use crate::iceberg::state::model::{Entry, Object};
-use crate::iceberg::state::rules::structures::STRUCTURES;
-use crate::iceberg::tests::client::{Client, cell_texts};
+use crate::iceberg::client::{Client, cell_texts};
+use catalog_iceberg::state::keys::{self, DEFINITIONS, OBJECT_NAMES, OBJECTS};
+use catalog_iceberg::state::model::{Entry, Object};
+use catalog_iceberg::state::rules::structures::STRUCTURES;
 
 const OWNER: &str = "CREATE COMMIT RULE r USING 'owner@1' ON CATALOG lake";
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{Sides, conflict};
-use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
-use crate::iceberg::format::metadata::properties::{COLUMN_LISTS, OF_COLUMN};
-use crate::iceberg::format::metadata::schema::Index;
-use crate::iceberg::format::metadata::{Result, Table};
+use crate::metadata::mapping::{MAPPING, Mapping};
+use crate::metadata::properties::{COLUMN_LISTS, OF_COLUMN};
+use crate::metadata::schema::Index;
+use crate::metadata::{Result, Table};
 
 impl Sides<'_, '_> {
     /// Changes the properties of `new` as if the change of the columns had come last.

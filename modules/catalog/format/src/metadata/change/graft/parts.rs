@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Sides, conflict, either};
-use crate::iceberg::format::metadata::properties::is_guard;
-use crate::iceberg::format::metadata::schema::{Index, Narrower, Schema};
-use crate::iceberg::format::metadata::{Numbered, Result, SnapshotFacts, Table, View};
+use crate::metadata::properties::is_guard;
+use crate::metadata::schema::{Index, Narrower, Schema};
+use crate::metadata::{Numbered, Result, SnapshotFacts, Table, View};
 
 type Properties = BTreeMap<String, String>;
 
@@ -183,11 +183,8 @@ impl View<'_> {
     ///
     /// # Errors
     /// Fails with the reason of a conflict.
-    pub(crate) fn merged(
-        &self,
-        [base, fork]: [&Self; 2],
-        warnings: &mut Vec<String>,
-    ) -> Result<Self> {
+    #[doc(hidden)]
+    pub fn merged(&self, [base, fork]: [&Self; 2], warnings: &mut Vec<String>) -> Result<Self> {
         let differ = |one: &View<'_>, other: &View<'_>| -> Result<bool> {
             let changed = one.restored(other, 0)?.document;
             Ok(changed.is_some_and(|new| new.current_version_id != one.current_version_id))

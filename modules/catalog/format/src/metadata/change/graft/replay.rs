@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{PICKED, Route, STAGED, Sides, conflict, either};
-use crate::iceberg::format::metadata::append::{MERGED_FROM, add_totals, is_count, is_kept};
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::metadata::snapshot::{MAIN, NUMBER_MAX};
-use crate::iceberg::format::metadata::streaming::writer;
-use crate::iceberg::format::metadata::{Result, Snapshot, SnapshotFacts, Table};
+use crate::metadata::append::{MERGED_FROM, add_totals, is_count, is_kept};
+use crate::metadata::json::Output;
+use crate::metadata::snapshot::{MAIN, NUMBER_MAX};
+use crate::metadata::streaming::writer;
+use crate::metadata::{Result, Snapshot, SnapshotFacts, Table};
 
 /// The counts that are 0 in an append.
 const REMOVALS: [&str; 4] =

@@ -5,15 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::iceberg::format::metadata::error::{Result, ensure};
-use crate::iceberg::format::metadata::holds::is_reserved;
-use crate::iceberg::format::metadata::json::find_number;
-use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
-use crate::iceberg::format::metadata::schema::{Index, Narrower, Schema};
-use crate::iceberg::format::metadata::streaming::writer;
-use crate::iceberg::format::metadata::{
-    Field, PartitionField, PartitionSpec, Table, Transform, Type, sources,
-};
+use crate::metadata::error::{Result, ensure};
+use crate::metadata::holds::is_reserved;
+use crate::metadata::json::find_number;
+use crate::metadata::mapping::{MAPPING, Mapping};
+use crate::metadata::schema::{Index, Narrower, Schema};
+use crate::metadata::streaming::writer;
+use crate::metadata::{Field, PartitionField, PartitionSpec, Table, Transform, Type, sources};
 
 /// The number of columns or writers that one warning names, and the characters of each name.
 const NAMES_MAX: usize = 8;

@@ -3,23 +3,24 @@
 use quorate_guest::{Column, ReadStore, Value};
 use quorate_sql::ObjectPrivilege;
 
-use crate::iceberg::format::metadata::properties::{is_guard, may_delete_files};
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::format::rows::short;
-use crate::iceberg::state::branches::{Branch, Branched};
-use crate::iceberg::state::history::rows::Totals;
-use crate::iceberg::state::keys::DEFINITIONS;
-use crate::iceberg::state::merge::plan::{Item, Step, Subject, is_only_maintained};
-use crate::iceberg::state::model::Properties;
-use crate::iceberg::state::publication::lease::Covers;
-use crate::iceberg::state::removal;
-use crate::iceberg::state::restore::model::{Reach, Restore};
-use crate::iceberg::state::restore::plan::parts::{Cursor, Pass};
-use crate::iceberg::state::restore::plan::{self, Placed};
+use crate::format::metadata::properties::{is_guard, may_delete_files};
+use crate::format::names::dotted;
+use crate::format::rows::short;
 use crate::shared::grants::Access;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
 use crate::shared::sql::table_rows::number;
+use crate::state::access_of;
+use crate::state::branches::{Branch, Branched};
+use crate::state::history::rows::Totals;
+use crate::state::keys::DEFINITIONS;
+use crate::state::merge::plan::{Item, Step, Subject, is_only_maintained};
+use crate::state::model::Properties;
+use crate::state::publication::lease::Covers;
+use crate::state::removal;
+use crate::state::restore::model::{Reach, Restore};
+use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::{self, Placed};
 
 /// The number of properties that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
@@ -221,7 +222,7 @@ impl<'a> Rows<'a> {
     }
 
     fn totals(&self, store: &dyn ReadStore, at: Option<&Placed>) -> Totals {
-        let access = Access::new(self.access.context, store);
+        let access = access_of(self.access.context, store);
         let readable = at.map(|at| &at.object).filter(|object| {
             access.may(ObjectPrivilege::Select, object.securable(self.branch.warehouse))
         });

@@ -3,16 +3,16 @@
 use quorate_guest::ReadStore;
 
 use super::{Heard, Trial};
-use crate::iceberg::format::metadata::evidence::{Evidence, Move};
-use crate::iceberg::format::metadata::structure::Parts;
-use crate::iceberg::format::metadata::{Effects, Extent, NewTable, SnapshotSummary, Summary};
-use crate::iceberg::state::history;
-use crate::iceberg::state::keys::WAREHOUSES;
-use crate::iceberg::state::model::{Definition, Kind, Object, Pointer};
-use crate::iceberg::state::rules::structures::STRUCTURES;
-use crate::iceberg::state::rules::{FullCase, Judge, Operation, Side, Switches, bindings};
+use crate::format::metadata::evidence::{Evidence, Move};
+use crate::format::metadata::structure::Parts;
+use crate::format::metadata::{Effects, Extent, NewTable, SnapshotSummary, Summary};
 use crate::shared::draft::Draft;
 use crate::shared::model::Stamp;
+use crate::state::history;
+use crate::state::keys::WAREHOUSES;
+use crate::state::model::{Definition, Kind, Object, Pointer};
+use crate::state::rules::structures::STRUCTURES;
+use crate::state::rules::{FullCase, Judge, Operation, Side, Switches, bindings};
 
 /// The name, the request and the UUID of the imagined table. No real object has its id.
 const NAME: &str = "example";

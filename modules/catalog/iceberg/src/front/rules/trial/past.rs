@@ -2,14 +2,12 @@
 
 use quorate_guest::ReadStore;
 
-use crate::iceberg::format::metadata::evidence::{Evidence, Move};
-use crate::iceberg::format::metadata::{
-    Effects, Need, PropertyChange, SnapshotSummary, Summary, json,
-};
-use crate::iceberg::state::history;
-use crate::iceberg::state::model::{Kind, Object, Warehouse};
-use crate::iceberg::state::rules::{FullCase, Operation, Side};
+use crate::format::metadata::evidence::{Evidence, Move};
+use crate::format::metadata::{Effects, Need, PropertyChange, SnapshotSummary, Summary, json};
 use crate::shared::changes::Change;
+use crate::state::history;
+use crate::state::model::{Kind, Object, Warehouse};
+use crate::state::rules::{FullCase, Operation, Side};
 
 /// The members of a row that tell of another schema.
 const COLUMNS: [&str; 4] =

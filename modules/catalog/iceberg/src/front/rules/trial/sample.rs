@@ -5,13 +5,13 @@ use quorate_guest::store::{PAGE_ROWS_MAX, prefix_end};
 use quorate_guest::{Codec, ReadStore};
 
 use super::{Heard, Matter, Trial, Tried, example};
-use crate::iceberg::state::keys::{NAMESPACE_NAMES, OBJECT_NAMES, OBJECTS};
-use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::rules::bindings::Binding;
-use crate::iceberg::state::rules::{Judge, Operation};
 use crate::shared::changes::Change;
 use crate::shared::grants::Access;
 use crate::shared::keys::tag;
+use crate::state::keys::{NAMESPACE_NAMES, OBJECT_NAMES, OBJECTS};
+use crate::state::model::{Kind, Object};
+use crate::state::rules::bindings::Binding;
+use crate::state::rules::{Judge, Operation};
 
 /// The number of tables and views in a sample, and of the databases in which they are sought.
 const TABLES_MAX: usize = 500;

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::Failure;
 
-use crate::iceberg::format::metadata::mapping::{MAPPING, Mapping};
-use crate::iceberg::format::metadata::properties::{COLUMN_LISTS, COLUMN_METRICS, OF_COLUMN};
-use crate::iceberg::format::metadata::{self, Field, PartitionSpec, Schema, Table};
-use crate::iceberg::front::sql::paths::{self, Path};
-use crate::iceberg::front::sql::{broken, layout, types};
-use crate::iceberg::state::model::Properties;
+use crate::format::metadata::mapping::{MAPPING, Mapping};
+use crate::format::metadata::properties::{COLUMN_LISTS, COLUMN_METRICS, OF_COLUMN};
+use crate::format::metadata::{self, Field, PartitionSpec, Schema, Table};
+use crate::front::sql::paths::{self, Path};
+use crate::front::sql::{broken, layout, types};
 use crate::shared::refusal;
+use crate::state::model::Properties;
 
 /// Checks the change from the schema `old` to `new`, and changes the properties with it.
 ///

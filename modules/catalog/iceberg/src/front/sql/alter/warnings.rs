@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use quorate_guest::Failure;
 
-use crate::iceberg::format::metadata::{Field, Primitive, Schema, Table, Type};
-use crate::iceberg::front::sql::broken;
+use crate::format::metadata::{Field, Primitive, Schema, Table, Type};
+use crate::front::sql::broken;
 
 /// The most digits of a decimal that Parquet stores as an integer.
 const SHORT_DIGITS_MAX: u8 = 18;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use quorate_avro::lists::{self, Entry, Writer};
 use quorate_avro::{Datum, read_within};
 
-use crate::iceberg::format::metadata::{Append, SnapshotFacts, Table};
-use crate::iceberg::prepare::appends::files::{FILE_BYTES_MAX, Files};
-use crate::iceberg::state::appends::name_of;
+use crate::format::metadata::{Append, SnapshotFacts, Table};
+use crate::prepare::appends::files::{FILE_BYTES_MAX, Files};
+use crate::state::appends::name_of;
 
 /// The maximum number of new manifests in one append, and the size of their entries in bytes.
 const MANIFESTS_MAX: usize = 64;

@@ -1,13 +1,13 @@
 //! Tells whose folder has a file of a table that is merged.
 
-use crate::iceberg::format::branches::{self, name_digest};
-use crate::iceberg::format::folders::{self, is_in};
-use crate::iceberg::prepare::Scope;
-use crate::iceberg::prepare::foreign::folder_of;
-use crate::iceberg::prepare::graft::{Graft, Onto};
-use crate::iceberg::state::branches::Branched;
-use crate::iceberg::state::keys::{FOLDER_OWNERS, OWNERS};
-use crate::iceberg::state::owners::{self, Folder, Part};
+use crate::format::branches::{self, name_digest};
+use crate::format::folders::{self, is_in};
+use crate::prepare::Scope;
+use crate::prepare::foreign::folder_of;
+use crate::prepare::graft::{Graft, Onto};
+use crate::state::branches::Branched;
+use crate::state::keys::{FOLDER_OWNERS, OWNERS};
+use crate::state::owners::{self, Folder, Part};
 
 /// The number of searches in the index of folders for one table. One serves a tree of folders.
 const SEARCHES_MAX: usize = 256;

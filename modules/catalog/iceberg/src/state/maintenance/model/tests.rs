@@ -4,11 +4,11 @@ use quorate_guest::Codec;
 use quorate_guest::testing::assert_golden;
 
 use super::*;
-use crate::iceberg::format::metadata::{Effects, Size};
-use crate::iceberg::state::command::Action;
-use crate::iceberg::state::maintenance::jobs::Job;
-use crate::iceberg::state::model::Recent;
-use crate::iceberg::state::removal::Removal;
+use crate::format::metadata::{Effects, Size};
+use crate::state::command::Action;
+use crate::state::maintenance::jobs::Job;
+use crate::state::model::Recent;
+use crate::state::removal::Removal;
 
 fn order() -> Order {
     Order { user: 1, before_us: Some(2), keep: Some(3), arguments: Some("a".into()) }

@@ -10,10 +10,10 @@ use super::{
     CLEAN_INTERVAL, FILE_AGE, INTERVAL, LONGEST_PAUSE, LONGEST_WRITE, OF_CATALOG, REF_AGE,
     SEARCH_INTERVAL, SMALL_FILES, SNAPSHOT_AGE, SNAPSHOTS_KEPT, SWITCH, flag, time_us,
 };
-use crate::iceberg::format::maintenance::{RETENTION, resembled};
-use crate::iceberg::format::metadata::properties::{CHECK_APPENDS, GC, MERGE_APPENDS, check_value};
-use crate::iceberg::state::model::Properties;
+use crate::format::maintenance::{RETENTION, resembled};
+use crate::format::metadata::properties::{CHECK_APPENDS, GC, MERGE_APPENDS, check_value};
 use crate::shared::duration;
+use crate::state::model::Properties;
 
 /// The number of names in one place that are compared with those of settings. Commits of other
 /// users and jobs for a whole catalog do that, and must not run out of fuel.

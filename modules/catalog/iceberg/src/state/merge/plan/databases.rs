@@ -6,15 +6,15 @@ use std::collections::BTreeSet;
 use quorate_guest::ReadStore;
 
 use super::Sides;
-use crate::iceberg::format::metadata::properties::is_guard;
-use crate::iceberg::format::names::dotted;
-use crate::iceberg::state::keys::{self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSES};
-use crate::iceberg::state::model::{Namespace, Properties, Warehouse};
-use crate::iceberg::state::owners::databases::LOCATION;
-use crate::iceberg::state::restore::plan::Database;
-use crate::iceberg::state::restore::plan::parts::Pass;
-use crate::iceberg::state::rules::{self, Switches};
+use crate::format::metadata::properties::is_guard;
+use crate::format::names::dotted;
 use crate::shared::grants::Securable;
+use crate::state::keys::{self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSES};
+use crate::state::model::{Namespace, Properties, Warehouse};
+use crate::state::owners::databases::LOCATION;
+use crate::state::restore::plan::Database;
+use crate::state::restore::plan::parts::Pass;
+use crate::state::rules::{self, Switches};
 
 impl Sides<'_> {
     /// Returns the change of a database and its conflict, if a pass has work for the database.

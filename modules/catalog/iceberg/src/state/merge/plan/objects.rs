@@ -3,15 +3,15 @@
 use quorate_guest::ReadStore;
 
 use super::Sides;
-use crate::iceberg::format::metadata::properties::is_guard;
-use crate::iceberg::state::history::notes::have_same_rows;
-use crate::iceberg::state::keys::{self, DEFINITIONS, OWNERS, RECENT, WAREHOUSES};
-use crate::iceberg::state::model::{Kind, Object};
-use crate::iceberg::state::moments::{Past, refs_at};
-use crate::iceberg::state::removal;
-use crate::iceberg::state::restore::plan::Placed;
-use crate::iceberg::state::restore::plan::parts::Pass;
-use crate::iceberg::state::rules::{self, bindings};
+use crate::format::metadata::properties::is_guard;
+use crate::state::history::notes::have_same_rows;
+use crate::state::keys::{self, DEFINITIONS, OWNERS, RECENT, WAREHOUSES};
+use crate::state::model::{Kind, Object};
+use crate::state::moments::{Past, refs_at};
+use crate::state::removal;
+use crate::state::restore::plan::Placed;
+use crate::state::restore::plan::parts::Pass;
+use crate::state::rules::{self, bindings};
 
 /// A table or view that the branch has changed.
 #[derive(Default)]

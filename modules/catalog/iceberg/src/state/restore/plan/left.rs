@@ -1,13 +1,13 @@
 //! The tables and databases whose folders have passed to others since the moment.
 
 use super::{Item, Placed, Plan, Sides};
-use crate::iceberg::format::folders;
-use crate::iceberg::state::holds::former::former_ids;
-use crate::iceberg::state::keys::{DEFINITIONS, OWNERS, WAREHOUSES};
-use crate::iceberg::state::model::Namespace;
-use crate::iceberg::state::moments::newest;
-use crate::iceberg::state::owners::{self, Part, databases};
-use crate::iceberg::state::removal;
+use crate::format::folders;
+use crate::state::holds::former::former_ids;
+use crate::state::keys::{DEFINITIONS, OWNERS, WAREHOUSES};
+use crate::state::model::Namespace;
+use crate::state::moments::newest;
+use crate::state::owners::{self, Part, databases};
+use crate::state::removal;
 
 impl Sides<'_> {
     /// Returns the record of a table at the moment. Earlier releases have given a dropped table a

@@ -3,12 +3,12 @@
 use quorate_guest::{ReadStore, codec};
 
 use super::{Database, Item, Plan, Sides};
-use crate::iceberg::format::metadata::columns;
-use crate::iceberg::state::keys::{DEFINITIONS, NAMESPACES, OBJECTS};
-use crate::iceberg::state::moments::{Past, UNDO, undo};
-use crate::iceberg::state::publication::lease::Covers;
-use crate::iceberg::state::restore::model::Restore;
+use crate::format::metadata::columns;
 use crate::shared::keys::{Tail, tag};
+use crate::state::keys::{DEFINITIONS, NAMESPACES, OBJECTS};
+use crate::state::moments::{Past, UNDO, undo};
+use crate::state::publication::lease::Covers;
+use crate::state::restore::model::Restore;
 
 /// The number of ids that one part looks at.
 const VISITED_MAX: usize = 1024;

@@ -1,11 +1,12 @@
 //! The types of the JSON of a change. An expression can name only these members.
 
-use crate::iceberg::format::cel::Members;
-use crate::iceberg::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, Word};
-use crate::iceberg::format::metadata::ALL_UPDATES;
+use crate::format::cel::Members;
+use crate::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, Word};
+use crate::format::metadata::ALL_UPDATES;
 
 /// The variables of an expression.
-pub(crate) const CHANGE: Members = &[
+#[doc(hidden)] /*V*/
+pub const CHANGE: Members = &[
     ("operation", OPERATION),
     ("kind", Word(&["table", "view"])),
     ("before", SIDE),

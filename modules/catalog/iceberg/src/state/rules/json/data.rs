@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use quorate_guest::ReadStore;
 
 use super::{FullCase, count};
-use crate::iceberg::format::metadata::evidence::{Evidence, Move, SNAPSHOTS_MAX};
-use crate::iceberg::format::metadata::json::Output;
-use crate::iceberg::format::metadata::{SnapshotSummary, Summary};
-use crate::iceberg::state::history;
-use crate::iceberg::state::history::notes::{NOTES, have_same_rows};
-use crate::iceberg::state::history::rows::{self, Deleted, NewCounts};
-use crate::iceberg::state::model::{Kind, Object};
+use crate::format::metadata::evidence::{Evidence, Move, SNAPSHOTS_MAX};
+use crate::format::metadata::json::Output;
+use crate::format::metadata::{SnapshotSummary, Summary};
+use crate::state::history;
+use crate::state::history::notes::{NOTES, have_same_rows};
+use crate::state::history::rows::{self, Deleted, NewCounts};
+use crate::state::model::{Kind, Object};
 
 /// The names of the totals of a branch.
 const TOTALS: [&str; 5] = ["rows", "files", "bytes", "position-deletes", "equality-deletes"];

@@ -2,8 +2,8 @@
 
 use super::structure::Members;
 use super::{FullCase, Operation};
-use crate::iceberg::format::metadata::structure::Structure;
-use crate::iceberg::state::rules::structures::{self, STRUCTURES};
+use crate::format::metadata::structure::Structure;
+use crate::state::rules::structures::{self, STRUCTURES};
 
 /// The words of the member `changed`.
 const PARTS: [&str; 8] = [

@@ -1,7 +1,7 @@
 //! A backup has the branch as it was before the merge.
 
 use super::*;
-use crate::iceberg::tests::branches::column;
+use crate::iceberg::branches::column;
 
 impl Lake {
     /// Merges `dev`, and then replaces all rows. Returns the snapshots that the merge has added.

@@ -1,7 +1,7 @@
 //! The properties of one side that name columns which the other side has changed.
 
 use super::*;
-use crate::iceberg::tests::client::to_schema;
+use crate::iceberg::client::to_schema;
 
 const MAPPING: &str = "schema.name-mapping.default";
 const METRICS: &str = "write.metadata.metrics.column.";

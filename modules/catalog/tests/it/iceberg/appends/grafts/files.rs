@@ -1,7 +1,7 @@
 //! The places of the files that a merge gives to a table.
 
 use super::*;
-use crate::iceberg::tests::client::{DAY_US, LAKE};
+use crate::iceberg::client::{DAY_US, LAKE};
 
 const FOREIGN: &str = "in the folder of another table";
 const OUTSIDE: &str = "outside of the folders of all tables";

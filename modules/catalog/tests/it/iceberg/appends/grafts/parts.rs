@@ -1,7 +1,7 @@
 //! Columns, partition specs, properties, a table's own branches, and views.
 
 use super::*;
-use crate::iceberg::tests::client::to_schema;
+use crate::iceberg::client::to_schema;
 
 impl Lake {
     fn change_columns(&mut self, change: impl FnOnce(&mut Vec<Value>)) {

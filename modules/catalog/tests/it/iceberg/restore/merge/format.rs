@@ -3,13 +3,13 @@
 use quorate_guest::Codec;
 use quorate_guest::testing::assert_golden;
 
-use crate::AnyCommand;
-use crate::iceberg::format::metadata::Summary;
-use crate::iceberg::state::command::{Swap, Target};
-use crate::iceberg::state::merge::{Merge, Merged, SmallMerge};
-use crate::iceberg::state::model::Pointer;
-use crate::iceberg::state::publication::PortableChange;
-use crate::iceberg::state::restore::large::Stage;
+use catalog::AnyCommand;
+use catalog_format::metadata::Summary;
+use catalog_iceberg::state::command::{Swap, Target};
+use catalog_iceberg::state::merge::{Merge, Merged, SmallMerge};
+use catalog_iceberg::state::model::Pointer;
+use catalog_iceberg::state::publication::PortableChange;
+use catalog_iceberg::state::restore::large::Stage;
 
 #[test]
 fn a_merge_is_logged_and_stored_in_these_bytes() {

@@ -1,7 +1,7 @@
 //! Privileges and commit rules as the gate of a merge.
 
 use super::*;
-use crate::iceberg::tests::client::{JACK, ORDERS, renaming};
+use crate::iceberg::client::{JACK, ORDERS, renaming};
 
 const RIGHT: &str = "GRANT USAGE ON CATALOG `lake@dev` TO jack";
 const BIND: &str = "CREATE COMMIT RULE no_x ON TABLE lake.shop.orders \

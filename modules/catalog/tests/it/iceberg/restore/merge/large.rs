@@ -3,13 +3,13 @@
 use quorate_guest::{Evaluation, Machine, Request, Then, Writing, store};
 
 use super::*;
-use crate::WholeCatalog;
-use crate::iceberg::format::random::Random;
-use crate::iceberg::tests::client::{LAKE, cell_texts, renaming};
-use crate::iceberg::tests::restore::{new_query, take_in};
-use crate::iceberg::tests::staging::{creation, staged};
-use crate::iceberg::tests::views::view;
-use crate::shared::keys::tag;
+use crate::iceberg::client::{LAKE, cell_texts, renaming};
+use crate::iceberg::restore::{new_query, take_in};
+use crate::iceberg::staging::{creation, staged};
+use crate::iceberg::views::view;
+use catalog::WholeCatalog;
+use catalog_format::random::Random;
+use catalog_shared::keys::tag;
 
 const LOCKED: &str = "is changing this catalog";
 

@@ -1,7 +1,7 @@
 //! Merges of created, dropped and renamed databases, tables and views.
 
 use super::*;
-use crate::iceberg::tests::client::{ORDERS, reference, update};
+use crate::iceberg::client::{ORDERS, reference, update};
 
 #[test]
 fn changes_of_both_sides_that_exclude_each_other_are_refused_with_name_and_reason() {

@@ -1,9 +1,9 @@
 //! Rules see a table or view that takes the place of another one as one change.
 
 use super::*;
-use crate::iceberg::tests::client::{ORDERS, REGISTER, reference};
-use crate::iceberg::tests::rule_input::{Seen, moves};
-use crate::iceberg::tests::views::view;
+use crate::iceberg::client::{ORDERS, REGISTER, reference};
+use crate::iceberg::rule_input::{Seen, moves};
+use crate::iceberg::views::view;
 
 const KEEP: &str = "ALTER DATABASE lake.shop SET ('rule.columns' = 'keep')";
 const NO_LOSS: &str = "CREATE COMMIT RULE no_loss ON CATALOG lake CHECK (lost_rows == 0)";

@@ -1,7 +1,7 @@
 //! The statements that lead back, among databases that SQL calls by one name.
 
 use super::*;
-use crate::iceberg::tests::client::{NAMESPACES, new_table};
+use crate::iceberg::client::{NAMESPACES, new_table};
 
 const DOTTED: &str = "/v1/lake-branch-dev/namespaces/sales.eu/tables";
 
