@@ -7,6 +7,7 @@
 mod account;
 mod address;
 mod any_command;
+mod backoff;
 mod caller;
 mod cancel;
 mod command;
@@ -36,6 +37,8 @@ pub use account::{
 };
 pub use address::{Address, AddressError};
 pub(crate) use any_command::{AnyAction, AnyCommand};
+#[doc(hidden)]
+pub use backoff::Backoff;
 pub use caller::Caller;
 pub use cancel::Cancel;
 pub use command::{Action, Command, HostCommand, ModuleManifest};

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::types::Backoff;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -57,7 +58,13 @@ impl Calls {
 
     fn attempts(&self, deadline: Instant, bytes: usize) -> Attempts<'_> {
         let timeout = CALL_TIMEOUT + Duration::from_secs((bytes / BYTES_PER_SECOND) as u64);
-        Attempts { jitter: &self.jitter, deadline, timeout, pause: FIRST_PAUSE, previous: None }
+        Attempts {
+            jitter: &self.jitter,
+            deadline,
+            timeout,
+            backoff: Backoff::new(FIRST_PAUSE, PAUSE_MAX),
+            previous: None,
+        }
     }
 
     /// Makes one call. A call that is not answered in time continues in the background and counts
@@ -154,7 +161,7 @@ struct Attempts<'a> {
     /// The time limit of the next attempt.
     timeout: Duration,
     /// The maximum of the next pause.
-    pause: Duration,
+    backoff: Backoff,
     /// The error of the previous attempt, unless it has only reached its time limit.
     previous: Option<StoreError>,
 }
@@ -172,7 +179,8 @@ impl Attempts<'_> {
             return Err(error);
         }
         let is_late = error == StoreError::late();
-        let pause = self.jitter.lock().random_range(self.pause / 2..=self.pause);
+        let longest = self.backoff.pause();
+        let pause = self.jitter.lock().random_range(longest / 2..=longest);
         if Instant::now() + pause >= self.deadline {
             // The deadline has cut the last attempt short, so the one before tells the cause.
             return Err(match self.previous.take().filter(|_| is_late) {
@@ -182,7 +190,7 @@ impl Attempts<'_> {
             });
         }
         sleep(pause).await;
-        self.pause = PAUSE_MAX.min(self.pause * 2);
+        self.backoff.advance();
         self.timeout *= if is_late { 2 } else { 1 };
         self.previous = (!is_late).then_some(error);
         Ok(())

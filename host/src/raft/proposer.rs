@@ -33,8 +33,8 @@ pub(super) use queue::{Answer, ProposalBatch, ProposalClass, Queue};
 use super::leadership::Leadership;
 use super::stages::WriteStages;
 use crate::types::{
-    Action, AnyAction, AnyCommand, BatchHeader, Caller, ENTRY_BYTES_MAX, Lsn, Outcome, Rejection,
-    RequestId,
+    Action, AnyAction, AnyCommand, Backoff, BatchHeader, Caller, ENTRY_BYTES_MAX, Lsn, Outcome,
+    Rejection, RequestId,
 };
 
 /// Creates the header of the next entry: the time and fresh entropy. Simulations supply their own.
@@ -42,7 +42,7 @@ pub type Stamp = Arc<dyn Fn() -> BatchHeader + Send + Sync>;
 
 /// First and longest pause before a command that got no outcome is queued again. The pause doubles
 /// each time; a new leader ends it early.
-const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
+const RETRY_PAUSE: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(100));
 
 /// Time for which a command is repeated while the leader refuses it because of a nearly full disk.
 /// Such a leader transfers leadership, and the next one may accept the command.
@@ -148,7 +148,7 @@ impl Proposer {
         let ticket = self.shared.admission.admit(command.len()).ok_or(ProposeError::Overloaded)?;
         let mut leadership = self.shared.leadership.clone();
         let mut unknown = false;
-        let mut pause = RETRY_PAUSE.0;
+        let mut backoff = RETRY_PAUSE;
         let patient_until = Instant::now() + NO_SPACE_PATIENCE;
         loop {
             leadership.mark_unchanged();
@@ -192,14 +192,13 @@ impl Proposer {
                     return Err(ProposeError::NoLeader.or_unknown(unknown));
                 }
             }
-            let again = (Instant::now() + pause).min(deadline);
+            let again = (Instant::now() + backoff.advance()).min(deadline);
             if let Ok(Err(_closed)) = timeout_at(again, leadership.changed()).await {
                 return Err(ProposeError::Stopped.or_unknown(unknown));
             }
             if Instant::now() >= deadline {
                 return Err(ProposeError::NoLeader.or_unknown(unknown));
             }
-            pause = (pause * 2).min(RETRY_PAUSE.1);
         }
     }
 }

@@ -11,6 +11,7 @@ use anyhow::{Context, bail, ensure};
 use parking_lot::Mutex;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate::outside::{CallError, Client, Options, Trust};
+use quorate::types::Backoff;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, StatusCode};
 use serde::Deserialize;
@@ -300,7 +301,7 @@ impl Rest {
         body: Option<&Value>,
     ) -> anyhow::Result<Value> {
         let body = body.map(Value::to_string);
-        let mut pause = FIRST_PAUSE;
+        let mut backoff = Backoff::new(FIRST_PAUSE, Duration::MAX);
         for attempt in 1.. {
             let error = match self.send(method.clone(), path, body.as_deref()).await {
                 Err(error) if may_pass(&error) => error,
@@ -309,8 +310,7 @@ impl Rest {
             if attempt == ATTEMPTS_MAX {
                 return Err(error);
             }
-            sleep(pause).await;
-            pause *= 2;
+            sleep(backoff.advance()).await;
         }
         bail!("no attempt was made")
     }

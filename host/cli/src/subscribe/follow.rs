@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use quorate::proto::client::subscribe_request::Start;
 use quorate::proto::client::{Change, SubscribeRequest, SubscribeResponse};
+use quorate::types::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status, Streaming};
 
@@ -72,7 +73,7 @@ impl Follower {
     pub async fn run(mut self) -> Result<(), Exit> {
         let endpoints = self.arguments.endpoints.listed()?;
         let retry = Duration::from_secs(self.arguments.retry.into());
-        let mut pause = PAUSE;
+        let mut backoff = Backoff::new(PAUSE, PAUSE_MAX);
         loop {
             let mut troubles = Vec::new();
             for address in &endpoints {
@@ -84,7 +85,7 @@ impl Follower {
                 if self.heard != heard {
                     // This frontend has sent messages, so earlier failures of the other frontends
                     // may be over. Try all frontends again.
-                    pause = PAUSE;
+                    backoff.reset();
                     self.print_error(&troubles);
                     troubles.clear();
                 }
@@ -105,8 +106,7 @@ impl Follower {
                 );
                 return Err(Exit::new(exit::UNREACHABLE, error));
             }
-            sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
+            sleep(backoff.advance()).await;
         }
     }
 

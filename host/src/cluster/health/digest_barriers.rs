@@ -15,9 +15,10 @@ use tokio::time::sleep;
 use crate::cluster::Health;
 use crate::cluster::health::agreement::{Ask, Compared};
 use crate::state_machine::DigestBarrier;
+use crate::types::Backoff;
 
 /// First and maximum pause before the voters are asked again. The pause doubles each time.
-const RETRY_PAUSE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(20));
+const RETRY_PAUSE: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(20));
 
 /// Confirms digest barriers after this frontend has applied their entries. Never returns while the
 /// state machine exists.
@@ -42,7 +43,7 @@ pub async fn confirm_digest_barriers(health: Health) {
 async fn confirm(health: &Health, barrier: DigestBarrier) -> Compared {
     let machine = health.cluster().machine();
     let DigestBarrier { mut lsn, mut digest } = barrier;
-    let mut pause = RETRY_PAUSE.0;
+    let mut backoff = RETRY_PAUSE;
     loop {
         match health.compare_state(lsn, digest, Ask::Enough).await {
             Compared::Agreed => {
@@ -52,8 +53,7 @@ async fn confirm(health: &Health, barrier: DigestBarrier) -> Compared {
             Compared::Quarantined => return Compared::Quarantined,
             Compared::Undecided => {}
         }
-        sleep(pause).await;
-        pause = (pause * 2).min(RETRY_PAUSE.1);
+        sleep(backoff.advance()).await;
         let applied = machine.applied();
         (lsn, digest) = (applied.lsn, applied.digest);
     }

@@ -23,7 +23,7 @@ use crate::proto::cluster::MembershipStatus;
 use crate::raft::LostEntries;
 use crate::state_machine::MachineView;
 use crate::storage::{Identity, Note};
-use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
+use crate::types::{Backoff, ClusterId, FrontendKind, Generation, NodeId};
 
 /// Metadata key in the refusal of a call that was meant for another frontend. The value is
 /// [`OTHER_CLUSTER`], or the cluster generation (see [`Generation`]) of the frontend that refused
@@ -183,7 +183,7 @@ impl RemovalWatch {
         let (machine, node) = (self.cluster.machine(), self.cluster.node());
         let own = self.cluster.identity().node;
         let mut applied = machine.subscribe();
-        let mut pause = LEADER_SILENT;
+        let mut backoff = Backoff::new(LEADER_SILENT, ASK_INTERVAL_MAX);
         let mut ask_at = Instant::now();
         let mut told = None;
         loop {
@@ -199,8 +199,8 @@ impl RemovalWatch {
                 node.set_demoted(false);
             }
             if self.cluster.hears_leader() {
-                pause = LEADER_SILENT;
-                ask_at = Instant::now() + pause;
+                backoff.reset();
+                ask_at = Instant::now() + backoff.pause();
             } else if Instant::now() >= ask_at {
                 if let Some(expulsion) = self.ask_others().await {
                     return expulsion;
@@ -210,8 +210,7 @@ impl RemovalWatch {
                     tracing::warn!("no leader has a majority. {advice}");
                 }
                 told = awaited;
-                ask_at = Instant::now() + pause;
-                pause = (pause * 2).min(ASK_INTERVAL_MAX);
+                ask_at = Instant::now() + backoff.advance();
             }
             self.cluster.inner.checked.cancel();
             let _ = timeout_at(ask_at, applied.changed()).await;

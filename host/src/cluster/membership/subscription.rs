@@ -17,16 +17,16 @@ use crate::cluster::Cluster;
 use crate::cluster::health::status::STATUS_TIMEOUT;
 use crate::cluster::membership::start_check;
 use crate::raft::FeedEnd;
-use crate::types::{FrontendKind, NodeId};
+use crate::types::{Backoff, FrontendKind, NodeId};
 
 /// First and maximum pause between two rounds in which no upstream accepted this observer.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
+const PAUSE: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 /// A subscription that lasted this long counts as successful and resets the pause. It is longer
 /// than the wait for a silent upstream, after which the round must go on with the next one.
 const LASTED: Duration = Duration::from_secs(2);
 /// First and maximum time with the leader as upstream before the other frontends are tried again.
-const LEADER_UPSTREAM_TIME: (Duration, Duration) =
-    (Duration::from_millis(500), Duration::from_secs(30));
+const LEADER_UPSTREAM_TIME: Backoff =
+    Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 /// Minimum pause between two readings of the state. Under load every entry changes it, and
 /// examining each change would cost more than applying the entry.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
@@ -45,7 +45,7 @@ impl Subscription {
     /// the Raft node has stopped and cannot append an entry.
     pub async fn run(self) {
         let node = self.cluster.node();
-        let (mut pause, mut leader_time) = (PAUSE.0, LEADER_UPSTREAM_TIME.0);
+        let (mut backoff, mut leader_time) = (PAUSE, LEADER_UPSTREAM_TIME);
         let mut none_accepted = false;
         loop {
             self.until_subscribing(true).await;
@@ -54,10 +54,10 @@ impl Subscription {
                     let began = Instant::now();
                     let end = tokio::select! {
                         () = self.until_subscribing(false) => break 'round false,
-                        () = self.until_leader_burdened(leader_time) => {
+                        () = self.until_leader_burdened(leader_time.pause()) => {
                             // If no other frontend accepts this observer, it returns to the leader
                             // and stays longer.
-                            leader_time = (leader_time * 2).min(LEADER_UPSTREAM_TIME.1);
+                            leader_time.advance();
                             break 'round false;
                         }
                         end = node.follow(id, &address) => end,
@@ -69,7 +69,7 @@ impl Subscription {
                     }
                     if began.elapsed() >= LASTED {
                         tracing::info!("looking for another upstream: {end}");
-                        pause = PAUSE.0;
+                        backoff.reset();
                         break 'round false;
                     }
                 }
@@ -77,8 +77,7 @@ impl Subscription {
             };
             // The random share spreads observers that lost the same upstream at the same time.
             let share = rand::random_range(0.5..1.0);
-            sleep(pause.mul_f64(share)).await;
-            pause = (pause * 2).min(PAUSE.1);
+            sleep(backoff.advance().mul_f64(share)).await;
         }
     }
 

@@ -31,7 +31,7 @@ use crate::raft::network::Peers;
 use crate::raft::proposer::Stamp;
 use crate::raft::proposer::queue::{Answer, Expected, Origin, ProposalBatch, Queue};
 use crate::raft::proposer::returning::{FollowerWait, LeaderWait, returning};
-use crate::types::{Batch, EntryResponder, Lsn, ModuleDigest, NodeId, TypeConfig};
+use crate::types::{Backoff, Batch, EntryResponder, Lsn, ModuleDigest, NodeId, TypeConfig};
 
 /// Returns the active modules, and an LSN at which they are active.
 pub type Active = Arc<dyn Fn() -> Option<(Lsn, Vec<ModuleDigest>)> + Send + Sync>;
@@ -43,8 +43,7 @@ pub type Active = Arc<dyn Fn() -> Option<(Lsn, Vec<ModuleDigest>)> + Send + Sync
 const ENTRIES_MAX: usize = 1;
 /// First and longest pause before this frontend connects to the leader again. The pause doubles
 /// each time, and begins anew once the leader has answered a batch.
-const RECONNECT_PAUSE: (Duration, Duration) =
-    (Duration::from_millis(5), Duration::from_millis(200));
+const RECONNECT_PAUSE: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(200));
 /// Interval at which the queue drops commands whose proposers stopped waiting.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -91,7 +90,7 @@ struct Settled {
 impl Batcher {
     /// Runs until it is dropped or consensus stops. Then it closes the queue.
     pub async fn run(mut self) {
-        let mut pause = RECONNECT_PAUSE.0;
+        let mut backoff = RECONNECT_PAUSE;
         loop {
             let current = self.leadership.borrow_and_update().clone();
             if current.stopped.is_some() {
@@ -99,20 +98,20 @@ impl Batcher {
             }
             let wait = match self.target(&current).await {
                 Some(target) => {
-                    if self.pump(target, &current, &mut pause).await {
-                        pause = RECONNECT_PAUSE.0;
+                    if self.pump(target, &current, &mut backoff).await {
+                        backoff.reset();
                         continue;
                     }
-                    pause
+                    backoff.pause()
                 }
-                None if current.leader.is_some() => pause,
+                None if current.leader.is_some() => backoff.pause(),
                 None => SWEEP_INTERVAL,
             };
             if let Ok(Err(_closed)) = timeout(wait, self.leadership.changed()).await {
                 return;
             }
             self.queue.sweep();
-            pause = (pause * 2).min(RECONNECT_PAUSE.1);
+            backoff.advance();
         }
     }
 
@@ -152,12 +151,12 @@ impl Batcher {
     }
 
     /// Sends batches to `target`. Returns true when the leader or the term changes, and false when
-    /// `target` fails. Resets `pause` whenever a batch is answered.
+    /// `target` fails. Resets `backoff` whenever a batch is answered.
     async fn pump(
         &mut self,
         mut target: ProposalTarget,
         current: &Leadership,
-        pause: &mut Duration,
+        backoff: &mut Backoff,
     ) -> bool {
         let active = self.active.clone();
         loop {
@@ -169,7 +168,7 @@ impl Batcher {
                     if !open {
                         return false;
                     }
-                    *pause = RECONNECT_PAUSE.0;
+                    backoff.reset();
                 }
                 in_time = self.queue.ready(expected), if target.has_room() => {
                     if let ProposalTarget::Log { wait, .. } = &mut target

@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail};
 use quorate::documents::Stores;
 use quorate::outside::{Client, Options, Trust};
+use quorate::types::Backoff;
 use reqwest::header::{CONTENT_TYPE, HeaderMap};
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
@@ -76,11 +77,12 @@ impl Glue {
 
 impl quorate_lake::import::glue::Glue for Glue {
     async fn call(&self, action: &str, input: &Value) -> anyhow::Result<Value> {
-        for failures in 0..ATTEMPTS_MAX - 1 {
+        let mut backoff = Backoff::new(FIRST_PAUSE, Duration::MAX);
+        for _ in 1..ATTEMPTS_MAX {
             if let Ok(answer) = self.attempt(action, input.to_string()).await? {
                 return Ok(answer);
             }
-            sleep(FIRST_PAUSE * 2_u32.pow(failures)).await;
+            sleep(backoff.advance()).await;
         }
         self.attempt(action, input.to_string()).await?
     }
