@@ -4,16 +4,14 @@ use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use ipnet::IpNet;
+
 use super::proxies::UNKNOWN;
 
 /// A network: an address and the number of its leading bits that count. `10.1.3.7/24` is the same
 /// as `10.1.3.0/24`. An address without a prefix length is a network of one address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Network {
-    bits: u128,
-    prefix: u8,
-    is_v4: bool,
-}
+pub struct Network(IpNet);
 
 /// The error for a text that is not a network.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,38 +20,23 @@ pub struct NotANetwork;
 impl Network {
     /// Returns whether the network contains an address. An IPv4-mapped IPv6 address counts as IPv4.
     pub fn contains(&self, address: IpAddr) -> bool {
-        let address = address.to_canonical();
-        address.is_ipv4() == self.is_v4
-            && mask(bits(address), self.width(), self.prefix) == self.bits
+        self.0.contains(&address.to_canonical())
     }
 
     /// Returns the address in this network if there is only one, and `None` otherwise.
     pub fn single(&self) -> Option<IpAddr> {
-        (self.prefix == self.width()).then(|| self.first())
+        (self.0.prefix_len() == self.0.max_prefix_len()).then(|| self.0.addr())
     }
 
     /// Returns the number of leading bits that count.
     pub fn prefix(&self) -> u8 {
-        self.prefix
-    }
-
-    fn first(&self) -> IpAddr {
-        match u32::try_from(self.bits) {
-            Ok(bits) if self.is_v4 => IpAddr::V4(bits.into()),
-            _ => IpAddr::V6(self.bits.into()),
-        }
-    }
-
-    fn width(&self) -> u8 {
-        if self.is_v4 { 32 } else { 128 }
+        self.0.prefix_len()
     }
 }
 
 impl From<IpAddr> for Network {
     fn from(address: IpAddr) -> Self {
-        let address = address.to_canonical();
-        let is_v4 = address.is_ipv4();
-        Self { bits: bits(address), prefix: if is_v4 { 32 } else { 128 }, is_v4 }
+        Self(address.to_canonical().into())
     }
 }
 
@@ -61,41 +44,18 @@ impl FromStr for Network {
     type Err = NotANetwork;
 
     fn from_str(text: &str) -> Result<Self, NotANetwork> {
-        let (address, prefix) = match text.split_once('/') {
-            None => (text, None),
-            Some((address, prefix)) => (address, Some(prefix)),
-        };
-        let mut network = Self::from(address.trim().parse::<IpAddr>().map_err(|_| NotANetwork)?);
-        if let Some(prefix) = prefix {
-            let prefix: u8 = prefix.trim().parse().map_err(|_| NotANetwork)?;
-            if prefix > network.width() {
-                return Err(NotANetwork);
-            }
-            network.prefix = prefix;
-            network.bits = mask(network.bits, network.width(), prefix);
-        }
-        Ok(network)
+        let (address, prefix) = text.split_once('/').map_or((text, None), |(a, p)| (a, Some(p)));
+        let address = address.trim().parse::<IpAddr>().map_err(|_| NotANetwork)?.to_canonical();
+        let Some(prefix) = prefix else { return Ok(address.into()) };
+        let prefix = prefix.trim().parse().map_err(|_| NotANetwork)?;
+        Ok(Self(IpNet::new(address, prefix).map_err(|_| NotANetwork)?.trunc()))
     }
 }
 
 impl fmt::Display for Network {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.first(), self.prefix)
+        self.0.fmt(f)
     }
-}
-
-fn bits(address: IpAddr) -> u128 {
-    match address {
-        IpAddr::V4(address) => u32::from(address).into(),
-        IpAddr::V6(address) => address.into(),
-    }
-}
-
-/// Returns an address of `width` bits with all bits after the first `prefix` ones set to 0.
-fn mask(bits: u128, width: u8, prefix: u8) -> u128 {
-    let rest = u32::from(width - prefix);
-    // A shift by 128 bits overflows in Rust, so the checked variant is needed for prefix length 0.
-    bits.checked_shr(rest).and_then(|kept| kept.checked_shl(rest)).unwrap_or(0)
 }
 
 /// Parses a list of networks separated by `;` or commas. Ignores empty parts.

@@ -16,6 +16,7 @@ mod signer;
 mod temporary;
 #[cfg(test)]
 mod tests;
+mod xml;
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;

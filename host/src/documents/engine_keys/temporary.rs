@@ -20,6 +20,7 @@ use tokio::time::{Instant, timeout_at};
 use super::Settings;
 use super::cloud::{self, Clouds, TEMPORARY};
 use super::policy::Rights;
+use super::xml::element;
 use crate::config::secrets::Secrets;
 use crate::documents::buckets::Variables;
 use crate::documents::failure::translated;
@@ -183,7 +184,8 @@ async fn ask(client: HttpClient, request: HttpRequest) -> Result<String, StoreEr
         return Ok(body);
     }
     // The message beside the code may repeat a token of the request.
-    let code = element(&body, "Code").unwrap_or("no reason");
+    let code = element(&body, "Code");
+    let code = code.as_deref().unwrap_or("no reason");
     let kind = match code {
         TOO_LONG => StoreErrorKind::TooLarge,
         _ if code.contains("Throttl") || status == StatusCode::TOO_MANY_REQUESTS => {
@@ -304,24 +306,18 @@ pub(super) fn is_aws(endpoint: &str) -> bool {
 
 /// Replaces the keys in the settings by those in an answer of the service.
 fn issued(mut settings: Settings, answer: &str) -> Option<Settings> {
-    let expiry = humantime::parse_rfc3339(element(answer, "Expiration")?).ok()?;
+    let expiry = humantime::parse_rfc3339(&element(answer, "Expiration")?).ok()?;
     let expiry = expiry.duration_since(UNIX_EPOCH).ok()?.as_millis().to_string();
     for (name, value) in [
         (KEY_ID, element(answer, "AccessKeyId")?),
         (SECRET, element(answer, "SecretAccessKey")?),
         (TOKEN, element(answer, "SessionToken")?),
-        (EXPIRY, &expiry),
+        (EXPIRY, expiry),
     ] {
-        settings.insert(name.to_owned(), value.to_owned());
+        settings.insert(name.to_owned(), value);
     }
     settings.retain(|name, _| ![ROLE, SERVICE, EXTERNAL_ID, KMS_KEY].contains(&name.as_str()));
     Some(settings)
-}
-
-/// Returns the text of the first element with this name in an XML document.
-pub fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
-    let (_, rest) = xml.split_once(&format!("<{name}>"))?;
-    rest.split_once("</").map(|(text, _)| text.trim())
 }
 
 #[cfg(test)]

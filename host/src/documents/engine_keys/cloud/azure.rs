@@ -16,7 +16,8 @@ use crate::documents::StoreError;
 use crate::documents::buckets::Variables;
 use crate::documents::engine_keys::Settings;
 use crate::documents::engine_keys::policy::outermost;
-use crate::documents::engine_keys::temporary::{Wanted, element};
+use crate::documents::engine_keys::temporary::Wanted;
+use crate::documents::engine_keys::xml::element;
 use crate::documents::stores::refused;
 use crate::outside::Client;
 
@@ -138,7 +139,7 @@ async fn signing_key(
         refused(format!(
             "Azure gives no user delegation key ({}). The frontend needs the role Storage Blob \
              Data Contributor on the whole account",
-            described(status, element(&answer, "Code"))
+            described(status, element(&answer, "Code").as_deref())
         ))
     })
 }

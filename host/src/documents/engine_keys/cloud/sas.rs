@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::query;
-use crate::documents::engine_keys::temporary::element;
+use crate::documents::engine_keys::xml::element;
 
 /// The version of Azure's interface, which decides the lines of the signed text.
 pub const VERSION: &str = "2022-11-02";
@@ -58,7 +58,7 @@ impl Key {
 
     /// Reads Azure's answer with a user delegation key.
     pub fn delegated(xml: &str) -> Option<Self> {
-        let found = DELEGATION.map(|(name, tag)| Some((name, element(xml, tag)?.to_owned())));
+        let found = DELEGATION.map(|(name, tag)| Some((name, element(xml, tag)?)));
         let parameters = found.into_iter().collect::<Option<_>>()?;
         let secret = STANDARD.decode(element(xml, "Value")?).ok()?;
         Some(Self { secret, lines: DELEGATION_LINES, parameters })
