@@ -271,8 +271,8 @@ prove-security: test-build  ## the tests that attack every port; those from anot
 # all libraries.
 bench bench-lake: also = -p catalog
 
-bench: production ## throughput, latency and costs beside etcd and ZooKeeper, in alternating rounds
-	@xtask/setup.sh etcd zookeeper
+bench: production ## throughput, latency and costs beside etcd, in alternating rounds
+	@xtask/setup.sh etcd
 	$(measure) $(args)
 
 bench-lake: production  ## the lake beside rustberg and SeaweedFS, on a far store, with 100,000 tables: args='--only PART'; needs micromamba

@@ -27,7 +27,6 @@
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   qemu       qemu-x86_64, which emulates old processors
 #   etcd       etcd, for the comparison in `make bench`
-#   zookeeper  ZooKeeper with Java, for the same comparison
 #   pods       dnsmasq, the name server for the pods of `make prove-kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed). Prints their folder
@@ -707,7 +706,6 @@ for part in "${parts[@]}"; do
     hive) setup_hive ;;
     qemu) install_packages qemu-user ;;
     etcd) install_packages etcd-server ;;
-    zookeeper) install_packages default-jre-headless libzookeeper-java ;;
     pods) install_packages dnsmasq-base ;;
     lake) setup_lake ;;
     s3fs) setup_s3fs ;;

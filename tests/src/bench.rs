@@ -21,7 +21,6 @@ pub mod state;
 pub mod tables;
 pub mod threads;
 pub mod usage;
-pub mod zookeeper;
 
 use futures_util::future::LocalBoxFuture;
 use quorate_cli::load::Plan;

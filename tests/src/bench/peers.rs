@@ -16,7 +16,6 @@ use super::machine::Machine;
 use super::quorate::{Quorate, Stage, Way, stages};
 use super::report::{self, Figures};
 use super::threads::{self, Work};
-use super::zookeeper::{ZOOKEEPER, Zookeeper};
 use super::{CLIENTS_PER_CONNECTION, KEYS, Operation, System, VALUE_BYTES};
 use crate::prove;
 
@@ -34,8 +33,6 @@ const IDLE: u32 = 4;
 pub enum Peer {
     /// etcd with its default settings.
     Etcd,
-    /// ZooKeeper with its default settings, but any number of connections.
-    Zookeeper,
 }
 
 /// Options of the comparison.
@@ -118,11 +115,6 @@ pub async fn run(dir: &Path, options: &Options) -> Result<()> {
             Peer::Etcd => {
                 results.versions.insert(ETCD, Etcd::version());
                 peers.push(Box::new(Etcd::start(dir).await?));
-            }
-            Peer::Zookeeper => {
-                let started = Zookeeper::start(dir).await?;
-                results.versions.insert(ZOOKEEPER, started.version().to_owned());
-                peers.push(Box::new(started));
             }
         }
     }

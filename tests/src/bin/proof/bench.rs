@@ -1,4 +1,4 @@
-//! Compares Quorate with etcd and ZooKeeper: three servers each, on this machine.
+//! Compares Quorate with etcd: three servers each, on this machine.
 //!
 //! All of them use fsync, the same keys and 256-byte values, their own APIs, and the same numbers
 //! of clients. Rounds alternate between the systems, so that other load on the machine affects all.
@@ -28,7 +28,7 @@ pub struct Arguments {
     #[arg(long, value_delimiter = ',', default_value = "1,64,256")]
     clients: Vec<usize>,
     /// Systems to compare with
-    #[arg(long, value_delimiter = ',', default_value = "etcd,zookeeper")]
+    #[arg(long, value_delimiter = ',', default_value = "etcd")]
     peers: Vec<Peer>,
     /// Seconds per system, load and round
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..))]
