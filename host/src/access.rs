@@ -25,6 +25,7 @@ mod password;
 mod pauses;
 mod proofs;
 mod providers;
+mod released;
 mod sha256_crypt;
 mod source;
 #[cfg(test)]
@@ -51,6 +52,7 @@ pub(crate) use acting::ActingToken;
 pub use attempt::Attempt;
 pub use external::is_external_name;
 pub use password::{Scramble, verifier};
+pub(crate) use proofs::Authenticated;
 pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
 pub(crate) use source::ACCOUNTS_AGE_MAX;
 pub use source::AccountSource;
@@ -133,7 +135,6 @@ pub struct Logins {
     token_us: u64,
     pauses: Pauses,
     providers: Arc<Providers>,
-    proofs: parking_lot::Mutex<proofs::Proofs>,
     known: Cache<Credential, Arc<Known>>,
     workers: Arc<Semaphore>,
     exchange_key: Arc<OnceLock<Option<ExchangeKey>>>,
@@ -157,7 +158,6 @@ impl Logins {
             // Java's clients read the lifetime as a signed number with 32 bits.
             token_us: u64::from(seconds.min(u32::MAX / 2)) * 1_000_000,
             pauses: Pauses::new(),
-            proofs: parking_lot::Mutex::default(),
             known: Cache::new(KNOWN_MAX),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
             exchange_key: Arc::default(),
@@ -219,12 +219,16 @@ impl Logins {
     ///
     /// # Errors
     /// 1045 if the token is unknown or has expired, or if its user cannot log in from this address.
-    pub async fn with_token(&self, token: &str, address: IpAddr) -> Result<Login, Failure> {
+    pub(crate) async fn admit_token(
+        &self,
+        token: &str,
+        address: IpAddr,
+    ) -> Result<Authenticated, Failure> {
         if external::is_of_provider(token) {
             return Box::pin(self.with_provider_token(token, address)).await;
         }
         let find = |accounts: &Accounts| self.find_token(accounts, token, address);
-        self.look_up_recent(find).await?.ok_or_else(|| {
+        self.look_up_recent(find).await?.map(Authenticated::plain).ok_or_else(|| {
             let address = address.to_canonical();
             self.refuse(format!(
                 "Access denied for '{address}': the token is unknown, has expired, or belongs to a \

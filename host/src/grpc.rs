@@ -26,18 +26,18 @@ use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status, Streaming};
 use tower::ServiceBuilder;
 
-use crate::access::Login;
+use crate::access::Authenticated;
 use crate::config::Port;
-use crate::proto::client::client_server::{Client as Service, ClientServer};
+use crate::proto::client::client_server::{CheckedClient as Service, ClientServer};
 use crate::proto::client::{
     ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse, InstallModuleRequest,
     InstallModuleResponse, SaveSnapshotRequest, SaveSnapshotResponse, SubscribeRequest,
     SubscribeResponse,
 };
-use crate::session::credentials::Client;
+use crate::session::credentials::CheckedClient;
 use crate::session::{
-    self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, permit,
-    while_allowed,
+    self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, require,
+    while_permitted,
 };
 use login::Entrance;
 use memory::{Sent, Undecoded};
@@ -238,12 +238,12 @@ impl ClientService {
     /// Returns the login of a call that needs privileges on the cluster, if the user has them.
     async fn permit(
         &self,
-        client: &Client,
+        client: &CheckedClient,
         privileges: AllOf,
         call: &str,
-    ) -> Result<Login, Status> {
+    ) -> Result<Authenticated, Status> {
         let (sessions, login) = (self.services.sessions(), client.login.clone());
-        let permitted = permit(sessions, &client.peer, login, privileges, call).await;
+        let permitted = require(sessions, &client.peer, login, privileges, call).await;
         permitted.map_err(|failure| status(&failure))
     }
 
@@ -251,10 +251,10 @@ impl ClientService {
     fn while_allowed<T: Send + 'static>(
         &self,
         messages: Messages<T>,
-        login: Login,
+        login: Authenticated,
         privileges: AllOf,
     ) -> Messages<T> {
-        while_allowed(messages, self.services.logins(), login, privileges)
+        while_permitted(messages, self.services.logins(), login, privileges)
     }
 }
 
@@ -269,8 +269,8 @@ fn hold_time(request: &Request<SaveSnapshotRequest>) -> Result<Option<Duration>,
 }
 
 /// Returns the client of a call, whose login [`Entrance`] has checked.
-fn client<T>(request: &Request<T>) -> Result<Arc<Client>, Status> {
-    let found = request.extensions().get::<Arc<Client>>().cloned();
+fn client<T>(request: &Request<T>) -> Result<Arc<CheckedClient>, Status> {
+    let found = request.extensions().get::<Arc<CheckedClient>>().cloned();
     found.ok_or_else(|| Status::unauthenticated("the call has no login"))
 }
 

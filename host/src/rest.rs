@@ -97,7 +97,7 @@ async fn reply(
     }
     let (login, user) = acting::log_in(services.sessions(), peer, &parts.headers).await?;
     let mut session = services.sessions().open(peer.address)?;
-    session.authenticate(login);
+    session.admit(login);
     if let Some(user) = user {
         session.act_for(user)?;
     }

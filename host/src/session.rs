@@ -47,6 +47,7 @@ mod local;
 mod permission;
 mod prepared;
 mod relations;
+mod released;
 mod running;
 mod services;
 mod sessions;
@@ -66,7 +67,7 @@ use std::time::Duration;
 use quorate_wire::{Failure, Place, SessionChange, Value, errors};
 use tokio_util::sync::CancellationToken;
 
-use crate::access::Login;
+use crate::access::Authenticated;
 use crate::query::{self, Held, Memory};
 use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
@@ -79,10 +80,12 @@ pub use execute::answer_bytes;
 pub use http::{HttpCounted, HttpReply};
 pub use kept::{keep, keep_with};
 pub use line_queue::LineQueue;
-pub use permission::{AllOf, permit, while_allowed};
+pub use permission::AllOf;
+pub(crate) use permission::{require, while_permitted};
 pub use prepared::Description;
 pub(crate) use prepared::unknown as unknown_statement;
 pub use relations::relations;
+pub use released::{permit, while_allowed};
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,
     incoming, incoming_within,
@@ -213,7 +216,7 @@ impl Session {
     /// Resets the session, sets its user and clears its current database. The server gets the login
     /// from [`Logins`](crate::access::Logins), which checks the credentials. Before this call, the
     /// session runs no statement.
-    pub fn authenticate(&mut self, login: Login) {
+    pub(crate) fn admit(&mut self, login: Authenticated) {
         self.identity = Identity::new(login, &self.sessions.logins().accounts());
         self.database = None;
         self.reset();

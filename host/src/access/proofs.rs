@@ -1,49 +1,63 @@
-//! Keeps the provider's token of each open login, and checks it again when the accounts change. So
+//! A login together with the provider's token, which is checked again when the accounts change. So
 //! whatever would refuse a new login also ends the open ones.
-//!
-//! [`Login`] is public and cannot get a field for the token. All clones of a login share one
-//! allocation for their external user, so its address finds the token.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
+use std::fmt;
+use std::ops::Deref;
 use std::sync::{Arc, Weak};
 
+use parking_lot::Mutex;
 use quorate_wire::{Failure, errors};
 
 use super::providers::Jwt;
 use super::{Login, Logins};
 use crate::state_machine::Accounts;
-use crate::types::ExternalUser;
+use crate::types::Caller;
 
-/// The tokens of ended logins are removed when there are this many more tokens than twice the
-/// number of logins that were open at the last removal.
-const SPARE_MAX: usize = 64;
-
-/// The tokens of open logins. There is no `Debug`, so that they cannot be logged.
-#[derive(Default)]
-pub(super) struct Proofs {
-    by_address: HashMap<usize, Proof>,
-    /// The number of tokens that the last removal has left.
-    open: usize,
+/// A client whose credentials were right, with what proves that again. The host's own servers use
+/// this type, because the released [`Login`] can get no field.
+#[derive(Clone)]
+pub struct Authenticated {
+    pub login: Login,
+    proof: Option<Arc<Proof>>,
 }
 
 struct Proof {
-    /// Keeps the address from being given to another user.
-    user: Weak<ExternalUser>,
-    token: Arc<str>,
+    token: Box<str>,
     /// The last accounts by which the token was valid.
-    checked: Weak<Accounts>,
+    checked: Mutex<Weak<Accounts>>,
 }
 
-impl Proofs {
-    /// Keeps a token that is valid by `accounts` for as long as `user` exists.
-    pub fn keep(&mut self, user: &Arc<ExternalUser>, token: &str, accounts: &Arc<Accounts>) {
-        if self.by_address.len() >= 2 * self.open + SPARE_MAX {
-            self.by_address.retain(|_, proof| proof.user.strong_count() > 0);
-            self.open = self.by_address.len();
-        }
-        let (token, checked) = (token.into(), Arc::downgrade(accounts));
-        let proof = Proof { user: Arc::downgrade(user), token, checked };
-        self.by_address.insert(Arc::as_ptr(user).addr(), proof);
+impl Authenticated {
+    /// Returns a login that has no provider's token to check again.
+    pub fn plain(login: Login) -> Self {
+        Self { login, proof: None }
+    }
+
+    /// Returns the login with a provider's token that is valid by `accounts`.
+    pub(super) fn by_provider(login: Login, token: &str, accounts: &Arc<Accounts>) -> Self {
+        let proof = Proof { token: token.into(), checked: Mutex::new(Arc::downgrade(accounts)) };
+        Self { login, proof: Some(Arc::new(proof)) }
+    }
+
+    /// Returns the same login with other active roles.
+    pub fn with_caller(self, caller: Caller) -> Self {
+        Self { login: Login { caller, ..self.login }, ..self }
+    }
+}
+
+impl Deref for Authenticated {
+    type Target = Login;
+
+    fn deref(&self) -> &Login {
+        &self.login
+    }
+}
+
+/// Leaves out the token.
+impl fmt::Debug for Authenticated {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.login.fmt(f)
     }
 }
 
@@ -53,23 +67,23 @@ impl Logins {
     ///
     /// # Errors
     /// 1045 with the reason.
-    pub(crate) fn confirm(&self, login: &Login, accounts: &Arc<Accounts>) -> Result<(), Failure> {
-        let Some(user) = &login.external else { return Ok(()) };
+    pub(crate) fn confirm(
+        &self,
+        login: &Authenticated,
+        accounts: &Arc<Accounts>,
+    ) -> Result<(), Failure> {
+        let (Some(user), Some(proof)) = (&login.external, &login.proof) else { return Ok(()) };
         let now_us = self.source.now_us();
         let is_over = login.until_us.is_some_and(|until_us| until_us <= now_us);
-        let token = match self.proofs.lock().by_address.get(&Arc::as_ptr(user).addr()) {
-            Some(proof) if is_over || proof.checked.as_ptr() != Arc::as_ptr(accounts) => {
-                Arc::clone(&proof.token)
-            }
-            // A program that embeds the host can make logins without a token.
-            _ => return Ok(()),
-        };
+        if !is_over && proof.checked.lock().as_ptr() == Arc::as_ptr(accounts) {
+            return Ok(());
+        }
         let ended = |reason: &str| {
             let account = &login.account;
             let message = format!("Access denied: the session of {account} has ended: {reason}");
             Failure::of(errors::ACCESS_DENIED, message)
         };
-        let parsed = Jwt::parse(&token).map_err(|reason| ended(&reason))?;
+        let parsed = Jwt::parse(&proof.token).map_err(|reason| ended(&reason))?;
         let verified = parsed.verify(accounts.integrations(), now_us);
         let (now, _) = verified.map_err(|refusal| ended(&refusal.reason))?;
         if is_over {
@@ -80,27 +94,7 @@ impl Logins {
         if !user.groups.iter().all(|group| groups.contains(group)) {
             return Err(ended("its token now gives another name or other groups; log in again"));
         }
-        self.proofs.lock().keep(user, &token, accounts);
+        *proof.checked.lock() = Arc::downgrade(accounts);
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_tokens_of_open_logins_stay() {
-        let user = || {
-            let (subject, name, groups) = Default::default();
-            Arc::new(ExternalUser { integration: 1, subject, name, groups })
-        };
-        let (mut proofs, accounts, open) = (Proofs::default(), Arc::default(), user());
-        proofs.keep(&open, "open", &accounts);
-        for _ in 0..10 * SPARE_MAX {
-            proofs.keep(&user(), "ended", &accounts);
-        }
-        assert!(proofs.by_address.len() <= 2 + SPARE_MAX);
-        assert_eq!(&*proofs.by_address[&Arc::as_ptr(&open).addr()].token, "open");
     }
 }

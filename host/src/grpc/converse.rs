@@ -29,13 +29,13 @@ use tonic::{Status, Streaming};
 use super::execute::execute;
 use super::memory::{STREAM_BYTES_FREE, Undecoded};
 use super::{Replies, status};
-use crate::access::Login;
+use crate::access::Authenticated;
 use crate::proto::client::converse_response::Result as Outcome;
 use crate::proto::client::{
     ConverseRequest, ConverseResponse, Error, ExecuteRequest, execute_request,
 };
 use crate::query::{Held, Memory};
-use crate::session::credentials::Client;
+use crate::session::credentials::CheckedClient;
 use crate::session::{Session, Sessions};
 
 /// The memory of requests and answers above which a stream is not read, in bytes.
@@ -62,7 +62,7 @@ struct Conversation {
     /// statement at a time.
     session: Session,
     /// The client, with the roles that its user had at the last request.
-    client: Arc<Client>,
+    client: Arc<CheckedClient>,
     answers: UnboundedSender<Queued>,
     unread: Arc<Unread>,
     /// The account for requests and answers.
@@ -78,12 +78,12 @@ struct Conversation {
 /// As [`Sessions::open`].
 pub fn converse(
     sessions: &Arc<Sessions>,
-    client: Arc<Client>,
+    client: Arc<CheckedClient>,
     (requests, undecoded): (Streaming<ConverseRequest>, Undecoded),
     stop: CancellationToken,
 ) -> Result<Replies<ConverseResponse>, Failure> {
     let mut session = sessions.open(client.peer.address)?;
-    session.authenticate(client.login.clone());
+    session.admit(client.login.clone());
     let clients = &sessions.settings().memory;
     let memory = clients.part("memory that a stream can have", usize::MAX, STREAM_BYTES_FREE);
     let (answers, queue) = unbounded_channel();
@@ -212,13 +212,17 @@ impl Conversation {
     }
 
     /// Charges the data of a request. Returns its client, with the roles that the user has now.
-    fn admit(&mut self, request: &ExecuteRequest, held: &mut Held) -> Result<Arc<Client>, Failure> {
+    fn admit(
+        &mut self,
+        request: &ExecuteRequest,
+        held: &mut Held,
+    ) -> Result<Arc<CheckedClient>, Failure> {
         held.grow(request.encoded_len())?;
         let caller = self.session.caller()?;
-        let Client { peer, login } = &*self.client;
+        let CheckedClient { peer, login } = &*self.client;
         if login.caller != *caller {
-            let login = Login { caller: caller.clone(), ..login.clone() };
-            self.client = Arc::new(Client { peer: peer.clone(), login });
+            let login = login.clone().with_caller(caller.clone());
+            self.client = Arc::new(CheckedClient { peer: peer.clone(), login });
         }
         Ok(Arc::clone(&self.client))
     }
@@ -255,7 +259,7 @@ fn detached(mut request: ExecuteRequest) -> ExecuteRequest {
 /// that for the answer.
 async fn answer(
     sessions: Arc<Sessions>,
-    client: Result<Arc<Client>, Failure>,
+    client: Result<Arc<CheckedClient>, Failure>,
     id: u64,
     request: ExecuteRequest,
     mut held: Held,

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::convert;
 use crate::proto::client::{ExecuteRequest, ExecuteResponse, execute_request};
-use crate::session::credentials::Client;
+use crate::session::credentials::CheckedClient;
 use crate::session::{self, Answer, Consistency, Sessions, Statement, StatementContext, Steps};
 use crate::types::{Generation, LogPosition, Lsn};
 
@@ -24,7 +24,7 @@ const TIMEOUT_DEFAULT: Duration = Duration::from_secs(300);
 /// [`Session::execute`](session::Session::execute).
 pub async fn execute(
     sessions: &Arc<Sessions>,
-    client: &Client,
+    client: &CheckedClient,
     request: ExecuteRequest,
 ) -> Result<(ExecuteResponse, usize), Failure> {
     let answer = run(sessions, client, request).await?;
@@ -34,7 +34,7 @@ pub async fn execute(
 
 async fn run(
     sessions: &Arc<Sessions>,
-    client: &Client,
+    client: &CheckedClient,
     request: ExecuteRequest,
 ) -> Result<Answer, Failure> {
     let consistency = convert::consistency(request.consistency());
@@ -84,13 +84,13 @@ async fn run(
 
 async fn run_statement(
     sessions: &Arc<Sessions>,
-    client: &Client,
+    client: &CheckedClient,
     statement: &str,
     (module, database): (Option<String>, Option<String>),
     (consistency, timeout, position): (Consistency, Duration, LogPosition),
 ) -> Result<Answer, Failure> {
     let mut session = sessions.open(client.peer.address)?;
-    session.authenticate(client.login.clone());
+    session.admit(client.login.clone());
     session.set_options(consistency, timeout, position);
     if let Some(name) = module {
         session.choose_module(&name).await?;

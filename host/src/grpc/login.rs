@@ -18,11 +18,11 @@ use super::status;
 use crate::config::Proxies;
 use crate::incoming::Caller;
 use crate::session::FrontendServices;
-use crate::session::credentials::{self, Client};
+use crate::session::credentials::{self, CheckedClient};
 use crate::session::front::forwarded;
 
 /// Passes calls on to two kinds of services. The main one only gets the calls of trusted clients
-/// that could log in. It finds the [`Client`] among the extensions of each request. The open ones
+/// that could log in. It finds the [`CheckedClient`] among the extensions of each request. The open ones
 /// get all other calls.
 ///
 /// tonic's router could contain the main service, too, but it would allocate memory and box the
@@ -92,13 +92,16 @@ where
 }
 
 /// Returns the client of a call, or refuses it.
-async fn admit(services: &dyn FrontendServices, head: &Parts) -> Result<Arc<Client>, Status> {
+async fn admit(
+    services: &dyn FrontendServices,
+    head: &Parts,
+) -> Result<Arc<CheckedClient>, Status> {
     let caller = head.extensions.get::<Caller>();
     let caller = caller.ok_or_else(|| Status::internal("the address of the client is unknown"))?;
     let address = caller.address.ip().to_canonical();
     if let Some(reason) = services.sessions().settings().trusted.refusal(address) {
         return Err(Status::unauthenticated(reason));
     }
-    let client = credentials::client(services.sessions(), caller, &head.headers).await;
+    let client = credentials::checked_client(services.sessions(), caller, &head.headers).await;
     client.map_err(|failure| status(&failure))
 }

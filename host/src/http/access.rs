@@ -15,8 +15,8 @@ use quorate_wire::{Failure, errors};
 
 use super::Services;
 use crate::config::Config;
-use crate::session::credentials::{Peer, challenged, log_in};
-use crate::session::{FrontendServices, permit, web};
+use crate::session::credentials::{Peer, authenticate, challenged};
+use crate::session::{FrontendServices, require, web};
 use crate::types::Caller;
 
 /// Paths that every client can use.
@@ -51,7 +51,7 @@ async fn user(
     peer: &Peer,
     request: &Parts,
 ) -> Result<Caller, Failure> {
-    let login = log_in(services.sessions(), peer, &request.headers).await;
+    let login = authenticate(services.sessions(), peer, &request.headers).await;
     if request.uri.path() == METRICS {
         return match login {
             // The credentials are right by the accounts here. Monitoring must see the outage.
@@ -62,7 +62,7 @@ async fn user(
     let login = login?;
     let call = format!("{} {}", request.method, request.uri);
     let login =
-        permit(services.sessions(), peer, login, &[SystemPrivilege::Operate], &call).await?;
+        require(services.sessions(), peer, login, &[SystemPrivilege::Operate], &call).await?;
     Ok(login.caller)
 }
 

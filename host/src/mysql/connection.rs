@@ -174,7 +174,7 @@ impl Connection {
             Err(End::Farewell(failure)) => audit.login(self.peer, &user, Err(failure)),
             Err(End::Silent) => {}
         }
-        self.session.authenticate(login?);
+        self.session.admit(login?);
         self.bindings.clear();
         if let Some(database) = database {
             self.session.use_database(&database).await.map_err(End::Farewell)?;

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use quorate_wire::{Failure, errors};
 use serde_json::Value;
 
-use crate::access::{ActingToken, Login};
+use crate::access::{ActingToken, Authenticated, Login};
 use crate::session::Sessions;
 use crate::session::credentials::{self, Credentials, Peer};
 
@@ -27,13 +27,13 @@ pub(super) async fn log_in(
     sessions: &Sessions,
     peer: &Peer,
     headers: &HeaderMap,
-) -> Result<(Login, Option<u64>), Failure> {
+) -> Result<(Authenticated, Option<u64>), Failure> {
     if let Ok(Some(Credentials::Token(text))) = Credentials::of(headers)
         && let Some(token) = ActingToken::parse(&text)
     {
         return Ok((actor(sessions, peer, token).await?, Some(token.user)));
     }
-    Ok((credentials::log_in(sessions, peer, headers).await?, None))
+    Ok((credentials::authenticate(sessions, peer, headers).await?, None))
 }
 
 /// Returns the login that has got a token for a user. Records a refusal in the audit log.
@@ -41,9 +41,11 @@ pub(super) async fn actor(
     sessions: &Sessions,
     peer: &Peer,
     token: ActingToken<'_>,
-) -> Result<Login, Failure> {
+) -> Result<Authenticated, Failure> {
     let login = sessions.logins().with_acting_token(token, peer.address).await;
-    login.inspect_err(|failure| sessions.audit().login(peer.address, "", Err(failure)))
+    login
+        .map(Authenticated::plain)
+        .inspect_err(|failure| sessions.audit().login(peer.address, "", Err(failure)))
 }
 
 /// Returns the token that answers an exchange: one for the subject's user, or the actor's `own`.

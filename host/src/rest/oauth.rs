@@ -28,7 +28,7 @@ use tokio::time::timeout;
 
 use super::acting::{self, Subject};
 use crate::access::ActingToken;
-use crate::session::credentials::{Credentials, Peer, log_in};
+use crate::session::credentials::{Credentials, Peer, authenticate};
 use crate::session::{HttpReply, Sessions, shortened};
 
 /// The path at which clients of Iceberg ask for tokens, unless they are configured otherwise.
@@ -124,7 +124,7 @@ async fn issue(
             match form.remove("actor_token").map(Credentials::Token).or(client) {
                 Some(actor) => actor,
                 None => {
-                    let login = log_in(sessions, peer, &request.headers).await?;
+                    let login = authenticate(sessions, peer, &request.headers).await?;
                     let (own, valid) = sessions.logins().issue(&login).await?;
                     let (token, warning) =
                         acting::exchange(sessions, peer, &login, own, subject).await?;
@@ -145,7 +145,7 @@ async fn issue(
     };
     let (Credentials::Password { password: secret, .. } | Credentials::Token(secret)) = &client;
     let secret = secret.clone();
-    let (logins, login) = (sessions.logins(), client.log_in(sessions, peer).await?);
+    let (logins, login) = (sessions.logins(), client.authenticate(sessions, peer).await?);
     let (own, valid) = match logins.remaining(&login) {
         Some(remaining) if is_for_user => (secret, remaining),
         _ if login.is_by_token() => logins.renew(&login, secret)?,

@@ -7,6 +7,7 @@
 #[cfg(test)]
 pub(crate) mod fixture;
 mod last;
+mod released;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -18,11 +19,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_wire::{Failure, errors};
 
-use crate::access::{Login, Logins, is_external_name, resembles_jwt};
+use crate::access::{Authenticated, Logins, is_external_name, resembles_jwt};
 use crate::security::PeerCertificate;
 use crate::session::Sessions;
 
-pub use last::{Client, client};
+pub(crate) use last::{CheckedClient, checked_client};
+pub use released::{Client, client, log_in};
 
 /// The values of the header `WWW-Authenticate` in the answer to a request without a valid login.
 const CHALLENGES: [HeaderValue; 2] = [
@@ -113,18 +115,22 @@ impl Credentials {
     ///
     /// # Errors
     /// 1045 if they are wrong, and the errors of [`Logins`].
-    pub async fn log_in(self, sessions: &Sessions, peer: &Peer) -> Result<Login, Failure> {
+    pub(crate) async fn authenticate(
+        self,
+        sessions: &Sessions,
+        peer: &Peer,
+    ) -> Result<Authenticated, Failure> {
         let (logins, address) = (sessions.logins(), peer.address);
         let (user, login) = match self {
             Self::Password { user, password } => {
                 let login = if is_external_name(&user) && resembles_jwt(&password) {
-                    Box::pin(logins.with_named_token(&user, &password, address)).await
+                    Box::pin(logins.admit_named_token(&user, &password, address)).await
                 } else {
-                    logins.with_password(&user, &password, address).await
+                    logins.with_password(&user, &password, address).await.map(Authenticated::plain)
                 };
                 (user, login)
             }
-            Self::Token(token) => (String::new(), logins.with_token(&token, address).await),
+            Self::Token(token) => (String::new(), logins.admit_token(&token, address).await),
         };
         login.inspect_err(|failure| sessions.audit().login(address, &user, Err(failure)))
     }
@@ -134,22 +140,24 @@ impl Credentials {
 ///
 /// # Errors
 /// 1045 if the credentials are wrong, or if there are none and `root` has a password.
-pub async fn log_in(
+pub(crate) async fn authenticate(
     sessions: &Sessions,
     peer: &Peer,
     headers: &HeaderMap,
-) -> Result<Login, Failure> {
+) -> Result<Authenticated, Failure> {
     let (logins, address) = (sessions.logins(), peer.address);
     if is_without_accounts(logins) {
-        return logins.anonymous(address).await;
+        return logins.anonymous(address).await.map(Authenticated::plain);
     }
     let (user, login) = match (Credentials::of(headers), &peer.certificate) {
-        (Ok(Some(credentials)), _) => return credentials.log_in(sessions, peer).await,
+        (Ok(Some(credentials)), _) => return credentials.authenticate(sessions, peer).await,
         (Ok(None), Some(user)) => (&**user, logins.with_certificate(user, address).await),
         (Ok(None), None) => ("", logins.anonymous(address).await),
         (Err(failure), _) => ("", Err(failure)),
     };
-    login.inspect_err(|failure| sessions.audit().login(address, user, Err(failure)))
+    login
+        .map(Authenticated::plain)
+        .inspect_err(|failure| sessions.audit().login(address, user, Err(failure)))
 }
 
 /// Adds the ways to log in to an answer with status 401.

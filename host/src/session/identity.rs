@@ -11,14 +11,14 @@ use quorate_sql::{Account, AccountStatement, NewPassword, RoleChoice, SystemPriv
 use quorate_wire::roles::actor_mark;
 use quorate_wire::{Failure, errors};
 
-use crate::access::{Login, Logins};
+use crate::access::{Authenticated, Logins};
 use crate::state_machine::{Accounts, ROOT_USER};
 use crate::types::{AccountName, Caller, ExternalUser};
 
 /// The user for whom the statements of a session run.
 pub(super) struct Identity {
     /// The login; `None` before the client has authenticated.
-    login: Option<Login>,
+    login: Option<Authenticated>,
     /// The number of the user. `EXECUTE AS` changes it.
     user: u64,
     /// The users that `EXECUTE AS` has chosen, each once, with the caller who first did so.
@@ -53,7 +53,7 @@ impl Identity {
         }
     }
 
-    pub fn new(login: Login, accounts: &Accounts) -> Self {
+    pub fn new(login: Authenticated, accounts: &Accounts) -> Self {
         let (user, caller) = (login.caller.id, login.caller.clone());
         // A user's own roles may change while the session exists, those of a token may not.
         let token = login.token.and_then(|token| accounts.tokens().get(&token));
@@ -81,7 +81,7 @@ impl Identity {
     ///
     /// # Errors
     /// 1045 if the client has not authenticated, if the user was dropped, if the privilege for an
-    /// `EXECUTE AS` is gone, and the errors of [`Login::check`].
+    /// `EXECUTE AS` is gone, and the errors of `Login::check`.
     pub fn refresh(&mut self, accounts: &Arc<Accounts>) -> Result<(), Failure> {
         let Some(login) = &self.login else { return Err(denied("Access denied: log in first")) };
         login.check(accounts)?;
@@ -212,7 +212,7 @@ impl Identity {
     /// # Errors
     /// 5203 if the statement changes the own account.
     pub fn check_own(&self, statement: &AccountStatement) -> Result<(), Failure> {
-        let by_token = self.login.as_ref().is_some_and(Login::is_by_token);
+        let by_token = self.login.as_ref().is_some_and(|login| login.is_by_token());
         if !by_token && self.allowed.is_none() {
             return Ok(());
         }

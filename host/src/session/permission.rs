@@ -8,7 +8,7 @@ use quorate_sql::SystemPrivilege;
 use quorate_wire::Failure;
 use tokio::time::Instant;
 
-use crate::access::{Login, Logins};
+use crate::access::{Authenticated, Login, Logins};
 use crate::session::credentials::Peer;
 use crate::session::{Consistency, Messages, Sessions, Statement, StatementContext};
 use crate::state_machine::Accounts;
@@ -25,13 +25,13 @@ pub type AllOf = &'static [SystemPrivilege];
 ///
 /// # Errors
 /// 5203 without one of the privileges.
-pub async fn permit(
+pub(crate) async fn require(
     sessions: &Sessions,
     peer: &Peer,
-    login: Login,
+    login: Authenticated,
     privileges: AllOf,
     call: &str,
-) -> Result<Login, Failure> {
+) -> Result<Authenticated, Failure> {
     let began = std::time::Instant::now();
     let login = with_recent_roles(sessions, login, privileges).await;
     let checked = check_all(&sessions.logins().accounts(), &login.caller, privileges);
@@ -45,7 +45,11 @@ fn check_all(accounts: &Accounts, caller: &Caller, privileges: AllOf) -> Result<
 
 /// Returns the login unchanged if its user has the privileges. Otherwise somebody may have just
 /// granted them through another frontend, so this waits for the newest accounts.
-async fn with_recent_roles(sessions: &Sessions, login: Login, privileges: AllOf) -> Login {
+async fn with_recent_roles(
+    sessions: &Sessions,
+    login: Authenticated,
+    privileges: AllOf,
+) -> Authenticated {
     // A token can be limited to some roles of its user, and does not get new ones. A client without
     // a password may do everything, or nothing once `root` has one.
     let is_final = login.is_by_token() || login.caller.is_anonymous;
@@ -59,7 +63,7 @@ async fn with_recent_roles(sessions: &Sessions, login: Login, privileges: AllOf)
     // Without a leader, the accounts that this frontend knows decide.
     let _ = sessions.backend().execute(context, Statement::Wait).await;
     match sessions.logins().accounts().caller(login.caller.id, None) {
-        Some(caller) => Login { caller, ..login },
+        Some(caller) => login.with_caller(caller),
         None => login,
     }
 }
@@ -70,10 +74,10 @@ async fn with_recent_roles(sessions: &Sessions, login: Login, privileges: AllOf)
 ///
 /// This frontend checks the accounts that it has applied, after it has made the message. So a
 /// message about a log entry after the `REVOKE` is never sent, even if this frontend is behind.
-pub fn while_allowed<T: Send + 'static>(
+pub(crate) fn while_permitted<T: Send + 'static>(
     messages: Messages<T>,
     logins: &Arc<Logins>,
-    login: Login,
+    login: Authenticated,
     privileges: AllOf,
 ) -> Messages<T> {
     let (logins, mut checked) = (Arc::clone(logins), None);
@@ -105,6 +109,7 @@ fn check(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use crate::session::{permit, while_allowed};
     use futures_util::stream;
     use quorate_wire::errors;
 

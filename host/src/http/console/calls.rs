@@ -22,13 +22,13 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value as JsonValue, json};
 use tokio::time::{Instant, timeout};
 
-use crate::access::Login;
+use crate::access::Authenticated;
 use crate::http::Services;
 use crate::query::Held;
-use crate::session::credentials::{Credentials, Peer, log_in};
+use crate::session::credentials::{Credentials, Peer, authenticate};
 use crate::session::{
     Consistency, FrontendServices, HttpReply, MODULE_BYTES_MAX, PACKET_BYTES_MAX, Session,
-    Sessions, keep_with, permit, shortened,
+    Sessions, keep_with, require, shortened,
 };
 use crate::types::LogPosition;
 
@@ -70,7 +70,7 @@ pub(super) async fn identify(
     next: Next,
 ) -> Response {
     let (mut head, body) = request.into_parts();
-    match log_in(services.sessions(), &peer, &head.headers).await {
+    match authenticate(services.sessions(), &peer, &head.headers).await {
         Ok(login) => head.extensions.insert(login),
         Err(failure) => return not_logged_in(failure),
     };
@@ -95,7 +95,7 @@ async fn token(sessions: &Sessions, peer: &Peer, headers: &HeaderMap) -> Result<
     let (Credentials::Password { password: secret, .. } | Credentials::Token(secret)) =
         &credentials;
     let secret = secret.clone();
-    let login = credentials.log_in(sessions, peer).await?;
+    let login = credentials.authenticate(sessions, peer).await?;
     match login.is_by_token() {
         true => Ok(secret),
         false => Ok(sessions.logins().issue(&login).await?.0),
@@ -117,9 +117,9 @@ pub(super) fn parsed<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
     serde_json::from_slice(body).map_err(|why| invalid(format!("the request is malformed: {why}")))
 }
 
-fn open(sessions: &Arc<Sessions>, peer: &Peer, login: Login) -> Result<Session, Failure> {
+fn open(sessions: &Arc<Sessions>, peer: &Peer, login: Authenticated) -> Result<Session, Failure> {
     let mut session = sessions.open(peer.address)?;
-    session.authenticate(login);
+    session.admit(login);
     Ok(session)
 }
 
@@ -138,7 +138,7 @@ struct Asked {
 pub(super) async fn statement(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Login>,
+    Extension(login): Extension<Authenticated>,
     body: Body,
 ) -> Response {
     let sessions = services.sessions();
@@ -148,7 +148,7 @@ pub(super) async fn statement(
 async fn run(
     sessions: &Arc<Sessions>,
     peer: &Peer,
-    login: Login,
+    login: Authenticated,
     body: Body,
 ) -> Result<Vec<u8>, Failure> {
     let mut session = open(sessions, peer, login)?;
@@ -221,7 +221,7 @@ impl Table {
     /// Sends a user's request to the module, for the path of the table that `rest` continues.
     pub(super) async fn get(
         &self,
-        (sessions, peer, login): (&Arc<Sessions>, &Peer, Login),
+        (sessions, peer, login): (&Arc<Sessions>, &Peer, Authenticated),
         rest: &str,
         query: String,
     ) -> Result<HttpReply, Failure> {
@@ -245,7 +245,7 @@ pub(super) struct History {
 pub(super) async fn table(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Login>,
+    Extension(login): Extension<Authenticated>,
     Query(asked): Query<Table>,
     Query(history): Query<History>,
 ) -> Response {
@@ -264,7 +264,7 @@ pub(super) struct Upload {
 pub(super) async fn install(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Login>,
+    Extension(login): Extension<Authenticated>,
     Query(upload): Query<Upload>,
     body: Body,
 ) -> Response {
@@ -274,12 +274,12 @@ pub(super) async fn install(
 async fn installed(
     services: &dyn FrontendServices,
     peer: &Peer,
-    login: Login,
+    login: Authenticated,
     upload: Upload,
     body: Body,
 ) -> Result<Vec<u8>, Failure> {
     let needed = &[SystemPrivilege::Plugin];
-    let login = permit(services.sessions(), peer, login, needed, "InstallModule").await?;
+    let login = require(services.sessions(), peer, login, needed, "InstallModule").await?;
     let component = receive(body, MODULE_BYTES_MAX).await?;
     let deadline = Instant::now() + UPLOAD_TIMEOUT;
     let done = services.install_module(login.caller, component, upload.signature, deadline).await?;

@@ -19,11 +19,11 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use super::calls::{Table, answer, failed, invalid, parsed, receive};
-use crate::access::Login;
+use crate::access::Authenticated;
 use crate::http::Services;
 use crate::query::Held;
 use crate::session::credentials::Peer;
-use crate::session::{FrontendServices, HttpReply, keep_with, permit, shortened};
+use crate::session::{FrontendServices, HttpReply, keep_with, require, shortened};
 
 /// Maximum size of a range, in bytes.
 const RANGE_BYTES_MAX: usize = 8 << 20;
@@ -48,7 +48,7 @@ pub(super) struct Part {
 pub(super) async fn file(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Login>,
+    Extension(login): Extension<Authenticated>,
     Extension(reads): Extension<Arc<Semaphore>>,
     Query(table): Query<Table>,
     Query(part): Query<Part>,
@@ -122,7 +122,7 @@ struct Tested {
 pub(super) async fn test(
     State(services): Services,
     ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Login>,
+    Extension(login): Extension<Authenticated>,
     body: Body,
 ) -> Response {
     let sessions = services.sessions();
@@ -132,7 +132,7 @@ pub(super) async fn test(
             Some(url) if url.is_on_disk() => &[CreateExternalCatalog, File],
             _ => &[CreateExternalCatalog],
         };
-        permit(sessions, &peer, login, needed, "TestStore").await?;
+        require(sessions, &peer, login, needed, "TestStore").await?;
         services.test_folder(asked.location, Instant::now() + TEST_TIMEOUT).await
     };
     answer(sessions, tested.await.map(|()| b"{}".to_vec()))

@@ -9,18 +9,18 @@ use parking_lot::Mutex;
 use quorate_wire::Failure;
 use subtle::ConstantTimeEq;
 
-use super::{Peer, log_in};
-use crate::access::Login;
+use super::{Peer, authenticate};
+use crate::access::Authenticated;
 use crate::incoming::Caller;
 use crate::session::Sessions;
 use crate::state_machine::Accounts;
 
 /// A client that has logged in.
-pub struct Client {
+pub struct CheckedClient {
     /// The other side of its connection.
     pub peer: Peer,
     /// Its user.
-    pub login: Login,
+    pub login: Authenticated,
 }
 
 /// The last login of a connection.
@@ -32,19 +32,19 @@ struct Checked {
     header: Option<HeaderValue>,
     /// The accounts before the check.
     accounts: Arc<Accounts>,
-    client: Arc<Client>,
+    client: Arc<CheckedClient>,
 }
 
-/// Finds out which client sends a request. Works as [`log_in`], but does not check the credentials
+/// Finds out which client sends a request. Works as [`authenticate`], but does not check the credentials
 /// of the last request again, unless an account has changed or a token has expired.
 ///
 /// # Errors
-/// As [`log_in`].
-pub async fn client(
+/// As [`authenticate`].
+pub async fn checked_client(
     sessions: &Sessions,
     caller: &Caller,
     headers: &HeaderMap,
-) -> Result<Arc<Client>, Failure> {
+) -> Result<Arc<CheckedClient>, Failure> {
     let last = caller.kept.get_or_init(|| Box::new(LastLogin::default()));
     let last = last.downcast_ref::<LastLogin>().expect("only this function keeps a value");
     let accounts = sessions.logins().accounts();
@@ -56,8 +56,8 @@ pub async fn client(
     {
         return Ok(client);
     }
-    let login = log_in(sessions, &peer, headers).await?;
-    let client = Arc::new(Client { peer, login });
+    let login = authenticate(sessions, &peer, headers).await?;
+    let client = Arc::new(CheckedClient { peer, login });
     let header = header.cloned();
     *last.0.lock() = Some(Checked { header, accounts, client: Arc::clone(&client) });
     Ok(client)
@@ -65,7 +65,11 @@ pub async fn client(
 
 impl LastLogin {
     /// Returns the client if its last login still holds.
-    fn find(&self, header: Option<&HeaderValue>, accounts: &Arc<Accounts>) -> Option<Arc<Client>> {
+    fn find(
+        &self,
+        header: Option<&HeaderValue>,
+        accounts: &Arc<Accounts>,
+    ) -> Option<Arc<CheckedClient>> {
         let last = self.0.lock();
         let Checked { header: known, accounts: then, client } = last.as_ref()?;
         // A proxy may send the requests of several users on one connection. The time of the answer

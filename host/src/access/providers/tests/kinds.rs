@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::site::{ADDRESS, ID, Key, NOW, Site};
-use crate::access::Login;
+use crate::access::Authenticated;
 
 /// Starts a provider that also has a client for the console.
 async fn with_console() -> Site {
@@ -20,7 +20,7 @@ async fn answer(site: &Site, typ: &str, claims: &Value) -> String {
     login.map_or_else(|refusal| refusal.message, |login| login.caller.name)
 }
 
-fn ending(site: &Site, login: &Login) -> Option<String> {
+fn ending(site: &Site, login: &Authenticated) -> Option<String> {
     site.logins.confirm(login, &site.logins.accounts()).err().map(|failure| failure.message)
 }
 
@@ -205,7 +205,8 @@ async fn a_session_has_a_longest_time() {
         site.alter(&[("quorate.session_seconds", property)]);
         let login = site.log_in(json!({ "exp": 1e11 })).await.unwrap();
         assert_eq!(login.until_us, Some((NOW + seconds) * 1_000_000));
-        let over = Login { until_us: Some(NOW * 1_000_000), ..login };
+        let mut over = login;
+        over.login.until_us = Some(NOW * 1_000_000);
         assert!(ending(&site, &over).unwrap().contains("quorate.session_seconds"));
     }
 }

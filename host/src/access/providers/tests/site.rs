@@ -18,7 +18,7 @@ use quorate_wire::Failure;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::access::{AccountSource, Login, Logins};
+use crate::access::{AccountSource, Authenticated, Logins};
 use crate::state_machine::{Accounts, DB_ADMIN};
 use crate::types::{ExternalCommand, Integration, Properties, Published};
 
@@ -148,8 +148,8 @@ impl Site {
         self.key.sign(&self.claims(changes))
     }
 
-    pub async fn log_in(&self, changes: Value) -> Result<Login, Failure> {
-        self.logins.with_token(&self.token(changes), ADDRESS).await
+    pub async fn log_in(&self, changes: Value) -> Result<Authenticated, Failure> {
+        self.logins.admit_token(&self.token(changes), ADDRESS).await
     }
 }
 
