@@ -101,7 +101,7 @@ fn no_event_is_missing_or_out_of_order_when_leaders_are_killed() {
 }
 
 #[test]
-fn bad_receivers_delay_no_other_and_a_revoked_role_ends_the_events() {
+fn bad_receivers_are_named_and_a_revoked_role_ends_the_events() {
     let site = Site::start(1);
     site.sql().ok("CREATE USER ann IDENTIFIED BY 'a long secret'; \
                    CREATE USER bob IDENTIFIED BY 'a long secret'; \

@@ -5,6 +5,8 @@ use futures_util::FutureExt;
 use parking_lot::Mutex;
 use quorate_wire::Column;
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use super::*;
 use crate::Place;
 use crate::statements::Statements;
@@ -15,6 +17,9 @@ struct World {
     refused: &'static str,
     delay: Duration,
     is_copy: bool,
+    /// True if the first webhook of the list has a receiver that never answers.
+    has_silent: bool,
+    is_waiting: AtomicBool,
     /// The packed roles, if `sql_select_limit` cuts the lists.
     packed: Option<&'static str>,
     seen: Mutex<Vec<String>>,
@@ -32,6 +37,12 @@ impl Statements for World {
         let mut seen = self.seen.lock();
         let answer = match sql.split(' ').next() {
             _ if sql == LIST && self.packed.is_some() => "Name,Total;first,2",
+            _ if self.has_silent && (sql == LIST || sql == LIST_UNCUT) => {
+                "Name,Receiver,Owner,NextMs,Warehouse;s,silent,'ann'@'%',0,file:///lake;\
+                 w,r,'ann'@'%',0,file:///lake"
+            }
+            Some("CLAIM") if sql.contains("WEBHOOK 's'") => "Lease;7",
+            _ if sql.contains("WEBHOOK 's'") => "At,Gap,Id,Event;1,0,s,{}",
             _ if sql == LIST || sql == LIST_UNCUT => {
                 "Name,Receiver,Owner,NextMs,Warehouse;w,r,'ann'@'%',0,file:///lake"
             }
@@ -71,7 +82,7 @@ impl Cluster for World {
 
 impl Receivers for World {
     fn names(&self) -> Vec<String> {
-        vec!["r".to_owned()]
+        vec!["r".to_owned(), "silent".to_owned()]
     }
 
     fn admit(&self, _: &str, user: &str) -> Result<()> {
@@ -79,7 +90,11 @@ impl Receivers for World {
         Ok(())
     }
 
-    fn post<'a>(&'a self, _: &'a str, id: &'a str, _: &'a str) -> BoxFuture<'a, Result<()>> {
+    fn post<'a>(&'a self, to: &'a str, id: &'a str, _: &'a str) -> BoxFuture<'a, Result<()>> {
+        if to == "silent" {
+            self.is_waiting.store(true, Ordering::Relaxed);
+            return std::future::pending().boxed();
+        }
         self.seen.lock().push(id.to_owned());
         sleep(self.delay).map(move |()| self.admit("r", id)).boxed()
     }
@@ -116,4 +131,14 @@ async fn a_limit_for_the_rows_of_queries_hides_no_webhook_and_no_role() {
     assert_eq!(seen[..2], ["READ ROLES 'public', 'x'", "a"]);
     let seen = play(World { packed: Some("Total,Packed"), ..World::default() }).await;
     assert!(seen[0].starts_with("FINISH AT 0 ") && seen[0].contains("sql_select_limit"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_receiver_that_does_not_answer_delays_no_other() {
+    let world = World { has_silent: true, ..World::default() };
+    let sender = Sender::new(&world, &world, "worker");
+    let _ = timeout(2 * POLL, sender.run(|_| {}, |_, _| {})).await;
+    assert!(world.is_waiting.load(Ordering::Relaxed));
+    let seen = world.seen.lock().clone();
+    assert_eq!(seen, play(World::default()).await);
 }
