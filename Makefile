@@ -42,7 +42,7 @@ help:
 	@sed -n '1,/^help-all:/s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 19
 
 # A first cluster needs no optimised server, which compiles for more than twice as long.
-run demo: sooner = --config profile.dev.package.quorate-host.opt-level=0
+run demo: sooner = $(foreach part,host $(notdir $(wildcard host/layers/*)),--config profile.dev.package.quorate-$(part).opt-level=0)
 # All clusters of this checkout compile each module once.
 run demo: export QUORATE_COMPILED_MODULES = $(abspath $(target))/debug/compiled-modules
 

@@ -67,7 +67,10 @@ result=$none
 while read -r -u 3 package target; do
     options=(--locked --package "$package" "$target")
     case $package in
-    quorate-host) xtask/setup.sh host && options+=(--features=fault-injection) ;;
+    quorate-host | quorate-machine | quorate-clients)
+        xtask/setup.sh host && options+=(--features=fault-injection)
+        ;;
+    quorate-storage | quorate-raft | quorate-cluster) xtask/setup.sh host ;;
     quorate) xtask/setup.sh host && options+=("$faults") ;;
     quorate-surface) make --no-print-directory test-build ;;
     quorate-tests)

@@ -1,34 +1,29 @@
 //! Quorate: a replicated state machine whose rules are a WebAssembly module.
 //!
 //! This library is the server. It contains no module: the program in `cli` supplies the first one.
-//!
-//! Each module below is a layer. A layer may import only lower layers. `ARCHITECTURE.md` lists the
-//! layers in order, and `tests/tidy.rs` checks the imports.
+//! It assembles a frontend from the internal crates in `layers`, and gives their modules the paths
+//! that programs may rely on. Items that the documentation hides are internal, unless a release has
+//! listed them in `tests/surface`.
 
 #![warn(missing_docs)]
 
-pub mod access;
+#[doc(inline)]
+pub use quorate_base::{compile_cache, config, faults, incoming, outside, proto, security, types};
+#[doc(inline)]
+pub use quorate_clients::{access, grpc, http, mysql, rest, session};
+#[doc(inline)]
+pub use quorate_cluster::cluster;
+#[doc(inline)]
+pub use quorate_documents::documents;
+#[doc(inline)]
+pub use quorate_machine::{maintenance, state_machine, wasm};
+#[doc(inline)]
+pub use quorate_query::query;
+#[doc(inline)]
+pub use quorate_raft::raft;
+#[doc(inline)]
+pub use quorate_storage::storage;
+
 mod backend;
-pub mod cluster;
-pub mod compile_cache;
-pub mod config;
-pub mod documents;
-pub mod faults;
 pub mod format2;
-pub mod grpc;
-pub mod http;
-pub mod incoming;
-pub mod maintenance;
-pub mod mysql;
-pub mod outside;
-pub mod proto;
-pub mod query;
-pub mod raft;
-pub mod rest;
-pub mod security;
 pub mod server;
-pub mod session;
-pub mod state_machine;
-pub mod storage;
-pub mod types;
-pub mod wasm;

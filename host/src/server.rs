@@ -12,7 +12,6 @@ mod backups;
 mod client_runtime;
 mod clock;
 pub mod doctor;
-mod earlier_names;
 mod engine;
 mod enter;
 mod error;

@@ -301,7 +301,7 @@ class Chart(unittest.TestCase):
     def test_the_program_knows_each_key_that_the_chart_and_the_image_set(self):
         self.install(**EVERYTHING)
         image = re.findall(r"^(\w+) =", (ROOT / "deploy/fe.conf").read_text(), re.M)
-        table = (ROOT / "host/src/config/keys.rs").read_text()
+        table = (ROOT / "host/layers/base/src/config/keys.rs").read_text()
         self.assertEqual([key for key in [*self.conf(), *image] if f'"{key}"' not in table], [])
 
 

@@ -272,7 +272,10 @@ mod tests {
             (("priority_networks", "127.0.0.2/32"), "127.0.0.2"),
             (("frontend_address", "127.0.0.3"), "127.0.0.3"),
         ] {
-            let settings = config::settings(&[("meta_dir", folder.path().to_str().unwrap()), pair]);
+            let settings = quorate_base::testing::settings(&[
+                ("meta_dir", folder.path().to_str().unwrap()),
+                pair,
+            ]);
             assert_eq!(configure(&settings).unwrap().frontend_address, expected, "{pair:?}");
         }
     }

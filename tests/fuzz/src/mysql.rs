@@ -2,13 +2,13 @@
 //! compile for a fuzzer. So this crate compiles their files itself.
 #![allow(dead_code)]
 
-#[path = "../../../host/src/mysql/command.rs"]
+#[path = "../../../host/layers/clients/src/mysql/command.rs"]
 pub(crate) mod command;
-#[path = "../../../host/src/mysql/handshake.rs"]
+#[path = "../../../host/layers/clients/src/mysql/handshake.rs"]
 mod handshake;
-#[path = "../../../host/src/mysql/packet.rs"]
+#[path = "../../../host/layers/clients/src/mysql/packet.rs"]
 mod packet;
-#[path = "../../../host/src/mysql/statement.rs"]
+#[path = "../../../host/layers/clients/src/mysql/statement.rs"]
 mod statement;
 
 use std::sync::Arc;

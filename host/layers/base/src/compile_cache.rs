@@ -39,7 +39,8 @@ pub fn shared_folder() -> Option<PathBuf> {
 }
 
 /// Returns the path that a file of a data directory has in the shared folder.
-pub(crate) fn shared_path(file: &Path) -> Option<PathBuf> {
+#[doc(hidden)]
+pub fn shared_path(file: &Path) -> Option<PathBuf> {
     Some(shared_folder()?.join(file.file_name()?))
 }
 
@@ -97,7 +98,8 @@ fn with_extension(folder: &Path, extensions: &[&str]) -> impl Iterator<Item = Pa
 }
 
 /// The right to compile a module. The lock also ends with its process.
-pub(crate) struct CompileLock {
+#[doc(hidden)]
+pub struct CompileLock {
     path: PathBuf,
     _file: File,
 }
@@ -105,7 +107,8 @@ pub(crate) struct CompileLock {
 impl CompileLock {
     /// Waits while another thread or frontend compiles the module `name`, whose last compiled file
     /// will be `file` in a data directory. Returns `None` if no lock is needed or none can be had.
-    pub(crate) fn take(name: &str, file: &Path) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn take(name: &str, file: &Path) -> Option<Self> {
         let result = shared_path(file).unwrap_or_else(|| file.to_owned());
         let path = result.with_file_name(format!("{name}.{LOCK}"));
         let deadline = Instant::now() + COMPILE_TIMEOUT;
@@ -116,7 +119,7 @@ impl CompileLock {
                 Ok(()) => return Some(Self { path, _file: lock }),
                 Err(TryLockError::WouldBlock) => {
                     if !std::mem::replace(&mut has_told, true) {
-                        tracing::info!(
+                        crate::logging::info!(
                             "waiting for the holder of {path:?} to compile the module; if that \
                              process hangs, end it or delete the file"
                         );

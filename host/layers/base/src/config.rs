@@ -50,7 +50,8 @@ pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
 pub use logs::LogSettings;
 pub use members::MemberSettings;
-pub(crate) use proxies::Proxies;
+#[doc(hidden)]
+pub use proxies::Proxies;
 pub use starrocks::Foreign;
 pub use stop::StopDelay;
 pub use tls::{Port, TlsMode, TlsSettings};
@@ -160,7 +161,7 @@ pub struct Config {
     /// True if the metadata service of the cloud is asked for missing keys. Default: true.
     pub storage_keys_from_metadata: bool,
     /// A file with the keys of object stores that engines can get: see
-    /// [`EngineKeys`](crate::documents::EngineKeys). Default: none.
+    /// `EngineKeys`. Default: none.
     pub engine_keys_file: Option<PathBuf>,
     /// The `tracing` filter of the program's log. Default `info`, with fewer messages from
     /// openraft.
@@ -230,7 +231,8 @@ pub struct ConfigError {
 
 impl ConfigError {
     /// Removes the values that seem to be secrets from the message.
-    pub(crate) fn without_secrets(self, settings: &Settings) -> Self {
+    #[doc(hidden)]
+    pub fn without_secrets(self, settings: &Settings) -> Self {
         Self { message: secrets::Secrets::of_settings(settings).hide(&self.message), ..self }
     }
 }
@@ -360,13 +362,15 @@ impl Config {
     }
 
     /// Returns the value of `login_without_majority_seconds`, if it is set.
-    pub(crate) fn login_without_majority(&self) -> Option<Duration> {
+    #[doc(hidden)]
+    pub fn login_without_majority(&self) -> Option<Duration> {
         let seconds = Value::of(&self.settings, "login_without_majority_seconds");
         seconds.text().parse().ok().map(Duration::from_secs)
     }
 
     /// Returns the value of `console_rows`.
-    pub(crate) fn console_rows(&self) -> bool {
+    #[doc(hidden)]
+    pub fn console_rows(&self) -> bool {
         Value::of(&self.settings, "console_rows").text() == "true"
     }
 
@@ -460,13 +464,6 @@ impl<'a> Value<'a> {
         let source_name = self.setting.map_or("defaults", |setting| &setting.source_name);
         ConfigError { source_name: source_name.to_owned(), message, transient }
     }
-}
-
-/// Returns the settings of a test, by key and value.
-#[cfg(test)]
-pub(crate) fn settings(pairs: &[(&str, &str)]) -> Settings {
-    let setting = |value: &str| Setting { value: value.into(), source_name: "test".into() };
-    pairs.iter().map(|(key, value)| ((*key).to_owned(), setting(value))).collect()
 }
 
 #[cfg(test)]

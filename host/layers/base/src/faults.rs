@@ -98,7 +98,9 @@ fn plan() -> Option<&'static Plan> {
         let text = variable(CRASH_AT)?;
         let plan = Plan::parse(&text);
         if plan.is_none() {
-            tracing::error!("{CRASH_AT}={text} names no crash point; use one of {CRASH_POINTS:?}");
+            crate::logging::error!(
+                "{CRASH_AT}={text} names no crash point; use one of {CRASH_POINTS:?}"
+            );
         }
         plan
     };
@@ -172,7 +174,8 @@ pub fn take_out(repair: Option<Repair>) {
 }
 
 /// Returns whether the frontends on this thread lack a repair.
-pub(crate) fn lacks(repair: Repair) -> bool {
+#[doc(hidden)]
+pub fn lacks(repair: Repair) -> bool {
     ENABLED && LACKING.get() == Some(repair)
 }
 
@@ -198,7 +201,8 @@ pub fn clock_offset_us() -> i64 {
 }
 
 /// Returns a function that returns the whole offset of the wall clock, in microseconds.
-pub(crate) fn clock_offsets() -> impl Fn() -> i64 {
+#[doc(hidden)]
+pub fn clock_offsets() -> impl Fn() -> i64 {
     let (fixed_us, file) = (clock_offset_us(), variable(CLOCK_OFFSET_FILE));
     let read = |file: &String| std::fs::read_to_string(file).ok()?.trim().parse::<i64>().ok();
     move || fixed_us.saturating_add(file.as_ref().and_then(read).unwrap_or(0))

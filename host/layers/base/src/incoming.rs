@@ -10,7 +10,7 @@
 //!
 //! The first byte of a client tells whether it begins TLS. Its handshake runs in a task of its own,
 //! so that a slow client does not delay others. Handshakes of strangers have limits (`handshakes`).
-//! MySQL clients begin without TLS and ask for it later, so [`mysql`](crate::mysql) answers their
+//! MySQL clients begin without TLS and ask for it later, so `mysql` answers their
 //! handshakes.
 
 mod entry;
@@ -109,7 +109,7 @@ impl ConnectionLimits {
         if descriptors < wanted {
             match setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }) {
                 Ok(()) => descriptors = wanted,
-                Err(error) => tracing::warn!(%error, "cannot raise the limit of open files"),
+                Err(error) => crate::logging::warn!(%error, "cannot raise the limit of open files"),
             }
         }
         let places = usize::try_from(descriptors / 2).unwrap_or(usize::MAX);
@@ -140,7 +140,7 @@ impl ConnectionLimits {
         let address = peer.ip().to_canonical();
         let origin = origin_of(address);
         let Some(place) = self.take(address, origin) else {
-            tracing::warn!(
+            crate::logging::warn!(
                 %address, ?origin,
                 "refused a connection: too many are open from this address or in total. For more, \
                  raise the limit of open files (ulimit -n). An address outside trusted_networks \
@@ -364,7 +364,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::security::tests::without_tls;
+    use crate::testing::tls::without_tls;
 
     fn address(number: usize) -> IpAddr {
         IpAddr::from([10, 0, (number / 256) as u8, (number % 256) as u8])

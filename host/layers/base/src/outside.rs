@@ -6,7 +6,7 @@ mod error;
 mod proxies;
 mod store;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,7 +19,8 @@ use reqwest::{Certificate, ClientBuilder, Method, Proxy, RequestBuilder, StatusC
 use tokio::sync::OnceCell;
 
 pub use error::CallError;
-pub(crate) use proxies::is_loopback;
+#[doc(hidden)]
+pub use proxies::is_loopback;
 
 use proxies::Proxies;
 
@@ -51,10 +52,14 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// False if a redirection is the answer.
     pub follows_redirects: bool,
-    timeout: Duration,
-    ca_setting: String,
-    proxies: Arc<Proxies>,
-    store: Option<store::Settings>,
+    #[doc(hidden)]
+    pub timeout: Duration,
+    #[doc(hidden)]
+    pub ca_setting: String,
+    #[doc(hidden)]
+    pub proxies: Arc<Proxies>,
+    #[doc(hidden)]
+    pub store: Option<store::Settings>,
 }
 
 impl Options {

@@ -25,7 +25,7 @@ mod report;
 mod secret;
 mod stream;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 
 use std::io;
 use std::net::IpAddr;
@@ -61,7 +61,8 @@ const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Interval of these warnings.
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// Longest time to establish a TCP connection to one address of another frontend.
-pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
+#[doc(hidden)]
+pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The TLS of one frontend.
 pub struct Tls {
@@ -236,7 +237,7 @@ impl Tls {
     /// Connections that exist keep their certificates. Never returns.
     pub async fn watch(self: Arc<Self>) {
         let mut hangups = signal(SignalKind::hangup())
-            .inspect_err(|error| tracing::warn!(%error, "cannot handle the signal SIGHUP"))
+            .inspect_err(|error| crate::logging::warn!(%error, "cannot handle the signal SIGHUP"))
             .ok();
         let mut warned = None;
         loop {
@@ -278,11 +279,11 @@ impl Tls {
             Ok(Some(new)) => {
                 *problem = None;
                 self.current.store(Some(Arc::new(new)));
-                tracing::info!("uses the changed files in {} from now on", dir.display());
+                crate::logging::info!("uses the changed files in {} from now on", dir.display());
             }
             Err(reason) => {
                 if problem.as_ref() != Some(&reason) {
-                    tracing::error!("keeps the old certificates and keys: {reason}");
+                    crate::logging::error!("keeps the old certificates and keys: {reason}");
                 }
                 *problem = Some(reason);
             }
@@ -299,9 +300,13 @@ impl Tls {
         let dir = self.settings.dir.iter().map(|dir| dir.display().to_string()).collect::<String>();
         if left > 0 {
             let days = left / (24 * 3600);
-            tracing::warn!("a certificate in {dir} expires in {days} days: replace its files");
+            crate::logging::warn!(
+                "a certificate in {dir} expires in {days} days: replace its files"
+            );
         } else {
-            tracing::error!("a certificate in {dir} has expired, and others refuse it: replace it");
+            crate::logging::error!(
+                "a certificate in {dir} has expired, and others refuse it: replace it"
+            );
         }
         true
     }
@@ -311,7 +316,7 @@ impl Tls {
 fn read(dir: &Path, settings: &TlsSettings, host: &str) -> Result<Credentials, String> {
     let files = Files::read(dir)?;
     for file in files.exposed() {
-        tracing::warn!("other users of this machine can read {file}: run chmod 600 on it");
+        crate::logging::warn!("other users of this machine can read {file}: run chmod 600 on it");
     }
     Credentials::new(&files, settings, host)
 }

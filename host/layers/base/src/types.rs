@@ -9,7 +9,8 @@ mod address;
 mod any_command;
 mod backoff;
 mod caller;
-mod cancel;
+#[doc(hidden)]
+pub mod cancel;
 mod command;
 mod consensus;
 mod entry;
@@ -27,7 +28,8 @@ mod pages;
 mod problem;
 mod raft_type;
 mod time;
-pub(crate) mod timekeeping;
+#[doc(hidden)]
+pub mod timekeeping;
 mod view;
 pub mod wording;
 mod writes;
@@ -36,7 +38,8 @@ pub use account::{
     AccountCommand, AccountName, Granted, GranteeName, Role, RoleNames, Token, User, Verifier,
 };
 pub use address::{Address, AddressError};
-pub(crate) use any_command::{AnyAction, AnyCommand};
+#[doc(hidden)]
+pub use any_command::{AnyAction, AnyCommand};
 #[doc(hidden)]
 pub use backoff::Backoff;
 pub use caller::Caller;

@@ -54,7 +54,8 @@ pub use external::is_external_name;
 pub use password::{Scramble, verifier};
 pub(crate) use proofs::Authenticated;
 pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
-pub(crate) use source::ACCOUNTS_AGE_MAX;
+#[doc(hidden)]
+pub use source::ACCOUNTS_AGE_MAX;
 pub use source::AccountSource;
 pub use token::new_api_token;
 pub(crate) use token::{resembles_jwt, without_token};
@@ -450,7 +451,7 @@ impl Logins {
         if logged.is_none_or(|last| last.elapsed() >= LOG_PAUSE) {
             *logged = Some(Instant::now());
             // The name may contain any character, so the message is quoted.
-            tracing::warn!(reason = ?message, "refused a login");
+            crate::logging::warn!(reason = ?message, "refused a login");
         }
         Failure::of(errors::ACCESS_DENIED, message)
     }

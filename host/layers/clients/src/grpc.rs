@@ -28,7 +28,7 @@ use tower::ServiceBuilder;
 
 use crate::access::Authenticated;
 use crate::config::Port;
-use crate::proto::client::client_server::{CheckedClient as Service, ClientServer};
+use crate::proto::client::client_server::{Client as Service, ClientServer};
 use crate::proto::client::{
     ConverseRequest, ConverseResponse, ExecuteRequest, ExecuteResponse, InstallModuleRequest,
     InstallModuleResponse, SaveSnapshotRequest, SaveSnapshotResponse, SubscribeRequest,
@@ -133,7 +133,7 @@ pub async fn serve(
         .serve_with_incoming_shutdown(service, incoming, draining)
         .await;
     if let Err(error) = served {
-        tracing::error!(%error, "the gRPC server failed");
+        crate::logging::error!(%error, "the gRPC server failed");
     }
 }
 
@@ -197,7 +197,7 @@ impl Service for ClientService {
             component.extend_from_slice(&message.part);
             signature = message.signature.or(signature);
         }
-        let (caller, component) = (login.caller, component.freeze());
+        let (caller, component) = (login.caller.clone(), component.freeze());
         let installed = self.services.install_module(caller, component, signature, deadline).await;
         installed.map(Response::new).map_err(|failure| status(&failure))
     }

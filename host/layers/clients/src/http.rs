@@ -27,7 +27,8 @@ use crate::session::{FrontendServices, signpost};
 use crate::types::Caller;
 
 pub use entrance::{Entrance, serve, serve_entrance};
-pub(crate) use entrance::{front, serve_behind};
+#[doc(hidden)]
+pub use entrance::{front, serve_behind};
 
 type Services = State<Arc<dyn FrontendServices>>;
 

@@ -89,7 +89,7 @@ pub async fn serve(
                         Err(failure) => refuse(stream, &failure),
                     }
                 }
-                Err(error) => tracing::warn!(%error, "cannot accept a connection"),
+                Err(error) => crate::logging::warn!(%error, "cannot accept a connection"),
             },
         }
     }
@@ -101,7 +101,7 @@ pub async fn serve(
 
 fn report(ended: Result<(), tokio::task::JoinError>) {
     if let Err(error) = ended {
-        tracing::error!(%error, "the task of a MySQL connection panicked");
+        crate::logging::error!(%error, "the task of a MySQL connection panicked");
     }
 }
 
@@ -112,6 +112,6 @@ fn refuse(stream: Stream, failure: &Failure) {
     let mut out = BytesMut::new();
     packet::encode(&mut out, &mut 0, |out| reply::error(out, failure, CapabilityFlags::empty()));
     if let Err(error) = stream.into_std().and_then(|mut stream| stream.write_all(&out)) {
-        tracing::debug!(%error, "cannot send an error to a refused client");
+        crate::logging::debug!(%error, "cannot send an error to a refused client");
     }
 }

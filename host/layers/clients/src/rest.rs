@@ -53,7 +53,7 @@ pub async fn serve(
         .into_make_service_with_connect_info::<Peer>();
     let served = axum::serve(listener, routes).with_graceful_shutdown(stop.cancelled_owned());
     if let Err(error) = served.await {
-        tracing::error!(%error, "the server for HTTP clients of the module failed");
+        crate::logging::error!(%error, "the server for HTTP clients of the module failed");
     }
 }
 

@@ -38,7 +38,8 @@ mod diagnostics;
 mod execute;
 #[cfg(test)]
 pub(crate) mod fake;
-pub(crate) mod front;
+#[doc(hidden)]
+pub mod front;
 mod http;
 mod identity;
 mod kept;

@@ -38,9 +38,11 @@
 //! `membership::admission` checks a frontend that wants to join. Frontends ask each other for their
 //! status and never write it to the log, so an idle cluster writes nothing.
 
-pub(crate) mod changes;
+#[doc(hidden)]
+pub mod changes;
 mod connections;
-pub(crate) mod copies;
+#[doc(hidden)]
+pub mod copies;
 mod documents;
 mod due;
 mod environment;
@@ -211,7 +213,7 @@ impl Cluster {
         let notes = self.inner.environment.notes.clone();
         let written = self.blocking(move || notes.set(note, text)).await;
         if let Ok(Err(error)) = &written {
-            tracing::warn!("cannot write the file '{}': {error}", note.file());
+            crate::logging::warn!("cannot write the file '{}': {error}", note.file());
         }
         matches!(written, Ok(Ok(())))
     }
@@ -366,7 +368,8 @@ impl Cluster {
     ///
     /// # Errors
     /// If the work panicked, or the frontend shuts down.
-    pub(crate) async fn blocking<T: Send + 'static>(
+    #[doc(hidden)]
+    pub async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, JoinError> {

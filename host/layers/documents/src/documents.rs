@@ -38,7 +38,8 @@ mod tentative;
 mod tests;
 mod upkeep;
 
-pub(crate) use self::engine_keys::unknown_delegation;
+#[doc(hidden)]
+pub use self::engine_keys::unknown_delegation;
 pub use calls::Calls;
 pub use claims::Peers;
 pub use client::{Charge, Documents};
@@ -49,11 +50,14 @@ pub use listing::ListedPart;
 pub use location::{Location, Scheme};
 pub use memory::MemoryDocuments;
 pub use optional::OPTIONAL_TIME;
-pub(crate) use optional::READS_MAX;
+#[doc(hidden)]
+pub use optional::READS_MAX;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
-pub(crate) use survey::{SURVEY, SURVEY_TIME};
-pub(crate) use tentative::Tentative;
+#[doc(hidden)]
+pub use survey::{SURVEY, SURVEY_TIME};
+#[doc(hidden)]
+pub use tentative::Tentative;
 
 use client::limit;
 

@@ -111,7 +111,8 @@ pub use summary::StateSummary;
 pub use traps::TrapSite;
 pub use view::{MachineView, ModuleState, ModuleStatus, Plan};
 pub use work::{BYTE_WORK, Spent, WorkKind};
-pub(crate) use work::{Tried, UserWork, excess};
+#[doc(hidden)]
+pub use work::{Tried, UserWork, excess};
 
 /// Version of the key layout and of the row formats. A state with another version is not opened.
 const FORMAT: u8 = 1;
@@ -452,7 +453,7 @@ impl Published {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "fault-injection"))]
 mod fixture;
 #[cfg(test)]
 pub(crate) mod tests;

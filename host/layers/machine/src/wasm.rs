@@ -32,7 +32,8 @@ mod call_error;
 mod commit_rule;
 mod compiler;
 mod description;
-pub(crate) mod dialect;
+#[doc(hidden)]
+pub mod dialect;
 mod engine;
 mod entry;
 mod evaluation;
@@ -80,7 +81,8 @@ pub use module_log::{ModuleLine, ModuleLog};
 pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
 pub use priority::lower_priority;
-pub(crate) use program::thread_time;
+#[doc(hidden)]
+pub use program::thread_time;
 pub use read::{Page, ReadCall};
 pub use round::{Asked, Given, ReadAs};
 pub use structure::imports_rules;
@@ -245,7 +247,7 @@ impl Runtime {
     pub fn count_ended_compilations(&self) {
         let Some(directory) = &self.artefacts else { return };
         if let Err(error) = attempts::count_ended(directory) {
-            tracing::warn!(
+            crate::logging::warn!(
                 "cannot find out in {} whether the process ended while it compiled a module: \
                  {error}",
                 directory.display()
@@ -265,8 +267,8 @@ impl Runtime {
         let Some(directory) = &self.artefacts else { return };
         match remove(directory) {
             Ok(0) => {}
-            Ok(count) => tracing::info!("removed {count} unused compiled module files"),
-            Err(error) => tracing::warn!(
+            Ok(count) => crate::logging::info!("removed {count} unused compiled module files"),
+            Err(error) => crate::logging::warn!(
                 "cannot remove old compiled modules in {}: {error}",
                 directory.display()
             ),

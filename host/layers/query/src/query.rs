@@ -61,11 +61,14 @@ use std::time::Instant;
 use quorate_wire::{Column, Constraint, Failure, Place, Relation, RelationName, Rows, Value};
 
 use crate::types::Cancel;
-pub(crate) use function::string;
+#[doc(hidden)]
+pub use function::string;
 pub use listing::list;
 pub use memory::{Held, Memory};
-pub(crate) use table::size;
-pub(crate) use zone::Zone;
+#[doc(hidden)]
+pub use table::size;
+#[doc(hidden)]
+pub use zone::Zone;
 
 /// The database of the host's own relations. Clients can name it without a catalog in every
 /// session.

@@ -52,7 +52,8 @@ mod wire;
 mod tests;
 
 pub use apply::{Apply, ApplyError, LogBarrier};
-pub(crate) use clock::{AgreedClock, Verdict};
+#[doc(hidden)]
+pub use clock::{AgreedClock, Verdict};
 pub use config::{Profile, Timing};
 pub use contact::Contact;
 pub use feed::{AddressOf, FEEDS_MAX, FeedEnd, HOPS_MAX, LEADER_FEEDS_MAX, Upstream};
@@ -63,7 +64,8 @@ pub use network::{
     Called, Dial, GrpcChannel, MESSAGE_BYTES_MAX, SecureTcp, Tcp, Transport, server,
 };
 pub use node::{MemberError, Node, NodeOptions, NodeStatus, StartError};
-pub(crate) use proposer::Room;
+#[doc(hidden)]
+pub use proposer::Room;
 pub use proposer::{Active, ProposeError, Proposer, Stamp};
 pub use read_index::{ReadError, ReadIndex};
 pub use route::{ROUTE_KEY, RouteCheck};

@@ -33,7 +33,8 @@ pub use directory::{
     DataDirectory, DirectoryError, HeldDirectory, Identity, Note, Notes, PidFile, QuarantineMove,
 };
 pub use disk_error::{DiskError, StorageErrorKind};
-pub(crate) use folder::discard;
+#[doc(hidden)]
+pub use folder::discard;
 pub use log::{Log, LogError, LogOptions, RocksLogDevice};
 pub use record::Damage;
 pub use snapshots::{DirectorySnapshots, SnapshotError, Snapshots, StateMark};

@@ -327,7 +327,8 @@ impl Services {
     }
 
     /// Deletes the documents of a command that has surely changed nothing.
-    pub(super) fn discard(&self, written: &Written) {
+    #[doc(hidden)]
+    pub fn discard(&self, written: &Written) {
         self.documents.discard(written.own.clone());
     }
 

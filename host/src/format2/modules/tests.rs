@@ -6,7 +6,10 @@ use quorate_wire::{Codec, Description, Reply};
 use crate::storage::StateStore;
 use crate::storage::state::MemoryState;
 use crate::types::Outcome;
-use crate::wasm::testing::guest_with;
+use guest::guest_with;
+
+#[path = "../../../layers/machine/src/wasm/testing/guest.rs"]
+mod guest;
 use crate::wasm::{EntryContext, EntryRun, Overlay, Runtime, RuntimeOptions};
 
 /// The changes that give the test module the old interface.

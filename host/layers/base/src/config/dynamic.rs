@@ -98,7 +98,8 @@ impl Config {
     }
 
     /// Returns whether somebody has given the key with this name a value.
-    pub(crate) fn is_set(&self, name: &str) -> bool {
+    #[doc(hidden)]
+    pub fn is_set(&self, name: &str) -> bool {
         self.settings.contains_key(name)
     }
 
@@ -163,7 +164,8 @@ impl Config {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::config::{KEYS, Settings, settings};
+    use crate::config::{KEYS, Settings};
+    use crate::testing::settings;
 
     fn own(pairs: &[(&str, &str)]) -> Config {
         Config::from_settings(&settings(pairs)).unwrap()

@@ -89,7 +89,7 @@ fn address(text: &str, port: u16) -> Option<Address> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::settings;
+    use crate::testing::settings;
 
     fn list(text: &str) -> Option<String> {
         MemberSettings::read(&settings(&[("initial_members", text)])).ok().map(|read| read.text())

@@ -15,7 +15,8 @@ pub(super) const UNKNOWN: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
 /// The networks whose header `X-Forwarded-For` counts.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Proxies(Arc<[Network]>);
+#[doc(hidden)]
+pub struct Proxies(Arc<[Network]>);
 
 impl Proxies {
     pub fn is_empty(&self) -> bool {
@@ -64,14 +65,16 @@ fn address(entry: &[u8]) -> Option<IpAddr> {
 
 impl Config {
     /// Returns the value of `trusted_proxies`.
-    pub(crate) fn proxies(&self) -> Proxies {
+    #[doc(hidden)]
+    pub fn proxies(&self) -> Proxies {
         let networks = Value::of(&self.settings, "trusted_proxies").networks();
         Proxies(networks.expect("the start has checked the value").into())
     }
 
     /// Returns the addresses whose connections to a port count as those of clients. A proxy need
     /// not be in `trusted_networks`, because the client of each request must be.
-    pub(crate) fn connecting(&self, port: Port) -> Trusted {
+    #[doc(hidden)]
+    pub fn connecting(&self, port: Port) -> Trusted {
         match port {
             Port::Rpc | Port::Http | Port::Rest => self.trusted.and(&self.proxies().0),
             Port::EditLog | Port::Query => self.trusted.clone(),
@@ -79,7 +82,8 @@ impl Config {
     }
 
     /// Returns the address at which clients call a port, if a key names one. It ends with `/`.
-    pub(crate) fn public_url(&self, port: Port) -> Option<Url> {
+    #[doc(hidden)]
+    pub fn public_url(&self, port: Port) -> Option<Url> {
         public_url(&self.settings, port).expect("the start has checked the value")
     }
 }
@@ -126,7 +130,7 @@ fn public_url(settings: &Settings, port: Port) -> Result<Option<Url>, ConfigErro
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::config::settings;
+    use crate::testing::settings;
 
     fn config(key: &str, value: &str) -> Result<Config, ConfigError> {
         Config::from_settings(&settings(&[(key, value)]))

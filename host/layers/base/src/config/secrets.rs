@@ -58,7 +58,8 @@ impl Secrets {
     }
 
     /// Adds a secret in whose place messages get the text `shown`.
-    pub(crate) fn add_as(&mut self, secret: &str, shown: &str) {
+    #[doc(hidden)]
+    pub fn add_as(&mut self, secret: &str, shown: &str) {
         let mut runs = Vec::new();
         for all in [plain(secret), unescaped(secret)].map(|reading| bytes(&reading)) {
             runs.extend(all.as_chunks::<BLOCK>().0.iter().map(|block| block.to_vec()));
@@ -113,7 +114,8 @@ pub fn shown_path(path: &Path) -> String {
 }
 
 /// Returns whether a value is clearly a path: a part of it exists, or it has the usual form.
-pub(crate) fn is_path(value: &str) -> bool {
+#[doc(hidden)]
+pub fn is_path(value: &str) -> bool {
     let path = Path::new(value);
     let has_ending =
         path.extension().is_some_and(|it| it.as_encoded_bytes().iter().all(u8::is_ascii_lowercase));
@@ -128,7 +130,8 @@ pub(crate) fn is_path(value: &str) -> bool {
 }
 
 /// Returns whether a value has the form of a key, of a file with keys, or of a URL with a login.
-pub(crate) fn is_misplaced(value: &str) -> bool {
+#[doc(hidden)]
+pub fn is_misplaced(value: &str) -> bool {
     let names_login = |(at, _)| {
         let name = value[..at].trim_end().rsplit(|c: char| !c.is_alphanumeric() && c != '_').next();
         name.is_some_and(is_login)
@@ -141,7 +144,8 @@ pub(crate) fn is_misplaced(value: &str) -> bool {
 }
 
 /// Returns whether the name of a setting or parameter says that its value logs in.
-pub(crate) fn is_login(name: &str) -> bool {
+#[doc(hidden)]
+pub fn is_login(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     LOGINS.iter().any(|part| name.contains(part))
 }

@@ -30,7 +30,7 @@ impl StopDelay {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::settings;
+    use crate::testing::settings;
 
     #[test]
     fn only_a_frontend_that_other_machines_reach_waits_by_default() {

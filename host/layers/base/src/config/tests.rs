@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
+use crate::testing::settings;
 
 #[test]
 fn a_value_that_does_not_fit_its_key_is_named_with_key_and_source() {

@@ -103,7 +103,7 @@ async fn handshake(admitted: Admitted, tls: &Tls, port: Port) -> io::Result<Opti
 
 /// Tells a client that it must use TLS.
 async fn refuse(mut stream: TcpStream, peer: SocketAddr) {
-    tracing::debug!(%peer, "refused a connection without TLS");
+    crate::logging::debug!(%peer, "refused a connection without TLS");
     let farewell = async {
         stream.write_all(TLS_REQUIRED).await?;
         stream.shutdown().await?;
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
     use crate::incoming::handshakes::Handshakes;
     use crate::incoming::{ConnectionLimits, Origin, accept};
-    use crate::security::tests::{Certificates, server_name};
+    use crate::testing::tls::{Certificates, server_name};
 
     /// Opens an HTTP port. Returns its address and the connections that it accepts.
     async fn open(tls: Arc<Tls>) -> (SocketAddr, BoxStream<'static, io::Result<Connection>>) {

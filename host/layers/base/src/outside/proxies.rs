@@ -7,13 +7,14 @@ use reqwest::Url;
 
 /// A proxy. There is no `Debug`, so that its login cannot be logged.
 #[derive(Clone)]
-pub(super) struct Proxy {
+pub struct Proxy {
     setting: String,
     /// `None` if the setting has no URL. Calls then go directly.
     pub url: Option<Url>,
 }
 
-pub(super) struct Proxies {
+#[doc(hidden)]
+pub struct Proxies {
     http: Option<Proxy>,
     https: Option<Proxy>,
     /// Matches the hosts that are no exceptions.
@@ -89,7 +90,8 @@ fn all_but(list: &str) -> Matcher {
 }
 
 /// Returns whether a URL names this machine by a loopback address.
-pub(crate) fn is_loopback(url: &Url) -> bool {
+#[doc(hidden)]
+pub fn is_loopback(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }

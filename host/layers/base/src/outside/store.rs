@@ -15,7 +15,8 @@ use super::{CallError, Options, Trust};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
-pub(super) struct Settings {
+#[doc(hidden)]
+pub struct Settings {
     /// The beginning of the store's variables, such as `AWS_`.
     pub prefix: String,
     values: ClientOptions,
@@ -24,7 +25,8 @@ pub(super) struct Settings {
 impl Options {
     /// Creates the settings for a store. `bundle` is the path of a file with further CAs. Other
     /// programs share its variable, so a wrong one matters only if a certificate is refused.
-    pub(crate) fn of_store(
+    #[doc(hidden)]
+    pub fn of_store(
         prefix: &str,
         values: &ClientOptions,
         bundle: Option<&str>,
@@ -57,7 +59,8 @@ impl Options {
     }
 
     /// Returns the usable CAs in a file. Blocks.
-    pub(crate) fn read_bundle(path: &str) -> Result<Vec<Certificate>, String> {
+    #[doc(hidden)]
+    pub fn read_bundle(path: &str) -> Result<Vec<Certificate>, String> {
         use rustls::pki_types::CertificateDer;
         use rustls::pki_types::pem::PemObject;
         let text = crate::config::reader::read(std::path::Path::new(path));

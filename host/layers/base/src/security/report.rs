@@ -62,7 +62,7 @@ impl Calls {
         let (mut problems, to) = (self.0.lock(), to.to_string());
         let Some(problem) = problem else {
             if problems.remove(&to).is_some() {
-                tracing::info!("calls to the frontend at {to} use TLS now");
+                crate::logging::info!("calls to the frontend at {to} use TLS now");
             }
             return;
         };
@@ -70,8 +70,12 @@ impl Calls {
             return;
         }
         match mode {
-            TlsMode::Require => tracing::warn!("cannot call the frontend at {to}: {problem}"),
-            _ => tracing::warn!("calls to the frontend at {to} are not encrypted: {problem}"),
+            TlsMode::Require => {
+                crate::logging::warn!("cannot call the frontend at {to}: {problem}")
+            }
+            _ => {
+                crate::logging::warn!("calls to the frontend at {to} are not encrypted: {problem}")
+            }
         }
         if problems.len() >= CALLED_MAX {
             problems.clear();
@@ -92,10 +96,10 @@ impl Refusals {
         let mut last = self.0.lock();
         let is_due = last.is_none_or(|at| at.elapsed() >= REFUSAL_INTERVAL);
         if error.kind() != io::ErrorKind::InvalidData || !is_due {
-            tracing::debug!(%peer, port, reason, "a TLS handshake failed");
+            crate::logging::debug!(%peer, port, reason, "a TLS handshake failed");
             return;
         }
         *last = Some(Instant::now());
-        tracing::warn!(%peer, port, reason, "a TLS handshake failed");
+        crate::logging::warn!(%peer, port, reason, "a TLS handshake failed");
     }
 }

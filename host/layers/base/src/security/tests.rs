@@ -1,108 +1,16 @@
-//! Tests of certificates and secrets, and helpers for tests of the ports.
+//! Tests of certificates and secrets.
 
 #![allow(clippy::unwrap_used)]
 
 use std::fs;
 
-use rustls::crypto::aws_lc_rs;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, HandshakeKind, RootCertStore};
-use tempfile::TempDir;
+use rustls::HandshakeKind;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
-use tokio_rustls::TlsConnector;
 
-use super::issue::{Issued, authority, secret};
+use super::issue::secret;
 use super::*;
-use crate::config::settings;
-
-/// The address of all frontends in these tests. Their certificates name it.
-const HOST: &str = "127.0.0.1";
-
-/// Returns the TLS of a frontend without `tls_dir`.
-pub(crate) fn without_tls() -> Arc<Tls> {
-    tls(&[]).unwrap()
-}
-
-fn tls(pairs: &[(&str, &str)]) -> Result<Arc<Tls>, ConfigError> {
-    Tls::new(&Config::from_settings(&settings(pairs)).unwrap())
-}
-
-/// A CA and the `tls_dir` of a frontend.
-pub(crate) struct Certificates {
-    pub ca: Issued,
-    dir: TempDir,
-}
-
-impl Certificates {
-    /// Makes a CA and a certificate for the address 127.0.0.1.
-    pub fn new() -> Self {
-        let (ca, dir) = (authority("Test CA", 1).unwrap(), TempDir::new().unwrap());
-        let made = Self { ca, dir };
-        made.write("ca.crt", &made.ca.certificate);
-        made.renew(1);
-        made
-    }
-
-    /// Makes a folder with a secret and without certificates.
-    fn of_secret(text: &str) -> Self {
-        let made = Self::new();
-        for file in ["ca.crt", "node.crt", "node.key"] {
-            fs::remove_file(made.dir.path().join(file)).unwrap();
-        }
-        made.write("cluster.secret", text);
-        made
-    }
-
-    fn write(&self, name: &str, text: &str) {
-        fs::write(self.dir.path().join(name), text).unwrap();
-    }
-
-    /// Replaces the certificate by one that is valid for a number of days.
-    fn renew(&self, days: u32) {
-        let node = self.ca.issue_for_frontend(&[HOST.to_owned()], days).unwrap();
-        self.write("node.crt", &node.certificate);
-        self.write("node.key", &node.key);
-    }
-
-    /// Returns the TLS of a frontend with this folder. `modes` is the value of the key `tls`.
-    pub fn tls(&self, modes: &str) -> Arc<Tls> {
-        self.try_tls(modes).unwrap()
-    }
-
-    fn try_tls(&self, modes: &str) -> Result<Arc<Tls>, ConfigError> {
-        tls(&[("tls_dir", self.dir.path().to_str().unwrap()), ("tls", modes)])
-    }
-
-    fn refusal(&self, modes: &str) -> String {
-        self.try_tls(modes).err().unwrap().to_string()
-    }
-
-    /// Returns a client that trusts the CA and may have a certificate.
-    pub fn client(&self, own: Option<&Issued>) -> TlsConnector {
-        let certificate =
-            |made: &Issued| CertificateDer::from_pem_slice(made.certificate.as_bytes()).unwrap();
-        let mut roots = RootCertStore::empty();
-        roots.add(certificate(&self.ca)).unwrap();
-        let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
-        let builder = builder.with_safe_default_protocol_versions().unwrap();
-        let builder = builder.with_root_certificates(roots);
-        let config = match own {
-            None => builder.with_no_client_auth(),
-            Some(own) => {
-                let key = PrivateKeyDer::from_pem_slice(own.key.as_bytes()).unwrap();
-                builder.with_client_auth_cert(vec![certificate(own)], key).unwrap()
-            }
-        };
-        TlsConnector::from(Arc::new(config))
-    }
-}
-
-/// Returns the name by which a client verifies the certificates of these tests.
-pub(crate) fn server_name() -> ServerName<'static> {
-    ServerName::try_from(HOST).unwrap()
-}
+use crate::testing::tls::{Certificates, HOST, server_name, tls, without_tls};
 
 type Accepted = io::Result<(Stream, Option<Arc<PeerCertificate>>)>;
 

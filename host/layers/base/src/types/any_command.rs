@@ -13,7 +13,8 @@ const CLOCK: u8 = 2;
 
 /// The twin of [`Command`](super::Command), with the same bytes for an [`Action`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct AnyCommand {
+#[doc(hidden)]
+pub struct AnyCommand {
     pub request: RequestId,
     pub floor: u64,
     pub caller: Caller,
@@ -23,7 +24,8 @@ versioned!(struct AnyCommand { 1 = { request, floor, caller, action } });
 
 /// The operation of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum AnyAction {
+#[doc(hidden)]
+pub enum AnyAction {
     /// One of those that release 0.3.0 has.
     Plain(Action),
     /// It needs level 7.

@@ -16,13 +16,17 @@ const HOUR_US: u64 = 60 * MINUTE_US;
 // These limits change outcomes, so they belong to level 7.
 
 /// The running time after which a pause ends.
-pub(crate) const PAUSE_US: u64 = 24 * HOUR_US;
+#[doc(hidden)]
+pub const PAUSE_US: u64 = 24 * HOUR_US;
 /// The greatest step of the time that is no leap.
-pub(crate) const STEP_US_MAX: u64 = HOUR_US;
+#[doc(hidden)]
+pub const STEP_US_MAX: u64 = HOUR_US;
 /// The same after a time in which the cluster was off.
-pub(crate) const GAP_US_MAX: u64 = 24 * HOUR_US;
+#[doc(hidden)]
+pub const GAP_US_MAX: u64 = 24 * HOUR_US;
 /// The lead from which the time of the state counts as ahead. Iceberg's clients accept less.
-pub(crate) const AHEAD_US_MIN: u64 = MINUTE_US;
+#[doc(hidden)]
+pub const AHEAD_US_MIN: u64 = MINUTE_US;
 
 /// A command that concerns the time of the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,6 +73,13 @@ pub struct Timekeeping {
     pub review: Option<JobReview>,
 }
 versioned!(struct Timekeeping { 1 = { pause, last_reset, review } });
+
+impl Timekeeping {
+    /// Returns the time of the state after a command for the clock at `lsn`.
+    pub fn time_after(&self, lsn: Lsn, time_us: u64) -> u64 {
+        self.last_reset.filter(|reset| reset.lsn == lsn).map_or(time_us, |reset| reset.to_us)
+    }
+}
 
 impl Timekeeping {
     /// The key of the row in the state.

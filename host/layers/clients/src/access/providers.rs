@@ -136,12 +136,12 @@ impl Contact {
     fn note(&self, Integration { name, properties, .. }: Integration, failure: Option<String>) {
         let mut last = self.last.lock();
         match (&failure, last.as_ref().is_some_and(|last| last.failure.is_some())) {
-            (Some(reason), false) => tracing::warn!(
+            (Some(reason), false) => crate::logging::warn!(
                 integration = name,
                 ?reason,
                 "cannot renew the keys of a provider; those of its last set stay valid"
             ),
-            (None, true) => tracing::info!(integration = name, "the provider answers again"),
+            (None, true) => crate::logging::info!(integration = name, "the provider answers again"),
             _ => {}
         }
         *last = Some(KeyFetch { ended: Instant::now(), properties, failure });

@@ -10,7 +10,7 @@ use crate::state_machine::Accounts;
 use crate::types::{ExternalCommand, Level};
 
 /// The default of [`AccountSource::age_max`].
-pub(crate) const ACCOUNTS_AGE_MAX: Duration = Duration::from_secs(20);
+pub const ACCOUNTS_AGE_MAX: Duration = Duration::from_secs(20);
 
 /// The replicated accounts, as a frontend has them.
 pub trait AccountSource: Send + Sync + 'static {

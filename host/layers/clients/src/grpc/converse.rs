@@ -29,7 +29,6 @@ use tonic::{Status, Streaming};
 use super::execute::execute;
 use super::memory::{STREAM_BYTES_FREE, Undecoded};
 use super::{Replies, status};
-use crate::access::Authenticated;
 use crate::proto::client::converse_response::Result as Outcome;
 use crate::proto::client::{
     ConverseRequest, ConverseResponse, Error, ExecuteRequest, execute_request,

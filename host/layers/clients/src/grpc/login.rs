@@ -22,7 +22,7 @@ use crate::session::credentials::{self, CheckedClient};
 use crate::session::front::forwarded;
 
 /// Passes calls on to two kinds of services. The main one only gets the calls of trusted clients
-/// that could log in. It finds the [`CheckedClient`] among the extensions of each request. The open ones
+/// that could log in. It finds the client among the extensions of each request. The open ones
 /// get all other calls.
 ///
 /// tonic's router could contain the main service, too, but it would allocate memory and box the

@@ -56,14 +56,14 @@ async fn user(
         return match login {
             // The credentials are right by the accounts here. Monitoring must see the outage.
             Err(failure) if errors::NO_LEADER.is(&failure) => Ok(Caller::NOBODY),
-            login => login.map(|login| login.caller),
+            login => login.map(|login| login.caller.clone()),
         };
     }
     let login = login?;
     let call = format!("{} {}", request.method, request.uri);
     let login =
         require(services.sessions(), peer, login, &[SystemPrivilege::Operate], &call).await?;
-    Ok(login.caller)
+    Ok(login.caller.clone())
 }
 
 fn refused(failure: &Failure) -> Response {
@@ -83,7 +83,7 @@ fn is_open(config: &Config, path: &str) -> bool {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::config::settings;
+    use quorate_base::testing::settings;
 
     #[test]
     fn probes_are_for_everybody_and_metadata_is_not() {

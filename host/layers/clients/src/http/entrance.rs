@@ -77,13 +77,14 @@ pub async fn serve_entrance(listener: Listener, entrance: Arc<Entrance>, stop: C
 }
 
 /// Returns the proxies and the public path of `http_port`.
-pub(crate) fn front(config: &Config) -> Front {
+#[doc(hidden)]
+pub fn front(config: &Config) -> Front {
     // The public path may be `/console`, too.
     Front::new(config, Port::Http, console::paths_of_files())
 }
 
 /// Works as [`serve_entrance`], behind proxies.
-pub(crate) async fn serve_behind(
+pub async fn serve_behind(
     front: Front,
     listener: Listener,
     entrance: Arc<Entrance>,
@@ -94,7 +95,7 @@ pub(crate) async fn serve_behind(
         .into_make_service_with_connect_info::<Peer>();
     let served = axum::serve(listener, routes).with_graceful_shutdown(stop.cancelled_owned());
     if let Err(error) = served.await {
-        tracing::error!(%error, "the HTTP server failed");
+        crate::logging::error!(%error, "the HTTP server failed");
     }
 }
 

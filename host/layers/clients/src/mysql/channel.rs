@@ -299,7 +299,7 @@ impl Channel {
         };
         match timeout(LINGER, farewell).await {
             Ok(Ok(())) | Err(_) => {}
-            Ok(Err(error)) => tracing::debug!(%error, "cannot close a connection cleanly"),
+            Ok(Err(error)) => crate::logging::debug!(%error, "cannot close a connection cleanly"),
         }
     }
 }
@@ -313,7 +313,7 @@ mod tests {
     use tokio::task::yield_now;
 
     use super::*;
-    use crate::security::tests::{Certificates, server_name};
+    use quorate_base::testing::tls::{Certificates, server_name};
 
     /// The payload with which the client asks for TLS in these tests.
     const REQUEST: &[u8] = b"tls";

@@ -79,7 +79,7 @@ impl From<Broken> for End {
             Broken::Closed => return Self::Silent,
             Broken::Memory(failure) => return Self::Farewell(failure.clone()),
             Broken::SlowReader(_) | Broken::KilledReader | Broken::Socket(_) => {
-                tracing::debug!(error = %broken, "a client connection failed");
+                crate::logging::debug!(error = %broken, "a client connection failed");
                 return Self::Silent;
             }
         };

@@ -69,7 +69,7 @@ pub fn response(reply: HttpReply, memory: &Arc<Memory>) -> Response {
     *response.status_mut() = match StatusCode::from_u16(status) {
         Ok(status) if status.as_u16() >= 200 => status,
         _ => {
-            tracing::warn!(status, "the module answered with an invalid HTTP status");
+            crate::logging::warn!(status, "the module answered with an invalid HTTP status");
             StatusCode::INTERNAL_SERVER_ERROR
         }
     };
@@ -80,7 +80,7 @@ pub fn response(reply: HttpReply, memory: &Arc<Memory>) -> Response {
             (Ok(name), Ok(value)) => {
                 response.headers_mut().append(name, value);
             }
-            _ => tracing::warn!(name, "the module answered with an invalid HTTP header"),
+            _ => crate::logging::warn!(name, "the module answered with an invalid HTTP header"),
         }
     }
     response

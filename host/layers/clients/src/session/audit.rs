@@ -67,9 +67,9 @@ impl Audit {
             let written = file.write_all(&lines).and_then(|()| file.flush());
             match &written {
                 Err(error) if !is_failing => {
-                    tracing::error!(%error, "the audit log cannot be written; events are lost");
+                    crate::logging::error!(%error, "the audit log cannot be written; events are lost");
                 }
-                Ok(()) if is_failing => tracing::info!("the audit log is written again"),
+                Ok(()) if is_failing => crate::logging::info!("the audit log is written again"),
                 _ => {}
             }
             is_failing = written.is_err();
@@ -160,7 +160,9 @@ impl Audit {
     /// disk may never answer. Blocks.
     pub fn finish(&self) {
         if self.0.as_ref().is_some_and(|queue| !queue.finish(FINISH_TIMEOUT)) {
-            tracing::warn!("the last events of the audit log are lost: its disk does not answer");
+            crate::logging::warn!(
+                "the last events of the audit log are lost: its disk does not answer"
+            );
         }
     }
 }

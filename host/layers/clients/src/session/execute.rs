@@ -43,7 +43,8 @@ pub(super) struct Ended<'a> {
 
 impl Statement {
     /// Returns false for a statement that surely only reads.
-    pub(crate) fn may_change(&self) -> bool {
+    #[doc(hidden)]
+    pub fn may_change(&self) -> bool {
         matches!(effect(self), Effect::Possible)
     }
 }

@@ -24,13 +24,13 @@ use crate::proto::client::{
 };
 use crate::query;
 use crate::security::Tls;
-use crate::security::tests::without_tls;
 use crate::session::{
     Answer, Audit, Backend, FrontendServices, FrontendStatus, Messages, Request, Sessions,
     Settings, Statement, StatementContext,
 };
 use crate::state_machine::Accounts;
 use crate::types::{Caller, ConnectionId, ExternalCommand, Generation, wall_clock_us};
+use quorate_base::testing::tls::without_tls;
 
 /// The id of the only connection on other frontends.
 pub(crate) const ELSEWHERE: u64 = 77;

@@ -25,7 +25,8 @@ pub(crate) fn forwarded(proxies: &Proxies, peer: IpAddr, headers: &HeaderMap) ->
 
 /// The proxies in front of an HTTP port, and its public path.
 #[derive(Default)]
-pub(crate) struct Front {
+#[doc(hidden)]
+pub struct Front {
     proxies: Proxies,
     /// The path without the final `/`. Empty if there is none.
     path: String,
@@ -86,7 +87,7 @@ mod tests {
     use tower::ServiceExt;
 
     use super::*;
-    use crate::config::settings;
+    use quorate_base::testing::settings;
 
     async fn echo(ConnectInfo(peer): ConnectInfo<Peer>, target: Uri) -> String {
         format!("{} {:?} {target}", peer.address, peer.certificate)

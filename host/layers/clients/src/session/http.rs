@@ -213,7 +213,7 @@ async fn wait(
         Some(answered) => answered,
         None => {
             let message = format!("{}; whether it took effect is unknown", stopped.message);
-            tracing::warn!(statement, "a statement has an unknown outcome: {message}");
+            crate::logging::warn!(statement, "a statement has an unknown outcome: {message}");
             Err(Failure::of(errors::OUTCOME_UNKNOWN, message))
         }
     }

@@ -255,7 +255,7 @@ impl Identity {
     /// Lets the session continue after a statement that [`closes`](Self::closes) the cluster: its
     /// client knows the password, because it has chosen it.
     pub fn know_password(&mut self) {
-        if let Some(login) = &mut self.login {
+        if let Some(Authenticated { login, .. }) = &mut self.login {
             login.caller.is_anonymous = false;
         }
         self.accounts = None;

@@ -79,7 +79,11 @@ impl Running {
     /// has the LSN, if it is known.
     fn log_unknown(&self, failure: &Failure) {
         let (connection, statement) = (self.entry.id, self.entry.excerpt());
-        tracing::warn!(connection, statement, "a statement has an unknown outcome: {failure}");
+        crate::logging::warn!(
+            connection,
+            statement,
+            "a statement has an unknown outcome: {failure}"
+        );
     }
 }
 

@@ -35,8 +35,8 @@
 //!    - Charge the data that the server keeps for the client to [`Session::memory`].
 //!    - If the client speaks first, close the connection at the first invalid byte. Otherwise a web
 //!      page in the browser of a trusted user could hide commands in an HTTP request to the port.
-//! 4. Add the module to `lib.rs`, to `LAYERS` and `BANS` in `tests/tidy.rs`, and to the table of
-//!    layers in `ARCHITECTURE.md`.
+//! 4. Add the module to `lib.rs`, to `ALL` and `SERVERS` in `tests/tidy/layers.rs`, to the
+//!    `lib.rs` of the host, and to the table of crates in `ARCHITECTURE.md`.
 //! 5. Add the port: its key to `config/keys.rs`; its field, parsing and `check_ports_differ` to
 //!    `config.rs`; its listeners to `server/listeners.rs`. Without a value, the port must be off.
 //!    With a default port, only the first of several frontends on one machine could start.

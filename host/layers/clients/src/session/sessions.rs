@@ -134,7 +134,7 @@ impl Sessions {
     /// [`drain`](Self::drain).
     pub fn open(self: &Arc<Self>, address: IpAddr) -> Result<Session, Failure> {
         if let Some(reason) = self.settings.trusted.refusal(address) {
-            tracing::warn!("access denied: {reason}");
+            crate::logging::warn!("access denied: {reason}");
             return Err(Failure::of(errors::ACCESS_DENIED, format!("Access denied: {reason}")));
         }
         if self.draining.load(Ordering::Acquire) {

@@ -69,7 +69,7 @@ impl axum::serve::Listener for Listener {
                     let peer = connection.peer();
                     return (connection, peer);
                 }
-                Some(Err(error)) => tracing::warn!(%error, "cannot accept a connection"),
+                Some(Err(error)) => crate::logging::warn!(%error, "cannot accept a connection"),
                 None => std::future::pending().await,
             }
         }
@@ -164,7 +164,7 @@ mod tests {
     use axum::http::HeaderName;
 
     use super::*;
-    use crate::config::settings;
+    use quorate_base::testing::settings;
 
     fn refused(config: &Config, peer: &str, headers: &[(HeaderName, &str)]) -> Option<String> {
         let headers = headers.iter().map(|(name, value)| (name.clone(), value.parse().unwrap()));

@@ -46,7 +46,7 @@ impl Changes {
 }
 
 /// Waits until this frontend has applied another entry, then for `pause`.
-pub(crate) async fn next_entry(applied: &mut watch::Receiver<Lsn>, pause: Duration) {
+pub async fn next_entry(applied: &mut watch::Receiver<Lsn>, pause: Duration) {
     // This cannot fail, because the caller holds the state machine, which owns the sender.
     let _ = applied.changed().await;
     sleep(pause).await;

@@ -30,7 +30,7 @@ use crate::types::NodeId;
 
 /// Maximum time that a request waits until the others have its documents. It is less than a trip to
 /// a bucket. Nobody waits for a frontend that has taken longer the last time.
-pub(crate) const COPY_TIME: Duration = Duration::from_millis(10);
+pub const COPY_TIME: Duration = Duration::from_millis(10);
 /// Time limit for one offer.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum bytes of the documents in one offer. Further ones are left out.
@@ -44,7 +44,7 @@ const OFFER_BYTES_MIN: usize = 128 << 10;
 
 /// Sends and receives copies. Clones share the connections.
 #[derive(Clone)]
-pub(crate) struct Copies {
+pub struct Copies {
     cluster: Cluster,
     documents: Documents,
     receivers: Arc<Mutex<BTreeMap<NodeId, Arc<Receiver>>>>,

@@ -120,7 +120,9 @@ pub(in crate::cluster) async fn propose_due(
                         rest_after(began.elapsed())
                     }
                     Err(failure) => {
-                        tracing::debug!("a due command failed, proposing it again: {failure}");
+                        crate::logging::debug!(
+                            "a due command failed, proposing it again: {failure}"
+                        );
                         LOOK_INTERVAL
                     }
                 }

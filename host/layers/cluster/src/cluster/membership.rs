@@ -16,6 +16,7 @@ pub mod standing;
 pub mod start_check;
 pub mod subscription;
 mod transfer;
-pub(crate) mod votes;
+#[doc(hidden)]
+pub mod votes;
 
 pub use transfer::Operations;

@@ -13,12 +13,14 @@ use crate::types::{AnyAction, Caller, FrontendProblem, FrontendProblemKind, Lsn,
 impl Cluster {
     /// Returns the real time in microseconds since 1970: that of this machine, unless a majority of
     /// the voters is known to disagree. The time of the state may be ahead of it.
-    pub(crate) fn now_us(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn now_us(&self) -> u64 {
         self.node().clock().checked_us().unwrap_or_else(|| self.environment().now_us())
     }
 
     /// Returns by how much the time of the state is ahead of the clocks, if that counts.
-    pub(crate) fn time_ahead(&self) -> Option<Duration> {
+    #[doc(hidden)]
+    pub fn time_ahead(&self) -> Option<Duration> {
         let (state_us, clock) = (self.machine().view().time_us(), self.node().clock());
         let now_us = clock.checked_us()?;
         let lead_us = state_us.checked_sub(now_us).filter(|lead_us| *lead_us >= AHEAD_US_MIN)?;
@@ -26,7 +28,8 @@ impl Cluster {
     }
 
     /// Returns the problem of the cluster's time, if there is one.
-    pub(crate) fn time_problem(&self) -> Option<FrontendProblem> {
+    #[doc(hidden)]
+    pub fn time_problem(&self) -> Option<FrontendProblem> {
         let view = self.machine().view();
         let time = |us: u64| format_time(us.cast_signed());
         if self.time_ahead().is_some() {
@@ -48,7 +51,8 @@ impl Cluster {
     }
 
     /// Runs a command for the clock, and waits until this frontend has applied it.
-    pub(crate) async fn run_clock(
+    #[doc(hidden)]
+    pub async fn run_clock(
         &self,
         caller: &Caller,
         command: ClockCommand,

@@ -130,7 +130,9 @@ pub async fn announce_release(cluster: Cluster, builtin: Option<ModuleDigest>) {
             && let Some(command) = unannounced(&cluster, builtin)
             && let Err(failure) = cluster.propose(command).await
         {
-            tracing::debug!("cannot register what this release has, trying again: {failure}");
+            crate::logging::debug!(
+                "cannot register what this release has, trying again: {failure}"
+            );
         }
         sleep(INTERVAL).await;
     }
@@ -169,8 +171,8 @@ pub async fn log_waiting(cluster: Cluster) {
         let waiting = Waiting::of(&cluster.machine().view());
         if waiting != logged {
             match waiting.text() {
-                Some(text) => tracing::warn!("the upgrade is not finished: {text}"),
-                None => tracing::info!("the upgrade is finished"),
+                Some(text) => crate::logging::warn!("the upgrade is not finished: {text}"),
+                None => crate::logging::info!("the upgrade is finished"),
             }
             logged = waiting;
         }

@@ -116,7 +116,7 @@ impl Documents {
             (Marker::location(folder, number), self.inner.folders.searches(folder));
         let deleted = calls.make(deadline, || self.inner.store.delete(&probe)).await;
         if let Err(error) = deleted {
-            tracing::warn!(%probe, "a file that nobody needs stays: {error}");
+            crate::logging::warn!(%probe, "a file that nobody needs stays: {error}");
         }
         checked
     }
@@ -127,7 +127,8 @@ impl Documents {
     }
 
     /// Makes the checks of a claim without claiming the folder: writes, reads and deletes a probe.
-    pub(crate) async fn test_folder(&self, folder: &str, deadline: Instant) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub async fn test_folder(&self, folder: &str, deadline: Instant) -> Result<(), Failure> {
         let (folder, deadline) = (parse(folder)?, limit(deadline));
         self.check_folder(&folder, deadline).await?;
         self.refuse_backups(folder.as_str()).await?;
@@ -182,7 +183,7 @@ impl Documents {
             }
             self.mark(&folder, number, deadline).await?;
             let previous = Marker::owner(&seen.content);
-            tracing::warn!(%folder, previous, "took over a folder with documents");
+            crate::logging::warn!(%folder, previous, "took over a folder with documents");
         }
         self.check_claimed(&found, deadline).await
     }

@@ -215,7 +215,8 @@ impl Documents {
 
     /// Keeps a copy of a document that another frontend has written for an applied command, unless
     /// it would take more than half of the cache.
-    pub(crate) fn keep_copy(&self, location: &Location, content: &[u8]) {
+    #[doc(hidden)]
+    pub fn keep_copy(&self, location: &Location, content: &[u8]) {
         self.uncache(&[location.to_string()]);
         let cache = &self.inner.cache;
         if content.len() as u64 <= cache.capacity() / 2 {
@@ -393,7 +394,7 @@ impl Documents {
             let stays = |at: &Location| Marker::is_at(at) || at.path().ends_with(".qbk");
             let Some(location) = parsed.filter(|at| !(checks_owner && stays(at))) else {
                 self.inner.counters.failed.add(1);
-                tracing::warn!("{text:?} is not deleted, because it names no document");
+                crate::logging::warn!("{text:?} is not deleted, because it names no document");
                 continue;
             };
             let ended = CancellationToken::new();
@@ -401,7 +402,7 @@ impl Documents {
                 let mut discards = self.inner.discards.lock();
                 if discards.len() >= DISCARDS_MAX {
                     self.inner.counters.failed.add(1);
-                    tracing::warn!(%location, "too many documents are being deleted; this one stays");
+                    crate::logging::warn!(%location, "too many documents are being deleted; this one stays");
                     continue;
                 }
                 discards.insert(location.clone(), ended.clone());
@@ -427,7 +428,7 @@ impl Documents {
                     Ok(()) => inner.counters.discarded.add(1),
                     Err(error) => {
                         inner.counters.failed.add(1);
-                        tracing::warn!(%location, "a document that nobody needs stays: {error}");
+                        crate::logging::warn!(%location, "a document that nobody needs stays: {error}");
                     }
                 }
                 inner.discards.lock().remove(&location);

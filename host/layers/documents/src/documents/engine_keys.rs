@@ -109,7 +109,8 @@ impl EngineKeys {
 
     /// Returns the keys or the signature that a module has allowed, as members of a JSON object.
     /// The store logs the names of `users`, if it can.
-    pub(crate) async fn delegate(
+    #[doc(hidden)]
+    pub async fn delegate(
         &self,
         wanted: &Delegation,
         users: &[String],
@@ -187,7 +188,7 @@ impl EngineKeys {
 }
 
 /// Returns the failure for a part of an answer that is no [`Delegation`] of this release.
-pub(crate) fn unknown_delegation() -> Failure {
+pub fn unknown_delegation() -> Failure {
     unavailable("the module asks for keys in an unknown form: upgrade this frontend".to_owned())
 }
 

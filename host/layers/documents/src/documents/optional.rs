@@ -13,7 +13,8 @@ use tokio::time::Instant;
 use super::{DOCUMENT_BYTES_MAX, Documents, Location, limit};
 
 /// Maximum number of documents that one request reads, with the optional ones.
-pub(crate) const READS_MAX: usize = 10_240;
+#[doc(hidden)]
+pub const READS_MAX: usize = 10_240;
 /// Maximum time for one portion of the optional documents of a request.
 pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
 /// The prefix with which a module asks whether a document is missing.
@@ -28,11 +29,8 @@ impl Documents {
 
     /// Looks for the marked folder of a document that exists, unless it is known. A document from
     /// memory does not lead to its folder, as one from the store does.
-    pub(crate) async fn find_folder_of(
-        &self,
-        document: &str,
-        deadline: Instant,
-    ) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub async fn find_folder_of(&self, document: &str, deadline: Instant) -> Result<(), Failure> {
         self.inner.folders.of(&Location::parse(document)?, limit(deadline)).await.map(drop)
     }
 
@@ -62,7 +60,8 @@ impl Documents {
         }
         let get = || inner.store.get_small_in(&folder.location, &location, bytes_max);
         let found = folder.calls.make(deadline, get).await;
-        let found = found.inspect_err(|error| tracing::debug!(%location, "not read: {error}"));
+        let found =
+            found.inspect_err(|error| crate::logging::debug!(%location, "not read: {error}"));
         let content = found.ok().flatten().filter(|content| content.len() <= bytes_max)?;
         inner.counters.read.add(1);
         inner.counters.answered.add(1);

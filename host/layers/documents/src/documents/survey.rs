@@ -17,18 +17,24 @@ use super::folders::{failed, unclaimed};
 use super::{Documents, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
 /// The beginning of the location by which a module asks for a survey. The folder follows.
-pub(crate) const SURVEY: &str = "survey:";
+#[doc(hidden)]
+pub const SURVEY: &str = "survey:";
 /// Maximum time for the surveys of one round of a request.
-pub(crate) const SURVEY_TIME: Duration = Duration::from_secs(5);
+#[doc(hidden)]
+pub const SURVEY_TIME: Duration = Duration::from_secs(5);
 /// Maximum number of directories, or of their markers in a bucket, in an empty folder.
 const DIRECTORIES_MAX: usize = 1000;
 
 impl Documents {
     /// Returns true if a folder is in a claimed one, and a new listing shows no file in it.
-    pub(crate) async fn is_empty_folder(&self, folder: &str, deadline: Instant) -> bool {
+    #[doc(hidden)]
+    pub async fn is_empty_folder(&self, folder: &str, deadline: Instant) -> bool {
         self.survey(folder, deadline).await.unwrap_or_else(|failure| {
             let reason = failure.message;
-            tracing::warn!(folder, "a folder was not listed, so it counts as not empty: {reason}");
+            crate::logging::warn!(
+                folder,
+                "a folder was not listed, so it counts as not empty: {reason}"
+            );
             false
         })
     }

@@ -10,7 +10,8 @@ use super::{Documents, Location};
 
 /// A write in the background. Its documents are deleted again unless it is [kept](Self::keep), also
 /// if it is dropped. So their locations must never be written again.
-pub(crate) struct Tentative {
+#[doc(hidden)]
+pub struct Tentative {
     /// Locations and contents.
     pub documents: Vec<(String, Bytes)>,
     keep: oneshot::Sender<()>,
@@ -19,7 +20,8 @@ pub(crate) struct Tentative {
 
 impl Documents {
     /// Begins a [`write`](Self::write).
-    pub(crate) fn write_tentatively(
+    #[doc(hidden)]
+    pub fn write_tentatively(
         &self,
         documents: Vec<(String, Bytes)>,
         deadline: Instant,

@@ -19,7 +19,8 @@ const IN_USE: Duration = Duration::from_secs(15 * 60);
 impl Documents {
     /// Notes that a document was written, and that more will probably follow in its claimed folder.
     /// Does nothing on a disk, and if this frontend does not know the folder.
-    pub(crate) fn expect_writes(&self, document: &Location) {
+    #[doc(hidden)]
+    pub fn expect_writes(&self, document: &Location) {
         let folder = self.inner.folders.known(document);
         let Some(folder) = folder.filter(|_| document.scheme() != Scheme::File) else { return };
         if folder.in_use_until.lock().replace(Instant::now() + IN_USE).is_some() {

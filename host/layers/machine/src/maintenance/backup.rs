@@ -34,6 +34,8 @@ pub use transfer::{
     is_data_directory,
 };
 
-pub(crate) use layout::Chunk;
+#[doc(hidden)]
+pub use layout::Chunk;
 pub(in crate::maintenance) use read::walk;
-pub(crate) use read::{Layout, Part, walk_in};
+#[doc(hidden)]
+pub use read::{Layout, Part, walk_in};

@@ -206,7 +206,7 @@ impl Shadows {
         if folder.exists()
             && let Err(error) = std::fs::remove_dir_all(folder)
         {
-            tracing::warn!("cannot remove {}: {error}", folder.display());
+            crate::logging::warn!("cannot remove {}: {error}", folder.display());
         }
         let (folder, modules) = (folder.to_owned(), modules.to_owned());
         let parts = Parts { machine, log, snapshots, folder, modules };
@@ -250,7 +250,7 @@ impl Parts {
         std::fs::create_dir(&self.folder).map_err(failed)?;
         let done = run::run(self, options, bounds);
         if let Err(error) = std::fs::remove_dir_all(&self.folder) {
-            tracing::warn!("cannot remove {}: {error}", self.folder.display());
+            crate::logging::warn!("cannot remove {}: {error}", self.folder.display());
         }
         done
     }

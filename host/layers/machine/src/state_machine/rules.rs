@@ -119,7 +119,7 @@ impl Registry {
             let Some(Installed { manifest, .. }) = self.modules.get(digest) else { continue };
             let get = |key: &[u8]| view.get(key);
             if let Err(error) = loader.load(manifest, self.level, CompilePriority::Normal, get) {
-                tracing::warn!("cannot load {}: {error}", self.module_name(*digest));
+                crate::logging::warn!("cannot load {}: {error}", self.module_name(*digest));
             }
         }
     }

@@ -117,7 +117,8 @@ impl MachineView {
     }
 
     /// Returns the pause of deletion, and the last reset of the time.
-    pub(crate) fn timekeeping(&self) -> &Timekeeping {
+    #[doc(hidden)]
+    pub fn timekeeping(&self) -> &Timekeeping {
         &self.published.registry.timekeeping
     }
 
@@ -387,7 +388,8 @@ impl MachineView {
     }
 
     /// Returns the time of the recovery that began a generation, if this state has it. Blocks.
-    pub(crate) fn recovery_us(&self, generation: Generation) -> Option<u64> {
+    #[doc(hidden)]
+    pub fn recovery_us(&self, generation: Generation) -> Option<u64> {
         let all = self.recoveries().ok()?;
         all.into_iter().find(|one| one.generation == generation).map(|one| one.time_us)
     }

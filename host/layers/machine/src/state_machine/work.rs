@@ -12,8 +12,10 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-pub(crate) use self::trial::Tried;
-pub(crate) use self::users::{UserWork, excess};
+#[doc(hidden)]
+pub use self::trial::Tried;
+#[doc(hidden)]
+pub use self::users::{UserWork, excess};
 use super::Machine;
 use crate::types::Outcome;
 use crate::wasm::{Effects, Overlay};
@@ -95,7 +97,8 @@ impl Machine {
     }
 
     /// Returns the work that this process has done for the users of the default module.
-    pub(crate) fn user_work(&self) -> &UserWork {
+    #[doc(hidden)]
+    pub fn user_work(&self) -> &UserWork {
         &self.shared.modules.work.users
     }
 }

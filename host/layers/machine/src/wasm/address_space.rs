@@ -12,7 +12,8 @@ const OTHER_BYTES: u64 = 8 << 30;
 
 impl RuntimeOptions {
     /// Returns the address space in bytes that a program with such a runtime needs, in whole GiB.
-    pub(crate) fn address_space(self) -> u64 {
+    #[doc(hidden)]
+    pub fn address_space(self) -> u64 {
         let engines: BTreeSet<_> = Levels::KNOWN.each().map(Runtime::rules_since).collect();
         let reserved = engines.len() as u64 * engine::address_space(self.read_slots.max(1));
         (reserved + OTHER_BYTES).next_multiple_of(1 << 30)

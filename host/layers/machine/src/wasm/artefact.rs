@@ -66,7 +66,7 @@ pub(super) fn component(
         match read(&path).map_err(Into::into).and_then(|file| unpack(engine, &file)) {
             Ok(component) => return Ok(component),
             Err(error) if is_missing(&error) => {}
-            Err(error) => tracing::warn!(
+            Err(error) => crate::logging::warn!(
                 "cannot use the compiled file of module {}, compiling the module again: {error:#}",
                 digest.short()
             ),
@@ -78,14 +78,17 @@ pub(super) fn component(
     let written = write(&path, &compiled).and_then(|()| {
         let Some(functions) = functions else { return Ok(()) };
         let (new, all) = (functions.count_new(), functions.count());
-        tracing::info!("compiled {new} of the {all} functions of module {}", digest.short());
+        crate::logging::info!("compiled {new} of the {all} functions of module {}", digest.short());
         let path = path.with_extension(FUNCTIONS);
         write(&path, &functions.pack()).map(|()| compile_cache::share_compiled(&path))
     });
     match written {
         Ok(()) => compile_cache::share_compiled(&path),
         Err(error) => {
-            tracing::warn!("cannot keep compiled module {} in {path:?}: {error:#}", digest.short());
+            crate::logging::warn!(
+                "cannot keep compiled module {} in {path:?}: {error:#}",
+                digest.short()
+            );
         }
     }
     load(engine, &compiled).map_err(invalid)

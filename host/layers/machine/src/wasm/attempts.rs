@@ -36,7 +36,7 @@ impl Attempt {
             return Err(LoadError::EndsProcess { times, count: ended });
         }
         if let Err(error) = fs::write(&compiling, "") {
-            tracing::warn!("cannot write {compiling:?} while a module is compiled: {error}");
+            crate::logging::warn!("cannot write {compiling:?} while a module is compiled: {error}");
         }
         Ok(Self { compiling, ended })
     }
@@ -47,7 +47,7 @@ impl Drop for Attempt {
         for path in [&self.compiling, &self.ended] {
             match fs::remove_file(path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    tracing::warn!("cannot remove {path:?} after a compilation: {error}");
+                    crate::logging::warn!("cannot remove {path:?} after a compilation: {error}");
                 }
                 _ => {}
             }
@@ -65,7 +65,7 @@ pub(super) fn count_ended(directory: &Path) -> io::Result<()> {
             let times = times(&ended) + 1;
             fs::write(&ended, times.to_string())?;
             fs::remove_file(&compiling)?;
-            tracing::warn!(
+            crate::logging::warn!(
                 "the previous process of this frontend ended while it compiled a module. Such ends \
                  in a row: {times}; after {TIMES_MAX}, this frontend refuses the module. The count \
                  is in {ended:?}"

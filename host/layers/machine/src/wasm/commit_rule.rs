@@ -148,7 +148,7 @@ impl CommitRule {
         };
         let trap = error.downcast_ref::<Trap>().copied();
         match CallError::from(error) {
-            CallError::Rejected(_, why) => tracing::debug!("a rule was ended: {why}"),
+            CallError::Rejected(_, why) => crate::logging::debug!("a rule was ended: {why}"),
             CallError::Deadline => return Err(Fault("a deadline ended a rule".to_owned())),
             CallError::Fault(fault) => return Err(fault),
         }

@@ -1,6 +1,7 @@
 //! Runs modules whose types differ from `wit/`.
 
-pub(crate) mod df14fc4;
+#[doc(hidden)]
+pub mod df14fc4;
 
 use quorate_wire::{DecodeError, Description, RelationName};
 use wasmtime::AsContextMut;

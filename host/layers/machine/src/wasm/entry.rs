@@ -358,7 +358,7 @@ impl EntryRun {
                 let At { lsn, index, export, origin } = *at;
                 self.module.log_trap(origin, &format!("{export}: {why}"));
                 let module = &self.module.name;
-                tracing::warn!(
+                crate::logging::warn!(
                     %module, lsn, index, export, ?rejection, within = why.within(),
                     "a command was ended: {}", why.reason
                 );

@@ -305,7 +305,7 @@ fn line(mut cx: Cx<'_>, (level, text): (Level, WasmStr)) -> wasmtime::Result<()>
     macro_rules! log {
         ($level:ident, $text:expr) => {{
             let Call { module, context, .. } = cx.data();
-            tracing::$level!(target: "quorate::module", %module, lsn = context.lsn.0, "{}", $text)
+            crate::logging::$level!(target: "quorate::module", %module, lsn = context.lsn.0, "{}", $text)
         }};
     }
     asked(&cx, "line", |cx| {

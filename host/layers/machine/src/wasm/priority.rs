@@ -5,7 +5,7 @@
 pub fn lower_priority(niceness: i32) {
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::process::setpriority_process(None, niceness) {
-        tracing::debug!("cannot lower the priority of a thread: {error}");
+        crate::logging::debug!("cannot lower the priority of a thread: {error}");
     }
     #[cfg(not(target_os = "linux"))]
     let _ = niceness;

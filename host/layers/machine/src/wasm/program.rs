@@ -90,7 +90,8 @@ impl CallEnd {
 }
 
 /// Returns the processor time that this thread has used.
-pub(crate) fn thread_time() -> Duration {
+#[doc(hidden)]
+pub fn thread_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }
 

@@ -278,7 +278,7 @@ impl Module {
                 CallError::Rejected(_, why) => {
                     let (module, kind) = (&self.name, kind());
                     self.log_trap(origin, &format!("{kind}: {why}"));
-                    tracing::warn!(
+                    crate::logging::warn!(
                         %module, lsn, kind, within = why.within(),
                         "a read-only call was ended: {}", why.reason
                     );

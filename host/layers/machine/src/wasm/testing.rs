@@ -4,20 +4,20 @@
 pub(crate) mod rules;
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::ops::Bound;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate_wire::{
-    Codec, ColumnType, Description, Limits, Relation, RelationColumn, RelationName,
-};
+use quorate_wire::{ColumnType, Description, Limits, Relation, RelationColumn, RelationName};
+
+mod guest;
 
 use super::{EntryContext, Module, ReadCall, Runtime, RuntimeOptions};
 use crate::faults;
 use crate::types::{Caller, Cancel, Lsn, Pairs, Range, Scan, View, ViewError};
+pub(crate) use guest::guest_with;
 
 /// A view of a map that returns pages of at most `page_rows`.
 #[derive(Default)]
@@ -87,22 +87,6 @@ pub(super) fn description() -> Description {
 /// Returns the test module.
 pub(super) fn guest() -> Vec<u8> {
     guest_with(&description(), |text| text)
-}
-
-/// Returns the test module with another description and with its text changed by `change`.
-pub(crate) fn guest_with(
-    description: &Description,
-    change: impl FnOnce(String) -> String,
-) -> Vec<u8> {
-    let packed = description.pack();
-    let mut escaped = String::new();
-    for byte in &packed {
-        write!(escaped, "\\{byte:02x}").unwrap();
-    }
-    let text = include_str!("tests/guest.wat")
-        .replace("DESCRIPTION_BYTES", &packed.len().to_string())
-        .replace("\"DESCRIPTION\"", &format!("\"{escaped}\""));
-    wat::parse_str(change(text)).unwrap()
 }
 
 pub(super) fn runtime() -> Runtime {

@@ -1,5 +1,6 @@
 //! Errors for clients, with MySQL's codes, and the translation of SQLite's errors into them.
 
+pub(super) use crate::types::cancel::cancelled;
 use quorate_wire::{ErrorCode, Failure, RelationName, errors};
 
 use super::function::is_missing;
@@ -39,15 +40,6 @@ pub(super) fn argument_count(name: &str) -> Failure {
 
 pub(super) fn bad_argument(function: &str, why: &str) -> Failure {
     Failure::of(errors::INVALID_ARGUMENT, format!("Incorrect arguments to {function}: {why}"))
-}
-
-pub(super) fn cancelled() -> Failure {
-    Failure::of(errors::INTERRUPTED, "Query execution was interrupted")
-}
-
-pub(super) fn late() -> Failure {
-    let message = "Query execution was interrupted, query_timeout or max_execution_time exceeded";
-    Failure::of(errors::TIMEOUT, message)
 }
 
 pub(super) fn long_value(bytes_max: usize) -> Failure {

@@ -21,19 +21,6 @@ const RESERVE_BYTES: usize = 256 << 10;
 /// The maximum size of an allocation from the reserve, in bytes.
 const SMALL_BYTES: usize = 4 << 10;
 
-impl Cancel {
-    /// Fails if the query was cancelled or `deadline` has passed.
-    ///
-    /// # Errors
-    /// Returns 1317 if the query was cancelled, and 3024 if the deadline has passed.
-    pub fn check(&self, deadline: Instant) -> Result<(), Failure> {
-        if self.is_cancelled() {
-            return Err(failure::cancelled());
-        }
-        if Instant::now() >= deadline { Err(failure::late()) } else { Ok(()) }
-    }
-}
-
 /// The limits and the memory account of one query, shared by all its parts.
 #[derive(Debug)]
 pub(super) struct Guard {
@@ -49,7 +36,8 @@ pub(super) struct Guard {
 
 impl Limits {
     /// Creates the account for the memory of one statement.
-    pub(crate) fn account(&self) -> Arc<Memory> {
+    #[doc(hidden)]
+    pub fn account(&self) -> Arc<Memory> {
         let limit = "query_mem_limit; let it return less, or raise the limit";
         self.clients.part(limit, self.memory_bytes, BYTES_FREE)
     }

@@ -102,7 +102,8 @@ pub(super) fn bytes(from: ValueRef<'_>) -> usize {
 }
 
 /// Returns the approximate memory of a value.
-pub(crate) fn size(value: &Value) -> usize {
+#[doc(hidden)]
+pub fn size(value: &Value) -> usize {
     size_of::<Value>()
         + match value {
             Value::Text(v) => v.len(),

@@ -27,7 +27,8 @@ const OFFSETS: std::ops::RangeInclusive<i32> = -839..=840;
 
 /// A time zone.
 #[derive(Debug, Clone)]
-pub(crate) struct Zone {
+#[doc(hidden)]
+pub struct Zone {
     name: String,
     rules: TimeZone,
 }

@@ -23,7 +23,8 @@ const TOLERANCE_MIN: Duration = Duration::from_secs(1);
 type Source<T> = Box<dyn Fn() -> T + Send + Sync>;
 
 /// The wall clock of a frontend, checked against those of the others.
-pub(crate) struct AgreedClock {
+#[doc(hidden)]
+pub struct AgreedClock {
     machine: Source<u64>,
     tolerance: Source<Duration>,
     agreed: Mutex<Option<Reading>>,
@@ -45,7 +46,7 @@ impl Reading {
 
 /// The judgement of the voters' clocks, with a time in microseconds since 1970.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub enum Verdict {
     /// A majority agrees with this frontend.
     Own(u64),
     /// These voters are a majority, and agree on another time.

@@ -174,7 +174,7 @@ impl Fence {
         let reason = format!(
             "frontend {member} has lost log entries: it lacks {missing}, which it had acknowledged"
         );
-        tracing::error!("{reason}; drop it, and add it again with an empty data directory");
+        crate::logging::error!("{reason}; drop it, and add it again with an empty data directory");
         Err(Error::Unreachable(Unreachable::from_string(reason)))
     }
 }

@@ -113,12 +113,12 @@ impl Link {
                 Ok(Some(reply)) => reply,
                 Ok(None) => return None,
                 Err(status) => {
-                    tracing::debug!(%status, "the stream to the leader broke");
+                    crate::logging::debug!(%status, "the stream to the leader broke");
                     return None;
                 }
             };
             if self.outcomes.len() + reply.outcomes.len() > OUTCOMES_BYTES_MAX {
-                tracing::error!(
+                crate::logging::error!(
                     "the leader's reply has more than {OUTCOMES_BYTES_MAX} bytes; clients are told \
                      that the outcome is unknown"
                 );
@@ -141,7 +141,7 @@ impl Link {
             Fate::Answered => match Vec::<(Lsn, Outcome)>::unpack(&outcomes) {
                 Ok(outcomes) => batch.answer(&outcomes.into()),
                 Err(error) => {
-                    tracing::error!(
+                    crate::logging::error!(
                         %error,
                         "the leader's reply is malformed; clients are told that the outcome is \
                          unknown"

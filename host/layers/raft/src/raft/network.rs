@@ -199,7 +199,7 @@ pub(super) fn failed(status: &Status) -> Error {
 
 /// Reports an invalid reply as `Unreachable`, so that openraft pauses before the next call.
 fn unusable(error: WireError) -> Error {
-    tracing::warn!("ignored an invalid reply of another frontend: {error}");
+    crate::logging::warn!("ignored an invalid reply of another frontend: {error}");
     Error::Unreachable(Unreachable::from_string(error))
 }
 

@@ -325,7 +325,7 @@ impl Node {
             };
             let limit = HANDOVER_TIMEOUT + HANDOVER_ROUND_TRIPS * self.round_trip();
             if timeout(limit, handover).await.is_err() {
-                tracing::warn!(%successor, "no other voter took over leadership in time; stopping anyway");
+                crate::logging::warn!(%successor, "no other voter took over leadership in time; stopping anyway");
             }
         }
         self.halt().await;
@@ -336,13 +336,13 @@ impl Node {
         self.stop.cancel();
         self.tasks.wait().await;
         if let Err(error) = self.raft.shutdown().await {
-            tracing::warn!(%error, "the Raft node did not stop cleanly");
+            crate::logging::warn!(%error, "the Raft node did not stop cleanly");
         }
         // The apply loop owns the sender of `stall` and drops it when it ends.
         let mut stall = self.applying.stall.clone();
         let ended = async { while stall.changed().await.is_ok() {} };
         if timeout(STOP_TIMEOUT, ended).await.is_err() {
-            tracing::warn!("this frontend is still applying an entry; stopping anyway");
+            crate::logging::warn!("this frontend is still applying an entry; stopping anyway");
         }
     }
 }

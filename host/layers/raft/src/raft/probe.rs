@@ -49,7 +49,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) type ProbeService = ProbesServer<Probes>;
 
 /// Sends and answers probes, and keeps what they have shown.
-pub(crate) struct Probes {
+pub struct Probes {
     pub(super) own: NodeId,
     pub(super) raft: Raft,
     pub(super) route: Arc<RouteCheck>,

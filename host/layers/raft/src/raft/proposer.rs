@@ -50,7 +50,8 @@ const NO_SPACE_PATIENCE: Duration = Duration::from_secs(2);
 
 /// The effect of a module's command on a disk that is nearly full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Room {
+#[doc(hidden)]
+pub enum Room {
     Takes,
     /// The command takes state away, or the right to add state.
     Frees,
@@ -126,7 +127,8 @@ impl Proposer {
 
     /// Works as [`propose`](Self::propose). When `give_up` ends, it fails with
     /// [`NoLeader`](ProposeError::NoLeader), unless the command may have been sent.
-    pub(crate) async fn propose_any(
+    #[doc(hidden)]
+    pub async fn propose_any(
         &self,
         caller: &Caller,
         action: AnyAction,

@@ -196,8 +196,8 @@ impl Reads {
             };
             match asked {
                 Ok(Ok(position)) => return Some(position),
-                Ok(Err(status)) => tracing::debug!(%status, "no read position"),
-                Err(_elapsed) => tracing::debug!("no read position in time"),
+                Ok(Err(status)) => crate::logging::debug!(%status, "no read position"),
+                Err(_elapsed) => crate::logging::debug!("no read position in time"),
             }
             if self.leadership.borrow().stopped.is_some() {
                 return None;

@@ -57,7 +57,7 @@ impl RouteCheck {
     pub fn check(&self, metadata: &MetadataMap) -> Result<NodeId, Status> {
         self.sender(metadata).map_err(|reason| {
             self.note_refused();
-            tracing::warn!(
+            crate::logging::warn!(
                 %reason,
                 "refused a call from another frontend: it does not name this cluster, generation \
                  and frontend. Its sender may know an outdated address, or use a data directory \

@@ -99,7 +99,7 @@ impl LeaderContact {
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 fn unusable(error: WireError) -> Status {
-    tracing::warn!("refused a message of another frontend: {error}");
+    crate::logging::warn!("refused a message of another frontend: {error}");
     Status::invalid_argument(error.to_string())
 }
 
@@ -231,7 +231,7 @@ impl Peer for Service {
         let requests = tokio_stream::StreamExt::map_while(request.into_inner(), move |request| {
             request
                 .and_then(|request| append_in(&raft, sender, request))
-                .map_err(|status| tracing::debug!(%status, "an append stream ended"))
+                .map_err(|status| crate::logging::debug!(%status, "an append stream ended"))
                 .ok()
         });
         let replies = self.raft.stream_append(requests);

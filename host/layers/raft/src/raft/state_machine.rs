@@ -216,7 +216,7 @@ impl ApplyLoop {
     /// Runs until openraft drops the state machine or a permanent fault occurs.
     async fn run(mut self) {
         if let Err(error) = self.apply_all().await {
-            tracing::error!("{error}");
+            crate::logging::error!("{error}");
             self.stall.send_replace(Some(error.to_string()));
         }
     }
@@ -253,7 +253,9 @@ impl ApplyLoop {
                 Ok(Duration::ZERO)
             }
             Err(error) if error.retryable => {
-                tracing::error!("{error}; this frontend tries again, and does not lead meanwhile");
+                crate::logging::error!(
+                    "{error}; this frontend tries again, and does not lead meanwhile"
+                );
                 self.stall.send_replace(Some(error.message));
                 Ok((2 * pause).clamp(STALL_PAUSE.0, STALL_PAUSE.1))
             }

@@ -166,7 +166,10 @@ impl DataDirectory {
         let close_folders =
             |_| FOLDERS.iter().try_for_each(|name| close_to_others(&path.join(name)));
         if let Err(error) = close_to_others(path).or_else(close_folders) {
-            tracing::warn!("other users can read {}: run chmod 700 on it: {error}", path.display());
+            crate::logging::warn!(
+                "other users can read {}: run chmod 700 on it: {error}",
+                path.display()
+            );
         }
         if format.is_none() {
             write_lines(path, "format", &Lines::new([("format", FORMAT.to_string())]))?;

@@ -61,7 +61,7 @@ impl<T: Send + 'static> Drop for Folder<T> {
             drop(database);
             if let Err(error) = removal(&path) {
                 // The folder only takes up space until the next start removes it.
-                tracing::warn!("cannot remove {}: {error}", path.display());
+                crate::logging::warn!("cannot remove {}: {error}", path.display());
             }
         };
         match Handle::try_current() {
@@ -87,7 +87,8 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 
 /// Works as [`remove`], for a folder whose name promises a complete content. After a crash, the
 /// folder is either whole, or its remains have the prefix [`TEMPORARY`].
-pub(crate) fn discard(path: &Path) -> io::Result<()> {
+#[doc(hidden)]
+pub fn discard(path: &Path) -> io::Result<()> {
     let (parent, name) = path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
     let mut temporary = OsString::from(TEMPORARY);
     temporary.push(name);

@@ -116,7 +116,11 @@ impl Providers {
         let url = settings.get("token_server_url").unwrap_or(&integration.published.token_url);
         let (status, answer) = calls::post(settings, url, form, login).await.map_err(|error| {
             let reason = format!("{error:#}");
-            tracing::warn!(integration = name, ?reason, "cannot get a token from a provider");
+            crate::logging::warn!(
+                integration = name,
+                ?reason,
+                "cannot get a token from a provider"
+            );
             away(name)
         })?;
         let text = |member: &str| answer[member].as_str().map(str::to_owned);

@@ -52,7 +52,12 @@ impl Providers {
         };
         let logged = notices.get(&lack).map(|notice| notice.logged);
         let logged = logged.filter(|at| at.elapsed() < LOG_PAUSE).unwrap_or_else(|| {
-            tracing::warn!(integration = name, user = user.name, ?reason, "a login lacks groups");
+            crate::logging::warn!(
+                integration = name,
+                user = user.name,
+                ?reason,
+                "a login lacks groups"
+            );
             Instant::now()
         });
         let (user, time_us) = (user.name.clone(), self.source.now_us());
@@ -62,7 +67,8 @@ impl Providers {
 
     /// Returns the problems of an integration: older ones that take its tokens, and what tokens
     /// have lacked at this frontend since its properties last changed.
-    pub(crate) fn problems(&self, id: u64) -> Vec<String> {
+    #[doc(hidden)]
+    pub fn problems(&self, id: u64) -> Vec<String> {
         let accounts = self.source.accounts();
         let Some(own) = accounts.integrations().get(&id) else { return Vec::new() };
         let older = accounts.integrations().range(..id);
@@ -78,7 +84,8 @@ impl Providers {
     }
 
     /// Returns the warnings for the statement that has created or changed an integration.
-    pub(crate) fn warnings(&self, id: u64) -> Vec<String> {
+    #[doc(hidden)]
+    pub fn warnings(&self, id: u64) -> Vec<String> {
         let accounts = self.source.accounts();
         let all = accounts.integrations();
         let Some(own) = all.get(&id) else { return Vec::new() };

@@ -282,7 +282,9 @@ async fn installed(
     let login = require(services.sessions(), peer, login, needed, "InstallModule").await?;
     let component = receive(body, MODULE_BYTES_MAX).await?;
     let deadline = Instant::now() + UPLOAD_TIMEOUT;
-    let done = services.install_module(login.caller, component, upload.signature, deadline).await?;
+    let done = services
+        .install_module(login.caller.clone(), component, upload.signature, deadline)
+        .await?;
     let refused = done.acknowledgements.iter().filter(|one| !one.refusal.is_empty());
     let refusals: Vec<_> =
         refused.map(|one| format!("{}: {}", one.frontend, one.refusal)).collect();

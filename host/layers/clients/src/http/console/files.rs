@@ -48,7 +48,7 @@ mod source {
 
     use super::Cow;
 
-    const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console/web");
+    const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../console/web");
 
     pub fn names() -> impl Iterator<Item = String> {
         let entries = walkdir::WalkDir::new(FOLDER).sort_by_file_name().into_iter().flatten();

@@ -161,7 +161,10 @@ impl Connection {
         }
         let decrypted = logins.decrypt(data.to_vec(), scramble).await.map_err(End::Farewell)?;
         // Data that cannot be decrypted counts as a wrong password.
-        Ok(attempt.with_password(&decrypted.unwrap_or_else(|| data.to_vec())).await)
+        Ok(attempt
+            .with_password(&decrypted.unwrap_or_else(|| data.to_vec()))
+            .await
+            .map(Authenticated::plain))
     }
 
     /// Asks the client to answer a scramble with this method, and returns the answer.

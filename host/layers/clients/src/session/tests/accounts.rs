@@ -4,6 +4,7 @@ use std::io;
 
 use super::super::fake::login;
 use super::*;
+use crate::access::Login;
 use crate::state_machine::{Accounts, DB_ADMIN, USER_ADMIN};
 use crate::types::{AccountName, ExternalUser, Integration, Token, Verifier};
 

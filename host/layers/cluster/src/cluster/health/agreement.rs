@@ -103,7 +103,7 @@ impl Health {
             Verdict::Unknown => return Compared::Undecided,
             Verdict::Agreed { others } => {
                 for other in others {
-                    tracing::error!(
+                    crate::logging::error!(
                         "frontend {other} has another state at LSN {lsn} than a majority of the \
                          voters; SHOW FRONTENDS shows what to do"
                     );
@@ -183,11 +183,13 @@ impl Health {
              directory, and start it again. To find the LSN at which the state became wrong, run \
              `quorate verify --meta-dir DIR` before the rebuild"
         );
-        tracing::error!("this frontend stops applying entries and serving clients: {reason}");
+        crate::logging::error!(
+            "this frontend stops applying entries and serving clients: {reason}"
+        );
         let machine = self.cluster().machine().clone();
         let set = move || machine.set_quarantine(&reason, majority);
         if let Ok(Err(error)) = self.cluster().blocking(set).await {
-            tracing::error!(
+            crate::logging::error!(
                 "cannot store that the state is quarantined, so this frontend will use the wrong \
                  state after a restart: {error}"
             );

@@ -67,7 +67,7 @@ async fn report(health: &Health) -> HealthReport {
     let alive = || asked.iter().filter(|one| one.status.is_ok());
     join_all(alive().filter(|one| is_lone_observer(one)).map(|one| async {
         if let Err(reason) = tell_observer(cluster, one.node, &one.frontend).await {
-            tracing::debug!("observer {} has no upstream: {reason}", one.name());
+            crate::logging::debug!("observer {} has no upstream: {reason}", one.name());
         }
     }))
     .await;

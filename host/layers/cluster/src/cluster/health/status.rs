@@ -231,7 +231,8 @@ impl Health {
 
     /// Returns whether this frontend leads, although an administrator has moved it to an address at
     /// which it does not answer. Another name of the same machine does no harm.
-    pub(crate) async fn is_misplaced_leader(&self) -> bool {
+    #[doc(hidden)]
+    pub async fn is_misplaced_leader(&self) -> bool {
         // No successor can tell such a frontend of its election.
         let leads =
             self.cluster().node().watch().borrow().is_leader && self.cluster().hears_leader();

@@ -65,7 +65,7 @@ impl AddressRecord {
         let Some(home) = &known.home else { return };
         let moved_to = (!home.eq_ignore_ascii_case(address)).then(|| address.to_owned());
         if let Some(address) = moved_to.as_ref().filter(|_| moved_to != known.moved_to) {
-            tracing::warn!(
+            crate::logging::warn!(
                 "this frontend was moved to {address} but still runs at {}, where the others no \
                  longer call it: stop it and start it at the new address",
                 cluster.frontend().address()
@@ -121,11 +121,11 @@ impl Announcement {
                 Ok(false) => {}
                 Err(reason) if warned.elapsed() >= WARN_INTERVAL => {
                     warned = Instant::now();
-                    tracing::warn!(
+                    crate::logging::warn!(
                         "cannot register the address of this frontend yet, trying again: {reason}"
                     );
                 }
-                Err(reason) => tracing::debug!(
+                Err(reason) => crate::logging::debug!(
                     "cannot register the address of this frontend yet, trying again: {reason}"
                 ),
             }
@@ -168,7 +168,7 @@ impl Announcement {
                 && !cluster.hears_leader()
                 && let Err(reason) = self.tell_others(true).await
             {
-                tracing::debug!("the others do not know where this frontend runs: {reason}");
+                crate::logging::debug!("the others do not know where this frontend runs: {reason}");
             }
         }
     }
@@ -205,7 +205,7 @@ impl Announcement {
             return Ok(false);
         }
         if moved {
-            tracing::info!(
+            crate::logging::info!(
                 "this frontend is registered at {}, registering its new address {to}",
                 present.address()
             );
@@ -223,7 +223,7 @@ impl Announcement {
             }
         }
         if is_elsewhere && !moved {
-            tracing::warn!(
+            crate::logging::warn!(
                 "frontend_address is {}, which other frontends cannot reach; this frontend stays \
                  registered with {}",
                 mine.host,

@@ -391,7 +391,7 @@ pub async fn confirm(
                 return Err(JoinError::Dropped { helper: helper.clone(), reason });
             }
             Asked::Unregistered | Asked::Folders(_) | Asked::Foreign | Asked::Silent(_) => {
-                tracing::warn!("helper {helper} gave no usable answer, starting without it");
+                crate::logging::warn!("helper {helper} gave no usable answer, starting without it");
             }
         }
     }

@@ -43,7 +43,7 @@ impl Founding {
             known => known.map(drop),
         };
         if let Err(error) = initialized {
-            tracing::error!("cannot found the cluster: {error}");
+            crate::logging::error!("cannot found the cluster: {error}");
             return;
         }
         loop {
@@ -63,10 +63,10 @@ impl Founding {
             };
             match step {
                 Err(failure) if errors::UNUSABLE_MODULE.is(&failure) => {
-                    tracing::error!("the cluster cannot use its first module: {failure}");
+                    crate::logging::error!("the cluster cannot use its first module: {failure}");
                     return;
                 }
-                Err(failure) => tracing::debug!("founding failed, trying again: {failure}"),
+                Err(failure) => crate::logging::debug!("founding failed, trying again: {failure}"),
                 Ok(()) => {}
             }
             sleep(LOOK_INTERVAL).await;

@@ -46,7 +46,7 @@ pub async fn keep_membership(health: Health) {
         match next_step(cluster, &applied, &mut looks) {
             Next::Step(step) => {
                 if let Err(error) = take(cluster.node(), step).await {
-                    tracing::warn!("cannot change the membership, trying again: {error}");
+                    crate::logging::warn!("cannot change the membership, trying again: {error}");
                     sleep(LOOK_INTERVAL).await;
                 }
                 continue;
@@ -91,11 +91,11 @@ fn next_step(cluster: &Cluster, applied: &BTreeMap<NodeId, Lsn>, looks: &mut Rea
 async fn take(node: &Node, step: Step) -> Result<(), MemberError> {
     match step {
         Step::Finish => {
-            tracing::info!("finishing an interrupted change of the voters");
+            crate::logging::info!("finishing an interrupted change of the voters");
             node.finish_change().await
         }
         Step::HandOver(to) => {
-            tracing::info!(
+            crate::logging::info!(
                 "transferring leadership to frontend {to}, because this frontend was dropped or \
                  became an observer"
             );
@@ -103,27 +103,27 @@ async fn take(node: &Node, step: Step) -> Result<(), MemberError> {
         }
         Step::Demote(leaving) => {
             let names = leaving.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-            tracing::info!(
+            crate::logging::info!(
                 "removing the votes of frontends that were dropped or became observers: {names}"
             );
             node.demote(leaving).await
         }
         Step::Move(addresses) => {
             for (id, address) in &addresses {
-                tracing::info!("the address of frontend {id} is now {address}");
+                crate::logging::info!("the address of frontend {id} is now {address}");
             }
             node.set_addresses(addresses).await
         }
         Step::Learn(id, address) => {
-            tracing::info!("frontend {id} at {address} becomes a learner");
+            crate::logging::info!("frontend {id} at {address} becomes a learner");
             node.add_learner(id, &address).await
         }
         Step::Remove(id) => {
-            tracing::info!("removing frontend {id} from the membership");
+            crate::logging::info!("removing frontend {id} from the membership");
             node.remove(id).await
         }
         Step::Promote(id) => {
-            tracing::info!("frontend {id} has caught up and becomes a voter");
+            crate::logging::info!("frontend {id} has caught up and becomes a voter");
             node.promote(id).await
         }
     }

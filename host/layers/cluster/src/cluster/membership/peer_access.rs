@@ -115,10 +115,8 @@ impl PeerAccess {
     }
 
     /// Works as [`guard_consensus`](Self::guard_consensus), for any service of `peer.proto`.
-    pub(crate) fn guard<S>(
-        &self,
-        service: S,
-    ) -> InterceptedService<S, impl Interceptor + Clone + use<S>> {
+    #[doc(hidden)]
+    pub fn guard<S>(&self, service: S) -> InterceptedService<S, impl Interceptor + Clone + use<S>> {
         let access = self.clone();
         InterceptedService::new(service, move |request: Request<()>| {
             let caller = access.caller(&request)?;
@@ -229,10 +227,15 @@ impl PeerAccess {
         let refused = self.shared.known.lock().refused.take();
         match refused {
             Some((ip, Some(_))) => {
-                tracing::warn!("refused a call to edit_log_port from {ip}: {FOREIGN_CERTIFICATE}");
+                crate::logging::warn!(
+                    "refused a call to edit_log_port from {ip}: {FOREIGN_CERTIFICATE}"
+                );
             }
             Some((ip, None)) if !self.is_frontend(ip) => {
-                tracing::warn!("refused a call to edit_log_port: {}", advice(ip, self.port()));
+                crate::logging::warn!(
+                    "refused a call to edit_log_port: {}",
+                    advice(ip, self.port())
+                );
             }
             _ => {}
         }
@@ -399,7 +402,7 @@ impl KnownAddresses {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::config::settings;
+    use quorate_base::testing::settings;
 
     fn ip(text: &str) -> IpAddr {
         text.parse().unwrap()

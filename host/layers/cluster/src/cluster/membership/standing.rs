@@ -207,7 +207,7 @@ impl RemovalWatch {
                 }
                 let awaited = self.cluster.awaited_votes();
                 if let Some(advice) = awaited.as_ref().filter(|_| awaited != told) {
-                    tracing::warn!("no leader has a majority. {advice}");
+                    crate::logging::warn!("no leader has a majority. {advice}");
                 }
                 told = awaited;
                 ask_at = Instant::now() + backoff.advance();
@@ -236,7 +236,7 @@ impl RemovalWatch {
             Err(status) => status.as_ref().map_or(PeerAnswer::Nothing, stranger),
         });
         let said: Vec<_> = said.collect();
-        tracing::debug!(?said, "asked others whether this frontend belongs to the cluster");
+        crate::logging::debug!(?said, "asked others whether this frontend belongs to the cluster");
         // This frontend became an observer while it was down. No leader sends it the log, and its
         // own state lists it as a follower. So it must subscribe to the log of another frontend.
         if said.contains(&PeerAnswer::MembershipStatus(MembershipStatus::Observing)) {

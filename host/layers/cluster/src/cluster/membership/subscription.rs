@@ -64,11 +64,11 @@ impl Subscription {
                     };
                     match end {
                         FeedEnd::Stopped(_) => return,
-                        FeedEnd::Diverged { .. } => tracing::error!("{end}"),
-                        FeedEnd::Lost { .. } => tracing::debug!("{end}"),
+                        FeedEnd::Diverged { .. } => crate::logging::error!("{end}"),
+                        FeedEnd::Lost { .. } => crate::logging::debug!("{end}"),
                     }
                     if began.elapsed() >= LASTED {
-                        tracing::info!("looking for another upstream: {end}");
+                        crate::logging::info!("looking for another upstream: {end}");
                         backoff.reset();
                         break 'round false;
                     }

@@ -107,7 +107,7 @@ impl Operations {
         let mut leadership = self.cluster().node().watch();
         let taken = leadership.wait_for(|now| now.leader.as_ref().is_some_and(|at| at.id == to));
         if timeout_at(deadline.min(Instant::now() + CALL_TIMEOUT), taken).await.is_err() {
-            tracing::debug!("frontend {to} is not known to lead yet");
+            crate::logging::debug!("frontend {to} is not known to lead yet");
         }
     }
 

@@ -30,7 +30,8 @@ const ASK_INTERVAL: Duration = Duration::from_millis(100);
 const SILENCES_MAX: u32 = 3;
 
 /// A frontend that is to lose its vote.
-pub(crate) struct Leaver {
+#[doc(hidden)]
+pub struct Leaver {
     pub node: NodeId,
     pub address: Address,
 }
@@ -97,7 +98,8 @@ impl Cluster {
     ///
     /// # Errors
     /// If the deadline or [`CHANGE_TIMEOUT`] passes first.
-    pub(crate) async fn until_votes_taken(
+    #[doc(hidden)]
+    pub async fn until_votes_taken(
         &self,
         leavers: &[Leaver],
         changed: Lsn,
@@ -137,7 +139,8 @@ impl Cluster {
 
     /// Delays a stop while this frontend is about to lose its vote, because it may never return.
     /// Ends [`STOP_TIMEOUT`] after `began` at the latest.
-    pub(crate) async fn finish_leaving(&self, began: Instant) {
+    #[doc(hidden)]
+    pub async fn finish_leaving(&self, began: Instant) {
         let status = self.node().status();
         if status.applied_lsn < status.last_lsn && self.hears_leader() {
             // One of these entries may drop this frontend. Without an answer, its state decides.
@@ -148,15 +151,16 @@ impl Cluster {
             (Leaver::all(&view), view.lsn())
         };
         let Some(own) = leavers.into_iter().find(|one| one.node == status.id) else { return };
-        tracing::info!("waiting until the others no longer need the vote of this frontend");
+        crate::logging::info!("waiting until the others no longer need the vote of this frontend");
         if timeout_at(began + STOP_TIMEOUT, self.until_free(&own, lsn)).await.is_err() {
-            tracing::warn!("stopping, although {}", own.advice());
+            crate::logging::warn!("stopping, although {}", own.advice());
         }
     }
 
     /// Names the former followers whose votes may be missing, and says what to do. Returns `None`
     /// if there are none, or if this frontend has contact with a leader that has a majority.
-    pub(crate) fn awaited_votes(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn awaited_votes(&self) -> Option<String> {
         if self.node().contact().is_recent() {
             return None;
         }
@@ -178,11 +182,8 @@ impl Cluster {
 impl Health {
     /// Waits until the follower at an address votes. Returns a warning if it is down, or if the
     /// deadline or [`CHANGE_TIMEOUT`] passes first.
-    pub(crate) async fn until_voting(
-        &self,
-        address: &Address,
-        deadline: Instant,
-    ) -> Option<String> {
+    #[doc(hidden)]
+    pub async fn until_voting(&self, address: &Address, deadline: Instant) -> Option<String> {
         let (own, machine) = (self.cluster().identity().node, self.cluster().machine());
         let all = machine.view().frontends();
         let (node, frontend) = all.into_iter().find(|(_, frontend)| address.is_of(frontend))?;

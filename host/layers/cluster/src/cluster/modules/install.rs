@@ -97,8 +97,10 @@ impl Tried {
         }
         let name = format!("{}@{}", module.description.name, module.description.version);
         match refusal {
-            None => tracing::info!("this frontend can run module {name}"),
-            Some(reason) => tracing::warn!("this frontend cannot run module {name}: {reason}"),
+            None => crate::logging::info!("this frontend can run module {name}"),
+            Some(reason) => {
+                crate::logging::warn!("this frontend cannot run module {name}: {reason}")
+            }
         }
     }
 }
@@ -277,10 +279,10 @@ impl ModuleCheck {
                 (tried.wanted, tried.found) = (wanted, Some(since));
             }
             Ok(Err(error)) => {
-                tracing::warn!("cannot determine which modules to keep in memory: {error}")
+                crate::logging::warn!("cannot determine which modules to keep in memory: {error}")
             }
             Err(error) => {
-                tracing::warn!("cannot determine which modules to keep in memory: {error}")
+                crate::logging::warn!("cannot determine which modules to keep in memory: {error}")
             }
         }
     }
@@ -313,7 +315,7 @@ impl ModuleCheck {
         let command = HostCommand::AcknowledgeModule { node, digest, refusal };
         if let Err(failure) = self.cluster.propose(command).await {
             let digest = digest.short();
-            tracing::debug!("cannot acknowledge module {digest}, trying again: {failure}");
+            crate::logging::debug!("cannot acknowledge module {digest}, trying again: {failure}");
             return Err(LOOK_INTERVAL);
         }
         Ok(level)

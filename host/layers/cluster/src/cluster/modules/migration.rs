@@ -21,10 +21,10 @@ fn next_step(place: &Place) -> Option<(PlaceCommand, u64)> {
 fn log_end(place: &Place) {
     let Some(module) = place.active.as_ref().map(|active| active.name()) else { return };
     match &place.migration {
-        None => tracing::info!(module, "the migration of the module's rows is complete"),
+        None => crate::logging::info!(module, "the migration of the module's rows is complete"),
         Some(migration) => {
             if let Some(reason) = &migration.stopped {
-                tracing::error!(
+                crate::logging::error!(
                     module,
                     "the migration of the module's rows stopped after {} steps: {reason}",
                     migration.steps

@@ -20,7 +20,8 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use self::budget::Budget;
-pub(crate) use self::users::UserShare;
+#[doc(hidden)]
+pub use self::users::UserShare;
 use crate::cluster::Cluster;
 use crate::state_machine::{Active, BYTE_WORK, Spent, WorkKind};
 

@@ -3,7 +3,7 @@
 use super::server::Server;
 use super::*;
 use crate::documents::Stores;
-use crate::outside::tests::Service;
+use quorate_base::testing::service::Service;
 
 fn stores(endpoint: &str, further: &[(&str, &str)], file: Option<std::path::PathBuf>) -> Stores {
     let usual = [

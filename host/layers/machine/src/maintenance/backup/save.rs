@@ -97,11 +97,8 @@ impl Backups {
     }
 
     /// Returns the manifest of the same backup with the log up to a later, applied entry. Blocks.
-    pub(crate) fn extended(
-        &self,
-        manifest: ArchiveManifest,
-        lsn: Lsn,
-    ) -> Result<ArchiveManifest, String> {
+    #[doc(hidden)]
+    pub fn extended(&self, manifest: ArchiveManifest, lsn: Lsn) -> Result<ArchiveManifest, String> {
         let view = self.machine.view();
         if lsn.0 < manifest.last.index {
             return Err("the backup has later entries".to_owned());
@@ -161,14 +158,16 @@ impl Saving {
     }
 
     /// Replaces the manifest by an [extended](Backups::extended) one.
-    pub(crate) fn set_manifest(&mut self, manifest: ArchiveManifest) {
+    #[doc(hidden)]
+    pub fn set_manifest(&mut self, manifest: ArchiveManifest) {
         assert!(matches!(self.step, Step::Header), "no part was returned yet");
         assert_eq!(manifest.snapshot, self.manifest.snapshot);
         self.manifest = manifest;
     }
 
     /// Returns whether the last part was returned. Before, no complete file can exist.
-    pub(crate) fn is_complete(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_complete(&self) -> bool {
         matches!(self.step, Step::End)
     }
 

@@ -239,7 +239,7 @@ impl Transfers {
         });
         let finished = sent.and_then(|_| self.runtime.block_on(upload.finish()).map_err(failed));
         if let Err(error) = self.runtime.block_on(upload.abort()) {
-            tracing::warn!("cannot abort the upload of {location}: {error}");
+            crate::logging::warn!("cannot abort the upload of {location}: {error}");
         }
         finished?;
         let place = Place::Bucket(location.clone());
@@ -394,7 +394,7 @@ impl Transfers {
         }
         // Keys that cannot delete are a protection of backups, and work with `backup_keep = 0`.
         if let Err(error) = self.delete(&probe) {
-            tracing::warn!("{error}");
+            crate::logging::warn!("{error}");
         }
         Ok(())
     }

@@ -122,10 +122,3 @@ impl Host<'_> {
         self.registry.places().map(|(name, _)| name.map(str::to_owned)).collect()
     }
 }
-
-impl Timekeeping {
-    /// Returns the time of the state after a command for the clock at `lsn`.
-    pub(super) fn time_after(&self, lsn: Lsn, time_us: u64) -> u64 {
-        self.last_reset.filter(|reset| reset.lsn == lsn).map_or(time_us, |reset| reset.to_us)
-    }
-}

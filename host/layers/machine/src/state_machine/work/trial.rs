@@ -6,7 +6,8 @@ use crate::types::{Lsn, Outcome, Rejection};
 use crate::wasm::{EntryContext, EntryRun, Overlay, ReadCall};
 
 /// The result of a trial.
-pub(crate) struct Tried {
+#[doc(hidden)]
+pub struct Tried {
     /// The work that applying the command would take.
     pub work: u64,
     /// The rejection with its reason, if the command has exceeded a limit.

@@ -19,7 +19,8 @@ const USERS_MAX: usize = 4096;
 
 /// The work by the ids of users. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct UserWork(Arc<Mutex<Users>>);
+#[doc(hidden)]
+pub struct UserWork(Arc<Mutex<Users>>);
 
 #[derive(Default)]
 struct Users {
@@ -30,7 +31,8 @@ struct Users {
 }
 
 /// Returns the part of a command's work that is not ordinary.
-pub(crate) fn excess(work: u64) -> u64 {
+#[doc(hidden)]
+pub fn excess(work: u64) -> u64 {
     work.saturating_sub(ORDINARY_WORK)
 }
 

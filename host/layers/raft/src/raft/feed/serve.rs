@@ -104,7 +104,7 @@ impl Feeds {
                 credit: 0,
             };
             if let Err(status) = feed.run().await {
-                tracing::debug!(%subscriber, %status, "a feed ended");
+                crate::logging::debug!(%subscriber, %status, "a feed ended");
                 // A subscriber that is gone needs no reason.
                 let _ = parts.send(Err(status)).await;
             }
@@ -190,7 +190,7 @@ impl Feed<'_> {
             && self.feeds.transfer.faster_than(&self.feeds.log, self.position).is_some()
             && let Err(status) = self.snapshot().await
         {
-            tracing::info!(subscriber = %self.subscriber, %status, "sending the log after all");
+            crate::logging::info!(subscriber = %self.subscriber, %status, "sending the log after all");
         }
         let mut applied = self.feeds.applying.applied.clone();
         let mut log = self.feeds.raft.data_metrics();
@@ -250,7 +250,7 @@ impl Feed<'_> {
             return Ok(());
         }
         let subscriber = self.subscriber;
-        tracing::warn!(%subscriber, %vote, "stepping down: an observer has voted in a later term");
+        crate::logging::warn!(%subscriber, %vote, "stepping down: an observer has voted in a later term");
         // No entry here is as new as that term, so this log id passes the comparison of the logs.
         let last_log_id = Some(LogId { leader_id: vote.leader_id, index: 0 });
         let request = VoteRequest { vote, last_log_id, leadership_transfer: true };
@@ -371,7 +371,7 @@ impl Feed<'_> {
             Status::unavailable(format!("frontend {node} is not registered here, or not yet"))
         })?;
         let remote = self.feeds.peers.get(node, &address).map_err(Status::invalid_argument)?;
-        tracing::info!(subscriber = %node, lsn = last.index, "sending a snapshot");
+        crate::logging::info!(subscriber = %node, lsn = last.index, "sending a snapshot");
         let transfer = &self.feeds.transfer;
         let mut sending = pin!(snapshot::send(&remote, transfer, vote, newest, pending()));
         let voted = loop {

@@ -102,11 +102,11 @@ impl Shortcut {
         if matched < self.fence.acknowledged(member) || matched >= Some(last) {
             return None;
         }
-        tracing::info!(%member, lsn = last.index, "sending a snapshot instead of the log");
+        crate::logging::info!(%member, lsn = last.index, "sending a snapshot instead of the log");
         match snapshot::send(&self.remote, &self.transfer, vote, snapshot, pending()).await {
             Ok(response) => (response.vote == vote).then_some(last),
             Err(error) => {
-                tracing::info!(%member, %error, "sending the log after all");
+                crate::logging::info!(%member, %error, "sending the log after all");
                 None
             }
         }

@@ -35,14 +35,16 @@ impl Node {
     }
 
     /// Returns the reason why a request that needs the leader would fail here, if there is one.
-    pub(crate) fn leader_problem(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn leader_problem(&self) -> Option<String> {
         let contact = self.contact();
         let of_calls = || self.probes.problem(contact.limit);
         contact.problem().or_else(|| of_calls().filter(|_| !lacks(Repair::ReadyNeedsCalls)))
     }
 
     /// Returns the reason why this frontend learns of no more entries, once that is certain.
-    pub(crate) fn log_problem(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn log_problem(&self) -> Option<String> {
         let contact = self.contact();
         let is_lost = contact.silence >= contact.limit;
         contact.problem().filter(|_| is_lost).or_else(|| self.probes.log_problem(contact.limit))
@@ -61,17 +63,20 @@ impl Node {
     }
 
     /// Returns the usual round trip to the leader or, on the leader, to the farthest voter.
-    pub(crate) fn round_trip(&self) -> Duration {
+    #[doc(hidden)]
+    pub fn round_trip(&self) -> Duration {
         self.service.lease.round_trips.longest()
     }
 
     /// Returns the clock that this frontend compares with those of the others.
-    pub(crate) fn clock(&self) -> &AgreedClock {
+    #[doc(hidden)]
+    pub fn clock(&self) -> &AgreedClock {
         &self.probes.clock
     }
 
     /// Returns the service that belongs beside [`service`](Self::service).
-    pub(crate) fn probe_service(&self) -> ProbeService {
+    #[doc(hidden)]
+    pub fn probe_service(&self) -> ProbeService {
         ProbeService::from_arc(Arc::clone(&self.probes))
     }
 }

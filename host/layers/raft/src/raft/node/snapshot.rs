@@ -60,7 +60,7 @@ impl Node {
             Ok(Ok(())) => {}
             Ok(Err(error)) => return Err(error),
             // openraft registers this snapshot or a newer one later, and can then purge the log.
-            Err(_elapsed) => tracing::warn!(
+            Err(_elapsed) => crate::logging::warn!(
                 lsn = last.index,
                 "the Raft node has not registered a new snapshot in time, so the log is purged \
                  later"

@@ -57,7 +57,8 @@ impl Node {
 
     /// Works as [`start`](Self::start). As the leader, this frontend logs no commands until `clock`
     /// is set.
-    pub(crate) async fn start_with(
+    #[doc(hidden)]
+    pub async fn start_with(
         options: NodeOptions,
         log: Log,
         (apply, snapshots): (Box<dyn Apply>, Arc<dyn Snapshots>),

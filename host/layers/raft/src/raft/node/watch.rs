@@ -110,7 +110,7 @@ impl Watch {
             }
         };
         let who = if now.is_leader { "this frontend" } else { &leader.address };
-        tracing::info!(term = now.term, leader = %leader.id, "{who} is the new leader: {reason}");
+        crate::logging::info!(term = now.term, leader = %leader.id, "{who} is the new leader: {reason}");
     }
 
     /// Stops openraft, if it has not stopped yet, and returns the reason of the end.
@@ -119,7 +119,7 @@ impl Watch {
         // If openraft still runs, the apply loop has ended. After a fault, `stall` has the reason.
         let fault = self.stall.borrow().clone();
         if let Err(error) = self.raft.shutdown().await {
-            tracing::warn!(%error, "the Raft node did not stop cleanly");
+            crate::logging::warn!(%error, "the Raft node did not stop cleanly");
         }
         let ended = state.err().map(|end| end.to_string());
         ended.or(fault).unwrap_or_else(|| "the thread that applies the log panicked".to_owned())
@@ -131,7 +131,7 @@ impl Watch {
             && now.is_leader
             && let Some(to) = successor(&self.raft)
         {
-            tracing::warn!(%to, "transferring leadership: this frontend cannot apply entries");
+            crate::logging::warn!(%to, "transferring leadership: this frontend cannot apply entries");
             self.raft.trigger().transfer_leader(to).await.ok();
         }
     }

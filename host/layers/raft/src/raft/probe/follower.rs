@@ -77,11 +77,14 @@ impl Probes {
         let unserved = findings.served.max(findings.following).elapsed();
         if unserved < WARN_AFTER || findings.cause.is_none() {
             if warned.take().is_some() {
-                tracing::info!(leader = leader.address, "the leader serves this frontend again");
+                crate::logging::info!(
+                    leader = leader.address,
+                    "the leader serves this frontend again"
+                );
             }
         } else if warned.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
             let problem = describe(findings.cause.as_ref(), unserved);
-            tracing::warn!(leader = leader.address, "{problem}");
+            crate::logging::warn!(leader = leader.address, "{problem}");
             *warned = Some(Instant::now());
         }
     }

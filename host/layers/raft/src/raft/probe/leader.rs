@@ -141,7 +141,7 @@ impl Probes {
             true => "the entries of this frontend do not commit. Check its network and the MTU",
             false => "a majority cannot call this frontend. Check that its edit_log_port is open",
         };
-        tracing::warn!(%to, "transferring leadership: {why}");
+        crate::logging::warn!(%to, "transferring leadership: {why}");
         self.lease.note_handover(&metrics.vote);
         self.raft.trigger().transfer_leader(*to).await.ok();
     }

@@ -130,7 +130,7 @@ impl Batcher {
         let remote = match self.peers.get(leader.id, &leader.address) {
             Ok(remote) => remote,
             Err(reason) => {
-                tracing::warn!(%reason, "cannot send commands to the leader, trying again");
+                crate::logging::warn!(%reason, "cannot send commands to the leader, trying again");
                 return None;
             }
         };
@@ -142,7 +142,7 @@ impl Batcher {
                     Some(ProposalTarget::Leader { link, wait })
                 }
                 Err(status) => {
-                    tracing::debug!(leader = %leader.id, %status, "cannot forward to the leader");
+                    crate::logging::debug!(leader = %leader.id, %status, "cannot forward to the leader");
                     None
                 }
             },

@@ -200,7 +200,7 @@ impl ProposalBatch {
     pub fn answer(self, all: &Arc<[(Lsn, Outcome)]>) {
         let count: usize = self.replies.iter().map(|(count, _)| count).sum();
         if count != all.len() {
-            tracing::error!(
+            crate::logging::error!(
                 count,
                 outcomes = all.len(),
                 "the number of outcomes differs from that of the commands; clients are told that \

@@ -84,7 +84,7 @@ impl Receiver {
             let reply = received
                 .map(|vote| SnapshotReply { reply: Some(Reply::Vote(wire::vote_out(&vote))) });
             if let Err(status) = &reply {
-                tracing::warn!(%status, "cannot receive a snapshot");
+                crate::logging::warn!(%status, "cannot receive a snapshot");
             }
             // If the stream is closed, the sender learns the vote from a later message.
             let _ = replies.send(reply).await;
@@ -124,7 +124,11 @@ impl Receiver {
         vote: Vote,
         manifest: Manifest,
     ) -> Result<Vote, Status> {
-        tracing::info!(snapshot = manifest.name(), bytes = manifest.size(), "receiving a snapshot");
+        crate::logging::info!(
+            snapshot = manifest.name(),
+            bytes = manifest.size(),
+            "receiving a snapshot"
+        );
         let mut incoming = self.begin(manifest.clone()).await?;
         let held = incoming.held().iter().sum();
         *self.progress.lock() = Some((held, manifest.size()));
@@ -164,7 +168,7 @@ impl Receiver {
         if !matches!(timeout(IDLE_TIMEOUT, is_installed).await, Ok(Ok(_))) {
             return Err(Status::unavailable("the snapshot was not installed in time"));
         }
-        tracing::info!(snapshot = manifest.name(), "installed a snapshot");
+        crate::logging::info!(snapshot = manifest.name(), "installed a snapshot");
         Ok(installed.vote)
     }
 

@@ -137,7 +137,7 @@ async fn run(
             let chunk = blocking(&transfer.snapshots, move |_| source.read(number, from)).await;
             // A damaged snapshot does not affect the state, and another snapshot can be taken.
             let chunk = chunk.map_err(|error| {
-                tracing::error!("cannot send a snapshot: {error}");
+                crate::logging::error!("cannot send a snapshot: {error}");
                 Error::Unreachable(Unreachable::new(&error))
             })?;
             let length = chunk.len() as u64;
@@ -207,7 +207,7 @@ async fn within<T>(
     match timeout(limit, call).await {
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(status)) => {
-            tracing::warn!(%status, "sending a snapshot was interrupted");
+            crate::logging::warn!(%status, "sending a snapshot was interrupted");
             Err(network::failed(&status).into())
         }
         Err(_elapsed) => Err(stuck()),

@@ -56,7 +56,8 @@ impl HeldDirectory {
     }
 
     /// Locks a directory that `quorate convert` reads. Returns `None` if it has the present format.
-    pub(crate) fn hold_earlier(path: &Path) -> Result<Option<Self>, DirectoryError> {
+    #[doc(hidden)]
+    pub fn hold_earlier(path: &Path) -> Result<Option<Self>, DirectoryError> {
         match Self::hold(path) {
             Err(DirectoryError::Earlier(_)) => Self::lock(path).map(Some),
             other => other.map(|_| None),
@@ -69,7 +70,8 @@ impl HeldDirectory {
     }
 
     /// Reads the identity. Returns `None` if the frontend never had a cluster.
-    pub(crate) fn identity(&self) -> Result<Option<Identity>, DirectoryError> {
+    #[doc(hidden)]
+    pub fn identity(&self) -> Result<Option<Identity>, DirectoryError> {
         let Some(lines) = read_lines(&self.path, "identity")? else { return Ok(None) };
         let identity = Identity::from_lines(&lines).map(Some);
         identity.ok_or_else(|| damaged(&self.path, "identity", "a value is missing or invalid"))

@@ -66,7 +66,9 @@ impl Handover {
         let Some((path, folder, (user, group))) = &self.0 else { return };
         if let Err(error) = give_tree(folder, (*user, *group)) {
             let path = path.display();
-            tracing::warn!("files of root remain: run chown -hR {user}:{group} {path}: {error}");
+            crate::logging::warn!(
+                "files of root remain: run chown -hR {user}:{group} {path}: {error}"
+            );
         }
     }
 }

@@ -165,7 +165,7 @@ impl LogWriter {
             state.writing_since = None;
             state.stopped.get_or_insert(error).clone()
         };
-        tracing::error!(%error, "cannot write the log");
+        crate::logging::error!(%error, "cannot write the log");
         self.shared.room.close();
         self.shared.announce();
         complete(completions, &Err(error));

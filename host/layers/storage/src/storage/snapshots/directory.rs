@@ -99,7 +99,7 @@ impl DirectorySnapshots {
                         true
                     }
                     Err(error) => {
-                        tracing::error!("removing an unusable snapshot: {error}");
+                        crate::logging::error!("removing an unusable snapshot: {error}");
                         false
                     }
                 }
@@ -287,10 +287,10 @@ fn rebuild_empty_state(
     let mut bases: Vec<_> = readable.filter(|(base, _)| Some(base.last) >= purged).collect();
     bases.sort_by_key(|(manifest, _)| std::cmp::Reverse(manifest.last));
     for (manifest, folder) in bases {
-        tracing::warn!("the state is empty: rebuilding it from {}", folder.display());
+        crate::logging::warn!("the state is empty: rebuilding it from {}", folder.display());
         match Files::new(folder.clone(), manifest.clone(), None).verify() {
             Ok(()) => return replace_state(state, mark, &manifest, &folder),
-            Err(error) => tracing::error!("cannot rebuild the state from it: {error}"),
+            Err(error) => crate::logging::error!("cannot rebuild the state from it: {error}"),
         }
     }
     match purged {

@@ -105,7 +105,8 @@ impl StateDirectories {
     }
 
     /// Opens the state in force for reading, if that is possible. Changes no file.
-    pub(crate) fn peek(path: &Path) -> Option<RocksState> {
+    #[doc(hidden)]
+    pub fn peek(path: &Path) -> Option<RocksState> {
         let number = read_lines(path, CURRENT).ok()??.number(NUMBER)?;
         RocksState::open_read_only(&path.join(name(number)), PEEK).ok()
     }

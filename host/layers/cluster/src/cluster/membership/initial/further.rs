@@ -84,7 +84,7 @@ pub async fn give_back_vote(health: &Health) {
         }
     };
     if timeout(GIVE_BACK_TIMEOUT, giving).await.is_err() {
-        tracing::warn!(
+        crate::logging::warn!(
             "this frontend could not give back its vote: {reason}. If it stays away, run ALTER \
              SYSTEM DROP FOLLOWER \"{}\"",
             cluster.frontend().address()
@@ -206,8 +206,10 @@ async fn drop_absent(health: &Health, limit: Duration) {
                 let (kind, addresses) = (frontend.kind, vec![Address::of(&frontend)]);
                 let change = MembershipChange::Drop { kind, addresses, seen: Lsn(0), force: false };
                 match alter(health, change).await {
-                    Ok(()) => tracing::info!("dropped frontend {node}, which was absent"),
-                    Err(failure) => tracing::debug!("cannot drop frontend {node}: {failure}"),
+                    Ok(()) => crate::logging::info!("dropped frontend {node}, which was absent"),
+                    Err(failure) => {
+                        crate::logging::debug!("cannot drop frontend {node}: {failure}")
+                    }
                 }
             }
         }

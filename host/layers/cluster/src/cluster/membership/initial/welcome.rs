@@ -77,7 +77,7 @@ impl Operations {
         self.check_reached(address, request.join_nonce).await?;
         if let Some((node, old)) = old {
             self.check_gone(node, &old).await?;
-            tracing::warn!("dropping frontend {node}, because {address} has no data");
+            crate::logging::warn!("dropping frontend {node}, because {address} has no data");
             // The old one keeps its vote until the others have a live majority without it.
             let (kind, addresses) = (old.kind, vec![address.clone()]);
             let change = MembershipChange::Drop { kind, addresses, seen: Lsn(0), force: true };
@@ -86,7 +86,9 @@ impl Operations {
         if is_kept || (request.as_observer && !members.lists(&new)) {
             new.kind = FrontendKind::Observer;
         } else if !has_room(&cluster.machine().view(), &members, &new) {
-            tracing::warn!("{address} joins as an observer: {FOLLOWERS_MAX} followers are enough");
+            crate::logging::warn!(
+                "{address} joins as an observer: {FOLLOWERS_MAX} followers are enough"
+            );
             new.kind = FrontendKind::Observer;
         }
         let (frontends, sha256) = (vec![new], Sha256::digest(token(request.join_nonce)).into());

@@ -36,7 +36,7 @@ const EVALUATION_RATE: u64 = 100_000;
 const USERS_MAX: usize = 4096;
 
 /// The share of one user on one frontend.
-pub(crate) struct UserShare {
+pub struct UserShare {
     user: u64,
     work: UserWork,
     share: Arc<Share>,
@@ -46,7 +46,8 @@ pub(crate) struct UserShare {
 
 impl Cluster {
     /// Returns the share of a caller. The host and the role `root` need none.
-    pub(crate) fn user_share(&self, caller: &Caller) -> Option<Arc<UserShare>> {
+    #[doc(hidden)]
+    pub fn user_share(&self, caller: &Caller) -> Option<Arc<UserShare>> {
         if caller.id == Caller::HOST.id || caller.roles.contains(&ROOT_ROLE) {
             return None;
         }

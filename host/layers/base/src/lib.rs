@@ -1,0 +1,21 @@
+//! The lowest layers of the host: its types and their bytes, the configuration, TLS, the messages
+//! of gRPC, and connections to and from outside.
+//!
+//! This crate is internal: programs reach its items only through the library `quorate`, and any
+//! release may change the others. It may use no other layer.
+
+#![warn(missing_docs)]
+
+pub mod compile_cache;
+pub mod config;
+pub mod faults;
+pub mod incoming;
+#[doc(hidden)]
+pub mod logging;
+pub mod outside;
+pub mod proto;
+pub mod security;
+#[cfg(any(test, feature = "fault-injection"))]
+#[doc(hidden)]
+pub mod testing;
+pub mod types;

@@ -1,0 +1,86 @@
+//! The macros with which the layers write to the program's log.
+//!
+//! They are those of `tracing`, but the target of a line is the released path of its module, such as
+//! `quorate::raft::proposer`. So filters like `quorate::raft=debug` do not depend on the crates.
+
+pub use tracing;
+
+/// Returns the length of the target of a module.
+pub const fn target_length(module: &str) -> usize {
+    ROOT.len() + module.len() - crate_length(module)
+}
+
+/// Returns the path of a module with `quorate` in the place of its crate.
+pub const fn target<const LENGTH: usize>(module: &str) -> [u8; LENGTH] {
+    let mut target = [0; LENGTH];
+    let (root, rest) = target.split_at_mut(ROOT.len());
+    root.copy_from_slice(ROOT.as_bytes());
+    rest.copy_from_slice(module.as_bytes().split_at(crate_length(module)).1);
+    target
+}
+
+const ROOT: &str = "quorate";
+
+const fn crate_length(module: &str) -> usize {
+    let mut length = 0;
+    while length < module.len() && module.as_bytes()[length] != b':' {
+        length += 1;
+    }
+    length
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! log_target {
+    () => {{
+        const LENGTH: usize = $crate::logging::target_length(module_path!());
+        const BYTES: [u8; LENGTH] = $crate::logging::target(module_path!());
+        const TARGET: &str = match ::std::str::from_utf8(&BYTES) {
+            Ok(target) => target,
+            Err(_) => unreachable!(),
+        };
+        TARGET
+    }};
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! log_line {
+    ($level:ident, target: $target:expr, $($rest:tt)+) => {
+        $crate::logging::tracing::event!(target: $target, $crate::logging::tracing::Level::$level, $($rest)+)
+    };
+    ($level:ident, $($rest:tt)+) => {
+        $crate::log_line!($level, target: $crate::log_target!(), $($rest)+)
+    };
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! log_debug {
+    ($($all:tt)+) => { $crate::log_line!(DEBUG, $($all)+) };
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! log_info {
+    ($($all:tt)+) => { $crate::log_line!(INFO, $($all)+) };
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! log_warn {
+    ($($all:tt)+) => { $crate::log_line!(WARN, $($all)+) };
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! log_error {
+    ($($all:tt)+) => { $crate::log_line!(ERROR, $($all)+) };
+}
+
+pub use {log_debug as debug, log_error as error, log_info as info, log_warn as warn};
+
+#[test]
+fn the_target_of_a_line_is_the_released_path_of_its_module() {
+    assert_eq!(log_target!(), "quorate::logging");
+}

@@ -1,0 +1,41 @@
+//! Generates the list of the console's files.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use anyhow::Result;
+
+/// The folder of the files that browsers get.
+const CONSOLE_FOLDER: &str = "../../console/web";
+
+fn main() -> Result<()> {
+    let out = PathBuf::from(env::var("OUT_DIR")?);
+    println!("cargo:rerun-if-changed=build.rs");
+    // A build for tests reads the folder while it runs.
+    if cfg!(not(feature = "fault-injection")) {
+        println!("cargo:rerun-if-changed={CONSOLE_FOLDER}");
+    }
+    fs::write(out.join("console.rs"), format!("&[\n{}]", console_files("")?))?;
+    Ok(())
+}
+
+/// Returns the items of `FILES` in `src/http/console/files.rs`, for the files whose names begin
+/// with `folder`.
+fn console_files(folder: &str) -> Result<String> {
+    let entries = fs::read_dir(Path::new(CONSOLE_FOLDER).join(folder))?;
+    let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    paths.sort();
+    let mut items = String::new();
+    for path in paths {
+        let name = format!("{folder}{}", path.file_name().unwrap_or_default().to_string_lossy());
+        if path.is_dir() {
+            items += &console_files(&format!("{name}/"))?;
+        } else if !name.ends_with(".d.ts") {
+            let path =
+                format!("concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/{CONSOLE_FOLDER}/{name}\")");
+            writeln!(items, "({name:?}, include_bytes!({path})),")?;
+        }
+    }
+    Ok(items)
+}

@@ -1,0 +1,15 @@
+//! The tasks that act for the whole cluster: its members, its modules and its health.
+//!
+//! This crate is internal: programs reach its items only through the library `quorate`, and any
+//! release may change the others. It may use `quorate-base`, `quorate-documents`,
+//! `quorate-machine`, `quorate-raft` and `quorate-storage`.
+
+#![warn(missing_docs)]
+
+use quorate_base::{config, faults, incoming, logging, proto, security, types};
+use quorate_documents::documents;
+use quorate_machine::{state_machine, wasm};
+use quorate_raft::raft;
+use quorate_storage::storage;
+
+pub mod cluster;

@@ -1,0 +1,11 @@
+//! Consensus: openraft with its network, the proposer, reads, and the committed log feed.
+//!
+//! This crate is internal: programs reach its items only through the library `quorate`, and any
+//! release may change the others. It may use `quorate-base` and `quorate-storage`.
+
+#![warn(missing_docs)]
+
+use quorate_base::{faults, logging, proto, security, types};
+use quorate_storage::storage;
+
+pub mod raft;
