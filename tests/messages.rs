@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 const OWN: [&str; 3] = [
     "host/console/web/core/wording.js",
     "host/lake/src/statements/wording.rs",
-    "host/src/types/wording.rs",
+    "host/layers/base/src/types/wording.rs",
 ];
 /// Other files that may search in a text, with the number of searches and the reason.
 const EXCEPTIONS: &[(&str, usize, &str)] = &[
     ("config/file.rs", 1, "turns a warning into the text of an error"),
     ("documents/failure.rs", 3, "object_store passes on the answers of stores as text"),
-    ("host/src/http.rs", 1, "cuts off the details for strangers"),
+    ("clients/src/http.rs", 1, "cuts off the details for strangers"),
     ("metadata/json.rs", 1, "cuts off the position in an error of serde_json"),
     ("query/definitions.rs", 1, "SQLite names an unknown column only in its message"),
     ("query/failure.rs", 1, "SQLite has one code for most errors"),
@@ -86,7 +86,11 @@ fn product(path: &Path) -> Vec<PathBuf> {
 fn the_product_asks_an_error_and_not_its_text() {
     let (root, mut findings) = (xtask::workspace(), Vec::new());
     let folders = ["guest-sdk", "host", "modules", "sql"];
-    for path in folders.iter().flat_map(|folder| product(&root.join(folder))) {
+    let all: Vec<_> = folders.iter().flat_map(|folder| product(&root.join(folder))).collect();
+    for name in EXCEPTIONS.iter().map(|(name, ..)| name).chain(&OWN) {
+        assert!(all.iter().any(|path| path.ends_with(name)), "{name} matches no file");
+    }
+    for path in all {
         let text = fs::read_to_string(&path).expect("sources can be read");
         let lines = searches(text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default());
         let exception = EXCEPTIONS.iter().find(|(name, ..)| path.ends_with(name));

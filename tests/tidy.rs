@@ -14,51 +14,6 @@ mod layers;
 #[path = "tidy/paths.rs"]
 mod paths;
 
-/// Layers of the host, lowest first. A file may import from its own module and from lower layers,
-/// but not from another module of the same layer.
-const LAYERS: [&[&str]; 19] = [
-    &["compile_cache"],
-    &["faults"],
-    &["types"],
-    &["config"],
-    &["security", "outside"],
-    &["proto"],
-    &["incoming"],
-    &["storage", "documents"],
-    &["wasm"],
-    &["state_machine"],
-    &["access"],
-    &["maintenance"],
-    &["raft"],
-    &["cluster"],
-    &["query"],
-    &["session"],
-    &["mysql", "grpc", "http", "rest", "backend"],
-    &["server"],
-    &["format2"],
-];
-
-/// Imports that the order of layers allows, but the design forbids.
-const BANS: [(&str, &[&str]); 5] = [
-    ("wasm", &["storage"]),
-    ("mysql", BELOW_SERVICES),
-    ("grpc", BELOW_SERVICES),
-    ("http", BELOW_SERVICES),
-    ("rest", BELOW_SERVICES),
-];
-/// Layers that the servers for client protocols reach only through `session::FrontendServices`.
-const BELOW_SERVICES: &[&str] =
-    &["storage", "documents", "wasm", "state_machine", "maintenance", "raft", "cluster"];
-
-/// Layers of the catalog, lowest first.
-const CATALOG_LAYERS: [&[&str]; 5] =
-    [&["shared"], &["starrocks", "iceberg"], &["route"], WHOLE_MODULE, &["earlier"]];
-/// Layers of the Iceberg catalog, lowest first.
-const ICEBERG_LAYERS: [&[&str]; 6] =
-    [&["format"], &["state"], &["apply"], &["prepare"], &["front"], &["released", "tests"]];
-/// The items at the root of the catalog with which tests run the whole module.
-const WHOLE_MODULE: &[&str] = &["Catalog", "Command", "WholeCatalog", "AnyCommand"];
-
 /// Maximum length of a source file, in lines.
 const FILE_LINES_MAX: usize = 500;
 /// Maximum length of a line, in characters.
@@ -77,9 +32,15 @@ const BANNED_OPENINGS: [&str; 8] = [
     "//! What ",
 ];
 /// Folders whose code also runs on simulated time, so that it must not read the system's clock.
-const SIMULATED: [&str; 3] = ["host/src/state_machine", "host/src/raft", "host/src/cluster"];
+const SIMULATED: [&str; 3] =
+    ["host/layers/machine/src/state_machine", "host/layers/raft/", "host/layers/cluster/"];
 /// Folders whose results must not depend on the order of hash maps.
-const ORDERED: [&str; 4] = ["host/src/state_machine", "host/src/wasm", "modules/", "guest-sdk/"];
+const ORDERED: [&str; 4] = [
+    "host/layers/machine/src/state_machine",
+    "host/layers/machine/src/wasm",
+    "modules/",
+    "guest-sdk/",
+];
 
 /// The heading in `docs/reference/errors.md` above the generated table.
 const ERRORS_HEADING: &str = "\n## All errors\n";
@@ -103,6 +64,24 @@ fn files() -> Vec<(String, String)> {
         (name.to_string_lossy().into_owned(), text)
     };
     found.into_iter().map(read).collect()
+}
+
+/// Returns a test for the names of the files in some folders.
+///
+/// # Panics
+/// If a folder has no file: its rule would hold for nothing after a move.
+fn within<'f>(folders: &'f [&str]) -> impl Fn(&str) -> bool + 'f {
+    let all = files();
+    for folder in folders {
+        assert!(all.iter().any(|(name, _)| name.starts_with(folder)), "{folder} matches no file");
+    }
+    |name| folders.iter().any(|folder| name.starts_with(folder))
+}
+
+#[test]
+#[should_panic(expected = "host/src/moved_away matches no file")]
+fn a_rule_for_a_folder_without_files_fails() {
+    let _ = within(&["host/src/moved_away"]);
 }
 
 /// Fails with all findings. `find` returns the finding about a line, given the name of its file.
@@ -137,18 +116,24 @@ fn assert_generated(path: &Path, wanted: &[u8]) {
 fn the_program_leaves_storage_and_consensus_to_the_library() {
     let paths = |layer| ["quorate", "crate"].map(|root| format!("{root}::{layer}"));
     let banned = ["storage", "state_machine", "raft"].map(paths).concat();
+    let is_program = within(&["host/cli/"]);
     check_lines(|name, line| {
         let found = banned.iter().find(|path| line.contains(*path))?;
-        name.starts_with("host/cli/").then(|| format!("the program imports {found}"))
+        is_program(name).then(|| format!("the program imports {found}"))
     });
 }
 
 #[test]
 fn the_library_depends_on_no_module() {
-    let manifest = fs::read_to_string(xtask::workspace().join("host/Cargo.toml"));
-    assert!(!manifest.expect("the file can be read").contains("modules/"));
+    let host = xtask::workspace().join("host");
+    let layers = quorate_tests::files::files(&host.join("layers"), "");
+    for folder in layers.iter().chain([&host]) {
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("it can be read");
+        assert!(!manifest.contains("modules/") && !manifest.contains("\ncatalog"), "{manifest}");
+    }
+    let is_library = within(&["host/src/", "host/layers/"]);
     check_lines(|name, line| {
-        let is_found = name.starts_with("host/src/") && line.contains("QUORATE_CATALOG");
+        let is_found = is_library(name) && line.contains("QUORATE_CATALOG");
         is_found.then(|| "the library embeds the catalog".to_owned())
     });
 }
@@ -224,10 +209,10 @@ fn comments_begin_with_a_subject_or_a_verb() {
 #[test]
 fn nothing_below_the_log_depends_on_a_hash_order() {
     let hashed = [concat!("Hash", "Map"), concat!("Hash", "Set")];
+    let is_ordered = within(&ORDERED);
     check_lines(|name, line| {
         let code = line.split("//").next().unwrap_or_default();
-        let is_found = ORDERED.iter().any(|folder| name.starts_with(folder))
-            && hashed.iter().any(|word| code.contains(word));
+        let is_found = is_ordered(name) && hashed.iter().any(|word| code.contains(word));
         is_found.then(|| "a hash order".to_owned())
     });
 }
@@ -236,10 +221,9 @@ fn nothing_below_the_log_depends_on_a_hash_order() {
 fn only_queries_know_time_zones() {
     let crate_name = concat!("ji", "ff");
     // The catalog has a database of zones in its own bytes, so all frontends have the same one.
-    let allowed = ["host/src/query/", "modules/catalog/src/shared/zone.rs"];
+    let is_allowed = within(&["host/layers/query/", "modules/catalog/shared/src/zone.rs"]);
     check_lines(|name, line| {
-        let is_found =
-            line.contains(crate_name) && !allowed.iter().any(|one| name.starts_with(one));
+        let is_found = line.contains(crate_name) && !is_allowed(name);
         is_found.then(|| "a time zone".to_owned())
     });
 }
@@ -247,10 +231,11 @@ fn only_queries_know_time_zones() {
 #[test]
 fn what_is_simulated_asks_for_the_time_that_can_be_simulated() {
     let real = concat!("std::time::", "Instant::now");
+    let is_simulated = within(&SIMULATED);
     let mut findings = Vec::new();
     for (name, text) in files() {
         let is_test = name.contains("/tests");
-        if is_test || !SIMULATED.iter().any(|layer| name.starts_with(layer)) {
+        if is_test || !is_simulated(&name) {
             continue;
         }
         let code = text.split("#[cfg(test)]").next().unwrap_or_default();

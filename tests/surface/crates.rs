@@ -24,8 +24,8 @@ const CRATES: [(&str, &str); 12] = [
 /// Separates an item and its promises in a file.
 const SEPARATOR: &str = " | ";
 
-fn list(root: &Path) -> Lines {
-    let of_crate = |(name, folder)| sdk::list(name, &root.join(folder).join("src/lib.rs"));
+fn list(root: &Path, items: fn(&str, &Path) -> Lines) -> Lines {
+    let of_crate = |(name, folder)| items(name, &root.join(folder).join("src/lib.rs"));
     let lines = CRATES.into_iter().flat_map(of_crate).map(|line| line.replacen("sdk ", "", 1));
     lines.chain(proto::members(&root.join("host/proto"))).collect()
 }
@@ -33,7 +33,7 @@ fn list(root: &Path) -> Lines {
 /// Returns the text of a list, in which the promises about an item share a line.
 pub fn packed(root: &Path) -> String {
     let mut items = BTreeMap::<String, String>::new();
-    for line in list(root) {
+    for line in list(root, sdk::list_shown) {
         assert!(!line.contains(SEPARATOR), "{line}");
         // An item is a path, or a crate and a type.
         let words: Vec<_> = line.split(' ').collect();
@@ -59,13 +59,14 @@ fn public_rust_items_stay_and_new_types_can_grow() {
     assert!(!lists.is_empty(), "{} has no list of crates", folder().display());
     let packed: Lines = lists.iter().flat_map(|path| read_list(path)).collect();
     let promised: Lines = packed.iter().flat_map(|line| unpacked(line)).collect();
-    let (present, exceptions) = (list(&workspace()), read_list(&folder().join("exceptions")));
+    let (present, exceptions) =
+        (list(&workspace(), sdk::list), read_list(&folder().join("exceptions")));
     let mut findings = String::new();
     for line in (&promised - &present).difference(&exceptions) {
         findings += &format!("gone or changed: {line}\n");
     }
     let old: Vec<_> = promised.iter().filter_map(|line| closed_type(line)).collect();
-    for line in present.difference(&exceptions) {
+    for line in list(&workspace(), sdk::list_shown).difference(&exceptions) {
         if closed_type(line).is_some_and(|name| !old.contains(&name)) {
             findings += &format!("new, and cannot grow: {line}\n");
         }

@@ -96,7 +96,10 @@ fn write_list(version: &str) {
     fs::write(path.with_extension("crates"), crates).expect("the list can be written");
     let mut lines = surface(&root, &program());
     // Words that came with a higher level are in no digest.
-    if root.join("host/src/state_machine/words.rs").exists() {
+    if source::host_files(&root, "state_machine")
+        .iter()
+        .any(|file| file.ends_with("state_machine/words.rs"))
+    {
         lines.retain(|line| kind(line) != "words");
     }
     let text: String = lines.into_iter().map(|line| line + "\n").collect();

@@ -13,11 +13,11 @@ const METRICS: [&str; 3] = ["quorate_", "starrocks_fe_", "process_"];
 
 pub fn list(root: &Path) -> Lines {
     let mut keys = Keys::default();
-    for file in source::module_files(root, "host/src/config/keys") {
+    for file in source::host_files(root, "config/keys") {
         keys.visit_file(&source::parse(&file));
     }
     let mut lines = keys.0;
-    let code = ["host/src", "host/cli/src"].map(|folder| source::module_files(root, folder));
+    let code = [source::host_files(root, ""), source::module_files(root, "host/cli/src")];
     // The variables in `faults.rs` work only in the build for tests.
     for file in code.concat().iter().filter(|file| !file.ends_with("faults.rs")) {
         lines.extend(named("env", &VARIABLES, code_of(file).split('"')));
@@ -25,7 +25,7 @@ pub fn list(root: &Path) -> Lines {
     for script in source::files(&root.join("bin"), "sh") {
         lines.extend(named("env", &VARIABLES, source::read(&script).split(|c| !is_in_name(c))));
     }
-    for file in source::module_files(root, "host/src/http/metrics") {
+    for file in source::host_files(root, "http/metrics") {
         lines.extend(named("metric", &METRICS, code_of(&file).split('"')));
     }
     lines

@@ -1,5 +1,5 @@
 //! Lists the public items of a crate, under the paths by which other crates reach them. Items can
-//! move between private modules without a change of the list.
+//! move between private modules, and into internal crates, without a change of the list.
 
 mod items;
 mod macros;
@@ -12,16 +12,33 @@ use syn::{Item, UseTree};
 use crate::Lines;
 use crate::source::{self, has};
 
+/// Reads a file of sources.
+type Parse = fn(&Path) -> syn::File;
+
+/// Lists all public items, also the hidden ones, because earlier names are kept so.
 pub fn list(name: &str, lib: &Path) -> Lines {
-    let folder = lib.parent().expect("a file is in a folder");
-    of_items(name, source::parse(lib).items, folder)
+    of_crate(name, lib, source::parse)
 }
 
-fn of_items(name: &str, items: Vec<Item>, folder: &Path) -> Lines {
+/// Lists the items that the documentation shows. A new release promises only these.
+pub fn list_shown(name: &str, lib: &Path) -> Lines {
+    of_crate(name, lib, source::parse_shown)
+}
+
+fn of_crate(name: &str, lib: &Path, parse: Parse) -> Lines {
+    let sources = lib.parent().expect("a file is in a folder");
     let mut modules = Modules::default();
-    modules.load(&[], items, folder);
+    modules.load(&[name.to_owned()], parse(lib).items, sources, parse);
+    for (name, folder) in source::internal_crates(&sources.join("..")) {
+        let sources = folder.join("src");
+        modules.load(&[name], parse(&sources.join("lib.rs")).items, &sources, parse);
+    }
+    of_modules(name, &modules)
+}
+
+fn of_modules(name: &str, modules: &Modules) -> Lines {
     let mut public = Public::default();
-    modules.export(&[], name, &mut public);
+    modules.export(&[name.to_owned()], name, &mut public);
     let mut unnamed = Vec::new();
     for (module, items) in &modules.0 {
         let is_private = |name: &str| {
@@ -35,7 +52,7 @@ fn of_items(name: &str, items: Vec<Item>, folder: &Path) -> Lines {
     public.lines.iter().cloned().chain(unnamed).map(|line| format!("sdk {line}")).collect()
 }
 
-/// The items of each module, by its path in the crate.
+/// The items of each module, by its path, which begins with the name of its crate.
 #[derive(Default)]
 struct Modules(BTreeMap<Vec<String>, Vec<Item>>);
 
@@ -47,13 +64,20 @@ struct Public {
     paths: BTreeSet<Vec<String>>,
 }
 
+/// The items of a module that an export takes.
+#[derive(Clone, Copy)]
+enum Wanted<'a> {
+    AllBut(&'a [String]),
+    One { own: &'a str, alias: &'a str },
+}
+
 fn child(path: &[String], name: &impl ToString) -> Vec<String> {
     [path, &[name.to_string()]].concat()
 }
 
 impl Modules {
     /// Adds a module and those in it. `folder` has the files of the latter.
-    fn load(&mut self, path: &[String], items: Vec<Item>, folder: &Path) {
+    fn load(&mut self, path: &[String], items: Vec<Item>, folder: &Path, parse: Parse) {
         let mut items: Vec<_> = items.into_iter().filter_map(macros::expand).collect();
         items.retain(|item| match item {
             // Only the SDK's own macros use its glue.
@@ -65,38 +89,43 @@ impl Modules {
             let folder = folder.join(module.ident.to_string());
             let inner = match &module.content {
                 Some((_, inner)) => inner.clone(),
-                None => source::parse(&folder.with_extension("rs")).items,
+                None => parse(&folder.with_extension("rs")).items,
             };
-            self.load(&child(path, &module.ident), inner, &folder);
+            self.load(&child(path, &module.ident), inner, &folder, parse);
         }
         self.0.insert(path.to_vec(), items);
     }
 
     /// Lists the public items of a module whose public path is `shown`.
     fn export(&self, path: &[String], shown: &str, public: &mut Public) {
-        self.export_named(path, None, shown, public);
+        self.export_named(path, Wanted::AllBut(&[]), shown, public);
     }
 
-    /// Works like [`export`](Self::export). With `wanted`, lists only the item with the first name,
-    /// under the second.
-    fn export_named(
-        &self,
-        path: &[String],
-        wanted: Option<(&str, &str)>,
-        shown: &str,
-        public: &mut Public,
-    ) {
+    /// Works like [`export`](Self::export) for some of the items.
+    fn export_named(&self, path: &[String], wanted: Wanted<'_>, shown: &str, public: &mut Public) {
         let alias = |name: &str| match wanted {
-            Some((own, alias)) => (own == name).then(|| alias.to_owned()),
-            None => Some(name.to_owned()),
+            Wanted::One { own, alias } => (own == name).then(|| alias.to_owned()),
+            Wanted::AllBut(others) => others.iter().all(|it| it != name).then(|| name.to_owned()),
+        };
+        // A module's own names hide those that it gets by `*`.
+        let mut hidden = self.names(path);
+        let by_glob = match wanted {
+            Wanted::One { own, .. } => hidden.iter().all(|it| it != own).then_some(wanted),
+            Wanted::AllBut(others) => {
+                hidden.extend_from_slice(others);
+                Some(Wanted::AllBut(&hidden))
+            }
         };
         for item in self.0[path].iter().filter(|item| items::is_public(item)) {
             if let Item::Use(import) = item {
                 for (from, name, own) in leaves(&import.tree, &[]) {
                     let alias = if name == "*" { Some(own) } else { alias(&own) };
                     let Some(alias) = alias else { continue };
-                    let next = if name == "*" { wanted } else { Some((&*name, &*alias)) };
+                    let one = Some(Wanted::One { own: &name, alias: &alias });
                     if let Some(module) = self.find(path, &from) {
+                        let Some(next) = (if name == "*" { by_glob } else { one }) else {
+                            continue;
+                        };
                         self.export_named(&module, next, shown, public);
                     } else {
                         let from = from.join("::");
@@ -116,7 +145,16 @@ impl Modules {
         }
     }
 
-    /// Returns the module that `steps` lead to from the module `from`, if it is in this crate.
+    /// Returns the names that a module defines, or imports one by one.
+    fn names(&self, path: &[String]) -> Vec<String> {
+        let names = |item: &Item| match item {
+            Item::Use(import) => leaves(&import.tree, &[]).into_iter().map(|(.., it)| it).collect(),
+            item => Vec::from_iter(items::name(item)),
+        };
+        self.0[path].iter().flat_map(names).collect()
+    }
+
+    /// Returns the module that `steps` lead to from the module `from`, if it is loaded.
     fn find(&self, from: &[String], steps: &[String]) -> Option<Vec<String>> {
         self.resolve(from, steps, &mut Vec::new()).filter(|path| self.0.contains_key(path))
     }
@@ -130,9 +168,13 @@ impl Modules {
         open: &mut Vec<Vec<String>>,
     ) -> Option<Vec<String>> {
         let mut path = from.to_vec();
-        for step in steps {
+        for (at, step) in steps.iter().enumerate() {
+            let root = std::slice::from_ref(step);
             match step.as_str() {
-                "crate" => path.clear(),
+                "crate" => path.truncate(1),
+                _ if at == 0 && root != &from[..1] && self.0.contains_key(root) => {
+                    path = root.to_vec()
+                }
                 "self" => {}
                 "super" => path.truncate(path.len().saturating_sub(1)),
                 _ => path = self.look_up(&path, step, open)?,
@@ -191,11 +233,14 @@ fn leaves(tree: &UseTree, path: &[String]) -> Vec<(Vec<String>, String, String)>
 #[test]
 fn only_changes_that_break_a_module_remove_a_line() {
     let list = |code: &str| {
-        of_items("sdk", syn::parse_file(code).expect("the code is valid").items, Path::new(""))
+        let (mut modules, file) = (Modules::default(), syn::parse_file(code).expect("it is valid"));
+        modules.load(&["sdk".to_owned()], file.items, Path::new(""), source::parse);
+        of_modules("sdk", &modules)
     };
     for (before, after, breaks) in [
         ("pub fn f(a: u8) {}", "mod m { pub fn g(b: u8) {} } pub use m::g as f;", false),
         ("pub fn f(a: u8) {}", "pub fn f(a: u16) {}", true),
+        ("pub fn f() {}", "mod m { pub fn f() {} } pub use m::*; pub fn f(a: u8) {}", true),
         ("pub fn f() {}", "mod m { pub fn f() {} }", true),
         ("pub struct S { pub a: u8 }", "pub struct S { pub a: u8, pub b: u8 }", true),
         ("pub struct S { pub a: u8 }", "pub struct S { pub a: u8, b: u8 }", true),

@@ -30,7 +30,26 @@ pub fn read(path: &Path) -> String {
 }
 
 pub fn parse(path: &Path) -> syn::File {
-    syn::parse_file(&read(path)).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+    parse_text(path, &read(path))
+}
+
+/// Works like [`parse`], but makes each item private that the documentation hides.
+pub fn parse_shown(path: &Path) -> syn::File {
+    let mut is_hidden = false;
+    let shown = |line: &str| {
+        let code = line.trim_start();
+        if code.starts_with(['#', '/']) {
+            is_hidden |= code.starts_with("#[doc(hidden)]");
+            return line.to_owned();
+        }
+        let is_private = std::mem::take(&mut is_hidden);
+        code.strip_prefix("pub ").filter(|_| is_private).unwrap_or(line).to_owned()
+    };
+    parse_text(path, &read(path).lines().map(shown).collect::<Vec<_>>().join("\n"))
+}
+
+fn parse_text(path: &Path, text: &str) -> syn::File {
+    syn::parse_file(text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 /// Returns the files with this extension below a folder, sorted. A missing folder has none.
@@ -50,7 +69,45 @@ pub fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
 
 /// Returns the files of a Rust module and of the modules in it, without their tests. `module` is a
 /// path below `root`, without the extension.
+///
+/// # Panics
+/// If there is no such file: a module that has moved must not drop out of a list unseen.
 pub fn module_files(root: &Path, module: &str) -> Vec<PathBuf> {
+    let found = files_of_module(root, module);
+    assert!(!found.is_empty() || is_earlier(), "{} has no {module}", root.display());
+    found
+}
+
+/// Works like [`module_files`] for a module of the host, in whichever of its crates. The empty
+/// path names all modules.
+pub fn host_files(root: &Path, module: &str) -> Vec<PathBuf> {
+    let host = root.join("host");
+    let crates = internal_crates(&host).into_iter().map(|(_, folder)| folder).chain([host]);
+    let found: Vec<_> = crates.flat_map(|it| files_of_module(&it.join("src"), module)).collect();
+    assert!(!found.is_empty() || is_earlier(), "the host has no module {module}");
+    found
+}
+
+/// Returns whether the sources are those of an earlier commit, which may lack later modules.
+fn is_earlier() -> bool {
+    std::env::var_os(crate::SOURCES).is_some()
+}
+
+/// Returns the library name and the folder of each crate below a folder whose manifest says that it
+/// is internal.
+pub fn internal_crates(folder: &Path) -> Vec<(String, PathBuf)> {
+    let places = [folder.to_owned(), folder.join("layers")];
+    let inner = places.iter().flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let internal = inner.filter_map(|folder| {
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).ok()?;
+        let name =
+            manifest.split('"').nth(1).filter(|_| manifest.contains("\ninternal = true\n"))?;
+        Some((name.replace('-', "_"), folder))
+    });
+    internal.collect()
+}
+
+fn files_of_module(root: &Path, module: &str) -> Vec<PathBuf> {
     let folder = root.join(module);
     let is_test = |path: &Path| {
         let inner = path.strip_prefix(&folder).unwrap_or(path).with_extension("");
@@ -83,4 +140,10 @@ pub fn only(names: impl IntoIterator<Item = String>) -> String {
     let mut names: Vec<_> = names.into_iter().collect();
     names.sort();
     format!("only {{{}}}", names.join(", "))
+}
+
+#[test]
+#[should_panic(expected = "the host has no module moved_away")]
+fn a_pattern_that_matches_no_file_fails() {
+    host_files(&crate::workspace(), "moved_away");
 }

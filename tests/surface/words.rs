@@ -9,9 +9,10 @@ use syn::visit::{self, Visit};
 use crate::Lines;
 use crate::source::{self, has, last_name, text};
 
-/// Modules that make refusals, or print the values in them. The paths begin at `host/src`.
-const FILES: [&str; 18] = [
-    "../../guest-sdk/wire/src/pack",
+/// The module outside of the host that prints values in its refusals.
+const PACK: &str = "guest-sdk/wire/src/pack";
+/// Modules of the host that make refusals, or print the values in them.
+const FILES: [&str; 17] = [
     "state_machine/accounts",
     "state_machine/activation_check",
     "state_machine/apply",
@@ -49,10 +50,11 @@ const FAULTS: [&str; 12] = [
 ];
 
 pub fn list(root: &Path) -> Lines {
-    let (root, mut words) = (root.join("host/src"), Words::default());
-    let others = OTHERS.map(|module| source::module_files(&root.join("state_machine"), module));
+    let mut words = Words::default();
+    let others = OTHERS.map(|module| source::host_files(root, &format!("state_machine/{module}")));
     let others = others.concat();
-    let files = FILES.iter().flat_map(|module| source::module_files(&root, module));
+    let files = FILES.iter().flat_map(|module| source::host_files(root, module));
+    let files = files.chain(source::module_files(root, PACK));
     for file in files.filter(|file| !others.contains(file)) {
         words.visit_file(&source::parse(&file));
     }

@@ -1,42 +1,69 @@
-//! Checks what the layers of the host and of the catalog use of each other.
+//! Checks the order of the modules inside a crate. The compiler checks that of the crates.
 //!
 //! A path into a layered module must name a layer. So an alias beside the layers cannot hide an
 //! import: its use is a finding. An alias in a layer is checked where it is made.
 
-use crate::{BANS, CATALOG_LAYERS, ICEBERG_LAYERS, LAYERS, WHOLE_MODULE, files, paths, report};
+use crate::{files, paths, report, within};
 
 /// A module whose parts are layers.
 struct Layered {
     /// The folder of the crate's sources.
     sources: &'static str,
     module: &'static [&'static str],
-    layers: &'static [&'static [&'static str]],
-    bans: &'static [(&'static str, &'static [&'static str])],
-    /// The names that the files of tests may use from any layer.
-    for_tests: &'static [&'static str],
+    /// The layers, lowest first. A file may import from its own part and from lower layers. Parts
+    /// that share a layer are separated by `|`, and do not import each other.
+    layers: &'static str,
 }
 
-const HOST: Layered = Layered {
-    sources: "host/src/",
-    module: &["crate"],
-    layers: &LAYERS,
-    bans: &BANS,
-    for_tests: &[],
-};
-const CATALOG: Layered = Layered {
-    sources: "modules/catalog/src/",
-    module: &["crate"],
-    layers: &CATALOG_LAYERS,
-    bans: &[("earlier", &["starrocks", "iceberg"])],
-    for_tests: WHOLE_MODULE,
-};
-const ICEBERG: Layered = Layered {
-    module: &["crate", "iceberg"],
-    layers: &ICEBERG_LAYERS,
-    bans: &[],
-    for_tests: &[],
-    ..CATALOG
-};
+const fn of_crate(sources: &'static str, layers: &'static str) -> Layered {
+    Layered { sources, module: &["crate"], layers }
+}
+
+const ICEBERG: &str = "modules/catalog/iceberg/src/";
+
+/// The modules of lower crates come first, as far as the root of a crate imports them.
+const ALL: [Layered; 7] = [
+    of_crate(
+        "host/layers/base/src/",
+        "logging compile_cache faults types config security|outside proto incoming testing",
+    ),
+    of_crate(
+        "host/layers/machine/src/",
+        "logging|compile_cache|faults|types|config|security|proto|documents wasm|storage \
+         state_machine maintenance|earlier_names",
+    ),
+    of_crate(
+        "host/layers/clients/src/",
+        "logging|faults|types|config|security|outside|proto|incoming|query \
+         storage|documents|wasm|state_machine|maintenance|raft|cluster access session \
+         mysql|grpc|http|rest",
+    ),
+    of_crate(
+        "host/src/",
+        "compile_cache|faults|types|config|security|outside|proto|incoming|storage|documents \
+         wasm|state_machine|maintenance|raft|cluster|query|access|session backend|mysql|grpc|http|rest \
+         server format2",
+    ),
+    of_crate(
+        "modules/catalog/src/",
+        "shared|starrocks route Catalog|WholeCatalog|AnyCommand|Command released",
+    ),
+    of_crate(ICEBERG, "shared|format state apply prepare front released"),
+    // Records lie below behaviour, and `lifecycle` tells the features below it of a table.
+    Layered {
+        sources: ICEBERG,
+        module: &["crate", "state"],
+        layers: "overlay model Place keys records command owners outcome history appends sql_names \
+                 access_of removal rules publication webhooks changes maintenance given steering \
+                 moments branches holds restore readable lifecycle times creators delegation \
+                 answer merge",
+    },
+];
+
+/// The servers for clients, and the layers that they reach only through `FrontendServices`.
+const SERVERS: [&str; 4] = ["mysql", "grpc", "http", "rest"];
+const BELOW_SERVICES: [&str; 7] =
+    ["storage", "documents", "wasm", "state_machine", "maintenance", "raft", "cluster"];
 
 impl Layered {
     /// Returns the rest of a path that leads to the module or into it.
@@ -46,11 +73,11 @@ impl Layered {
     }
 
     fn rank(&self, layer: &str) -> Option<usize> {
-        self.layers.iter().position(|level| level.contains(&layer))
+        self.layers.split_whitespace().position(|level| level.split('|').any(|it| it == layer))
     }
 
     fn allows(&self, own: &str, used: &str) -> bool {
-        let is_banned = self.bans.iter().any(|(layer, bans)| *layer == own && bans.contains(&used));
+        let is_banned = SERVERS.contains(&own) && BELOW_SERVICES.contains(&used);
         let is_lower = self.rank(used).is_some() && self.rank(used) < self.rank(own);
         used == own || is_lower && !is_banned
     }
@@ -65,9 +92,8 @@ impl Layered {
         if self.rank(own).is_none() {
             return vec![format!("{name}: {own} is no layer")];
         }
-        let is_for_tests = |used: &str| file.contains("test") && self.for_tests.contains(&used);
         let is_wrong = |path: &Vec<String>| match self.inner(path) {
-            Some([used, ..]) => !self.allows(own, used) && !is_for_tests(used),
+            Some([used, ..]) => !self.allows(own, used),
             Some([]) => true,
             None => false,
         };
@@ -77,31 +103,32 @@ impl Layered {
 }
 
 fn findings(name: &str, text: &str) -> Vec<String> {
-    [HOST, CATALOG, ICEBERG].iter().flat_map(|module| module.findings(name, text)).collect()
+    ALL.iter().flat_map(|module| module.findings(name, text)).collect()
 }
 
 #[test]
 fn imports_point_down_the_layers_only() {
-    report(&files().iter().flat_map(|(name, text)| findings(name, text)).collect::<Vec<_>>());
+    let sources = ALL.map(|module| module.sources);
+    let is_layered = within(&sources);
+    let layered = files().into_iter().filter(|(name, _)| is_layered(name));
+    report(&layered.flat_map(|(name, text)| findings(&name, &text)).collect::<Vec<_>>());
 }
 
 #[test]
 fn no_spelling_hides_an_import_from_the_check_of_layers() {
-    let (wasm, keys) = ("host/src/wasm.rs", "modules/catalog/src/iceberg/state/keys.rs");
+    let (wasm, keys) = ("host/layers/machine/src/wasm.rs", &*format!("{ICEBERG}state/keys.rs"));
     for (name, code, wanted) in [
-        (wasm, "use crate::{types, raft, wasm::X};", "wasm imports crate::raft"),
+        (wasm, "use crate::{types, maintenance, wasm::X};", "wasm imports crate::maintenance"),
         (wasm, "use super::storage;", "wasm imports crate::storage"),
         (wasm, "fn f() { crate::alias() }", "wasm imports crate::alias"),
         (wasm, "use crate as root;", "wasm imports crate"),
         (wasm, "use super::*;", "wasm imports crate::*"),
-        ("host/src/http/a.rs", "use crate::grpc;", "http imports crate::grpc"),
+        ("host/layers/clients/src/http/a.rs", "use crate::grpc;", "http imports crate::grpc"),
+        ("host/layers/clients/src/rest.rs", "use crate::raft;", "rest imports crate::raft"),
         ("host/src/new/a.rs", "", "new is no layer"),
-        (keys, "use super::super::{format, apply};", "state imports crate::iceberg::apply"),
-        (keys, "use crate::iceberg::http;", "state imports crate::iceberg::http"),
-        (keys, "use crate::iceberg::released;", "state imports crate::iceberg::released"),
-        (keys, "use crate::iceberg as lake;", "state imports crate::iceberg"),
-        (keys, "use crate::{shared, starrocks};", "iceberg imports crate::starrocks"),
-        (keys, "use crate::Command;", "iceberg imports crate::Command"),
+        (keys, "use super::super::{format, apply};", "state imports crate::apply"),
+        (keys, "use crate::released;", "state imports crate::released"),
+        (keys, "use super::lifecycle;", "keys imports crate::state::lifecycle"),
     ] {
         assert_eq!(findings(name, code), [format!("{name}: {wanted}")]);
     }
@@ -131,15 +158,17 @@ const EVENTS: [(&[&str], &[&str]); 8] = [
     (&["due::arrived"], &["state/lifecycle.rs", "state/maintenance/jobs.rs"]),
     (
         &["guards::note", "bindings::forget", "due::forgotten"],
-        &["apply/names.rs", "state/removal/content.rs"],
+        &["apply/names.rs", "state/lifecycle/content.rs"],
     ),
 ];
 
 #[test]
 fn only_the_lifecycle_tells_what_happens_to_a_table() {
-    let mut findings = Vec::new();
-    for (name, text) in files().iter().filter(|(name, _)| !name.contains("/tests")) {
-        let Some(file) = name.strip_prefix("modules/catalog/src/iceberg/") else { continue };
+    let (mut findings, is_iceberg) = (Vec::new(), within(&[ICEBERG]));
+    for (name, text) in
+        files().iter().filter(|(name, _)| is_iceberg(name) && !name.contains("/tests"))
+    {
+        let Some(file) = name.strip_prefix(ICEBERG) else { continue };
         let end = |path: &Vec<String>| path.last_chunk::<2>().map(|end| end.join("::"));
         let named: Vec<_> = paths::named_in(&[], text).iter().filter_map(end).collect();
         let calls = EVENTS.iter().filter(|(_, others)| !others.contains(&file));

@@ -28,7 +28,7 @@ pub fn name(item: &Item) -> Option<String> {
     head(item)?.2.map(ToString::to_string)
 }
 
-/// Returns whether an item is `pub`. Hidden items count, because earlier names are kept so.
+/// Returns whether an item is `pub`.
 pub fn is_public(item: &Item) -> bool {
     head(item).is_some_and(|(attributes, it, _)| is_pub(it) && !has(attributes, "cfg(test)"))
 }
