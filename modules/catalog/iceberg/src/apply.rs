@@ -32,27 +32,35 @@ use crate::state::outcome::{self, Outcome};
 use crate::state::rules::counts::Refused;
 
 mod authors;
-#[doc(hidden)] /*V*/ pub mod branches;
+#[doc(hidden)]
+pub mod branches;
 mod commit;
 mod creators;
 mod folders;
-#[doc(hidden)] /*V*/ pub mod holds;
-#[doc(hidden)] /*V*/ pub mod lives;
+#[doc(hidden)]
+pub mod holds;
+#[doc(hidden)]
+pub mod lives;
 mod maintenance;
-#[doc(hidden)] /*V*/ pub mod merge;
+#[doc(hidden)]
+pub mod merge;
 mod moments;
 mod names;
 mod objects;
 mod privileges;
-#[doc(hidden)] /*V*/ pub mod publication;
+#[doc(hidden)]
+pub mod publication;
 mod replacements;
-#[doc(hidden)] /*V*/ pub mod restore;
+#[doc(hidden)]
+pub mod restore;
 mod returns;
 mod rules;
 mod tenure;
-#[doc(hidden)] /*V*/ pub mod times;
+#[doc(hidden)]
+pub mod times;
 mod warnings;
-#[doc(hidden)] /*V*/ pub mod webhooks;
+#[doc(hidden)]
+pub mod webhooks;
 
 /// Runs a command at its position in the log.
 ///
@@ -111,7 +119,7 @@ pub fn run(
 
 /// Returns the result of [`run`], for a draft that nothing reads afterwards, and the commit rule
 /// that has refused the command.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn rehearse(
     context: &Context,
     draft: &mut Draft<'_>,

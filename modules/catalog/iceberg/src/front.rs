@@ -1,15 +1,18 @@
 //! The requests that the catalog answers: HTTP, statements, relations and the check of its rows.
 
-#[doc(hidden)] /*V*/ pub mod branches;
+#[doc(hidden)]
+pub mod branches;
 pub mod check;
 pub mod holds;
 pub mod http;
 pub mod inventory;
 pub mod maintenance;
-#[doc(hidden)] /*V*/ pub mod merge;
+#[doc(hidden)]
+pub mod merge;
 pub mod moments;
 pub mod restore;
 pub mod rules;
 pub mod search;
 pub mod sql;
-#[doc(hidden)] /*V*/ pub mod webhooks;
+#[doc(hidden)]
+pub mod webhooks;

@@ -39,5 +39,5 @@ pub use self::front::sql::branches::LakeOn;
 pub use self::front::sql::moments::LakeAt;
 pub use self::front::sql::select::{relation, scan};
 pub use self::state::command::Command;
-pub use self::state::keys::names_of;
-pub use self::state::removal::run_job;
+pub use self::state::lifecycle::jobs::run_job;
+pub use self::state::sql_names::names_of;

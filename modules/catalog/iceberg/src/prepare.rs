@@ -33,8 +33,10 @@ mod evidence;
 mod expiry;
 mod finish;
 mod foreign;
-#[doc(hidden)] /*V*/ pub mod graft;
-#[doc(hidden)] /*V*/ pub mod holds;
+#[doc(hidden)]
+pub mod graft;
+#[doc(hidden)]
+pub mod holds;
 mod load;
 pub(crate) mod merge;
 mod metadata;

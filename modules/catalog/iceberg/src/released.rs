@@ -18,7 +18,7 @@ pub mod twin;
 
 pub use super::format::{names, refusal};
 pub use super::front::inventory;
-pub use super::state::{answer, delegation, history, keys, model, outcome, owners, removal};
+pub use super::state::{answer, delegation, history, model, outcome};
 pub use crate::shared::digest;
 
 /// Many writers on one table.
@@ -169,4 +169,33 @@ pub mod sql {
             Ok(evaluation(product::create(scope, create)?)?)
         }
     }
+}
+
+/// The tables of the state, and the ways to look a name up.
+pub mod keys {
+    pub use crate::state::keys::*;
+    pub use crate::state::sql_names::names_of;
+}
+
+/// The owners of folders.
+pub mod owners {
+    use quorate_guest::WriteStore;
+
+    pub use crate::state::owners::*;
+    use crate::state::{lifecycle, owners};
+
+    /// Stores an owner with its folders. `None` removes the owner with its holds.
+    pub fn save(store: &mut dyn WriteStore, id: u64, owner: Option<&Owner>) {
+        match owner {
+            Some(_) => owners::save(store, id, owner),
+            None => lifecycle::forget_owner(store, id),
+        }
+    }
+}
+
+/// The jobs that remove what was dropped or has expired.
+pub mod removal {
+    pub use crate::state::lifecycle::jobs::{run, run_job, unstage};
+    pub use crate::state::lifecycle::{content, forgotten as forget, lapsed as end};
+    pub use crate::state::removal::*;
 }

@@ -3,14 +3,15 @@
 use quorate_guest::{Context, ReadStore};
 
 use self::model::{Namespace, Warehouse};
+pub use self::records::command;
 use crate::format::names::dotted;
 use crate::shared::grants::Access;
 
 pub mod answer;
 pub mod appends;
-#[doc(hidden)] /*V*/ pub mod branches;
+#[doc(hidden)]
+pub mod branches;
 pub mod changes;
-pub mod command;
 pub(crate) mod creators;
 pub mod delegation;
 pub mod given;
@@ -19,21 +20,24 @@ pub mod holds;
 pub mod keys;
 pub mod lifecycle;
 pub mod maintenance;
-#[doc(hidden)] /*V*/ pub mod merge;
+#[doc(hidden)]
+pub mod merge;
 pub mod model;
 pub mod moments;
 pub mod outcome;
-#[doc(hidden)] /*V*/ pub mod overlay;
+pub mod overlay;
 pub mod owners;
 pub mod publication;
 pub(crate) mod readable;
+mod records;
 pub mod removal;
 pub mod restore;
 pub mod rules;
-#[doc(hidden)] /*V*/ pub mod sql_names;
+pub mod sql_names;
 pub(crate) mod steering;
 pub(crate) mod times;
-#[doc(hidden)] /*V*/ pub mod webhooks;
+#[doc(hidden)]
+pub mod webhooks;
 
 /// A namespace with its warehouse.
 pub struct Place {

@@ -25,7 +25,7 @@ use crate::state::keys::{
 use crate::state::model::{Kind, Namespace, Warehouse};
 use crate::state::owners::databases::{self, LOCATION};
 use crate::state::owners::{self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration};
-use crate::state::{branches, lifecycle, removal};
+use crate::state::{branches, lifecycle};
 
 /// The number of folders of a table: its location, its paths, and the earlier ones.
 const FOLDERS_MAX: usize = 256;
@@ -270,13 +270,13 @@ impl Change<'_> {
             let Place { warehouse, namespace } = who.place;
             match other.holder {
                 Holder::Staged { .. } if self.is_own_staging(who, &other.holder) => {
-                    removal::unstage(self.store, id);
+                    lifecycle::jobs::unstage(self.store, id);
                 }
                 Holder::Staged { namespace: at, name, .. }
                     if (at, &*name) == (namespace.id, who.name)
                         && self.uses_tables(warehouse.id, at) =>
                 {
-                    removal::unstage(self.store, id);
+                    lifecycle::jobs::unstage(self.store, id);
                 }
                 Holder::Dropped { levels, name } if other.warehouse == warehouse.id => {
                     let is_namesake = levels == namespace.levels && name == who.name;

@@ -11,11 +11,11 @@ use crate::shared::names::fold;
 use crate::state::keys::{
     self, DROPPED_PLACES, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHOUSE_NAMES, WAREHOUSES,
 };
+use crate::state::lifecycle::content;
 use crate::state::maintenance::{due, settings};
 use crate::state::model::{Namespace, Properties, Warehouse};
 use crate::state::owners::databases::{self, LOCATION};
 use crate::state::owners::{check_warehouse, migration};
-use crate::state::removal::content;
 use crate::state::rules::{Switches, bindings, guards};
 use crate::state::{answer, rules};
 

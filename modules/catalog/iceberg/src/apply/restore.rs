@@ -23,7 +23,8 @@ use crate::state::restore::plan::{Database, Plan};
 use crate::state::restore::{CHANGED_MAX, answer, draft, edits, running, too_large};
 use crate::state::webhooks::parts;
 
-#[doc(hidden)] /*V*/ pub mod large;
+#[doc(hidden)]
+pub mod large;
 
 /// The number of unfinished restores of one user.
 const RUNNING_MAX: usize = 16;

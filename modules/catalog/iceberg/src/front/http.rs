@@ -26,7 +26,8 @@ use crate::state::outcome::Outcome;
 
 mod acting;
 mod batch;
-#[doc(hidden)] /*V*/ pub mod branches;
+#[doc(hidden)]
+pub mod branches;
 mod config;
 mod copies;
 mod delegation;

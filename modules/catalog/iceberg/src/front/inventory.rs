@@ -28,7 +28,8 @@ use crate::state::owners::{Folder, Holder, Owner, Role, migration};
 use crate::state::publication::{Lock, layer};
 use crate::state::removal::{self, DroppedKey};
 
-#[doc(hidden)] /*V*/ pub mod filtered;
+#[doc(hidden)]
+pub mod filtered;
 
 /// The number of rows of a page.
 const PAGE_ROWS: u32 = 500;

@@ -1,9 +1,12 @@
 //! The statements and relations of maintenance.
 
-#[doc(hidden)] /*V*/ pub mod engines;
+#[doc(hidden)]
+pub mod engines;
 mod execute;
-#[doc(hidden)] /*V*/ pub mod filtered;
+#[doc(hidden)]
+pub mod filtered;
 pub mod health;
-#[doc(hidden)] /*V*/ pub mod parts;
+#[doc(hidden)]
+pub mod parts;
 pub mod relations;
 pub mod statements;

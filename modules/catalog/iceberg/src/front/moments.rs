@@ -41,7 +41,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 }
 
 /// Works as [`scan`], for the catalogs that the constraints name.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],

@@ -1,7 +1,9 @@
 //! The statements and the relation of commit rules.
 
-#[doc(hidden)] /*V*/ pub mod admission;
-#[doc(hidden)] /*V*/ pub mod doubts;
+#[doc(hidden)]
+pub mod admission;
+#[doc(hidden)]
+pub mod doubts;
 pub mod relation;
 pub mod statements;
 pub mod trial;

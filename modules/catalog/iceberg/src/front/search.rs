@@ -19,7 +19,6 @@ use crate::state::keys::{
 pub(crate) type NamedNamespace = ((u64, u64, String), u64);
 
 /// A search in the indexes of names.
-#[doc(hidden)] /*V*/
 pub struct Search<'a> {
     pub store: &'a dyn ReadStore,
     pub wanted: &'a Wanted,

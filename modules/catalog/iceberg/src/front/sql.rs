@@ -37,7 +37,8 @@ use crate::state::model::{Definition, Kind, Namespace, Object, Pointer, Warehous
 use crate::state::moments::shown::{Shown, read_only};
 
 pub mod alter;
-#[doc(hidden)] /*V*/ pub mod branches;
+#[doc(hidden)]
+pub mod branches;
 pub mod catalogs;
 mod column_search;
 mod columns;
@@ -48,14 +49,17 @@ mod history;
 mod layout;
 pub mod list;
 pub mod moments;
-#[doc(hidden)] /*V*/ pub mod names;
+#[doc(hidden)]
+pub mod names;
 mod paths;
 mod properties;
 pub mod recycled;
-#[doc(hidden)] /*V*/ pub mod rollback;
+#[doc(hidden)]
+pub mod rollback;
 pub mod select;
 pub mod show;
-#[doc(hidden)] /*V*/ pub mod table_names;
+#[doc(hidden)]
+pub mod table_names;
 pub mod types;
 mod walk;
 pub mod write;

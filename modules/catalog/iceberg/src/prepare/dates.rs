@@ -19,7 +19,7 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the document is gone or damaged.
-    #[doc(hidden)] /*V*/
+    #[doc(hidden)]
     pub fn redate(
         &self,
         warehouse: &Warehouse,

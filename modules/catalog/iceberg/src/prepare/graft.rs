@@ -147,7 +147,7 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if a document is gone or damaged, or if the request can read no more.
-    #[doc(hidden)] /*V*/
+    #[doc(hidden)]
     pub fn graft(&self, graft: &Graft<'_>, random: &mut Random) -> Result<Grafted, Refusal> {
         let made = match graft.onto {
             Onto::Existing(now) => self.graft_onto(graft, now, random),

@@ -12,19 +12,20 @@
 //! | 153 | `0` | never stored: [`Branched`] answers with its [`Branch`] |
 //! | 159 | `0` | only within a layer: its size in bytes |
 
-use quorate_guest::{Index, IndexedTable, ReadStore, Table, versioned};
+use quorate_guest::{ReadStore, Table};
 use quorate_sql::ObjectPrivilege;
 
-use super::keys::{self, WAREHOUSES};
 use super::model::{Object, Warehouse};
 use super::publication::Lock;
 use crate::format::branches as folders;
 use crate::format::folders::{is_in, resolve};
-use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
-use crate::shared::model::Stamp;
+use crate::state::records::branches::INFIX;
+pub use crate::state::records::branches::{
+    BRANCHES, BY_ID, Branch, by_id, find, named, only_in_lake, split,
+};
 
 pub mod command;
 mod documents;
@@ -36,55 +37,7 @@ pub use documents::{base, shown};
 pub use layer::{changed_namespaces, changed_objects};
 pub use store::Branched;
 
-/// The branches by warehouse and name.
-pub const BRANCHES: IndexedTable<(u64, String), Branch> =
-    IndexedTable::new(tag::LAKE_BRANCHES, &[&BY_ID]);
-/// The branches by id.
-pub const BY_ID: Index<(u64, String), Branch, u64> =
-    Index::new(tag::BRANCH_IDS, |_, branch| Some(branch.id));
 const CURRENT: Table<u8, Branch> = Table::new(tag::CURRENT_BRANCH);
-
-/// The text between catalog and branch in a prefix.
-const INFIX: &str = "-branch-";
-
-/// A branch of a catalog.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Branch {
-    /// The id, which grants name. A merge keeps the id.
-    pub id: u64,
-    /// The number of this life, and of its layer.
-    pub number: u64,
-    /// The number of the life that the last merge has ended.
-    pub previous: Option<u64>,
-    pub warehouse: u64,
-    pub name: String,
-    /// The URL of the warehouse.
-    pub home: String,
-    /// The name of the folders of this life.
-    pub life: String,
-    /// The moment of the lake that lies below the layer.
-    pub at: Stamp,
-    /// The name and the number of the creator.
-    pub user: String,
-    pub creator: u64,
-    pub created: Stamp,
-    /// The beginning of this life.
-    pub began: Stamp,
-    /// The value that `maintenance.min-file-age` had then, in microseconds.
-    pub file_age_us: u64,
-    /// The time of the last command for the branch.
-    pub used_us: u64,
-    /// The time without a command after which the branch is dropped.
-    pub expiry_us: Option<u64>,
-    /// A number that grows with each change of a database, table or view on the branch.
-    pub version: u64,
-    /// The number of a publication that merges the branch, or did so.
-    pub merging: Option<u64>,
-}
-versioned!(struct Branch { 1 = {
-    id, number, previous, warehouse, name, home, life, at, user, creator, created, began, used_us,
-    expiry_us, version, merging, file_age_us,
-} });
 
 impl Branch {
     /// Returns the key in [`BRANCHES`], which is also the key of the tag.
@@ -95,16 +48,6 @@ impl Branch {
     /// Returns the branch as the object of privileges.
     pub fn securable(&self) -> Securable {
         Securable::catalog(self.id)
-    }
-
-    /// Returns `catalog@branch`. `store` is the lake.
-    pub fn full_name(&self, store: &dyn ReadStore) -> String {
-        format!("{}@{}", self.lake(store).name, self.name)
-    }
-
-    /// Returns the warehouse. `store` is the lake.
-    pub fn lake(&self, store: &dyn ReadStore) -> Warehouse {
-        WAREHOUSES.get(store, &self.warehouse).expect("a branch ends with its catalog")
     }
 
     /// Returns the folder for the tables and views that the branch creates.
@@ -153,37 +96,15 @@ impl Branch {
     }
 }
 
-/// Returns the branch of a warehouse with this name.
-pub fn find(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Branch> {
-    is_possible(&[], name).then(|| BRANCHES.get(store, &(warehouse, name.to_owned())))?
-}
-
-/// Returns the branch with this id.
-pub fn by_id(store: &dyn ReadStore, id: u64) -> Option<Branch> {
-    BRANCHES.get(store, &BY_ID.first(store, &id)?)
-}
-
 /// Returns the branches of a warehouse, by name.
 pub fn all(store: &dyn ReadStore, warehouse: u64) -> impl Iterator<Item = Branch> {
     BRANCHES.scan_prefix(store, &warehouse).map(|(_, branch)| branch)
-}
-
-/// Returns the catalog and the branch that `catalog@branch` or a [`prefix`] would name.
-pub fn split(name: &str) -> Option<(&str, &str)> {
-    name.rsplit_once('@').or_else(|| name.split_once(INFIX))
 }
 
 /// Returns the prefix of `catalog@branch`, in which no client encodes a character. An engine keeps
 /// its prefix while the branch is dropped and created again, so the prefix has only names.
 pub fn prefix(name: &str) -> String {
     name.replace('@', INFIX)
-}
-
-/// Returns the branch that `catalog@branch` or a [`prefix`] names.
-pub fn named(store: &dyn ReadStore, name: &str) -> Option<Branch> {
-    let (catalog, branch) = split(name)?;
-    let found = find(store, keys::warehouse_id(store, catalog)?, branch);
-    found.filter(|_| keys::warehouse_id(store, name).is_none())
 }
 
 /// Returns the branch that a store shows, if the store is a [`Branched`] or a draft on one.
@@ -203,14 +124,4 @@ pub fn unknown(catalog: &str, name: &str) -> Refusal {
          BRANCHES FROM {catalog}"
     );
     Refusal::new(Reason::NoWarehouse, message)
-}
-
-/// Returns the refusal for a request that only the lake takes. `name` is `catalog@branch`.
-pub fn only_in_lake(name: &str) -> Refusal {
-    let catalog = split(name).map_or(name, |(catalog, _)| catalog);
-    let message = format!(
-        "{name} is a branch. A branch only creates, changes, renames and drops databases, tables \
-         and views. Send this request to the catalog {catalog}"
-    );
-    Refusal::new(Reason::Unsupported, message)
 }

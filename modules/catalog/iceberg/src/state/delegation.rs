@@ -12,9 +12,7 @@
 //! lake also write the folders of merged files, beside which DuckDB puts its delete files.
 
 use quorate_guest::store::prefix_end;
-use quorate_guest::{
-    BodyPart, Codec as _, Delegation, HttpRequest, KeyScope, codec, percent_encode,
-};
+use quorate_guest::{BodyPart, Codec as _, Delegation, HttpRequest, KeyScope, percent_encode};
 use quorate_sql::ObjectPrivilege;
 
 use super::holds::UNREGISTERED;
@@ -25,6 +23,7 @@ use super::{branches, creators};
 use crate::format::folders::{Spelling, is_in};
 use crate::format::names::encode_levels;
 use crate::shared::grants::{ALL, Access, Securable};
+pub use crate::state::records::command::Ways;
 
 /// The property of a catalog that lets engines get keys. StarRocks gives it to its own catalogs.
 pub const PROPERTY: &str = "iceberg.catalog.vended-credentials-enabled";
@@ -55,15 +54,6 @@ pub struct Keys {
     spelling: Spelling,
     ways: Ways,
 }
-
-/// The ways to use the storage that a client asks for, or that a catalog offers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)] /*V*/
-pub struct Ways {
-    pub keys: bool,
-    pub signatures: bool,
-}
-codec!(struct Ways { keys, signatures });
 
 impl Ways {
     pub const KEYS: Self = Self { keys: true, signatures: false };

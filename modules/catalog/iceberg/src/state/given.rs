@@ -8,12 +8,7 @@ use crate::format::refusal::Refusal;
 use crate::state::maintenance::settings::SWITCH;
 use crate::state::model::{Properties, Warehouse};
 use crate::state::rules;
-
-/// The beginning of warehouse properties that new tables get unless the request has other values.
-/// Clients get them too, and apply them as well.
-pub const TABLE_DEFAULT: &str = "table-default.";
-/// The beginning of warehouse properties that replace those of the request.
-pub const TABLE_OVERRIDE: &str = "table-override.";
+pub use crate::state::rules::switches::{TABLE_DEFAULT, TABLE_OVERRIDE};
 
 /// Returns the name that a property of a catalog has in new tables, if it is one for them.
 pub(crate) fn for_tables(key: &str) -> Option<&str> {

@@ -20,7 +20,7 @@ use self::ledger::{LEDGERS, Ledger};
 use self::retired::Retired;
 use self::sharing::{Sharing, TENURES};
 use super::command::Command;
-use super::delegation::Ways;
+use super::command::Ways;
 use super::maintenance::model::Lease;
 use super::maintenance::offers::Offer;
 use super::maintenance::reach::Note;

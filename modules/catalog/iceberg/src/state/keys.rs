@@ -35,14 +35,14 @@ use quorate_guest::{
     Codec as _, DecodeError, Index, IndexedTable, Key, ReadStore, Table, WriteStore,
 };
 
+use super::model::migration::Progress;
+use super::model::outcome::Outcome;
+use super::model::owner::Owner;
 use super::model::{
     Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
 };
-use super::outcome::Outcome;
-use super::owners::Owner;
-use super::owners::migration::Progress;
-use crate::format::names::{dotted, is_possible};
-use crate::shared::grants::{Names, Securable, Visible};
+use crate::format::names::is_possible;
+use crate::shared::grants::Visible;
 pub use crate::shared::keys::CHANGES;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
 use crate::shared::names::{Name, fold};
@@ -234,16 +234,6 @@ pub fn object(store: &dyn ReadStore, namespace: u64, name: &str) -> Option<Objec
     OBJECTS.get(store, &entry(store, namespace, name)?.id)
 }
 
-/// Returns the present names of an object of privileges, or `None` if it was dropped.
-pub fn names_of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
-    let of_branch = || Some(super::branches::by_id(store, on.catalog)?.full_name(store));
-    on.names(
-        || WAREHOUSES.get(store, &on.catalog).map(|warehouse| warehouse.name).or_else(of_branch),
-        || Some(dotted(&live_namespace(store, on.database)?.levels, None)),
-        || Some(OBJECTS.get(store, &on.object).filter(|one| one.namespace == on.database)?.name),
-    )
-}
-
 /// Returns whether a dropped namespace with these levels still has a table or view with this name.
 /// A job will drop it, and only then can it be recovered.
 pub fn is_in_dropped(store: &dyn ReadStore, warehouse: u64, levels: &[String], name: &str) -> bool {
@@ -286,7 +276,7 @@ pub(crate) fn new_id(store: &mut dyn WriteStore) -> u64 {
 
 /// Returns the newest dropped tables and views with the name of a live one, and whether older ones
 /// may exist.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn dropped_namesakes(
     store: &dyn ReadStore,
     id: u64,

@@ -18,7 +18,7 @@ use super::maintenance::settings::Settings;
 use super::maintenance::{due, reach};
 use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Object, Place};
 use super::owners::{self, Holder, Owner, migration};
-use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal, content};
+use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal};
 use super::rules::portrait::DEPARTURES;
 use super::rules::structures::{self, STRUCTURES};
 use super::rules::{bindings, guards, inherited_bindings};
@@ -28,6 +28,9 @@ use crate::format::refusal::Refusal;
 use crate::shared::grants;
 use crate::shared::model::Stamp;
 use crate::state::steering;
+
+pub mod content;
+pub mod jobs;
 
 /// The number of expired snapshots that a commit removes from the history at once. Jobs remove the
 /// others.
@@ -312,7 +315,7 @@ pub fn forgotten(store: &mut dyn WriteStore, key: &(u64, Levels, String, u64), d
     DROPPED.delete(store, key);
     reach::forgotten(store, warehouse, &dropped.object);
     // The holds end with the owner.
-    owners::save(store, id, None);
+    forget_owner(store, id);
     due::forgotten(store, warehouse, id);
     removal::cancel(store, id);
 }
@@ -330,4 +333,10 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     bindings::forget(store, warehouse, object.id);
     grants::removal::begin(store, &object.securable(warehouse).content());
     removal::begin(store, &Removal::history_of(object));
+}
+
+/// Frees the folders of a database, table or view, and removes its holds.
+pub fn forget_owner(store: &mut dyn WriteStore, id: u64) {
+    owners::save(store, id, None);
+    holds::forget(store, id);
 }

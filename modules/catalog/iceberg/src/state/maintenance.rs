@@ -17,13 +17,14 @@
 pub mod due;
 pub mod jobs;
 pub mod leases;
-pub mod model;
 pub(crate) mod namesakes;
 pub(crate) mod offers;
 pub mod queue;
 pub(crate) mod reach;
 pub mod registration;
 pub mod settings;
+
+pub use super::records::maintenance as model;
 
 /// A second in microseconds, the unit of all times here whose names do not say otherwise.
 pub(crate) const SECOND_US: u64 = 1_000_000;

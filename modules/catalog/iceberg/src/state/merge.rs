@@ -8,34 +8,18 @@
 //! A small merge is the one command [`SmallMerge`]. A large merge has the record and the commands of a
 //! [large restore](super::restore::large), and a row in [`MERGES`].
 
-use quorate_guest::{ReadStore, Table, codec, versioned};
+use quorate_guest::{ReadStore, versioned};
 use quorate_sql::ObjectPrivilege;
 
 use super::branches::{self, Branch};
-use super::command::Swap;
 use super::publication::Edit;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
-use crate::shared::keys::tag;
+pub use crate::state::records::merge::{MERGES, Merge, Merged, noun};
 
 pub mod edits;
 pub mod keys;
 pub mod plan;
-
-/// The publications that are merges, by number.
-pub const MERGES: Table<u64, Merge> = Table::new(tag::MERGES);
-
-/// The branch of a merge, as the statement has found the branch.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Merge {
-    pub warehouse: u64,
-    pub name: String,
-    /// The number of the branch's life, and the version within that life.
-    pub state: (u64, u64),
-    /// True if appends are replayed also where the table does not allow that.
-    pub with_appends: bool,
-}
-versioned!(struct Merge { 1 = { warehouse, name, state, with_appends } });
 
 /// The command of a small merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,19 +36,6 @@ pub struct SmallMerge {
     pub generation: u64,
 }
 versioned!(struct SmallMerge { 1 = { merge, plan, edits, changed, warnings, generation } });
-
-/// The commit of a document with the content of a branch.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Merged {
-    pub swap: Swap,
-    /// The levels of the namespace, for a new object.
-    pub levels: Vec<String>,
-    /// The folders of the branch in which the table has files.
-    pub folders: Vec<String>,
-    /// The object whose name, grants and bindings a new object takes.
-    pub predecessor: Option<u64>,
-}
-codec!(struct Merged { swap, levels, folders, predecessor });
 
 impl Merge {
     /// Returns the merge of a branch in its present state.
@@ -87,11 +58,6 @@ impl Merge {
             Refusal::new(Reason::Conflict, message)
         })
     }
-}
-
-/// Returns the word for a publication in messages.
-pub fn noun(store: &dyn ReadStore, number: u64) -> &'static str {
-    if MERGES.contains(store, &number) { "merge" } else { "restore" }
 }
 
 /// Checks that the caller may end the life of a branch by a merge.

@@ -19,6 +19,10 @@ use crate::shared::grants::Securable;
 pub use crate::shared::model::Kind;
 use crate::shared::model::Stamp;
 
+pub(super) mod migration;
+pub(super) mod outcome;
+pub(super) mod owner;
+
 /// Properties of a warehouse, namespace, table or view.
 pub type Properties = BTreeMap<String, String>;
 

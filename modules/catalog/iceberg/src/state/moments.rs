@@ -26,6 +26,7 @@ use super::model::{Kind, Object};
 pub use crate::format::maintenance::RETENTION;
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
+pub use crate::state::records::holds::{HELD, Held};
 
 mod past;
 pub mod prune;
@@ -51,8 +52,6 @@ pub const TAG_ORDER: Table<(u64, u64, String), u64> = Table::new(tag::TAG_ORDER)
 pub const UNDO: Table<Tail, Undo> = Table::new(tag::UNDO);
 /// The times of the undo rows by warehouse, LSN and changed key.
 pub const UNDO_ORDER: Table<(u64, u64, Tail), u64> = Table::new(tag::UNDO_ORDER);
-/// The documents that only moments need, by object id and line.
-pub const HELD: Table<(u64, u64), Held> = Table::new(tag::HELD);
 /// The LSNs before which no moment has a table, by warehouse and object id.
 pub const ERASED: Table<(u64, u64), u64> = Table::new(tag::ERASED);
 
@@ -104,18 +103,6 @@ pub struct Undo {
     pub value: Option<Vec<u8>>,
 }
 versioned!(struct Undo { 1 = { time_us, value } });
-
-/// A table that was dropped or got another history, or an earlier version of a view.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Held {
-    /// The id of the warehouse.
-    pub warehouse: u64,
-    /// The levels of the namespace.
-    pub levels: Vec<String>,
-    /// The last record.
-    pub object: Object,
-}
-versioned!(struct Held { 1 = { warehouse, levels, object } });
 
 impl Held {
     /// Returns the number that all records of an object share for which one document serves.

@@ -19,8 +19,8 @@ use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
 
 use self::lease::Lease;
 use super::command::{Action, Named, Swap};
-use super::merge::Merged;
 use super::model::Object;
+use super::records::merge::Merged;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::Findings;
 use crate::shared::grants::Securable;

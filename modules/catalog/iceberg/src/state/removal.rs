@@ -5,33 +5,20 @@
 //! dropped with `purge` leaves one row, which says that its folder can be deleted. All this
 //! waits as long as a moment needs the table.
 
-use quorate_guest::{Codec, DecodeError, Failure, Job, Key, ReadStore, WriteStore, codec};
+use quorate_guest::{Codec, Job, Key, ReadStore, WriteStore, codec};
 
-use super::history;
-use super::holds::UNREGISTERED;
-use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS, STAGED, WAREHOUSES};
-use super::maintenance::jobs;
+use super::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, OWNERS};
+use super::model::owner::Holder;
 use super::model::{Dropped, Object};
-use super::moments::{HELD, Recorder, prune};
-use super::owners::{self, Holder};
-use super::rules::bindings;
+use super::records::jobs;
 use crate::shared::digest::digest;
 use crate::shared::keys::tag;
-use crate::shared::model::Stamp;
-use crate::shared::refusal::unknown_job;
 
-pub mod content;
-
-pub use super::lifecycle::{forgotten as forget, lapsed as end};
 pub use crate::shared::model::RECOVERABLE_US;
 
 /// The time for which a staged table keeps its folders, in microseconds: three days. After that,
 /// `quorate lake clean` takes its first files for garbage.
 pub const STAGED_US: u64 = 3 * RECOVERABLE_US;
-/// The time between two looks whether the catalog of an unregistered table still exists.
-const UNREGISTERED_US: u64 = 90 * RECOVERABLE_US;
-/// The number of rows that one step removes.
-const STEP_ROWS: usize = 256;
 /// The number of expired snapshots that one job removes, in steps.
 const JOB_SNAPSHOTS: usize = 1000;
 
@@ -110,7 +97,7 @@ impl Removal {
 
     /// Returns the key of the job. It must differ from those of the internal catalog, which have
     /// 16 bytes.
-    fn key(&self) -> Vec<u8> {
+    pub(super) fn key(&self) -> Vec<u8> {
         let mut key = Vec::new();
         match self {
             Removal::Dropped { id, .. } => (tag::DROPPED, *id).encode_key(&mut key),
@@ -151,16 +138,6 @@ pub fn cancel(store: &mut dyn WriteStore, id: u64) {
     store.delete_job(&key);
 }
 
-/// Frees the folders of a staged table.
-pub fn unstage(store: &mut dyn WriteStore, id: u64) {
-    let holder = OWNERS.get(store, &id).map(|owner| owner.holder);
-    if let Some(Holder::Staged { namespace, name, user, .. }) = holder {
-        STAGED.delete(store, &(namespace, name, user, id));
-        owners::save(store, id, None);
-        store.delete_job(&Removal::Staged { id }.key());
-    }
-}
-
 /// The key of a dropped table or view.
 pub(crate) type DroppedKey = (u64, Levels, String, u64);
 
@@ -192,61 +169,4 @@ pub fn expire(store: &mut dyn WriteStore, (history, end): (u64, u64), ids: &[i64
     for ids in ids.chunks(JOB_SNAPSHOTS) {
         begin(store, &Removal::Snapshots { history, ids: ids.to_vec(), end });
     }
-}
-
-/// Runs a job at the time `now`.
-///
-/// # Errors
-/// Fails if the payload is not one of these jobs.
-pub fn run_job(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), Failure> {
-    run(store, now, payload).map_err(|_| unknown_job())
-}
-
-/// Works as [`run_job`].
-///
-/// # Errors
-/// Says why the payload cannot be decoded.
-pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(), DecodeError> {
-    let removal = Removal::unpack(payload)?;
-    if let Removal::Rule { rule } = &removal {
-        bindings::release(store, rule);
-    }
-    let store = &mut Recorder::new(store, now);
-    match removal {
-        Removal::Dropped { warehouse, id, .. }
-            if UNREGISTERED.contains(store, &id) && WAREHOUSES.contains(store, &warehouse) =>
-        {
-            begin_at(store, now.time_us + UNREGISTERED_US, &removal);
-        }
-        Removal::Dropped { warehouse, levels, name, id } => {
-            let key = (warehouse, Levels(levels), name, id);
-            let Some(dropped) = DROPPED.get(store, &key) else { return Ok(()) };
-            if HELD.scan_prefix(store, &id).next().is_none() || !DEFINITIONS.contains(store, &id) {
-                end(store, now, key, &dropped);
-            }
-        }
-        Removal::Moments { warehouse } => prune::run_job(store, now, warehouse),
-        Removal::Maintenance(job) => jobs::run(store, now.time_us, job),
-        Removal::UnheldHistory { id, history } if HELD.contains(store, &(id, history)) => {}
-        Removal::History { history } | Removal::UnheldHistory { history, .. } => {
-            if let Removal::UnheldHistory { id, .. } = removal {
-                let live = OBJECTS.get(store, &id).map(|object| object.history.0);
-                assert_ne!(live, Some(history), "no table returns to a history that it has left");
-            }
-            if history::remove_first(store, history, STEP_ROWS) {
-                begin(store, &Removal::History { history });
-            }
-        }
-        Removal::Snapshots { history, mut ids, end } => {
-            let later = ids.split_off(ids.len().min(STEP_ROWS));
-            if !later.is_empty() {
-                begin(store, &Removal::Snapshots { history, ids: later, end });
-            }
-            history::remove(store, history, &ids, end);
-        }
-        Removal::Rule { .. } => {}
-        Removal::Staged { id } => unstage(store, id),
-        Removal::Content => content::remove(store, now, None),
-    }
-    Ok(())
 }

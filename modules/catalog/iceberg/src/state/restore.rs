@@ -10,6 +10,7 @@
 //! [`ending`] removes the drafts and tags of a restore. One that does not fit into a command is
 //! [`large`]: a publication of the same [`edits`].
 
+pub use super::records::restore as model;
 use quorate_guest::{Context, ReadStore};
 
 use self::ending::IDLE_US;
@@ -23,10 +24,10 @@ use crate::format::refusal::{Reason, Refusal};
 
 pub mod answer;
 mod changed;
+mod covers;
 pub mod edits;
 pub mod ending;
 pub mod large;
-pub mod model;
 pub mod plan;
 
 /// The number of tables, views and databases that one command restores. It can have 1024 events,

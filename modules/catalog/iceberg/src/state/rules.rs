@@ -23,11 +23,14 @@ use crate::format::refusal::{Reason, Refusal};
 mod append_only;
 pub mod bindings;
 mod columns;
-#[doc(hidden)] /*V*/ pub mod counts;
-#[doc(hidden)] /*V*/ pub mod expression;
+#[doc(hidden)]
+pub mod counts;
+#[doc(hidden)]
+pub mod expression;
 mod format;
 pub mod guards;
-#[doc(hidden)] /*V*/ pub mod inherited_bindings;
+#[doc(hidden)]
+pub mod inherited_bindings;
 pub(crate) mod json;
 pub(crate) mod judge;
 mod naming;
@@ -36,8 +39,9 @@ pub(crate) mod portrait;
 pub(crate) mod provenance;
 mod required;
 pub(crate) mod rows;
-#[doc(hidden)] /*V*/ pub mod structures;
-mod switches;
+#[doc(hidden)]
+pub mod structures;
+pub(super) mod switches;
 
 pub use judge::{Judge, Objection};
 pub use switches::Switches;

@@ -5,8 +5,9 @@
 
 use quorate_guest::ReadStore;
 
-use super::keys;
+use super::keys::{self, OBJECTS, WAREHOUSES, live_namespace};
 use super::model::Namespace;
+use crate::format::names::dotted;
 use crate::shared::grants::{Names, Securable};
 
 /// The maximum number of dots in a name for which both meanings are tried. All others separate
@@ -49,8 +50,18 @@ pub fn is_catalog_name(name: &str) -> bool {
 pub fn in_grant(store: &dyn ReadStore, on: Securable) -> Option<Names> {
     let is_meant =
         |name| meanings(store, on.catalog, name).next().is_some_and(|it| it.id == on.database);
-    let names = keys::names_of(store, on)?;
+    let names = names_of(store, on)?;
     let leads_there = names.catalog.as_deref().is_some_and(is_catalog_name)
         && names.database.as_deref().is_none_or(is_meant);
     leads_there.then_some(names)
+}
+
+/// Returns the present names of an object of privileges, or `None` if it was dropped.
+pub fn names_of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    let of_branch = || Some(super::records::branches::by_id(store, on.catalog)?.full_name(store));
+    on.names(
+        || WAREHOUSES.get(store, &on.catalog).map(|warehouse| warehouse.name).or_else(of_branch),
+        || Some(dotted(&live_namespace(store, on.database)?.levels, None)),
+        || Some(OBJECTS.get(store, &on.object).filter(|one| one.namespace == on.database)?.name),
+    )
 }

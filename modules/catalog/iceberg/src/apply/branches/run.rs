@@ -13,12 +13,12 @@ use crate::state::branches::{self, BRANCHES, Branch, Branched, layer};
 use crate::state::command::{Action, Command};
 use crate::state::delegation::Ways;
 use crate::state::keys::{DROPPED_PLACES, NAMESPACES, OWNERS};
+use crate::state::lifecycle::content::{self, STEP_OBJECTS};
 use crate::state::maintenance::settings::is_registered;
 use crate::state::model::{Kind, Properties, Warehouse};
 use crate::state::moments::undo::is_recorded;
 use crate::state::owners::databases;
 use crate::state::publication;
-use crate::state::removal::content::{self, STEP_OBJECTS};
 
 /// The number of steps in which one command drops the content of a database.
 const DROP_STEPS_MAX: usize = 4;

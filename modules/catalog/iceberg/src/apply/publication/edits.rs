@@ -4,9 +4,9 @@ use crate::apply::Change;
 use crate::format::refusal::Refusal;
 use crate::state::command::{Action, Target};
 use crate::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
+use crate::state::lifecycle::content;
 use crate::state::model::Place;
 use crate::state::publication::{Edit, PortableChange};
-use crate::state::removal::content;
 use crate::state::webhooks::{next_change, parts};
 
 /// The occasion on which edits run.

@@ -96,7 +96,7 @@ pub fn scan(
 }
 
 /// Returns one page of the relation for people, for the objects that the constraints name.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],
@@ -127,7 +127,6 @@ pub fn filtered(
 }
 
 /// Returns one page of the relation for a clean, for the name in the constraints.
-#[doc(hidden)] /*V*/
 pub fn named(
     access: &Access<'_>,
     constraints: &[Constraint],

@@ -12,7 +12,7 @@ use crate::state::maintenance::model::{ENDED, ORDERS, PLANS, Subject, TALLIES, T
 use crate::state::maintenance::queue::{ORDERS_SCHEMA, control};
 
 /// Returns one page of a relation, or `None` if the name is none of these.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn scan(
     access: &Access<'_>,
     name: &str,

@@ -139,7 +139,7 @@ impl Seen {
 }
 
 /// Returns the warnings for the command of a statement.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
     let store = access.store;
     let (set, place) = match action {
@@ -205,7 +205,7 @@ fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String>
 }
 
 /// Returns the warning for a `GRANT` of `ALTER` that lets its grantee end a rule.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
     let (store, warehouse) = (access.store, WAREHOUSES.get(access.store, &on.catalog)?);
     let id = match on.object_type {

@@ -39,7 +39,7 @@ pub fn scan(access: &Access<'_>, catalog: Option<&str>, cursor: Option<&[u8]>) -
 }
 
 /// Works as [`scan`], for the catalogs that the constraints name.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn filtered(
     access: &Access<'_>,
     constraints: &[Constraint],

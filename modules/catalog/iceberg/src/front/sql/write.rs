@@ -132,7 +132,7 @@ impl Lake<'_> {
     }
 
     /// Evaluates `ALTER TABLE .. UNSET TBLPROPERTIES`.
-    #[doc(hidden)] /*V*/
+    #[doc(hidden)]
     pub fn unset_properties(
         &self,
         unset: &UnsetProperties,

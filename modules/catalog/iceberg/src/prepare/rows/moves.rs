@@ -44,7 +44,7 @@ impl Scope<'_> {
     ///
     /// # Errors
     /// Fails if the rules refuse the move with these facts.
-    #[doc(hidden)] /*V*/
+    #[doc(hidden)]
     pub fn observe_move(
         &self,
         command: &Command,

@@ -4,11 +4,11 @@ use quorate_guest::codec;
 
 use crate::shared::model::Stamp;
 use crate::state::command::Command;
-use crate::state::delegation::Ways;
+use crate::state::command::Ways;
 
 /// A command for a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub enum BranchCommand {
     /// Creates a branch at a kept moment, or at the moment of this command.
     Create { warehouse: u64, name: String, at: Option<Stamp>, expiry_us: Option<u64> },

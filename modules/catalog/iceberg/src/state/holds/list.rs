@@ -12,12 +12,12 @@ use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, UNREGISTERED, WAREHOUSE_HOLDS};
 use crate::format::folders::{is_in, resolve};
 use crate::format::metadata::properties::may_delete_files;
-use crate::shared::keys::tag;
 use crate::state::branches;
 use crate::state::keys::{DEFINITIONS, OBJECTS, OWNERS, WAREHOUSES, live_namespace};
 use crate::state::maintenance::settings::Settings;
 use crate::state::model::{Object, Warehouse};
 use crate::state::moments::{HELD, JOURNALS, TAG_ORDER};
+pub use crate::state::records::holds::ids;
 use crate::state::removal;
 
 /// A reason to keep snapshots or files. Times are in microseconds since 1970.
@@ -67,21 +67,6 @@ pub struct Holding {
     /// The levels of the namespace and the last record, unless it is the warehouse itself.
     pub object: Option<(Vec<String>, Object)>,
     pub holds: Vec<Hold>,
-}
-
-/// Returns the lowest ids from `from` on that may have holds, at most `count`.
-pub fn ids(store: &dyn ReadStore, from: u64, count: usize) -> Vec<u64> {
-    let warehouses = WAREHOUSES.scan_from(store, &from, &[tag::WAREHOUSES]).map(|row| row.0);
-    let owners = OWNERS.scan_from(store, &from, &[tag::OWNERS]).map(|row| row.0);
-    let mut ids: Vec<_> = warehouses.take(count).chain(owners.take(count)).collect();
-    let next_held = |from: u64| {
-        Some(HELD.page(store, Some(&HELD.stored_key(&(from, 0))), 1).entries.first()?.0.0)
-    };
-    ids.extend(std::iter::successors(next_held(from), |id| next_held(id + 1)).take(count));
-    ids.sort_unstable();
-    ids.dedup();
-    ids.truncate(count);
-    ids
 }
 
 /// Returns the holds of a warehouse, table or view, which may be dropped.

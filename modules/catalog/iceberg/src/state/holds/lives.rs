@@ -12,64 +12,19 @@
 //! | 155 | warehouse id, number of a life or of an erasure | [`Ended`] |
 //! | 156 | warehouse id, number of a life | [`Saved`] |
 
-use quorate_guest::{ReadStore, Table, codec, versioned};
+use quorate_guest::ReadStore;
 
 use super::list::Hold;
-use crate::shared::keys::tag;
 use crate::state::branches::{self, Branch};
 use crate::state::maintenance::settings::Settings;
 use crate::state::model::Warehouse;
-
-pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_LIVES);
-pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_LIVES);
+pub use crate::state::records::holds::Life;
+pub use crate::state::records::holds::{ENDED, Ended, Garbage, SAVED, Saved};
 
 /// The beginning of the name under which the moment of a saved life is among those of tags.
 const MOMENT: &str = "@branch-";
 /// The number of ended lives, and that of saved ones, in the holds of a warehouse.
 const LISTED_MAX: usize = 2000;
-
-/// The files of a life.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Life {
-    /// The name of its folders.
-    pub name: String,
-    /// An engine writes files at 10:00, the branch is merged at 10:01, and the engine commits at
-    /// 10:02. The new life then names files in the folder of the old life. Files that earlier lives
-    /// got from this time on may be named in this way.
-    pub earlier_us: u64,
-}
-codec!(struct Life { name, earlier_us });
-
-/// A life that has ended, but that a held backup has.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Saved {
-    pub life: Life,
-    /// The name of the branch.
-    pub branch: String,
-    /// The LSN of the moment below its layer.
-    pub moment: u64,
-    /// The LSNs of its beginning and its end.
-    pub lsns: (u64, u64),
-}
-versioned!(struct Saved { 1 = { life, branch, moment, lsns } });
-
-/// An event that has made files of branches garbage.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ended {
-    pub time_us: u64,
-    pub garbage: Garbage,
-}
-versioned!(struct Ended { 1 = { time_us, garbage } });
-
-/// The files that no branch needs any more.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Garbage {
-    /// The files in the folders with this name.
-    Life(String),
-    /// The files of earlier lives in a folder of an erased table.
-    Erasure { folder: String, is_dropped: bool },
-}
-codec!(enum Garbage { 0 = Life(name), 1 = Erasure { folder, is_dropped } });
 
 impl Life {
     /// Returns the present life of a branch.

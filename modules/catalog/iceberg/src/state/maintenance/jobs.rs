@@ -1,16 +1,17 @@
 //! The jobs of maintenance: they visit many tables in steps, and end orders that nobody takes.
 
-use quorate_guest::{Key, ReadStore, WriteStore, codec};
+use quorate_guest::{ReadStore, WriteStore};
 
 use super::model::{ORDERS, PLANS, State, TALLIES, TASKS, Task, Work};
 use super::offers::{self, INSTALL};
 use super::settings::Settings;
 use super::{SECOND_US, due, queue};
-use crate::shared::keys::tag;
 use crate::state::keys::{
     NAMESPACE_NAMES, OBJECT_NAMES, OBJECTS, WAREHOUSES, live_namespace, name_key,
 };
 use crate::state::publication::Lock;
+pub use crate::state::records::jobs::Job;
+use crate::state::records::jobs::Position;
 use crate::state::removal::{self, Removal};
 
 /// The number of namespaces, tables and plans that one step visits.
@@ -23,51 +24,6 @@ const QUEUED_US_MAX: u64 = 24 * 60 * PATIENCE_US;
 /// Workers look twice a second, but only every four seconds until a catalog has had a task.
 const GRACE_US: u64 = 2 * SECOND_US;
 const FIRST_GRACE_US: u64 = 6 * SECOND_US;
-
-/// The id of a parent, the name of a namespace in it, and the name of a table in that.
-type Position = (u64, String, String);
-
-/// The work of a job.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Job {
-    /// Reviews the tables of a catalog or database whose settings have changed.
-    Review {
-        /// The id of the warehouse.
-        warehouse: u64,
-        /// The id of the warehouse or namespace.
-        place: u64,
-        /// The first table that is left.
-        from: Position,
-    },
-    /// Makes the expiries due that have kept snapshots for moments.
-    Release {
-        /// The id of the warehouse.
-        warehouse: u64,
-        /// The lowest id of the tables that are left.
-        from: u64,
-    },
-    /// Ends an ordered task if no worker does it.
-    Watch {
-        /// The number of the task.
-        task: u64,
-    },
-}
-codec!(enum Job {
-    0 = Review { warehouse, place, from },
-    1 = Release { warehouse, from },
-    2 = Watch { task },
-});
-
-impl Job {
-    /// Writes the key. A job replaces one that does the same, and so begins again.
-    pub fn key(&self, key: &mut Vec<u8>) {
-        match self {
-            Self::Review { place, .. } => (tag::SWITCHES, *place).encode_key(key),
-            Self::Release { warehouse, .. } => (tag::PLANS, *warehouse).encode_key(key),
-            Self::Watch { task } => (tag::TASKS, *task).encode_key(key),
-        }
-    }
-}
 
 /// Adds a job that runs at this time.
 pub fn begin(store: &mut dyn WriteStore, due_us: u64, job: Job) {

@@ -21,12 +21,10 @@ use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
 use super::model::{TALLIES, TASKS, Task, Work};
 use super::settings;
 use crate::shared::keys::tag;
-use crate::state::holds::list;
-use crate::state::holds::lives::ENDED;
 use crate::state::keys::{OBJECTS, OWNERS, WAREHOUSES};
 use crate::state::model::{Object, Warehouse};
-use crate::state::moments::HELD;
 use crate::state::owners::{self, OVERLAPS_MAX, Part};
+use crate::state::records::holds::{self, ENDED, HELD};
 use crate::state::removal;
 
 pub const REACH: Table<(u8, u64), u64> = Table::new(tag::REACH);
@@ -120,7 +118,7 @@ pub fn version(store: &dyn ReadStore, id: u64) -> Option<u64> {
 pub fn unconfined(store: &dyn ReadStore, from: u64) -> Vec<u64> {
     let rows = REACH.scan_from(store, &(UNCONFINED, from), &REACH.prefix(&UNCONFINED));
     let mut ids: Vec<_> = rows.map(|((_, id), _)| id).take(IDS_MAX).collect();
-    ids.extend(list::ids(store, from.max(frontier(store)), IDS_MAX - ids.len()));
+    ids.extend(holds::ids(store, from.max(frontier(store)), IDS_MAX - ids.len()));
     ids
 }
 
@@ -227,7 +225,7 @@ fn confine(store: &mut dyn WriteStore, versions: &BTreeMap<u64, Option<u64>>) {
         versions.get(&id).is_some_and(|seen| seen.is_some() && *seen == version(store, id))
     };
     let (old, last) = (frontier(store), versions.keys().next_back().copied());
-    let passed = if last >= Some(old) { list::ids(store, old, IDS_MAX) } else { Vec::new() };
+    let passed = if last >= Some(old) { holds::ids(store, old, IDS_MAX) } else { Vec::new() };
     let passed: Vec<_> = passed.into_iter().filter(|id| Some(*id) <= last).collect();
     for id in passed.iter().copied() {
         if !is_proven(store, id) {

@@ -9,8 +9,8 @@ use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::calendar::{parse_datetime, timestamp_text};
 use crate::shared::model::Stamp;
-use crate::state::branches;
 use crate::state::model::Warehouse;
+use crate::state::records::branches;
 
 /// A moment that is kept.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,10 +13,10 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
 use crate::state::access_of;
-use crate::state::branches;
 use crate::state::keys::{self, OBJECTS};
 use crate::state::model::{Entry, Object, Pointer, Warehouse};
 use crate::state::overlay::host_of;
+use crate::state::records::branches;
 use crate::state::steering;
 
 /// The text between the catalog and the position in the prefix of a moment.

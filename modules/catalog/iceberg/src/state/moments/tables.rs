@@ -9,9 +9,9 @@ use crate::format::metadata::{Earlier, Heads, Needed, Refs, Table, snapshots_of}
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
-use crate::state::holds::lives::SAVED;
 use crate::state::keys::OBJECTS;
 use crate::state::model::{Dropped, Kind, Object};
+use crate::state::records::holds::SAVED;
 
 /// The parts of a document that have undo rows. Never change or reuse a number.
 pub(crate) const HEADS: u8 = 0;

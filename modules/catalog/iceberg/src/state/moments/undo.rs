@@ -39,7 +39,7 @@ pub fn id_in(changed: &[u8]) -> u64 {
 }
 
 /// Decodes a value of the state.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub fn decoded<V: Codec>(bytes: &[u8]) -> V {
     V::unpack(bytes).expect("stored values decode")
 }

@@ -7,7 +7,7 @@
 //! Schema 1 knows the paths of a table only from its shortened properties. The next commit to the
 //! table completes them.
 
-use quorate_guest::{Codec as _, ReadStore, WriteStore, codec};
+use quorate_guest::{Codec as _, ReadStore, WriteStore};
 
 use super::{Folder, Holder, Owner, Part, Role, databases, exactly, save};
 use crate::format::folders;
@@ -19,6 +19,8 @@ use crate::state::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, FOLDERS, MIGRATION, NAMESPACES, OBJECTS, OWNERS,
     WAREHOUSES,
 };
+use crate::state::model::migration::Phase;
+pub use crate::state::model::migration::Progress;
 use crate::state::model::{Namespace, Object};
 
 /// The number of rows of a step, and of each of its pages.
@@ -28,28 +30,6 @@ const PAGE_ROWS: u32 = 8;
 const ROW_BYTES: usize = 8 << 10;
 /// The length at which a stored definition cuts a value, in characters.
 const VALUE_CHARS: usize = 256;
-
-/// The progress of the migration.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Progress {
-    phase: Phase,
-    cursor: Option<Vec<u8>>,
-}
-codec!(struct Progress { phase, cursor });
-
-/// The rows that the migration reads, in this order.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Phase {
-    /// Each database gets the folder of its name.
-    #[default]
-    Databases,
-    Dropped,
-    Objects,
-    /// Databases move to the folders that their properties name, and out of those of tables.
-    Moves,
-    Done,
-}
-codec!(enum Phase { 0 = Databases, 1 = Dropped, 2 = Objects, 3 = Moves, 4 = Done });
 
 impl Progress {
     /// Returns whether the index is complete.

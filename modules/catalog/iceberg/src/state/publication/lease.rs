@@ -6,8 +6,6 @@
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
 use crate::shared::keys::tag;
-use crate::state::branches;
-use crate::state::moments::undo;
 
 /// The leases by the number of their publication, for as long as that is known.
 pub const LEASES: Table<u64, Lease> = Table::new(tag::LOCK_LEASES);
@@ -53,20 +51,6 @@ pub enum Sequel {
     Begun(u64),
 }
 codec!(enum Sequel { 0 = None, 1 = Possible, 2 = Begun(number) });
-
-impl Covers {
-    /// Returns whether the publication may change the row with this stored key.
-    pub fn row(self, store: &dyn ReadStore, key: &[u8]) -> bool {
-        assert!(undo::is_recorded(key), "undo rows and layers both have such a row");
-        match self {
-            Self::All => true,
-            Self::Changed(after, until) => {
-                undo::first_change(store, key, after).is_some_and(|lsn| lsn <= until)
-            }
-            Self::Life(number) => branches::layer::has(store, number, key),
-        }
-    }
-}
 
 impl Lease {
     /// Returns the lease of a publication. One that the catalog 0.3.0 has begun has run out.

@@ -13,7 +13,7 @@ pub const UNDO_US: u64 = 7 * 24 * IDLE_US;
 
 /// The tags that restores have created, by warehouse, name of the user and name of the tag. They
 /// count for their user, and not for the catalog. The value is true for the tag of an undo.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
 
 /// The work of a job. The tags differ from those of `Removal`.

@@ -7,9 +7,9 @@ use super::plan::parts::Cursor;
 use super::unknown;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
-use crate::state::merge::{Merge, noun};
 use crate::state::model::Warehouse;
 use crate::state::publication::{Edit, PUBLICATIONS, Publication};
+use crate::state::records::merge::{Merge, noun};
 
 /// The property of a catalog that limits the objects which one command of a restore changes.
 const STEP_SIZE: &str = "restore.step-size";

@@ -22,7 +22,8 @@ use crate::state::owners::databases::LOCATION;
 use crate::state::removal;
 
 mod left;
-#[doc(hidden)] /*V*/ pub mod parts;
+#[doc(hidden)]
+pub mod parts;
 
 /// The number of erased tables among which those are sought that a warning names.
 const ERASED_MAX: usize = 256;

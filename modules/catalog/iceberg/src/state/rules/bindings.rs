@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_guest::{Index, IndexedTable, ReadStore, WriteStore, codec, rules, versioned};
+use quorate_guest::{Index, IndexedTable, ReadStore, WriteStore, rules, versioned};
 
 use super::counts::OBJECTIONS;
 use super::provenance::PROVENANCE;
@@ -19,6 +19,7 @@ use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 use crate::state::keys::{NAMESPACES, OBJECTS, WAREHOUSES};
 use crate::state::model::Properties;
+pub use crate::state::records::rules::Edit;
 use crate::state::removal::{self, Removal};
 
 /// The bindings by name.
@@ -50,23 +51,6 @@ pub struct Binding {
     pub changed: Stamp,
 }
 versioned!(struct Binding { 1 = { rule, warehouse, place, settings, warns, user, changed } });
-
-/// The change of a binding.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are those of a binding")]
-pub enum Edit {
-    /// Creates it.
-    Create { rule: String, warehouse: u64, place: u64, settings: Properties, warns: bool },
-    /// Changes what is given. An empty value removes a setting.
-    Alter { rule: Option<String>, settings: Properties, warns: Option<bool> },
-    /// Drops it.
-    Drop,
-}
-codec!(enum Edit {
-    0 = Create { rule, warehouse, place, settings, warns },
-    1 = Alter { rule, settings, warns },
-    2 = Drop,
-});
 
 /// The present place of a binding.
 pub struct Located {

@@ -9,7 +9,8 @@ use quorate_sql::RuleUse;
 use crate::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
 use crate::state::model::Properties;
 
-#[doc(hidden)] /*V*/ pub mod shape;
+#[doc(hidden)]
+pub mod shape;
 
 /// The name of the rule in a binding. The name of an installed rule has an `@`.
 pub(crate) const RULE: &str = RuleUse::CEL;

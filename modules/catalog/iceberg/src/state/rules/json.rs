@@ -49,7 +49,6 @@ pub(crate) struct Author<'a> {
 
 /// The facts about a change that neither its case nor the state has.
 #[derive(Default)]
-#[doc(hidden)] /*V*/
 pub struct Further {
     /// The totals of `main` before and after a change that is no commit.
     pub totals: Option<[data::Totals; 2]>,

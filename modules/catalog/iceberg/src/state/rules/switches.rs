@@ -9,9 +9,15 @@ use super::{FULL_RULES, OFF, PREFIX, is_weaker, lineage, switches_in, unknown};
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, ObjectType, Securable};
-use crate::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE};
 use crate::state::keys::NAMESPACES;
 use crate::state::model::{Namespace, Properties, Warehouse};
+
+/// The beginning of warehouse properties that new tables get unless the request has other values.
+/// Clients get them too, and apply them as well.
+pub const TABLE_DEFAULT: &str = "table-default.";
+
+/// The beginning of warehouse properties that replace those of the request.
+pub const TABLE_OVERRIDE: &str = "table-override.";
 
 /// The namespaces around a table or namespace, the nearest first, and their warehouse.
 pub struct Switches<'a> {

@@ -5,7 +5,7 @@ use crate::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, W
 use crate::format::metadata::ALL_UPDATES;
 
 /// The variables of an expression.
-#[doc(hidden)] /*V*/
+#[doc(hidden)]
 pub const CHANGE: Members = &[
     ("operation", OPERATION),
     ("kind", Word(&["table", "view"])),

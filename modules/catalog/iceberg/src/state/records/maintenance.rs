@@ -13,8 +13,8 @@
 
 use quorate_guest::{Index, IndexedTable, Table, codec, versioned};
 
+use super::command::Swap;
 use crate::shared::keys::tag;
-use crate::state::command::Swap;
 
 /// The state of all maintenance, under the key 0.
 pub const CONTROL: Table<u8, Control> = Table::new(tag::MAINTENANCE);

@@ -8,7 +8,7 @@
 
 use quorate_guest::WriteStore;
 
-use super::{Removal, begin};
+use super::forget_owner;
 use crate::format::names::dotted;
 use crate::shared::grants::{self, Securable};
 use crate::shared::model::Stamp;
@@ -19,7 +19,7 @@ use crate::state::keys::{
 pub use crate::state::lifecycle::dropped as retire;
 use crate::state::maintenance::due;
 use crate::state::model::{DroppedPlace, Namespace};
-use crate::state::owners;
+use crate::state::removal::{Removal, begin};
 use crate::state::rules::{bindings, guards};
 
 /// The number of tables, views and namespaces that one step drops. Each changes about a dozen rows.
@@ -62,7 +62,7 @@ pub fn remove(store: &mut dyn WriteStore, now: Stamp, first: Option<u64>) {
 pub fn detach(store: &mut dyn WriteStore, now: Stamp, id: u64, dropped: &DroppedPlace) {
     let Some(namespace) = NAMESPACES.get(store, &id) else { return };
     NAMESPACES.delete(store, &id);
-    owners::save(store, id, None);
+    forget_owner(store, id);
     NAMESPACE_NAMES.delete(store, &namespace_key(&namespace));
     let Namespace { warehouse, levels, .. } = namespace;
     due::forgotten(store, warehouse, id);

@@ -2,9 +2,9 @@
 
 use quorate_guest::{Table, codec, versioned};
 
+use super::command::Swap;
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
-use crate::state::command::Swap;
 
 /// The restores that take several steps, by number.
 pub const RESTORES: Table<u64, Restore> = Table::new(tag::RESTORES);

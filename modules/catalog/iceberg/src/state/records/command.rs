@@ -9,14 +9,14 @@
 
 use quorate_guest::codec;
 
-use super::appends::Further;
 use super::maintenance;
-use super::model::{Kind, Pointer, Properties};
-use super::restore::model::Step;
-use super::rules::bindings::Edit;
+use super::restore::Step;
+use super::rules::Edit;
+use crate::format::appends::Further;
 use crate::format::metadata::{Effects, Summary};
 use crate::format::refusal::Refusal;
 use crate::shared::model::{Ref, Stamp};
+use crate::state::model::{Kind, Pointer, Properties};
 
 /// A change, and the client that waits for its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -189,7 +189,7 @@ pub enum Action {
     /// Runs a step of a restore.
     Restore(Box<Step>),
     /// Changes the tasks of maintenance. It may include the commit of an expiry.
-    Maintain(Box<maintenance::model::Step>),
+    Maintain(Box<maintenance::Step>),
     /// Creates, changes or drops the binding of a commit rule.
     Bind {
         /// The name, in small letters.
@@ -314,6 +314,15 @@ codec!(enum Target {
     1 = Existing { id, version },
     2 = Replaced { id, version },
 });
+
+/// The ways to use the storage that a client asks for, or that a catalog offers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Ways {
+    pub keys: bool,
+    pub signatures: bool,
+}
+codec!(struct Ways { keys, signatures });
 
 #[cfg(test)]
 mod tests;

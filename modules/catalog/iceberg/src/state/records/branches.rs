@@ -1,0 +1,103 @@
+//! The record of a branch, and the ways to find it.
+
+use crate::format::names::is_possible;
+use crate::format::refusal::{Reason, Refusal};
+use crate::shared::keys::tag;
+use crate::shared::model::Stamp;
+use crate::state::keys::{self, WAREHOUSES};
+use crate::state::model::Warehouse;
+use quorate_guest::{Index, IndexedTable, ReadStore, versioned};
+
+/// The branches by warehouse and name.
+pub const BRANCHES: IndexedTable<(u64, String), Branch> =
+    IndexedTable::new(tag::LAKE_BRANCHES, &[&BY_ID]);
+
+/// The branches by id.
+pub const BY_ID: Index<(u64, String), Branch, u64> =
+    Index::new(tag::BRANCH_IDS, |_, branch| Some(branch.id));
+
+/// The text between catalog and branch in a prefix.
+pub(crate) const INFIX: &str = "-branch-";
+
+/// A branch of a catalog.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Branch {
+    /// The id, which grants name. A merge keeps the id.
+    pub id: u64,
+    /// The number of this life, and of its layer.
+    pub number: u64,
+    /// The number of the life that the last merge has ended.
+    pub previous: Option<u64>,
+    pub warehouse: u64,
+    pub name: String,
+    /// The URL of the warehouse.
+    pub home: String,
+    /// The name of the folders of this life.
+    pub life: String,
+    /// The moment of the lake that lies below the layer.
+    pub at: Stamp,
+    /// The name and the number of the creator.
+    pub user: String,
+    pub creator: u64,
+    pub created: Stamp,
+    /// The beginning of this life.
+    pub began: Stamp,
+    /// The value that `maintenance.min-file-age` had then, in microseconds.
+    pub file_age_us: u64,
+    /// The time of the last command for the branch.
+    pub used_us: u64,
+    /// The time without a command after which the branch is dropped.
+    pub expiry_us: Option<u64>,
+    /// A number that grows with each change of a database, table or view on the branch.
+    pub version: u64,
+    /// The number of a publication that merges the branch, or did so.
+    pub merging: Option<u64>,
+}
+versioned!(struct Branch { 1 = {
+    id, number, previous, warehouse, name, home, life, at, user, creator, created, began, used_us,
+    expiry_us, version, merging, file_age_us,
+} });
+
+/// Returns the branch of a warehouse with this name.
+pub fn find(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Branch> {
+    is_possible(&[], name).then(|| BRANCHES.get(store, &(warehouse, name.to_owned())))?
+}
+
+/// Returns the branch with this id.
+pub fn by_id(store: &dyn ReadStore, id: u64) -> Option<Branch> {
+    BRANCHES.get(store, &BY_ID.first(store, &id)?)
+}
+
+/// Returns the catalog and the branch that `catalog@branch` or a [`prefix`] would name.
+pub fn split(name: &str) -> Option<(&str, &str)> {
+    name.rsplit_once('@').or_else(|| name.split_once(INFIX))
+}
+
+/// Returns the branch that `catalog@branch` or a [`prefix`] names.
+pub fn named(store: &dyn ReadStore, name: &str) -> Option<Branch> {
+    let (catalog, branch) = split(name)?;
+    let found = find(store, keys::warehouse_id(store, catalog)?, branch);
+    found.filter(|_| keys::warehouse_id(store, name).is_none())
+}
+
+/// Returns the refusal for a request that only the lake takes. `name` is `catalog@branch`.
+pub fn only_in_lake(name: &str) -> Refusal {
+    let catalog = split(name).map_or(name, |(catalog, _)| catalog);
+    let message = format!(
+        "{name} is a branch. A branch only creates, changes, renames and drops databases, tables \
+         and views. Send this request to the catalog {catalog}"
+    );
+    Refusal::new(Reason::Unsupported, message)
+}
+
+impl Branch {
+    /// Returns `catalog@branch`. `store` is the lake.
+    pub fn full_name(&self, store: &dyn ReadStore) -> String {
+        format!("{}@{}", self.lake(store).name, self.name)
+    }
+
+    /// Returns the warehouse. `store` is the lake.
+    pub fn lake(&self, store: &dyn ReadStore) -> Warehouse {
+        WAREHOUSES.get(store, &self.warehouse).expect("a branch ends with its catalog")
+    }
+}

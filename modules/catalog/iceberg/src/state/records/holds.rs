@@ -1,0 +1,84 @@
+//! The records of what moments, backups and branches hold.
+
+use quorate_guest::{ReadStore, Table, codec, versioned};
+
+use crate::shared::keys::tag;
+use crate::state::keys::{OWNERS, WAREHOUSES};
+use crate::state::model::Object;
+
+/// The documents that only moments need, by object id and line.
+pub const HELD: Table<(u64, u64), Held> = Table::new(tag::HELD);
+
+/// A table that was dropped or got another history, or an earlier version of a view.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Held {
+    /// The id of the warehouse.
+    pub warehouse: u64,
+    /// The levels of the namespace.
+    pub levels: Vec<String>,
+    /// The last record.
+    pub object: Object,
+}
+versioned!(struct Held { 1 = { warehouse, levels, object } });
+
+pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_LIVES);
+
+pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_LIVES);
+
+/// A life that has ended, but that a held backup has.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Saved {
+    pub life: Life,
+    /// The name of the branch.
+    pub branch: String,
+    /// The LSN of the moment below its layer.
+    pub moment: u64,
+    /// The LSNs of its beginning and its end.
+    pub lsns: (u64, u64),
+}
+versioned!(struct Saved { 1 = { life, branch, moment, lsns } });
+
+/// An event that has made files of branches garbage.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ended {
+    pub time_us: u64,
+    pub garbage: Garbage,
+}
+versioned!(struct Ended { 1 = { time_us, garbage } });
+
+/// The files that no branch needs any more.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Garbage {
+    /// The files in the folders with this name.
+    Life(String),
+    /// The files of earlier lives in a folder of an erased table.
+    Erasure { folder: String, is_dropped: bool },
+}
+codec!(enum Garbage { 0 = Life(name), 1 = Erasure { folder, is_dropped } });
+
+/// Returns the lowest ids from `from` on that may have holds, at most `count`.
+pub fn ids(store: &dyn ReadStore, from: u64, count: usize) -> Vec<u64> {
+    let warehouses = WAREHOUSES.scan_from(store, &from, &[tag::WAREHOUSES]).map(|row| row.0);
+    let owners = OWNERS.scan_from(store, &from, &[tag::OWNERS]).map(|row| row.0);
+    let mut ids: Vec<_> = warehouses.take(count).chain(owners.take(count)).collect();
+    let next_held = |from: u64| {
+        Some(HELD.page(store, Some(&HELD.stored_key(&(from, 0))), 1).entries.first()?.0.0)
+    };
+    ids.extend(std::iter::successors(next_held(from), |id| next_held(id + 1)).take(count));
+    ids.sort_unstable();
+    ids.dedup();
+    ids.truncate(count);
+    ids
+}
+
+/// The files of a life.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Life {
+    /// The name of its folders.
+    pub name: String,
+    /// An engine writes files at 10:00, the branch is merged at 10:01, and the engine commits at
+    /// 10:02. The new life then names files in the folder of the old life. Files that earlier lives
+    /// got from this time on may be named in this way.
+    pub earlier_us: u64,
+}
+codec!(struct Life { name, earlier_us });

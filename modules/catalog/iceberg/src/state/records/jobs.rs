@@ -1,0 +1,49 @@
+//! The jobs of maintenance, as their payloads have them.
+
+use crate::shared::keys::tag;
+use quorate_guest::{Key, codec};
+
+/// The id of a parent, the name of a namespace in it, and the name of a table in that.
+pub(crate) type Position = (u64, String, String);
+
+/// The work of a job.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Job {
+    /// Reviews the tables of a catalog or database whose settings have changed.
+    Review {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The id of the warehouse or namespace.
+        place: u64,
+        /// The first table that is left.
+        from: Position,
+    },
+    /// Makes the expiries due that have kept snapshots for moments.
+    Release {
+        /// The id of the warehouse.
+        warehouse: u64,
+        /// The lowest id of the tables that are left.
+        from: u64,
+    },
+    /// Ends an ordered task if no worker does it.
+    Watch {
+        /// The number of the task.
+        task: u64,
+    },
+}
+codec!(enum Job {
+    0 = Review { warehouse, place, from },
+    1 = Release { warehouse, from },
+    2 = Watch { task },
+});
+
+impl Job {
+    /// Writes the key. A job replaces one that does the same, and so begins again.
+    pub fn key(&self, key: &mut Vec<u8>) {
+        match self {
+            Self::Review { place, .. } => (tag::SWITCHES, *place).encode_key(key),
+            Self::Release { warehouse, .. } => (tag::PLANS, *warehouse).encode_key(key),
+            Self::Watch { task } => (tag::TASKS, *task).encode_key(key),
+        }
+    }
+}

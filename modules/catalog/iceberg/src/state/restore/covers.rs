@@ -1,0 +1,21 @@
+//! Says which rows the lock of a restore or merge covers.
+
+use quorate_guest::ReadStore;
+
+use crate::state::branches;
+use crate::state::moments::undo;
+use crate::state::publication::lease::Covers;
+
+impl Covers {
+    /// Returns whether the publication may change the row with this stored key.
+    pub fn row(self, store: &dyn ReadStore, key: &[u8]) -> bool {
+        assert!(undo::is_recorded(key), "undo rows and layers both have such a row");
+        match self {
+            Self::All => true,
+            Self::Changed(after, until) => {
+                undo::first_change(store, key, after).is_some_and(|lsn| lsn <= until)
+            }
+            Self::Life(number) => branches::layer::has(store, number, key),
+        }
+    }
+}
