@@ -2,14 +2,14 @@
 //!
 //! One loop reads `quorate.maintenance_counts`, which writes nothing, and which other modules never
 //! see as a statement. Each kind of task has a loop of its own that claims when the counts show
-//! work. So a long merge or clean-up delays no expiry.
+//! work. So a long compaction or clean-up delays no expiry.
 //!
 //! The worker starts no task and no thread, and reaches the world only through [`Cluster`],
 //! [`Store`], [`Engines`] and the timers of tokio. So it also runs in the simulation.
 
+mod compaction;
 mod guard;
 mod lease;
-mod merge;
 mod offer;
 mod sweep;
 mod task;
@@ -30,10 +30,10 @@ use tokio::time::{Instant, sleep};
 
 use crate::statements::{Reading, Statements, cell, is_error, is_transient, refusal};
 use crate::{Place, Store};
+pub use compaction::access::TableAccess;
+use compaction::{Details, Merge};
 pub use guard::MEMORY_BYTES_MIN;
 use lease::Lease;
-pub use merge::access::TableAccess;
-use merge::{Details, Merge};
 pub use offer::Offer;
 pub use task::{Count, Ending, Kind, Outcome, Task};
 
@@ -72,7 +72,7 @@ pub trait Cluster: Statements {
     fn wall_clock_us(&self) -> i64;
 }
 
-/// The engines that merge small files.
+/// The engines that compact small files.
 pub trait Engines: Send + Sync {
     /// Returns whether there is an engine for a catalog.
     fn serves(&self, catalog: &str) -> bool;
@@ -82,13 +82,13 @@ pub trait Engines: Send + Sync {
         catalog.eq_ignore_ascii_case(other)
     }
 
-    /// Returns the folders that a merge may use besides those that its table has for itself. The
-    /// users of the table can get all rows in them.
+    /// Returns the folders that a compaction may use besides those that its table has for itself.
+    /// The users of the table can get all rows in them.
     fn open_folders(&self, _task: &Task) -> Vec<Place> {
         Vec::new()
     }
 
-    /// Merges the files of the task's table. Dropping the future cancels the merge.
+    /// Compacts the files of the task's table. Dropping the future cancels the compaction.
     fn merge<'a>(&'a self, task: &'a Task) -> BoxFuture<'a, anyhow::Result<Outcome>>;
 
     /// Works as [`merge`](Self::merge), for engines that reach the table through the worker.
@@ -101,7 +101,8 @@ pub trait Engines: Send + Sync {
     }
 
     /// Returns the catalogs that may be [served](Self::serves), or `None` to tell the cluster
-    /// nothing. An ordered merge fails early if all known workers lack an engine for its catalog.
+    /// nothing. An ordered compaction fails early if all known workers lack an engine for its
+    /// catalog.
     fn offer(&self) -> Option<Offer> {
         None
     }
@@ -127,8 +128,8 @@ pub struct Settings {
     pub kinds: Vec<Kind>,
     /// The length of a lease: usually [`LEASE`].
     pub lease: Duration,
-    /// The memory of a clean-up in bytes, at least [`MEMORY_BYTES_MIN`]. The check of a merge gets
-    /// half as much. With `None`, each has 2 GiB for reading files.
+    /// The memory of a clean-up in bytes, at least [`MEMORY_BYTES_MIN`]. The check of a compaction
+    /// gets half as much. With `None`, each has 2 GiB for reading files.
     pub memory_bytes: Option<u64>,
 }
 

@@ -29,12 +29,12 @@ pub(super) type Sent = Option<(Offer, Option<Instant>)>;
 /// Sends the offer of a worker if it has changed, or if its repetition is due.
 pub(super) async fn send(worker: &Worker, counts: &[Count], sent: &mut Sent) {
     let (Worker { parts, settings, .. }, nothing) = (worker, Offer::Only(Vec::new()));
-    // A worker that takes no merges tells nothing about those that do.
-    let takes_merges = settings.kinds.contains(&Kind::Merge);
-    let Some(offer) = parts.engines.offer().filter(|_| takes_merges) else { return };
+    // A worker that takes no compactions tells nothing about those that do.
+    let takes_compactions = settings.kinds.contains(&Kind::Merge);
+    let Some(offer) = parts.engines.offer().filter(|_| takes_compactions) else { return };
     let is_due = match sent {
         Some((last, at)) => *last != offer || at.is_some_and(|at| at <= Instant::now()),
-        // The lack of an engine matters only where merges are wanted.
+        // The lack of an engine matters only where compactions are wanted.
         None => offer != nothing || counts.iter().any(|count| count.kind == Kind::Merge),
     };
     if !is_due {

@@ -19,7 +19,7 @@ pub enum Kind {
     Expire,
     /// Deletes the files that no table needs.
     Clean,
-    /// Merges the small files of a table.
+    /// Compacts the small files of a table.
     Merge,
 }
 

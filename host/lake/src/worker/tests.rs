@@ -10,8 +10,8 @@ use crate::State::Live;
 use crate::parts::fake::Indexes;
 use crate::testing::{Lake, Memory, at};
 
+mod compactions;
 mod faults;
-mod merges;
 mod parts;
 
 const HOUR_US: i64 = 3_600_000_000;
@@ -45,7 +45,7 @@ struct Script {
     /// True if a user of `t` has ordered the task.
     is_ordered: bool,
     wall_clock_us: i64,
-    merging: merges::Merging,
+    merging: compactions::Merging,
     offer: Option<Offer>,
     /// `None` for the catalog of an earlier release.
     indexes: Option<Indexes>,

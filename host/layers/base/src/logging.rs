@@ -1,7 +1,7 @@
 //! The macros with which the layers write to the program's log.
 //!
-//! They are those of `tracing`, but the target of a line is the released path of its module, such as
-//! `quorate::raft::proposer`. So filters like `quorate::raft=debug` do not depend on the crates.
+//! They are those of `tracing`, but the target of a line is the released path of its module, such
+//! as `quorate::raft::proposer`. So filters like `quorate::raft=debug` do not depend on the crates.
 
 pub use tracing;
 

@@ -19,7 +19,7 @@ codec!(struct Tally { list, rows, manifests });
 /// The facts about the appends of a commit.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Appended {
-    /// The number of merged appends.
+    /// The number of rebased appends.
     pub merged: u64,
     /// The number of appends that could not be checked.
     pub unchecked: u64,

@@ -52,8 +52,9 @@ pub mod apply {
     /// Runs a command at its position in the log.
     ///
     /// # Errors
-    /// Fails if [`run`] refuses the command. Only commit rules and missing privileges are final. All
-    /// other reasons were checked during the evaluation, so they are conflicts with a later change.
+    /// Fails if [`run`] refuses the command. Only commit rules and missing privileges are final.
+    /// All other reasons were checked during the evaluation, so they are conflicts with a later
+    /// change.
     pub fn logged(
         context: &Context,
         store: &mut dyn WriteStore,

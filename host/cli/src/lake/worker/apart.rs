@@ -45,7 +45,8 @@ pub struct Arguments {
     /// variables AWS_.., GOOGLE_.. and AZURE_.. of the environment are used, too
     #[arg(long, value_name = "FILE")]
     keys_file: Option<PathBuf>,
-    /// File with the engines that merge small files, as in the configuration key lake_engines_file
+    /// File with the engines that compact small files, as in the configuration key
+    /// lake_engines_file
     #[arg(long, value_name = "FILE")]
     engines_file: Option<PathBuf>,
     /// Kinds of tasks to run, separated by commas

@@ -1,4 +1,4 @@
-//! The engines that merge small files.
+//! The engines that compact small files.
 
 mod command;
 mod compactor;
@@ -29,7 +29,7 @@ use file::{ALL, Engine, Kind};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The MySQL port of StarRocks.
 const STARROCKS_PORT: u16 = 9030;
-/// Parts of the errors of a merge that has lost against a writer.
+/// Parts of the errors of a compaction that has lost against a writer.
 const LOST_RACE: [&str; 6] = [
     "CommitFailedException",
     "Cannot commit, found new",
@@ -44,7 +44,7 @@ type Sections = BTreeMap<String, Arc<Engine>>;
 /// The file with the engines.
 pub struct File {
     sections: Reread<Sections>,
-    /// The requests that cancel merges.
+    /// The requests that cancel compactions.
     cancels: TaskTracker,
     compactor: Option<Compactor>,
 }
@@ -66,7 +66,7 @@ impl File {
         Self { compactor, ..self }
     }
 
-    /// Waits until engines were told of the merges that were dropped.
+    /// Waits until engines were told of the compactions that were dropped.
     pub async fn cancelled(&self) {
         self.cancels.close();
         self.cancels.wait().await;
@@ -137,7 +137,7 @@ impl Engines for File {
     }
 }
 
-/// Returns the ending of a merge that an engine has refused with this text.
+/// Returns the ending of a compaction that an engine has refused with this text.
 fn ending(error: &str) -> Ending {
     if LOST_RACE.iter().any(|part| error.contains(part)) { Ending::Yielded } else { Ending::Failed }
 }

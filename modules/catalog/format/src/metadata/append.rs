@@ -10,9 +10,9 @@ use super::snapshot::{MAIN, NewSnapshot, Snapshot, SnapshotFacts, SnapshotRef};
 use super::table::Table;
 use crate::shared::digest::{digest, text};
 
-/// The key in the summary of a merged snapshot, with the digest of the one that its client sent.
+/// The key in the summary of a rebased snapshot, with the digest of the one that its client sent.
 pub(super) const MERGED_FROM: &str = "quorate.merged-from";
-/// The fields of a snapshot that can be merged.
+/// The fields of a snapshot that can be rebased.
 const FIELDS: [&str; 9] = [
     "snapshot-id",
     "parent-snapshot-id",
@@ -24,7 +24,7 @@ const FIELDS: [&str; 9] = [
     "first-row-id",
     "added-rows",
 ];
-/// The keys of a summary that stay true after a merge. Any other one may be a writer's record of
+/// The keys of a summary that stay true after a rebase. Any other one may be a writer's record of
 /// its progress, and such a writer relies on conflicts to avoid duplicates.
 const KEPT: [&str; 14] = [
     "operation",
@@ -46,7 +46,7 @@ const KEPT: [&str; 14] = [
 const KEPT_BEGINNINGS: [&str; 3] = ["partitions.", "trino_query_id", "trino_user"];
 /// The beginnings of counts, which may be in a summary if they are 0.
 const COUNTS: [&str; 5] = ["added-", "deleted-", "removed-", "manifests-", "entries-"];
-/// The count that is about the parent, and that a merge leaves out.
+/// The count that is about the parent, and that a rebase leaves out.
 const MANIFESTS_KEPT: &str = "manifests-kept";
 /// The totals of a summary, each with the count that an append adds to it.
 const TOTALS: [(&str, Option<&str>); 6] = [
@@ -110,8 +110,8 @@ impl Snapshot<'_> {
         plain_list(&Object::parse(&self.json).ok()?)
     }
 
-    /// Returns whether this is what a merge has made of the snapshot that a client sent.
-    pub(super) fn is_merged_from(&self, json: &str) -> bool {
+    /// Returns whether this is what a rebase has made of the snapshot that a client sent.
+    pub(super) fn is_rebased_from(&self, json: &str) -> bool {
         self.facts().is_ok_and(|facts| facts.summary.get(MERGED_FROM) == Some(&mark(json)))
     }
 }
@@ -183,7 +183,7 @@ impl Commit<'_> {
         named
     }
 
-    /// Returns the request as an append that could be merged.
+    /// Returns the request as an append that could be rebased.
     pub fn as_append(&self) -> Option<Append<'_>> {
         let [add, set] = &self.updates[..] else { return None };
         if (add.action, set.action) != ("add-snapshot", "set-snapshot-ref") {

@@ -334,7 +334,7 @@ impl<'a> Commit<'a> {
         let is_known = |json: &str| {
             let id = find_number(json, "snapshot-id").ok();
             let known = table.snapshots.iter().rev().find(|known| Some(known.id) == id);
-            known.is_some_and(|known| known.json == json || known.is_merged_from(json))
+            known.is_some_and(|known| known.json == json || known.is_rebased_from(json))
         };
         added.peek().is_some()
             && added.all(is_known)

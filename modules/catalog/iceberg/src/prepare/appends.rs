@@ -2,8 +2,8 @@
 //!
 //! - [`check`] refuses an append whose manifest list provably lacks rows.
 //! - [`missing`] refuses a snapshot whose list a clean may have deleted.
-//! - [`merge`] puts appends that lost a race on the head of their branch, several in one commit. In
-//!   a table with merging, all commits take turns.
+//! - [`rebase`] puts appends that lost a race on the head of their branch, several in one commit.
+//!   In a table with rebasing, all commits take turns.
 //! - [`tentative`] lets the reads of these three share a trip to the store with the write.
 //! - [`replace`] refuses a compaction that provably changes the number of rows.
 //! - Any other commit that has lost already is refused here, from the state.
@@ -26,18 +26,18 @@ use crate::state::model::{Object, Warehouse};
 
 mod check;
 mod files;
-mod merge;
 mod missing;
 mod queue;
+mod rebase;
 mod replace;
 mod tentative;
 
 pub(crate) use check::Checked;
 pub(super) use check::DOCUMENTS_MAX;
 pub(super) use files::FILE_BYTES_MAX;
-pub use merge::Merged;
-pub(super) use merge::list_header;
 pub use queue::{Company, Waiting};
+pub use rebase::Merged;
+pub(super) use rebase::list_header;
 
 /// The number of snapshots that a table must have had before its conflicts are counted. Writers
 /// that meet once at a new table need no advice.
@@ -71,12 +71,12 @@ pub struct Appends<'a> {
     is_maintained: bool,
 }
 
-/// Returns whether appends are merged.
+/// Returns whether appends are rebased.
 pub fn is_merging(settings: &Settings<'_>) -> bool {
     settings.is_true(MERGE_APPENDS).unwrap_or(false)
 }
 
-/// Takes the turn of a table with merging.
+/// Takes the turn of a table with rebasing.
 ///
 /// # Errors
 /// Fails if the request must wait.
@@ -115,13 +115,13 @@ impl<'a> Appends<'a> {
     }
 
     /// Returns the refusal of a commit that has lost the race for `main`, and that is neither
-    /// merged nor a repetition. The caller has found its fingerprint not to be a recent one.
+    /// rebased nor a repetition. The caller has found its fingerprint not to be a recent one.
     pub fn lost(&self, commit: &Commit<'_>) -> Option<Refusal> {
         let conflict = commit.lost_to(&self.object.uuid, self.object.current)?;
-        let may_merge = self.may_merge() && commit.as_append().is_some();
+        let may_rebase = self.may_rebase() && commit.as_append().is_some();
         let is_new =
             commit.valid_snapshots().iter().all(|(snapshot, _)| !self.has_had(snapshot.id));
-        (is_new && !may_merge).then(|| conflict.into())
+        (is_new && !may_rebase).then(|| conflict.into())
     }
 
     /// Returns whether the refusal of a commit that has [`lost`](Self::lost) is to be counted.
@@ -133,7 +133,7 @@ impl<'a> Appends<'a> {
             && commit.as_append().is_some()
     }
 
-    /// Takes the turn of the table if it has merging, unless the request has that of another one.
+    /// Takes the turn of the table if it has rebasing, unless the request has that of another one.
     ///
     /// # Errors
     /// As [`take_turn`].
@@ -154,11 +154,11 @@ impl<'a> Appends<'a> {
             // The metadata is probably in memory, and the write must not wait for a list.
             return Vec::new();
         }
-        self.lists_to_merge(commit).unwrap_or_else(|| self.lists_to_check(commit))
+        self.lists_to_rebase(commit).unwrap_or_else(|| self.lists_to_check(commit))
     }
 
-    /// A transaction of several tables is not merged: it has probably read some of them.
-    fn may_merge(&self) -> bool {
+    /// A transaction of several tables is not rebased: it has probably read some of them.
+    fn may_rebase(&self) -> bool {
         self.is_merging && self.company.tables == 1
     }
 

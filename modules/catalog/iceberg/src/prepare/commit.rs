@@ -93,12 +93,12 @@ struct Committing<'r> {
     warehouse: &'r Warehouse,
     branch: Option<&'r Branch>,
     object: &'r Object,
-    /// The commit of the client, or the one that a merge has made.
+    /// The commit of the client, or the one that a rebase has made.
     commit: &'r Commit<'r>,
     /// The fingerprint of the client's commit.
     request: u64,
     company: &'r Company<'r>,
-    /// `None` for a view, and once a merge has read the lists.
+    /// `None` for a view, and once a rebase has read the lists.
     appends: Option<&'r Appends<'r>>,
 }
 
@@ -220,11 +220,12 @@ impl<'r> Committing<'r> {
         }
         // Ids of snapshots are random, so this is no new wish, even if it could be applied again.
         let is_recent = self.is_recent();
-        let was_merged = self.branch.is_some_and(|branch| scope.was_merged(branch, object, commit));
-        if commit.adds_snapshots() && is_recent || was_merged {
+        let was_rebased =
+            self.branch.is_some_and(|branch| scope.was_rebased(branch, object, commit));
+        if commit.adds_snapshots() && is_recent || was_rebased {
             return Err(CommitStop::Repeated);
         }
-        // After a merge, only the lake has the snapshots. Success would let an engine delete them.
+        // After a rebase, only the lake has the snapshots. Success would let an engine delete them.
         if self.branch.is_some() && commit.removes_snapshots() {
             let is_harmless = commit.cleanup == Cleanup::Nothing && commit.only_expires();
             return Err(if is_harmless {
@@ -278,7 +279,7 @@ impl<'r> Committing<'r> {
         self.merge(&Source { metadata, outline: outline.as_ref(), thin: None }, random)
     }
 
-    /// Goes on with the commit that stands for merged appends, or else with that of the client.
+    /// Goes on with the commit that stands for rebased appends, or else with that of the client.
     fn merge(self, source: &Source<'_, 'r>, random: &mut Random) -> Passed<Prepared> {
         let merged = match (self.appends, source.metadata) {
             (Some(appends), Metadata::Table(table)) => appends.merge(self.commit, table, random)?,
@@ -299,7 +300,7 @@ impl<'r> Committing<'r> {
         })
     }
 
-    /// Runs the stages after the merge.
+    /// Runs the stages after the rebase.
     fn finish(
         self,
         source: &Source<'_, 'r>,

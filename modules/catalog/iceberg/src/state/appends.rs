@@ -11,7 +11,7 @@ const SECOND_US: u64 = 1_000_000;
 const SAMPLES_MAX: u64 = 10;
 /// The pause that ends a series of conflicts, in seconds: a week.
 const PAUSE_S: u64 = 7 * 86_400;
-/// The number of conflicts in a series from which merging is advised.
+/// The number of conflicts in a series from which rebasing is advised.
 const MANY: u64 = 10;
 
 /// The counts of tables by id.

@@ -1,4 +1,4 @@
-//! Maintenance: the tasks that expire snapshots, merge small files and delete garbage.
+//! Maintenance: the tasks that expire snapshots, compact small files and delete garbage.
 //!
 //! 1. [`settings`] say where maintenance is on.
 //! 2. [`due`] turns commits, drops and changes of settings into [tasks](model::Task), each with the
@@ -8,7 +8,7 @@
 //! 4. The relations in `front` show the result.
 //! 5. [`registration`] keeps dead files dead while a worker deletes them.
 //! 6. `reach` and `namesakes` tell a worker which other tables concern the one that it works on.
-//! 7. `offers` tell whether any worker can merge.
+//! 7. `offers` tell whether any worker can compact.
 //!
 //! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.
 //! `ALTER TABLE .. EXECUTE` adds *ordered* tasks beside them. Time passes without a write: a worker

@@ -5,8 +5,8 @@
 //! 3. The [`edits`] run as the commands that a client would send one by one, and the branch begins
 //!    again at the merged state.
 //!
-//! A small merge is the one command [`SmallMerge`]. A large merge has the record and the commands of a
-//! [large restore](super::restore::large), and a row in [`MERGES`].
+//! A small merge is the one command [`SmallMerge`]. A large merge has the record and the commands
+//! of a [large restore](super::restore::large), and a row in [`MERGES`].
 
 use quorate_guest::{ReadStore, versioned};
 use quorate_sql::ObjectPrivilege;

@@ -1,4 +1,4 @@
-//! Runs a merge as a command, without a shell and without the environment of the worker.
+//! Runs a compaction as a command, without a shell and without the environment of the worker.
 
 use std::process::Stdio;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Runs a merge with `quorate-compact`, the script of the wheel's extra `compaction`.
+//! Runs a compaction with `quorate-compact`, the script of the wheel's extra `compaction`.
 //!
 //! The script gets no key and no login. It asks the worker for each file and each commit, and
 //! cannot ask to delete or overwrite a file. Requests and answers are frames: a length in four
@@ -49,13 +49,13 @@ enum Request {
     Create(String),
     /// Sends a commit. The answer is `true`, or `false` after a conflict.
     Commit(String),
-    /// Ends the merge, with the number and size of the files that were replaced.
+    /// Ends the compaction, with the number and size of the files that were replaced.
     Done { message: String, files: u64, bytes: u64 },
-    /// Ends a merge that has lost against a writer.
+    /// Ends a compaction that has lost against a writer.
     Yielded(String),
-    /// Ends the merge of a kind of table that the script does not take.
+    /// Ends the compaction of a kind of table that the script does not take.
     Declined(String),
-    /// Ends the merge with a reason.
+    /// Ends the compaction with a reason.
     Failed(String),
 }
 
@@ -81,7 +81,7 @@ impl Compactor {
         Some(Self { script, files })
     }
 
-    /// Merges the table of a task. Dropping the future kills the script.
+    /// Compacts the table of a task. Dropping the future kills the script.
     pub async fn merge(&self, task: &Task, table: TableAccess<'_>) -> anyhow::Result<Outcome> {
         let folder = tempfile::tempdir().context("cannot create a folder in TMPDIR")?;
         let mut command = Command::new(&self.script);
@@ -113,7 +113,7 @@ impl Compactor {
         Ok(outcome)
     }
 
-    /// Answers the requests of the script. The first request that fails ends the merge.
+    /// Answers the requests of the script. The first request that fails ends the compaction.
     async fn serve(
         &self,
         task: &Task,

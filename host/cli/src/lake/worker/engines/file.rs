@@ -20,9 +20,9 @@ use crate::lake::worker::values::{self, Environment, Parsed, Values};
 
 /// The title of the section for all catalogs without one of their own.
 pub const ALL: &str = "*";
-/// The name of a line with a folder that merges may use besides those of their tables.
+/// The name of a line with a folder that compactions may use besides those of their tables.
 const OPEN: &str = "open_folder";
-/// The usual time limit for a merge.
+/// The usual time limit for a compaction.
 const TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 /// Length in bytes from which the value of a command's variable counts as a secret.
 const SECRET_BYTES_MIN: usize = 6;
@@ -235,7 +235,7 @@ impl Engine {
         self.catalog.as_deref().unwrap_or(&task.catalog)
     }
 
-    /// Returns the engine that gets the merges of a catalog, and the catalog's name there.
+    /// Returns the engine that gets the compactions of a catalog, and the catalog's name there.
     pub fn target(&self, catalog: &str) -> Target<'_> {
         let name = self.catalog.as_deref().unwrap_or(catalog).to_lowercase();
         (self.url.as_ref(), &self.command, &self.arguments, &self.variables, name)

@@ -1,4 +1,4 @@
-//! Runs a merge in Trino: posts the statement, and follows `nextUri` until there is none.
+//! Runs a compaction in Trino: posts the statement, and follows `nextUri` until there is none.
 
 use std::time::Duration;
 

@@ -35,8 +35,8 @@ struct Checked {
     client: Arc<CheckedClient>,
 }
 
-/// Finds out which client sends a request. Works as [`authenticate`], but does not check the credentials
-/// of the last request again, unless an account has changed or a token has expired.
+/// Finds out which client sends a request. Works as [`authenticate`], but does not check the
+/// credentials of the last request again, unless an account has changed or a token has expired.
 ///
 /// # Errors
 /// As [`authenticate`].
@@ -108,16 +108,16 @@ mod tests {
         };
         let (right, wrong) = (basic("etl:p w%"), basic("etl:p w&"));
 
-        let first = client(&sessions, &caller, &right).await.unwrap();
-        assert!(Arc::ptr_eq(&first, &client(&sessions, &caller, &right).await.unwrap()));
+        let first = checked_client(&sessions, &caller, &right).await.unwrap();
+        assert!(Arc::ptr_eq(&first, &checked_client(&sessions, &caller, &right).await.unwrap()));
         for refused in [&wrong, &HeaderMap::new()] {
-            assert!(client(&sessions, &caller, refused).await.is_err());
+            assert!(checked_client(&sessions, &caller, refused).await.is_err());
         }
         fake.close(&[DB_ADMIN]);
-        let second = client(&sessions, &caller, &right).await.unwrap();
+        let second = checked_client(&sessions, &caller, &right).await.unwrap();
         assert!(second.login.caller.roles.contains(&DB_ADMIN));
         let other = Caller { address: SocketAddr::from(([10, 1, 0, 7], 7)), ..caller };
-        let third = client(&sessions, &other, &right).await.unwrap();
+        let third = checked_client(&sessions, &other, &right).await.unwrap();
         assert_eq!(third.peer.address, other.address.ip(), "another client of the same proxy");
     }
 }

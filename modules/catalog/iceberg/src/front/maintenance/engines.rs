@@ -1,5 +1,5 @@
-//! `OFFER ENGINE`, by which a worker tells which catalogs it can merge, and `APPLY TASK`, by which
-//! a worker commits for an engine that has no login.
+//! `OFFER ENGINE`, by which a worker tells which catalogs it can compact, and `APPLY TASK`, by
+//! which a worker commits for an engine that has no login.
 
 use quorate_guest::{Evaluation, Failure, Reply, Tokens};
 
@@ -56,7 +56,7 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, 
 /// file, and the commit has the JSON of the REST protocol. Returns `None` for any other statement.
 ///
 /// # Errors
-/// Fails if the attempt has ended, if the commit is no merge, or as a commit over HTTP does.
+/// Fails if the attempt has ended, if the commit is no compaction, or as a commit over HTTP does.
 pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command>>, Failure> {
     let tokens = &mut Tokens::new(text);
     if !tokens.accept("APPLY TASK") {

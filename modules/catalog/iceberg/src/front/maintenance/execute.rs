@@ -20,7 +20,7 @@ use crate::state::maintenance::settings::{LONGEST_WRITE, Settings};
 use crate::state::maintenance::{SECOND_US, leases, queue};
 use crate::state::model::{Kind, Object};
 
-/// The size of the arguments of a merge, in bytes.
+/// The size of the arguments of a compaction, in bytes.
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
 
 type Evaluated = Result<Evaluation<Command>, Failure>;

@@ -45,7 +45,7 @@ impl Appends<'_> {
         let files = self.files(0, 0);
         let suspect = |(id, time_ms, location): (i64, i64, String)| {
             let is_old = old.contains(&time_ms);
-            // The list of a request that was merged before is garbage.
+            // The list of a request that was rebased before is garbage.
             let is_suspect = (is_old || is_exposed) && is_plain(&location) && !self.has_had(id);
             Some(Suspect { url: is_suspect.then(|| files.own(&location))??, is_old })
         };

@@ -137,7 +137,7 @@ impl<'a> Shelf<'a> {
         let reads = |url: &str| counts.get(url).copied().unwrap_or(0);
         let ask = |urls: Vec<&String>, is_optional: bool| {
             if documents.len() + urls.len() > READS_MAX {
-                // Only merged appends have read so much. The first one is then evaluated alone.
+                // Only rebased appends have read so much. The first one is then evaluated alone.
                 let message = "The commit has too many manifests to be checked; split it";
                 return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
             }

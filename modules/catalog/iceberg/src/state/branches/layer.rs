@@ -1,4 +1,5 @@
-//! The rows that a branch has changed. [`OnBranch::of`] decides which rows a branch reads and writes.
+//! The rows that a branch has changed. [`OnBranch::of`] decides which rows a branch reads and
+//! writes.
 
 use std::collections::BTreeMap;
 

@@ -16,7 +16,8 @@ use crate::state::history;
 use crate::state::keys::{self, DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
 use crate::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
 
-/// The number of times that merges without a gain double the files that the next one waits for.
+/// The number of times that compactions without a gain double the files that the next one waits
+/// for.
 const DOUBLINGS_MAX: u32 = 10;
 
 /// Takes in a commit. `properties` are those that the table or view has then.
@@ -112,7 +113,7 @@ fn first_expiry_us(settings: &Settings<'_>, object: &Object, size: Option<&Size>
     u64::try_from(oldest_ms.saturating_add(age_ms).saturating_add(1).max(0)).ok()?.checked_mul(1000)
 }
 
-/// Makes a merge due if a table needs one.
+/// Makes a compaction due if a table needs one.
 pub fn review_files(
     store: &mut dyn WriteStore,
     now_us: u64,
@@ -161,15 +162,15 @@ pub fn load(store: &dyn ReadStore, object: &Object) -> Load {
 
 fn load_with(store: &dyn ReadStore, object: &Object, size: Option<Size>) -> Load {
     let current = object.current.and_then(|id| history::find(store, object.history.0, id));
-    // DuckDB states no sizes. Its files count as small until a merge has left them alone.
+    // DuckDB states no sizes. Its files count as small until a compaction has left them alone.
     let counts = current
         .and_then(|one| Some((one.snapshot.total_files?, one.snapshot.total_bytes.unwrap_or(0))));
     let (files, bytes) = counts.unwrap_or_default();
     Load { files, bytes, deletes: size.and_then(|size| size.delete_files).unwrap_or(0) }
 }
 
-/// Returns whether a table has got enough small files and delete files since its last merge. What
-/// that has left cannot be merged, for example because each file is in another partition.
+/// Returns whether a table has got enough small files and delete files since its last compaction.
+/// What that has left cannot be compacted, for example because each file is in another partition.
 pub fn needs_merge(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
     let Load { files, bytes, deletes } = plan.merged;
     let full = load.bytes.saturating_sub(bytes) / settings.small_bytes();

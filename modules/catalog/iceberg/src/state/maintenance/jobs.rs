@@ -20,8 +20,8 @@ const STEP_ROWS: usize = 64;
 pub const PATIENCE_US: u64 = 60 * SECOND_US;
 /// The time for which it waits while workers do other tasks of its kind in its catalog.
 const QUEUED_US_MAX: u64 = 24 * 60 * PATIENCE_US;
-/// The time for which a merge waits for an unknown worker, if all known workers lack an engine.
-/// Workers look twice a second, but only every four seconds until a catalog has had a task.
+/// The time for which a compaction waits for an unknown worker, if all known workers lack an
+/// engine. Workers look twice a second, but only every four seconds until a catalog has had a task.
 const GRACE_US: u64 = 2 * SECOND_US;
 const FIRST_GRACE_US: u64 = 6 * SECOND_US;
 
@@ -117,7 +117,7 @@ pub(super) fn patience_us(store: &dyn ReadStore, task: &Task) -> u64 {
     if tallies.any(|(_, tally)| tally.done + tally.failed > 0) { GRACE_US } else { FIRST_GRACE_US }
 }
 
-/// Returns the name of the catalog of a new merge, if all known workers lack an engine for it.
+/// Returns the name of the catalog of a new compaction, if all known workers lack an engine for it.
 fn unserved(store: &dyn ReadStore, task: &Task) -> Option<String> {
     let is_new = task.work == Work::Merge && task.lease == 0 && is_open_to_workers(store, task);
     let warehouse = is_new.then(|| WAREHOUSES.get(store, &task.warehouse))??;

@@ -35,7 +35,7 @@ pub const FAILURES_MAX: u64 = 50;
 /// The number of attempts at an ordered task, and the pause between them.
 const ORDER_ATTEMPTS_MAX: u64 = 5;
 const ORDER_RETRY_US: u64 = SECOND_US;
-/// The number of snapshots in which the end of a merge looks for its commits.
+/// The number of snapshots in which the end of a compaction looks for its commits.
 const COMMITS_MAX: usize = 2000;
 
 /// Returns the refusal for work while maintenance is paused.
@@ -339,7 +339,7 @@ fn complete(
     let mut plan = PLANS.get(store, &task.slot()).unwrap_or_default();
     plan.done_us = now_us;
     if let (Work::Merge, Some((namespace, object))) = (task.work, &target.table) {
-        // The files that writers have added meanwhile count for the next merge.
+        // The files that writers have added meanwhile count for the next compaction.
         let (mut left, from) = plan.began;
         let history = object.history.0;
         let commits = HISTORY.scan_from(store, &(history, from), &HISTORY.prefix(&history));

@@ -1,4 +1,5 @@
-//! The engines that workers have offered. Without an engine, an ordered merge would wait in vain.
+//! The engines that workers have offered. Without an engine, an ordered compaction would wait in
+//! vain.
 //!
 //! Offers only shorten that wait, and never refuse an order: a worker need not make an offer, and
 //! may show itself only when a task is due. Workers send no heartbeat, so the offer of a dead
@@ -49,7 +50,7 @@ pub fn save(store: &mut dyn WriteStore, now_us: u64, worker: &String, offer: Off
     true
 }
 
-/// Takes a request for merges as an offer, if a catalog that the worker wants lacks an engine.
+/// Takes a request for compactions as an offer, if a catalog that the worker wants lacks an engine.
 pub fn claimed(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) {
     if !claim.kinds.contains(&Work::Merge) || !has_any(store) {
         return;
@@ -82,7 +83,7 @@ pub fn worker(store: &dyn ReadStore, warehouse: &Warehouse) -> Option<String> {
 
 /// Returns whether workers are known, and all of them lack an engine for a catalog.
 pub fn lacks_engine(store: &dyn ReadStore, warehouse: &Warehouse) -> bool {
-    // An unknown worker asks for no task while it merges.
+    // An unknown worker asks for no task while it compacts.
     has_any(store) && worker(store, warehouse).is_none() && !is_merging(store)
 }
 

@@ -120,7 +120,7 @@ impl<'a> Settings<'a> {
         self.find(name, |value| value.parse().ok().filter(|number| *number > 0))
     }
 
-    /// Returns the least time between two expiries or merges of a table.
+    /// Returns the least time between two expiries or compactions of a table.
     pub fn interval_us(&self) -> u64 {
         self.find(INTERVAL, time_us).unwrap_or(HOUR_US)
     }
@@ -154,7 +154,7 @@ impl<'a> Settings<'a> {
         self.find(LONGEST_PAUSE, time_us).unwrap_or(30 * DAY_US)
     }
 
-    /// Returns the number of small files and delete files from which a table needs merging.
+    /// Returns the number of small files and delete files from which a table needs a compaction.
     pub fn small_files(&self) -> u64 {
         self.number(SMALL_FILES).map_or(50, i64::unsigned_abs)
     }

@@ -50,7 +50,7 @@ pub enum Work {
     Expire = 0,
     /// Deletes the files that nothing needs.
     Clean = 1,
-    /// Merges the small files of a table.
+    /// Compacts the small files of a table.
     Merge = 2,
 }
 codec!(enum Work { 0 = Expire, 1 = Clean, 2 = Merge });
@@ -109,11 +109,12 @@ pub struct Plan {
     pub done_us: u64,
     /// True if the last expiry has kept snapshots for moments.
     pub is_held: bool,
-    /// The files that the last merge has left.
+    /// The files that the last compaction has left.
     pub merged: Load,
-    /// The number of merges in a row that gained nothing.
+    /// The number of compactions in a row that gained nothing.
     pub futile: u32,
-    /// The files when the running merge began, and the number of the next snapshot in the history.
+    /// The files when the running compaction began, and the number of the next snapshot in the
+    /// history.
     pub began: (Load, u64),
 }
 versioned!(struct Plan { 1 = { task, done_us, is_held, merged, futile, began } });
@@ -142,7 +143,7 @@ pub struct Order {
     pub before_us: Option<u64>,
     /// `retain_last`.
     pub keep: Option<u32>,
-    /// The arguments of a merge as a JSON object.
+    /// The arguments of a compaction as a JSON object.
     pub arguments: Option<String>,
 }
 versioned!(struct Order { 1 = { user, before_us, keep, arguments } });
@@ -192,7 +193,7 @@ pub struct Task {
     pub started_us: Option<u64>,
     /// The end of the last attempt.
     pub ended_us: Option<u64>,
-    /// The number of deleted or merged files.
+    /// The number of deleted or compacted files.
     pub files: u64,
     /// Their size.
     pub bytes: u64,
@@ -244,7 +245,7 @@ pub struct Tally {
     pub done: u64,
     /// The number of failed attempts.
     pub failed: u64,
-    /// The number of deleted or merged files.
+    /// The number of deleted or compacted files.
     pub files: u64,
     /// Their size.
     pub bytes: u64,
@@ -333,7 +334,7 @@ pub struct Report {
     pub ending: Ending,
     /// The error, or a remark.
     pub message: String,
-    /// The number of deleted or merged files.
+    /// The number of deleted or compacted files.
     pub files: u64,
     /// Their size.
     pub bytes: u64,

@@ -116,8 +116,8 @@ async fn purged_entries_leave_the_disk() {
             }
         }
         log.barrier().await.unwrap();
-        // Of 300 MiB that were written, the disk has up to 32 MiB in level 0, the files that RocksDB
-        // writes meanwhile, and WAL files.
+        // Of 300 MiB that were written, the disk has up to 32 MiB in level 0, the files that
+        // RocksDB writes meanwhile, and WAL files.
         assert!(most < 64 << 20, "{most} bytes on disk");
         log.close().unwrap();
     }

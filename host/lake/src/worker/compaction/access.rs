@@ -15,7 +15,7 @@ use crate::worker::{Ending, Outcome, RETRY_PAUSE, Task};
 /// Maximum number of attempts at a commit that the cluster does not answer.
 const COMMITS_MAX: usize = 20;
 
-/// The table of a running merge.
+/// The table of a running compaction.
 pub struct TableAccess<'a> {
     pub(super) merge: &'a Merge<'a>,
     pub(super) reader: Reader<'a>,
@@ -62,8 +62,8 @@ impl TableAccess<'_> {
         self.file(path).await
     }
 
-    /// Returns the end of a merge whose engine does not take this kind of table. Another attempt
-    /// would not help, so a scheduled task ends like a merge that has gained nothing.
+    /// Returns the end of a compaction whose engine does not take this kind of table. Another
+    /// attempt would not help, so a scheduled task ends like a compaction that has gained nothing.
     pub fn declined(&self, reason: String) -> Outcome {
         let is_scheduled = self.merge.details.is_scheduled;
         Outcome::of(if is_scheduled { Ending::Done } else { Ending::Failed }, reason)

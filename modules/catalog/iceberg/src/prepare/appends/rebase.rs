@@ -26,7 +26,7 @@ const ENTRIES_MAX: u64 = 100_000;
 /// The room for a list of a waiting append, in bytes: for the file, and for each entry.
 const LIST_BYTES: u64 = 1 << 20;
 const ENTRY_BYTES: u64 = 256;
-/// The maximum number of files that a merge uses, and their bytes. With the lists of appends that
+/// The maximum number of files that a rebase uses, and their bytes. With the lists of appends that
 /// are left out, and those of the check, they stay below the 256 documents of a request.
 const FILES_MAX: usize = 192;
 const READ_BYTES_MAX: u64 = 128 << 20;
@@ -73,7 +73,7 @@ impl Appends<'_> {
     /// Returns the append of a request, and those that wait and could follow it.
     fn members<'m>(&'m self, commit: &'m Commit<'_>) -> Option<Vec<Member<'m>>> {
         let is_new = |append: &Append<'_>| !self.has_had(append.facts.id);
-        let append = self.may_merge().then(|| commit.as_append()).flatten().filter(is_new)?;
+        let append = self.may_rebase().then(|| commit.as_append()).flatten().filter(is_new)?;
         let entries = self.counts.last.map_or(0, |last| last.manifests);
         let count = (ENTRIES_MAX / entries.max(1)).clamp(1, BATCH_MAX);
         let list_bytes_max = LIST_BYTES.max(entries.saturating_mul(ENTRY_BYTES));
@@ -91,8 +91,8 @@ impl Appends<'_> {
         Some(members)
     }
 
-    /// Returns the lists of all appends that may be merged, or `None` if the commit is none.
-    pub(super) fn lists_to_merge(&self, commit: &Commit<'_>) -> Option<Vec<String>> {
+    /// Returns the lists of all appends that may be rebased, or `None` if the commit is none.
+    pub(super) fn lists_to_rebase(&self, commit: &Commit<'_>) -> Option<Vec<String>> {
         let mut files = self.files(FILES_MAX, READ_BYTES_MAX);
         for member in self.members(commit)? {
             files.want(&member.append.list, member.list_bytes_max);
@@ -100,7 +100,7 @@ impl Appends<'_> {
         Some(files.wanted())
     }
 
-    /// Merges the append of a request, and those that wait. Returns `None` if the request must be
+    /// Rebases the append of a request, and those that wait. Returns `None` if the request must be
     /// taken as it is, or can be.
     ///
     /// # Errors
@@ -257,7 +257,7 @@ pub fn list_header(
     header
 }
 
-/// Returns whether the request itself is among the members, and gains by a merge.
+/// Returns whether the request itself is among the members, and gains by a rebase.
 fn is_needed<'m>(mut members: impl Iterator<Item = &'m Member<'m>>, table: &Table<'_>) -> bool {
     let own = members.next().filter(|first| first.further.is_none());
     own.is_some_and(|own| members.next().is_some() || own.append.is_stale(table))
