@@ -70,7 +70,7 @@ while read -r -u 3 package target; do
     quorate-host | quorate-machine | quorate-clients)
         xtask/setup.sh host && options+=(--features=fault-injection)
         ;;
-    quorate-storage | quorate-raft | quorate-cluster) xtask/setup.sh host ;;
+    quorate-storage | quorate-raft | quorate-cluster | quorate-harness) xtask/setup.sh host ;;
     quorate) xtask/setup.sh host && options+=("$faults") ;;
     quorate-surface) make --no-print-directory test-build ;;
     quorate-tests)

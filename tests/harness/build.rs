@@ -1,6 +1,5 @@
-//! Builds the modules that tests install, so that they are never older than their sources, and the
-//! client of the system that the benchmark compares with. Also creates the folder of compiled
-//! modules.
+//! Builds the modules that tests install, so that they are never older than their sources. Also
+//! creates the folder of compiled modules.
 
 use std::fs;
 use std::path::Path;
@@ -20,8 +19,5 @@ fn main() -> anyhow::Result<()> {
     // Frontends share compiled modules in this folder beside the program.
     let programs = Path::new(&out).ancestors().nth(3).context("OUT_DIR is too short")?;
     fs::create_dir_all(programs.join("compiled-modules"))?;
-    println!("cargo:rerun-if-changed=proto");
-    let etcd = protox::compile(["etcd.proto"], ["proto"])?;
-    tonic_prost_build::configure().build_server(false).compile_fds(etcd)?;
     Ok(())
 }

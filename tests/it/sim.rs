@@ -177,3 +177,9 @@ fn all_invariants_hold_over_many_seeds() {
     ];
     assert_reached(&tally, &events);
 }
+
+#[test]
+fn the_host_sees_that_each_version_can_run_rules() {
+    let releases = quorate_tests::sim::release::Release::ALL;
+    assert!(releases.iter().all(|release| quorate::wasm::imports_rules(&release.file())));
+}

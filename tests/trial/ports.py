@@ -4,7 +4,7 @@ import os
 import random
 import socket
 
-# The blocks of tests/src/ports.rs. The UDP port with its first number reserves a block.
+# The blocks of tests/harness/src/ports.rs. The UDP port with its first number reserves a block.
 BLOCK_PORTS = 60
 BLOCKS = range(10_000, 10_000 + 360 * BLOCK_PORTS, BLOCK_PORTS)
 KEYS = ("edit_log_port", "rpc_port", "query_port", "http_port", "rest_port")

@@ -8,7 +8,7 @@ use crate::{Ended, Frontend};
 
 /// Builds the library in a folder.
 fn library(dir: &Path) -> PathBuf {
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/disk_faults.c");
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/disk_faults.c");
     let library = dir.join("disk_faults.so");
     let mut cc = Command::new("cc");
     cc.args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).args([source, "-ldl"]);

@@ -1,14 +1,14 @@
 //! The test harness: clusters of real processes on loopback and real clients. Tests wait for
 //! conditions with deadlines instead of sleeping.
+//!
+//! This crate is internal: any release may change its items. It links no module.
 
 pub mod author;
-pub mod bench;
 mod ca;
 mod cluster;
 pub mod daemon;
 pub mod disk;
 pub mod disk_faults;
-pub mod endurance;
 pub mod files;
 pub mod guide;
 pub mod lake;
@@ -16,10 +16,8 @@ mod mariadb;
 mod ports;
 mod process;
 mod program;
-pub mod prove;
 mod provider;
 mod server;
-pub mod sim;
 mod wait;
 pub mod writes;
 

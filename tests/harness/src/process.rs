@@ -22,9 +22,9 @@ pub struct Frontend {
     dir: PathBuf,
     host: String,
     /// The ports for frontends, gRPC, MySQL, HTTP, and HTTP requests to the module.
-    pub(crate) ports: [u16; 5],
+    pub ports: [u16; 5],
     /// Ports of 127.0.0.1 that forward to the gRPC and MySQL ports, if clients must use such ports.
-    pub(crate) forwarded: Option<(u16, u16)>,
+    pub forwarded: Option<(u16, u16)>,
     /// A command that sets up the environment of the program and then replaces itself by the
     /// program (`exec`). Empty if there is none.
     pub wrapper: Vec<String>,

@@ -15,7 +15,7 @@ pub(super) const NEWER: Level = Level::NEWEST;
 
 /// The installed programs and modules of one host. They outlive its processes.
 #[derive(Default)]
-pub(super) struct InstalledReleases(Mutex<State>);
+pub struct InstalledReleases(Mutex<State>);
 
 #[derive(Default)]
 struct State {

@@ -1,6 +1,8 @@
 //! A simulator of whole clusters, on simulated time, network and storage. Each seed is one history,
 //! which can be replayed.
 //!
+//! This crate is internal: any release may change its items. It links the host and the modules.
+//!
 //! | part | real | simulated |
 //! |---|---|---|
 //! | consensus | openraft, its settings, network messages, votes, forwarding, read index | the transport below gRPC |
@@ -55,7 +57,7 @@ mod old_copy;
 mod oracle;
 mod plan;
 mod queries;
-mod release;
+pub mod release;
 mod scenario;
 mod shrinking;
 mod snapshots;

@@ -23,7 +23,7 @@ pub fn native_kv() -> (Runtime, Bytes) {
 
 /// A version of `kv`. The releases of the program itself are simulated in `installed.rs`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Release {
+pub enum Release {
     /// 1.0.0, with schema 1.
     First,
     /// 1.0.1, which behaves like 1.0.0.
@@ -82,15 +82,5 @@ impl Release {
             runtime.with_native(&release.file(), release.native(Arc::clone(installed)))
         };
         Self::ALL.into_iter().fold(beside::runtime(), with)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_host_sees_that_each_version_can_run_rules() {
-        assert!(Release::ALL.iter().all(|release| quorate::wasm::imports_rules(&release.file())));
     }
 }

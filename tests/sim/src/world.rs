@@ -130,7 +130,7 @@ impl World {
         let engine = || Runtime::new(RuntimeOptions { read_slots: 8 }).expect("an engine");
         let engine = plan.wasm.then(engine);
         let module = match &engine {
-            Some(_) => std::fs::read(crate::modules::KV).expect("kv is built").into(),
+            Some(_) => std::fs::read(quorate_harness::modules::KV).expect("kv is built").into(),
             None => Release::First.file(),
         };
         let clients = tokio::runtime::Builder::new_current_thread()

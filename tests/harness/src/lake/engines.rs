@@ -92,7 +92,7 @@ impl Minio {
     }
 
     /// Makes all further settings for clients name a proxy at `host:port` instead of the server.
-    pub(crate) fn hide_behind(&mut self, proxy: &str) {
+    pub fn hide_behind(&mut self, proxy: &str) {
         self.url = format!("http://{proxy}");
     }
 

@@ -67,7 +67,7 @@ impl Client {
     }
 
     /// Sets the time that the client waits for an answer.
-    pub(crate) fn with_timeout(self, answer_timeout: Duration) -> Self {
+    pub fn with_timeout(self, answer_timeout: Duration) -> Self {
         Self { answer_timeout, ..self }
     }
 

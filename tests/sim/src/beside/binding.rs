@@ -8,7 +8,7 @@ use catalog::iceberg::rules::bindings::Edit;
 use quorate::types::{HostCommand, ModuleCommand, Outcome};
 use quorate_wire::{Codec, errors};
 
-use crate::sim::native::beside::{EXCEPT, FAILING, FIXED, FROZEN, digest};
+use crate::native::beside::{EXCEPT, FAILING, FIXED, FROZEN, digest};
 
 /// The state of the model.
 #[derive(Debug, Default)]

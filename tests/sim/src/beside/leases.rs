@@ -8,8 +8,8 @@ use quorate::state_machine::MachineView;
 use quorate::types::{HostCommand, Lsn, ModuleCommand, ModuleDigest, Outcome, PlaceCommand};
 use quorate_wire::{Body, Codec, Reply, Value};
 
-use crate::sim::ledger::{Electorate, Ledger};
-use crate::sim::native::beside::digest;
+use crate::ledger::{Electorate, Ledger};
+use crate::native::beside::digest;
 
 const SECOND_US: u64 = 1_000_000;
 

@@ -11,9 +11,9 @@ use quorate_wire::{Body, Reply};
 use serde_json::Value;
 
 use super::{PAIR, Side, tables};
-use crate::sim::native::CATALOG;
-use crate::sim::snapshots::{Part, location};
-use crate::sim::writer::{Writer, listed};
+use crate::native::CATALOG;
+use crate::snapshots::{Part, location};
+use crate::writer::{Writer, listed};
 
 /// The content of the warehouse.
 type Stored = BTreeMap<Location, Bytes>;
@@ -41,7 +41,7 @@ pub(super) fn parts(stored: &Stored, snapshot: &Value) -> Result<Vec<Part>, Stri
 }
 
 /// Returns the files of all snapshots of a table, or `None` if one is missing.
-pub(in crate::sim) fn stored_files(stored: &Stored, metadata: &Value) -> Option<BTreeSet<String>> {
+pub(crate) fn stored_files(stored: &Stored, metadata: &Value) -> Option<BTreeSet<String>> {
     let mut files = BTreeSet::new();
     for snapshot in metadata["snapshots"].as_array().into_iter().flatten() {
         let parts = parts(stored, snapshot).ok()?;

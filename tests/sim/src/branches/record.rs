@@ -44,7 +44,7 @@ struct Merges {
 
 /// The knowledge of all clients.
 #[derive(Default)]
-pub(in crate::sim) struct Record {
+pub(crate) struct Record {
     /// The branches that may exist, and those that surely do.
     pub(super) names: Vec<String>,
     pub(super) open: Vec<String>,

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::record::Removal;
 use super::{PAIR, Side, prefix, renamed_table_of, table_of, tables};
-use crate::sim::writer::{Outcome, Writer};
+use crate::writer::{Outcome, Writer};
 
 /// Pause between two jobs, in milliseconds.
 const THINK_MS: RangeInclusive<u64> = 50..=500;

@@ -7,8 +7,8 @@ use tokio::time::sleep;
 
 use super::reading::Lake;
 use super::{PAIR, PAUSE};
-use crate::sim::maintenance::{ATTEMPTS, insist};
-use crate::sim::writer::{Outcome, Writer};
+use crate::maintenance::{ATTEMPTS, insist};
+use crate::writer::{Outcome, Writer};
 
 impl Writer {
     /// Merges and restores one new table after the other until `stop` is set.

@@ -7,7 +7,7 @@ use quorate::types::{Frontend, FrontendKind, Membership, NodeId};
 
 /// Requested changes and their effects.
 #[derive(Default)]
-pub(in crate::sim) struct Members {
+pub(crate) struct Members {
     /// The registered frontends, as of the highest LSN that any simulated frontend has applied.
     pub registry: BTreeMap<NodeId, Frontend>,
     /// True if the frontends change the registry without an operator, so that no request is needed.

@@ -7,7 +7,7 @@ use quorate::state_machine::{MachineView, Migration};
 use quorate::types::{Level, Lsn, ModuleDigest};
 
 use super::Oracle;
-use crate::sim::ledger::Ledger;
+use crate::ledger::Ledger;
 
 /// The part of a state that concerns the active module.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -10,15 +10,15 @@ use quorate::documents::Location;
 use quorate::types::Lsn;
 
 use super::{Dropped, Table, Tables, parse};
-use crate::sim::maintenance::RETENTION_MS;
-use crate::sim::snapshots::Written;
+use crate::maintenance::RETENTION_MS;
+use crate::snapshots::Written;
 
 /// Time for which a dropped table can be recovered, in microseconds.
 const RECOVERABLE_US: u64 = 24 * 60 * 60 * 1_000_000;
 
 /// The history of a catalog.
 #[derive(Default)]
-pub(in crate::sim) struct Moments {
+pub(crate) struct Moments {
     /// True if the catalog has maintenance and history. Otherwise no state is recorded.
     pub is_on: bool,
     /// The time of the log, in microseconds.

@@ -14,7 +14,7 @@ use quorate_avro::lists::{self, Entry};
 use serde_json::Value;
 
 use super::{Tables, parse};
-use crate::sim::snapshots::rows_in;
+use crate::snapshots::rows_in;
 
 /// The content of the warehouse.
 type Stored = BTreeMap<Location, Bytes>;
