@@ -29,17 +29,16 @@ mod select;
 mod show;
 mod take_over;
 
-pub(crate) use configuration::overlay_settings;
-pub(crate) use folders::{has_folders, offers, watch_folders};
-pub(crate) use show::open_access;
-
 use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
+pub(crate) use configuration::overlay_settings;
+pub(crate) use folders::{has_folders, offers, watch_folders};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use quorate_sql::ClockStatement;
 use quorate_wire::{Column, Failure, HttpAnswer, Reply, errors};
+pub(crate) use show::open_access;
 use tokio::task::JoinError;
 
 use crate::access::Providers;

@@ -33,8 +33,6 @@ mod sync_time;
 pub mod tasks;
 mod tuning;
 
-pub use crate::backend::Services;
-pub use crate::storage::directory::open_log;
 pub use apply::DurableApplier;
 pub use enter::user;
 pub use error::{RequiredAction, StartError};
@@ -45,3 +43,6 @@ pub use root_password::RootPassword;
 pub use space::DiskSpace;
 pub use start::{Frontend, StartOptions};
 pub use tuning::SetLogLevel;
+
+pub use crate::backend::Services;
+pub use crate::storage::directory::open_log;

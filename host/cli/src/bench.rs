@@ -15,19 +15,18 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::{Args, ValueEnum};
-use serde::Serialize;
-
-use super::client::Endpoints;
-use super::signals::StopSignals;
-use super::{Exit, table};
-use crate::load::{self, Plan, Report};
-
-use self::kv::Kv;
 use ddl::Ddl;
 pub use lake::Appends;
 use lake::Lake;
 use mixed::Mixed;
+use serde::Serialize;
 use site::Site;
+
+use self::kv::Kv;
+use super::client::Endpoints;
+use super::signals::StopSignals;
+use super::{Exit, table};
+use crate::load::{self, Plan, Report};
 
 const CLIENTS_MAX: i64 = 10_000;
 /// Maximum duration of the measurement and of the warm-up, in seconds.

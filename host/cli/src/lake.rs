@@ -14,14 +14,14 @@ mod remote;
 pub mod rest;
 pub mod worker;
 
+pub use catalog::rest;
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
+pub use inventory::{Inventory, State, Table, clean_up};
 use quorate_lake::Progress;
+pub use rest::{Properties, Rest};
 
 use super::Exit;
-pub use catalog::rest;
-pub use inventory::{Inventory, State, Table, clean_up};
-pub use rest::{Properties, Rest};
 
 /// The template of the bar for [`progress`].
 const BAR: &str = "{spinner} {human_pos} {msg}";

@@ -45,17 +45,16 @@ mod waiting;
 
 use std::num::NonZero;
 
-use clap::{Parser, Subcommand};
-use futures_util::FutureExt;
-use futures_util::future::LocalBoxFuture;
-use quorate::config::secrets::Secrets;
-
 /// Commits to Iceberg tables, for benchmarks.
 pub use bench::Appends;
+use clap::{Parser, Subcommand};
 pub use client::conversation::Conversation;
 pub use client::tls;
+use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 /// The clean-up of a warehouse, for simulations.
 pub use lake::{Inventory, State, Table, clean_up};
+use quorate::config::secrets::Secrets;
 // Programs that depend on the package `quorate` find the server here too.
 #[doc(hidden)]
 pub use quorate::*;

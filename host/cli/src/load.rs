@@ -19,13 +19,12 @@ mod tests;
 use std::pin::pin;
 use std::time::Duration;
 
-use tokio::sync::mpsc;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep_until};
-
 use drive::{Schedule, drive};
 use report::Answers;
 pub use report::{Bucket, Latency, Progress, Report};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep_until};
 
 /// The time between two calls of `progress`. Clients hand in their results once in this time.
 const SECOND: Duration = Duration::from_secs(1);

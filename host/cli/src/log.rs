@@ -12,15 +12,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use file::Rolling;
+use lines::Lines;
 use quorate::config::Config;
 use quorate::config::secrets::Secrets;
 use quorate::server::SetLogLevel;
 use quorate::session::{Audit, AuditFormat, LineQueue};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
-
-use file::Rolling;
-use lines::Lines;
 
 /// The log folder of a background frontend if `sys_log_dir` is not set.
 pub const FOLDER: &str = "log";

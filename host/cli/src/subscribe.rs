@@ -7,13 +7,12 @@ mod follow;
 pub(super) mod json;
 
 use clap::{Args, ValueEnum};
+use follow::Follower;
 use quorate::proto::client::ChangeKind;
 
 use super::Exit;
 use super::client::Endpoints;
 use super::signals::StopSignals;
-
-use follow::Follower;
 
 #[derive(Args)]
 pub struct Arguments {

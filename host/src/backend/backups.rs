@@ -2,6 +2,7 @@
 
 mod record;
 
+pub(crate) use record::{Record, SETTING};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
@@ -10,8 +11,6 @@ use crate::config::Config;
 use crate::documents::Stores;
 use crate::maintenance::backup::{TransferError, Transfers};
 use crate::wasm::lower_priority;
-
-pub(crate) use record::{Record, SETTING};
 
 /// The reason why a new generation takes no backups yet.
 pub(crate) const WAITING: &str = "this cluster was restored or recovered, and takes no scheduled \

@@ -28,6 +28,8 @@ use std::sync::Arc;
 use std::thread;
 
 use bytes::Bytes;
+pub use error::ConvertError;
+use source::Source;
 
 use crate::maintenance::MaintenanceError;
 use crate::state_machine::{Machine, read_mark};
@@ -38,9 +40,6 @@ use crate::storage::{
 };
 use crate::types::{LeaderId, LogId, Lsn, Vote, wall_clock_us};
 use crate::wasm::{Runtime, RuntimeOptions};
-use source::Source;
-
-pub use error::ConvertError;
 
 /// The folder of the target in which the work happens.
 const WORK: &str = "converting";

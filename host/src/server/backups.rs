@@ -6,6 +6,7 @@ mod holds;
 
 use std::time::Duration;
 
+pub(super) use holds::Holds;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -18,8 +19,6 @@ use crate::documents::{Location, Stores};
 use crate::maintenance::backup::{Name, Place, Saving, TransferError, Transfers};
 use crate::session::BackupHold;
 use crate::types::{Caller, HostCommand};
-
-pub(super) use holds::Holds;
 
 /// Pause between two looks at the schedule.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);

@@ -11,12 +11,11 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use rustix::fs::{Access, access};
+pub use warehouse::check_warehouse;
 
 use super::{preflight, user};
 use crate::config::{Config, Port, TlsMode, has_data};
 use crate::security::{NODE, SECRET, Tls};
-
-pub use warehouse::check_warehouse;
 
 /// Number of days before the end of a certificate from which it should be replaced.
 const RENEWAL_DAYS: i64 = 30;

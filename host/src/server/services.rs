@@ -7,10 +7,12 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) use backup::begin_saving;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use quorate_wire::{Codec, Description, Failure, errors};
+pub(super) use subscribe::Subscriptions;
 use tokio::time::Instant;
 
 use super::backups::Holds;
@@ -31,9 +33,6 @@ use crate::security::Tls;
 use crate::session::{BackupHold, FrontendServices, FrontendStatus, Messages, Sessions};
 use crate::storage::Log;
 use crate::types::Caller;
-
-pub(super) use backup::begin_saving;
-pub(super) use subscribe::Subscriptions;
 
 /// The services of a running frontend.
 pub(super) struct LocalServices {

@@ -5,12 +5,15 @@
 //! dbt and BI tools work with it. It also answers the HTTP requests of Iceberg's engines. It stores
 //! no rows of tables.
 //!
-//! | folder | content | imports |
+//! | part | content | uses |
 //! |---|---|---|
 //! | `route` | chooses the catalog of each call from the host; `GRANT`, which names both | all below |
-//! | `starrocks` | the internal catalog | `shared` |
-//! | [`iceberg`] | the external catalogs | `shared` |
-//! | `shared` | tags of keys, privileges, `quorate.changes`, the form of answers | nothing |
+//! | `catalog-starrocks` | the internal catalog | `catalog-shared` |
+//! | `catalog-iceberg` | the external catalogs | `catalog-format` |
+//! | `catalog-format` | Iceberg's documents, names and URLs | `catalog-shared` |
+//! | `catalog-shared` | kinds of rows, privileges, `quorate.changes`, the form of answers | nothing |
+//!
+//! The four crates are internal. Programs may rely on the items that this documentation shows.
 //!
 //! # How a statement is processed
 //!
@@ -31,6 +34,7 @@
 #![warn(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+use catalog_iceberg::state::publication::layer;
 use catalog_shared as shared;
 use catalog_starrocks as starrocks;
 use quorate_guest::{
@@ -42,7 +46,6 @@ use quorate_guest::{
 use crate::route::grants::namer;
 use crate::shared::grants::Access;
 use crate::shared::sql::Scope;
-use catalog_iceberg::state::publication::layer;
 
 mod released;
 mod route;

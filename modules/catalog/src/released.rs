@@ -1,5 +1,7 @@
 //! The frozen types at the root of the crate. The catalog itself uses twins with the same bytes.
 
+use catalog_iceberg::released::twin::twin;
+use catalog_iceberg::state::holds::Care;
 use quorate_guest::{Codec, DecodeError, Reader, Writer};
 
 pub use self::catalog::Catalog;
@@ -7,8 +9,6 @@ use crate::route::any::{Any, Family};
 use crate::route::command::{GRANT, ICEBERG};
 use crate::route::{self, grants};
 use crate::{AnyCommand, starrocks};
-use catalog_iceberg::released::twin::twin;
-use catalog_iceberg::state::holds::Care;
 
 mod catalog;
 

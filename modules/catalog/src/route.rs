@@ -14,6 +14,7 @@
 //! `GRANT`, `SHOW CATALOGS` and `SHOW CATALOG RECYCLE BIN` name objects of both catalogs, so they
 //! are answered here.
 
+use catalog_iceberg as iceberg;
 use quorate_guest::{Context, Evaluation, Failure, Reply, Request, WriteStore, clock};
 
 use crate::shared::grants::removal;
@@ -21,7 +22,6 @@ use crate::shared::model::Stamp;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
 use crate::starrocks;
-use catalog_iceberg as iceberg;
 
 pub mod any;
 mod batch;

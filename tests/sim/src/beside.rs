@@ -10,6 +10,9 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) use binding::Binding;
+pub(super) use leases::Leases;
+use leases::{Acknowledged, Grant};
 use quorate::session::Request;
 use quorate::types::Lsn;
 use quorate_wire::{Failure, Reply, errors};
@@ -27,9 +30,6 @@ use super::scenario::Scenario;
 use super::swaps::install_file;
 use super::world::World;
 use super::writer::{TABLES, Writer, name};
-pub(super) use binding::Binding;
-pub(super) use leases::Leases;
-use leases::{Acknowledged, Grant};
 
 /// Every n-th seed has the module and the rule, if its plan allows that.
 const BESIDE_EVERY: u64 = 5;

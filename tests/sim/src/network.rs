@@ -17,9 +17,13 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use body::{Incoming, Piece, collect, next_piece};
 use bytes::Bytes;
+use feeds::{Feed, Known};
+use links::{Faults, GIVEN_UP_MS, Way};
 use parking_lot::Mutex;
 use quorate::raft::Dial;
+use stream::{Closer, Stream};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tonic::Status;
@@ -29,10 +33,6 @@ use tonic::service::Routes;
 
 use super::context::Context;
 use super::oracle::Oracle;
-use body::{Incoming, Piece, collect, next_piece};
-use feeds::{Feed, Known};
-use links::{Faults, GIVEN_UP_MS, Way};
-use stream::{Closer, Stream};
 
 /// Names of the calls that are streams.
 const STREAMS: [&str; 4] = ["Append", "Forward", "InstallSnapshot", "Feed"];

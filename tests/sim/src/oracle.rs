@@ -26,6 +26,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use disk::Disk;
+use members::Members;
+use modules::Modules;
 use quorate::state_machine::{Activation, Machine, MachineView, SCHEDULED_INDEX};
 use quorate::storage::log::{Change, unseal_entry};
 use quorate::types::{
@@ -37,9 +40,6 @@ use super::context::Context;
 use super::installed::InstalledReleases;
 use super::ledger::Electorate;
 use super::model::{Expected, Model};
-use disk::Disk;
-use members::Members;
-use modules::Modules;
 
 /// An entry that is known to be committed.
 struct Committed {

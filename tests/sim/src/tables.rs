@@ -13,16 +13,16 @@ use bytes::Bytes;
 use catalog::iceberg::command::{Action, Named, Swap, Target};
 use catalog::iceberg::maintenance::model::Step;
 use catalog::iceberg::metadata::outline::has_digest;
+use moments::Moments;
 use quorate::documents::{Location, MemoryDocuments};
 use quorate::types::Lsn;
 use quorate_wire::Codec;
+use rows::Numbers;
 use serde_json::Value;
 
 use super::context::Context;
 use super::history::History;
 use super::writer::{MANIFEST_LIST, Outcome, manifest_list};
-use moments::Moments;
-use rows::Numbers;
 
 /// All tables of one state, by the locations of their metadata files.
 pub(super) type Listing = BTreeMap<String, Listed>;

@@ -5,6 +5,7 @@ mod appends;
 use std::sync::Arc;
 
 use anyhow::bail;
+pub use appends::Appends;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use quorate_sql::quote_ident;
 use reqwest::Method;
@@ -16,7 +17,6 @@ use crate::client::latest_rows;
 use crate::lake::{Properties, Rest, rest};
 use crate::load;
 use crate::{Exit, table};
-pub use appends::Appends;
 
 /// Number of snapshots that a table keeps, so that its metadata does not grow during a run.
 const SNAPSHOTS_MAX: usize = 10;

@@ -12,13 +12,13 @@ use std::time::UNIX_EPOCH;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use shop::{DAY_MS, DAYS, Table};
 
 use super::SETUP_TIMEOUT;
 use super::lake::NAME;
 use crate::client::{Client, execute};
 use crate::lake::rest::{Properties, Rest, is};
 use crate::table::print_error;
-use shop::{DAY_MS, DAYS, Table};
 
 const DATABASE: &str = "shop";
 /// The property that marks the database, tables and snapshots of the sample. On the database, its

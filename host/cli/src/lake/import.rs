@@ -17,6 +17,7 @@ use anyhow::{Context, anyhow};
 use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use indicatif::ProgressBar;
+use old::{Content, Old};
 use quorate::documents::DOCUMENT_BYTES_MAX;
 use quorate_lake::import::{Decision, Offer, Target, decide};
 use quorate_lake::{Catalog as _, Place};
@@ -27,7 +28,6 @@ use super::rest::{Kind, Loaded, Namespace, Object, Refused, Registration, Rest, 
 use crate::client::tls;
 use crate::login::Access;
 use crate::{Exit, table};
-use old::{Content, Old};
 
 /// Number of tables that are taken over at once.
 const PARALLEL: usize = 8;

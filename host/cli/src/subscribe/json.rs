@@ -77,9 +77,9 @@ pub fn parsed(text: &str) -> Value {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use bytes::Bytes;
+    use quorate::proto::client::{ClusterChange, KeyChange};
 
     use super::*;
-    use quorate::proto::client::{ClusterChange, KeyChange};
 
     #[test]
     fn bytes_that_are_no_text_are_only_bytes() {

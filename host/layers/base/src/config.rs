@@ -37,10 +37,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use address::{AddressSettings, Machine, ThisMachine};
-use clap::ValueEnum;
-use tracing_subscriber::EnvFilter;
-
 pub use backups::BackupConfig;
+use clap::ValueEnum;
 pub use dynamic::{DynamicConfig, SetError};
 pub use earlier::{check_meta_dir, earlier_meta_dir, has_data, remarked_meta_dir};
 pub use environment::{check_environment, from_environment, from_scripts};
@@ -50,13 +48,13 @@ pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
 pub use logs::LogSettings;
 pub use members::MemberSettings;
+use networks::{Network, Trusted};
 #[doc(hidden)]
 pub use proxies::Proxies;
 pub use starrocks::Foreign;
 pub use stop::StopDelay;
 pub use tls::{Port, TlsMode, TlsSettings};
-
-use networks::{Network, Trusted};
+use tracing_subscriber::EnvFilter;
 
 /// Election timing for a kind of network; see `raft::Profile` for the timeouts. A frontend with a
 /// slow disk uses longer ones.

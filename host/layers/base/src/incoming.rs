@@ -25,7 +25,10 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use entry::secured;
 use futures_util::{Stream, StreamExt};
+use handshakes::Handshakes;
+pub use places::{Places, Taken};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
@@ -35,9 +38,6 @@ use tonic::transport::server::{Connected, TcpIncoming};
 
 use crate::config::Port;
 use crate::security::{PeerCertificate, Stream as Socket, Tls};
-use entry::secured;
-use handshakes::Handshakes;
-pub use places::{Places, Taken};
 
 /// The maximum number of file descriptors that the process asks for.
 const DESCRIPTORS_MAX: u64 = 1 << 20;

@@ -12,17 +12,15 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use error::CallError;
 use http_body_util::BodyExt;
 use object_store::client::{HttpError, HttpRequest, HttpResponse, HttpResponseBody, HttpService};
+use proxies::Proxies;
+#[doc(hidden)]
+pub use proxies::is_loopback;
 use reqwest::redirect::Policy;
 use reqwest::{Certificate, ClientBuilder, Method, Proxy, RequestBuilder, StatusCode, Url};
 use tokio::sync::OnceCell;
-
-pub use error::CallError;
-#[doc(hidden)]
-pub use proxies::is_loopback;
-
-use proxies::Proxies;
 
 /// The usual time limit for a connection, with its proxy and TLS.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -35,24 +35,23 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwapOption;
+pub use certificate::PeerCertificate;
+use credentials::{Credentials, PEER_PROTOCOL};
+use files::Files;
+pub use files::{CA, NODE, SECRET};
+pub use names::Names;
 use parking_lot::Mutex;
+pub use report::problem_of;
+use report::{Calls, Refusals, reason};
+pub use stream::Stream;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 
-pub use certificate::PeerCertificate;
-pub use files::{CA, NODE, SECRET};
-pub use names::Names;
-pub use report::problem_of;
-pub use stream::Stream;
-
 use crate::config::{Config, ConfigError, Port, TlsMode, TlsSettings};
 use crate::types::Address;
-use credentials::{Credentials, PEER_PROTOCOL};
-use files::Files;
-use report::{Calls, Refusals, reason};
 
 /// Interval at which the files are compared with those in use.
 const LOOK_INTERVAL: Duration = Duration::from_secs(30);

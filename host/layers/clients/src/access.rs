@@ -36,29 +36,27 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+pub(crate) use acting::ActingToken;
+pub use attempt::Attempt;
+use exchange_key::ExchangeKey;
+pub use external::is_external_name;
+pub use password::{Scramble, verifier};
+use pauses::Pauses;
+pub(crate) use proofs::Authenticated;
+pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
 use quick_cache::sync::Cache;
 use quorate_wire::{Failure, errors};
+#[doc(hidden)]
+pub use source::ACCOUNTS_AGE_MAX;
+pub use source::AccountSource;
+pub use token::new_api_token;
+use token::{Claims, Credential, Sealed};
+pub(crate) use token::{resembles_jwt, without_token};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 use crate::state_machine::{ACCOUNT_NAME_BYTES_MAX, Accounts, ROOT_USER};
 use crate::types::{AccountName, Caller, ExternalUser, Verifier, wall_clock_us};
-
-use exchange_key::ExchangeKey;
-use pauses::Pauses;
-use token::{Claims, Credential, Sealed};
-
-pub(crate) use acting::ActingToken;
-pub use attempt::Attempt;
-pub use external::is_external_name;
-pub use password::{Scramble, verifier};
-pub(crate) use proofs::Authenticated;
-pub use providers::{Begun, Grant, JWT_BYTES_MAX, Providers};
-#[doc(hidden)]
-pub use source::ACCOUNTS_AGE_MAX;
-pub use source::AccountSource;
-pub use token::new_api_token;
-pub(crate) use token::{resembles_jwt, without_token};
 
 /// Maximum length of the name of a user, in bytes.
 pub const USER_BYTES_MAX: usize = ACCOUNT_NAME_BYTES_MAX;

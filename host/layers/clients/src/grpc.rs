@@ -17,6 +17,8 @@ use std::time::Duration;
 use bytes::BytesMut;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};
+use login::Entrance;
+use memory::{Sent, Undecoded};
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{ErrorCode, Failure, errors};
 use tokio::net::TcpListener;
@@ -39,8 +41,6 @@ use crate::session::{
     self, AllOf, BackupHold, FrontendServices, MODULE_BYTES_MAX, Messages, SAVE, incoming, require,
     while_permitted,
 };
-use login::Entrance;
-use memory::{Sent, Undecoded};
 
 /// The maximum size of a message from a client, in bytes. It leaves room for the payload of the
 /// largest command and its encoding.

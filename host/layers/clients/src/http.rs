@@ -16,6 +16,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use axum::{Json, Router, middleware};
+pub use entrance::{Entrance, serve, serve_entrance};
+#[doc(hidden)]
+pub use entrance::{front, serve_behind};
 use quorate_sql::ClusterStatement;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -25,10 +28,6 @@ use crate::config::networks::Trusted;
 use crate::session::credentials::Peer;
 use crate::session::{FrontendServices, signpost};
 use crate::types::Caller;
-
-pub use entrance::{Entrance, serve, serve_entrance};
-#[doc(hidden)]
-pub use entrance::{front, serve_behind};
 
 type Services = State<Arc<dyn FrontendServices>>;
 

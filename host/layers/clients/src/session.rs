@@ -65,44 +65,42 @@ pub mod web;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_wire::{Failure, Place, SessionChange, Value, errors};
-use tokio_util::sync::CancellationToken;
-
-use crate::access::Authenticated;
-use crate::query::{self, Held, Memory};
-use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
-
-pub use crate::state_machine::ModuleStanding;
+use answer::Transaction;
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
 pub use backups::{BackupHold, BackupStatus, SAVE};
+use diagnostics::Diagnostics;
 pub use diagnostics::shortened;
 pub use execute::answer_bytes;
 pub use http::{HttpCounted, HttpReply};
+use identity::Identity;
 pub use kept::{keep, keep_with};
 pub use line_queue::LineQueue;
 pub use permission::AllOf;
 pub(crate) use permission::{require, while_permitted};
 pub use prepared::Description;
+use prepared::Prepared;
 pub(crate) use prepared::unknown as unknown_statement;
+use quorate_wire::{Failure, Place, SessionChange, Value, errors};
 pub use relations::relations;
 pub use released::{permit, while_allowed};
+use running::Running;
 pub use services::{
     DocumentCounts, FrontendServices, FrontendStatus, HealthReport, MODULE_BYTES_MAX, Messages,
     incoming, incoming_within,
 };
+use sessions::Entry;
 pub use sessions::{CurrentQuery, RESERVED_SESSIONS, Sessions, Settings};
 pub use show::filtered;
 pub use steps::{FollowUp, Step, Steps};
 pub use tally::Counted;
-
-use answer::Transaction;
-use diagnostics::Diagnostics;
-use identity::Identity;
-use prepared::Prepared;
-use running::Running;
-use sessions::Entry;
+use tokio_util::sync::CancellationToken;
 use variables::Values;
+
+use crate::access::Authenticated;
+use crate::query::{self, Held, Memory};
+pub use crate::state_machine::ModuleStanding;
+use crate::types::{Caller, LogPosition, Lsn, wall_clock_us};
 
 /// Maximum size of a packet from a client, in bytes. Reported in `@@max_allowed_packet`. A
 /// statement has at most 1 MiB, also with the values of its parameters.

@@ -57,26 +57,25 @@ pub mod upgrade;
 use std::sync::Arc;
 use std::time::Duration;
 
+use connections::Connections;
+pub use environment::{Clock, Environment, Resolver};
 use futures_util::FutureExt;
+pub use health::Health;
+pub use kill::KillConnection;
+pub use membership::Operations;
+use membership::dispute::Dispute;
+use membership::initial::Turns;
+use modules::shares::Shares;
 use quorate_wire::{Failure, errors};
 use tokio::task::JoinError;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-pub use environment::{Clock, Environment, Resolver};
-pub use health::Health;
-pub use kill::KillConnection;
-pub use membership::Operations;
 
 use crate::config::DynamicConfig;
 use crate::raft::{self, ExecutionMode, Node, ProposeError};
 use crate::state_machine::{ConfirmError, Machine};
 use crate::storage::{Identity, Note};
 use crate::types::{Action, Caller, Frontend, HostCommand, Lsn, Outcome, Rejection};
-use connections::Connections;
-use membership::dispute::Dispute;
-use membership::initial::Turns;
-use modules::shares::Shares;
 
 /// Time limit for a command that this frontend itself proposes: from a background task, or because
 /// another frontend asked for it. After a timeout, a background task reads the state and decides

@@ -38,10 +38,9 @@ mod tentative;
 mod tests;
 mod upkeep;
 
-#[doc(hidden)]
-pub use self::engine_keys::unknown_delegation;
 pub use calls::Calls;
 pub use claims::Peers;
+use client::limit;
 pub use client::{Charge, Documents};
 pub use counts::DocumentCounts;
 pub use engine_keys::EngineKeys;
@@ -59,7 +58,8 @@ pub use survey::{SURVEY, SURVEY_TIME};
 #[doc(hidden)]
 pub use tentative::Tentative;
 
-use client::limit;
+#[doc(hidden)]
+pub use self::engine_keys::unknown_delegation;
 
 /// Maximum size of a document in bytes.
 pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;

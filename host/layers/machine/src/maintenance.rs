@@ -27,9 +27,6 @@ mod restore;
 pub mod shadow;
 mod thread;
 
-pub use crate::state_machine::{
-    DIFFERENCES_MAX, Explained, ExplainedCommand, is_secret_key, key_name,
-};
 pub use catch_up::catch_up;
 pub use error::MaintenanceError;
 pub use recovery::{
@@ -41,3 +38,7 @@ pub use replay::{
     verify,
 };
 pub use restore::{RestoreOptions, restore};
+
+pub use crate::state_machine::{
+    DIFFERENCES_MAX, Explained, ExplainedCommand, is_secret_key, key_name,
+};

@@ -54,24 +54,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
-use arc_swap::ArcSwap;
-use bytes::Bytes;
-use quorate_wire::{Codec, Failure, errors};
-use tokio::sync::watch;
-
-use crate::storage::state::{StateError, StateStore};
-use crate::types::{
-    BatchReply, Entry, Levels, LogId, Lsn, ModuleDigest, Outcome, Rejection, StateDigest,
-    StoredMembership, View, ViewError,
-};
-use crate::wasm::{CompilePriority, Module, Runtime};
-
-use digest_barriers::DigestBarriers;
-use modules::Modules;
-use position::Position;
-use registry::Wait;
-use requests::Requests;
-
 pub use accounts::{
     ALL_USERS, Accounts, CLUSTER_ADMIN, DB_ADMIN, NEVER_GRANTED, PUBLIC, ROOT_ROLE, ROOT_USER,
     SECURITY_ADMIN, USER_ADMIN, system_bits, system_privileges,
@@ -84,35 +66,51 @@ pub use apply::{
     ROLES_MAX, SETTINGS_MAX, Shadow, ShadowEnd, ShouldContinue, TOKEN_SECONDS_MAX, TOKENS_MAX,
     TOKENS_PER_USER_MAX, UPLOADS_MAX, USERS_MAX, Written, is_address, may_be_repeated,
 };
+use arc_swap::ArcSwap;
 pub use breaking::{Noticed, noticed};
+use bytes::Bytes;
 pub use changes::{
     BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX, Before, CHANGE_FEED, Change, ChangeBody,
     ChangeCursor, ChangesError, EntryChanges, OFF,
 };
 pub use compare::{Compared, DIFFERENCES_MAX, Difference, compare};
+use digest_barriers::DigestBarriers;
 pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
 pub use jobs::Job;
 pub use keys::{is_secret as is_secret_key, name as key_name};
 pub use mark::read_mark;
+use modules::Modules;
 pub use modules::{LoadError, READY_MAX};
 pub use place::{
     Active, BESIDE_ENTRY_FUEL_MAX, BESIDE_FUEL_MAX, BESIDE_MAX, ModuleStanding, Place, limits_at,
 };
 pub use position::DIGESTS_KEPT;
+use position::Position;
 pub use quarantine::Quarantine;
+use quorate_wire::{Codec, Failure, errors};
 pub use recovery::Recovery;
 pub(crate) use registry::Registry;
+use registry::Wait;
 pub use registry::{Activation, Migration, Purge, SCHEDULED_INDEX, Scheduled};
+use requests::Requests;
 pub use requests::{
     CLIENTS_MAX, OUTCOMES_MAX, OUTCOMES_PER_CLIENT_MAX, REPLY_BYTES_KEPT_MAX, kept as remembered,
 };
 pub use signature::{REQUIRE as REQUIRE_SIGNATURES, SIGNATURE_BYTES_MAX, Signed, TRUSTED_KEYS};
 pub use summary::StateSummary;
+use tokio::sync::watch;
 pub use traps::TrapSite;
 pub use view::{MachineView, ModuleState, ModuleStatus, Plan};
 pub use work::{BYTE_WORK, Spent, WorkKind};
 #[doc(hidden)]
 pub use work::{Tried, UserWork, excess};
+
+use crate::storage::state::{StateError, StateStore};
+use crate::types::{
+    BatchReply, Entry, Levels, LogId, Lsn, ModuleDigest, Outcome, Rejection, StateDigest,
+    StoredMembership, View, ViewError,
+};
+use crate::wasm::{CompilePriority, Module, Runtime};
 
 /// Version of the key layout and of the row formats. A state with another version is not opened.
 const FORMAT: u8 = 1;

@@ -61,13 +61,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::types::{Level, Levels, ModuleDigest};
-
 pub use abi::{ClientSession, Request, Verdict};
 pub use accounts::{AccountLookup, CallAccounts};
 pub use artefact::attach_artefacts;
 pub use call::{Effects, EntryContext, Event, JobChange};
 pub use call_error::{Fault, ReadError};
+use compiler::start_compiler;
+use dialect::Dialect;
+use engine::Purpose;
 pub use engine::{Codegen, FUEL_MAX, MEMORY_BYTES_MAX, STACK_BYTES};
 pub use entry::{EntryRun, REPLY_BYTES_MAX};
 pub use evaluation::{Document, Evaluation, Then, Writing};
@@ -76,10 +77,13 @@ pub use imports::{KEY_BYTES_MAX, PAGE_ROWS_MAX, VALUE_BYTES_MAX};
 pub use inspection::{Import, Inspection};
 pub use installed_rules::{RuleChange, RuleLookup, RuleUse};
 pub use interfaces::Needs;
+use limiter::ReadLimiter;
+use module::Host;
 pub use module::{LoadError, MODULE_BYTES_MAX, Module};
 pub use module_log::{ModuleLine, ModuleLog};
 pub use native::{Native, NativeStore};
 pub use overlay::{Deleted, Gaps, Overlay};
+use prices::PriceList;
 pub use priority::lower_priority;
 #[doc(hidden)]
 pub use program::thread_time;
@@ -88,12 +92,7 @@ pub use round::{Asked, Given, ReadAs};
 pub use structure::imports_rules;
 pub use tracer::{Data, Datum, SHOWN_BYTES_MAX, TracedCall, TracedImport, Tracer};
 
-use compiler::start_compiler;
-use dialect::Dialect;
-use engine::Purpose;
-use limiter::ReadLimiter;
-use module::Host;
-use prices::PriceList;
+use crate::types::{Level, Levels, ModuleDigest};
 
 /// The share of the processors that a compilation may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

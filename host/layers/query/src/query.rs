@@ -58,17 +58,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use quorate_wire::{Column, Constraint, Failure, Place, Relation, RelationName, Rows, Value};
-
-use crate::types::Cancel;
 #[doc(hidden)]
 pub use function::string;
 pub use listing::list;
 pub use memory::{Held, Memory};
+use quorate_wire::{Column, Constraint, Failure, Place, Relation, RelationName, Rows, Value};
 #[doc(hidden)]
 pub use table::size;
 #[doc(hidden)]
 pub use zone::Zone;
+
+use crate::types::Cancel;
 
 /// The database of the host's own relations. Clients can name it without a catalog in every
 /// session.

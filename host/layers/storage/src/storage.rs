@@ -29,6 +29,10 @@ pub mod snapshots;
 pub mod space;
 pub mod state;
 
+use std::fs::File;
+use std::io;
+use std::path::Path;
+
 pub use directory::{
     DataDirectory, DirectoryError, HeldDirectory, Identity, Note, Notes, PidFile, QuarantineMove,
 };
@@ -40,10 +44,6 @@ pub use record::Damage;
 pub use snapshots::{DirectorySnapshots, SnapshotError, Snapshots, StateMark};
 pub use space::{Ballast, FreeSpace, Space, SpaceError, SpaceLevel, Watermarks};
 pub use state::{RocksState, RocksStateOptions, StateDirectories, StateError, StateStore};
-
-use std::fs::File;
-use std::io;
-use std::path::Path;
 
 /// Default size of a write buffer (memtable) of the log's database, in bytes. An idle frontend has
 /// one. A running frontend uses up to a quarter less, also for the state: see

@@ -6,14 +6,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+pub(super) use overview::Overview;
 use quorate_wire::{Constraint, Failure, Operator, RelationName, Rows, Value, errors};
 
 use super::super::relations::Snapshot;
 use super::rows;
 use crate::query::{Held, Limits, Memory, Relations, size};
 use crate::types::Cancel;
-
-pub(super) use overview::Overview;
 
 const INFORMATION_SCHEMA: &str = "information_schema";
 /// Relations that a module must provide for its databases to be shown.

@@ -1,12 +1,12 @@
 //! Tests the imports that no module of that commit calls, with the test module of `wasm`.
 #![allow(clippy::unwrap_used)]
 
+use guest::guest_with;
 use quorate_wire::{Codec, Description, Reply};
 
 use crate::storage::StateStore;
 use crate::storage::state::MemoryState;
 use crate::types::Outcome;
-use guest::guest_with;
 
 #[path = "../../../layers/machine/src/wasm/testing/guest.rs"]
 mod guest;

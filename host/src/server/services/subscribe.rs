@@ -12,7 +12,9 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
+use feed::Feed;
 use futures_util::FutureExt;
+use message::Filter;
 use quorate_wire::{Failure, errors};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
@@ -22,9 +24,6 @@ use crate::cluster::Cluster;
 use crate::proto::client::{SubscribeRequest, SubscribeResponse, subscribe_request};
 use crate::state_machine::{CHANGE_FEED, ChangeCursor, ChangesError, Machine, MachineView};
 use crate::types::{ClusterId, Generation, LogPosition, Lsn};
-
-use feed::Feed;
-use message::Filter;
 
 /// The maximum number of subscriptions on one frontend. Further ones are refused.
 const SUBSCRIPTIONS_MAX: usize = 64;

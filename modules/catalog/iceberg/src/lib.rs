@@ -2,24 +2,22 @@
 //! as files in an object store or a folder.
 //!
 //! This crate is internal: programs reach its items only through `catalog`, and any release may
-//! change the others. It may use `catalog-format` and `catalog-shared`, and nothing of
-//! StarRocks.
+//! change the others. It may use `catalog-format` and `catalog-shared`, and nothing of StarRocks.
 //!
 //! A table is a *metadata document*, a JSON file in the warehouse. Documents never change. A commit
-//! writes a new one, and then a [`command`] replaces the [`Pointer`](model::Pointer) to the old one
-//! in the replicated state. So the log holds pointers and a summary of each change, and no
-//! document.
+//! writes a new one, and then a [`Command`] replaces the pointer to the old one in the replicated
+//! state. So the log holds pointers and a summary of each change, and no document.
 //!
 //! A layer imports only those below it. A feature has the same name in each layer that it needs:
 //! `appends`, `branches`, `holds`, `maintenance`, `moments`, `publication`, `restore`, `rules`.
 //!
 //! | layer | work |
 //! |---|---|
+//! | `released` | the frozen types and the paths of earlier releases |
 //! | `front` | finds the operation of an HTTP request or a statement, and answers reads |
 //! | [`prepare`] | turns a write into new documents and a command, which it tries on a draft |
 //! | [`apply`](mod@apply) | runs the command on every frontend, and checks everything again |
 //! | `state` | rows and commands. `lifecycle` tells each feature what happens to a table |
-//! | `format` | the content of documents, names and URLs, without a store or a clock |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

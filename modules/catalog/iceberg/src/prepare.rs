@@ -49,11 +49,12 @@ mod staging;
 mod transaction;
 pub(crate) mod unchecked;
 
-pub use crate::state::Place;
-pub use crate::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 pub use documents::obsolete_documents;
 pub use load::SHOWN_BYTES_MAX;
 pub(crate) use probe::Probe;
+
+pub use crate::state::Place;
+pub use crate::state::given::{TABLE_DEFAULT, TABLE_OVERRIDE, check_given, given, with_given};
 
 /// The maximum size of a metadata document, in bytes. The old and the new one must fit into the
 /// memory of a call.

@@ -1,5 +1,6 @@
 //! The state machine for programs that link the catalog and know only [`Command`].
 
+use catalog_iceberg::released::twin;
 use quorate_guest::{
     CheckPage, Constraint, Context, Description, Document, Evaluation, Failure, HttpAnswer,
     Machine, ReadStore, Relation, RelationName, RelationPage, Reply, Request, Session, WriteStore,
@@ -10,7 +11,6 @@ use crate::WholeCatalog;
 use crate::route::grants::namer;
 use crate::route::{self, layer};
 use crate::shared::sql::Scope;
-use catalog_iceberg::released::twin;
 
 /// The [`WholeCatalog`] without the requests that need other commands than a [`Command`]. It holds
 /// no backups, knows no streaming writers, and takes each folder that a client chooses as shared.

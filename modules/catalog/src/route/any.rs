@@ -1,12 +1,5 @@
 //! All commands of the module: the plain ones, and the families that have a tag of their own.
 
-use quorate_guest::{
-    Codec, Context, DecodeError, Failure, Reader, Reply, WriteStore, Writer, codec, errors,
-};
-
-use super::batch::{self, Batch};
-use super::command::Command;
-use super::times::{self, Mending};
 use catalog_iceberg as iceberg;
 use catalog_iceberg::state::branches::command::BranchCommand;
 use catalog_iceberg::state::holds::Care;
@@ -14,6 +7,13 @@ use catalog_iceberg::state::merge::SmallMerge;
 use catalog_iceberg::state::restore::large::LargeStep;
 use catalog_iceberg::state::rules::counts::Refused;
 use catalog_iceberg::state::webhooks::WebhookCommand;
+use quorate_guest::{
+    Codec, Context, DecodeError, Failure, Reader, Reply, WriteStore, Writer, codec, errors,
+};
+
+use super::batch::{self, Batch};
+use super::command::Command;
+use super::times::{self, Mending};
 
 /// The lowest tag of a [`Family`]. A [`Command`] has lower ones.
 const FIRST_FAMILY: u8 = 128;

@@ -3,13 +3,13 @@
 //!
 //! The check reads all rows in the order of their keys, page by page, and passes each to its owner.
 
+use catalog_iceberg as iceberg;
 use quorate_guest::store::PAGE_ROWS_MAX;
 use quorate_guest::{CheckPage, Codec, Failure, ReadStore, codec, errors};
 
 use crate::shared::check::Audit;
 use crate::shared::keys::tag;
 use crate::starrocks;
-use catalog_iceberg as iceberg;
 
 /// The progress of a check after a page.
 #[derive(Default)]

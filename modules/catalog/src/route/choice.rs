@@ -1,5 +1,6 @@
 //! Chooses the catalog for a name in a statement.
 
+use catalog_iceberg::{Lake, LakeAt, LakeOn};
 use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{CatalogStatement, ObjectName, Show};
 
@@ -9,7 +10,6 @@ use crate::shared::names::CATALOG;
 use crate::shared::sql::columns::Described;
 use crate::shared::sql::{Catalog, Scope};
 use crate::starrocks::Internal;
-use catalog_iceberg::{Lake, LakeAt, LakeOn};
 
 /// A catalog of either kind.
 pub type Chosen<'a> = Box<dyn Catalog<Command = Command> + 'a>;

@@ -5,11 +5,11 @@
 //!
 //! Never change or reuse a tag. The golden tests fix the bytes.
 
+use catalog_iceberg as iceberg;
 use quorate_guest::{Codec, DecodeError, Evaluation, Reader, Then, Writer, Writing};
 
 use super::grants;
 use crate::starrocks;
-use catalog_iceberg as iceberg;
 
 /// The tag before a command of the Iceberg catalog.
 pub const ICEBERG: u8 = 12;

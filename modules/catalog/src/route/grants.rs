@@ -3,6 +3,9 @@
 //! [`names`] finds the objects, and [`relation`] is the source of `SHOW GRANTS`. The meaning of
 //! privileges is in [`crate::shared::grants`].
 
+use catalog_iceberg::apply::publication::gate;
+use catalog_iceberg::state::rules::inherited_bindings::is_in_succession;
+use catalog_iceberg::state::{branches, keys};
 use quorate_guest::{Context, Evaluation, Failure, Reply, WriteStore, codec, errors};
 use quorate_sql::{Account, GrantObject, Grantee, ObjectPrivilege, PlaceGrant, SystemPrivilege};
 
@@ -14,9 +17,6 @@ use crate::shared::grants::{
 use crate::shared::keys::GRANTS;
 use crate::shared::refusal;
 use crate::shared::sql::Scope;
-use catalog_iceberg::apply::publication::gate;
-use catalog_iceberg::state::rules::inherited_bindings::is_in_succession;
-use catalog_iceberg::state::{branches, keys};
 
 mod names;
 

@@ -2,6 +2,10 @@
 //!
 //! A hint names only catalogs, databases and tables that the caller sees.
 
+use catalog_iceberg::front::rules::doubts;
+use catalog_iceberg::front::sql::names::namespace;
+use catalog_iceberg::state::keys::{self, WAREHOUSES};
+use catalog_iceberg::state::model::Warehouse;
 use quorate_guest::{Evaluation, Failure, Listing, RelationName, Reply, Value, errors};
 use quorate_sql::{
     CatalogStatement, CreateOf, DatabaseName, GrantTarget, ObjectName, ObjectPrivilege, Show,
@@ -14,10 +18,6 @@ use crate::shared::names::{CATALOG, is_system};
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Answer;
 use crate::starrocks;
-use catalog_iceberg::front::rules::doubts;
-use catalog_iceberg::front::sql::names::namespace;
-use catalog_iceberg::state::keys::{self, WAREHOUSES};
-use catalog_iceberg::state::model::Warehouse;
 
 /// The number of objects of a `GRANT` among which a commit rule is sought.
 const GRANTED_MAX: usize = 64;

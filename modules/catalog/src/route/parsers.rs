@@ -1,12 +1,6 @@
 //! The table of first keywords, which chooses the parser of a statement. The main grammar in
 //! `quorate-sql` has all other statements.
 
-use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, Writing};
-
-use super::any::{AnyCommand, Family};
-use super::command::{Command, converted};
-use super::{batch, times};
-use crate::shared::sql::Scope;
 use catalog_iceberg::front::maintenance::{engines, parts};
 use catalog_iceberg::front::restore::large;
 use catalog_iceberg::front::rules::admission;
@@ -15,6 +9,12 @@ use catalog_iceberg::front::{branches, holds, merge, webhooks};
 use catalog_iceberg::state::holds::Care;
 use catalog_iceberg::state::restore::large::LargeStep;
 use catalog_iceberg::state::rules::counts::Refused;
+use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, Writing};
+
+use super::any::{AnyCommand, Family};
+use super::command::{Command, converted};
+use super::{batch, times};
+use crate::shared::sql::Scope;
 
 /// `None` leaves a statement to the main grammar, which has other statements with these keywords.
 type Parsed = Result<Option<Evaluation<AnyCommand>>, Failure>;

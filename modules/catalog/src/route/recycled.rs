@@ -1,5 +1,6 @@
 //! `SHOW CATALOG RECYCLE BIN`: the dropped objects of all catalogs that can still be recovered.
 
+use catalog_iceberg as iceberg;
 use quorate_guest::RelationPage;
 use quorate_sql::ShowFilter;
 
@@ -8,7 +9,6 @@ use crate::shared::keys::tag;
 use crate::shared::sql::recycled::columns;
 pub use crate::shared::sql::recycled::listing;
 use crate::starrocks;
-use catalog_iceberg as iceberg;
 
 /// Returns one page of the rows that fulfil the condition, first those of Iceberg's catalogs. The
 /// cursor is the key at which the page begins.

@@ -4,16 +4,6 @@
 //! table or view of a client. The relations in the database `quorate` and the recycle bin span all
 //! catalogs, so their names have none.
 
-use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
-use quorate_sql::{CatalogStatement, Show, catalog_statement};
-
-use super::{grants, hints, recycled};
-use crate::shared::changes::{self, DATABASE};
-use crate::shared::grants::Access;
-use crate::shared::names::CATALOG;
-use crate::shared::sql::list::SHOW;
-use crate::shared::sql::relations;
-use crate::starrocks::{self, colocation};
 use catalog_iceberg as iceberg;
 use catalog_iceberg::front::branches::relation as branches;
 use catalog_iceberg::front::holds::relations as holds;
@@ -24,6 +14,16 @@ use catalog_iceberg::front::restore::{explain, relation as restores};
 use catalog_iceberg::front::sql::table_names;
 use catalog_iceberg::front::webhooks::relation as webhooks;
 use catalog_iceberg::front::{maintenance, rules};
+use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage};
+use quorate_sql::{CatalogStatement, Show, catalog_statement};
+
+use super::{grants, hints, recycled};
+use crate::shared::changes::{self, DATABASE};
+use crate::shared::grants::Access;
+use crate::shared::names::CATALOG;
+use crate::shared::sql::list::SHOW;
+use crate::shared::sql::relations;
+use crate::starrocks::{self, colocation};
 
 /// Returns the relations that do not depend on the state.
 pub fn fixed() -> Vec<Relation> {

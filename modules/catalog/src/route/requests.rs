@@ -1,5 +1,10 @@
 //! Turns a request into an answer or a command.
 
+use catalog_iceberg as iceberg;
+use catalog_iceberg::front::rules::{admission, doubts};
+use catalog_iceberg::front::{http, sql};
+use catalog_iceberg::prepare::holds::observe;
+use catalog_iceberg::state::holds::{Care, Observed};
 use quorate_guest::{Evaluation, Failure, Request, Then, Writing};
 
 use super::any::{AnyCommand, Family};
@@ -7,11 +12,6 @@ use super::batch::Batch;
 use super::command::{Command, converted};
 use super::{hints, parsers};
 use crate::shared::sql::Scope;
-use catalog_iceberg as iceberg;
-use catalog_iceberg::front::rules::{admission, doubts};
-use catalog_iceberg::front::{http, sql};
-use catalog_iceberg::prepare::holds::observe;
-use catalog_iceberg::state::holds::{Care, Observed};
 
 /// Evaluates any request.
 ///

@@ -1,5 +1,7 @@
 //! Parses a statement and passes it to the catalog that it names.
 
+use catalog_iceberg::front::sql::{Lake, catalogs};
+use catalog_iceberg::front::{maintenance, restore, rules};
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
@@ -18,8 +20,6 @@ use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Answer;
 use crate::shared::sql::columns::Described;
 use crate::starrocks::materialized_columns;
-use catalog_iceberg::front::sql::{Lake, catalogs};
-use catalog_iceberg::front::{maintenance, restore, rules};
 
 /// The comment of the internal catalog in `SHOW CATALOGS`.
 const COMMENT: &str = "An internal catalog contains this cluster's self-managed tables.";

@@ -3,6 +3,16 @@
 //! The statement walks over all rows, a page in each step. If a table in the page has a document
 //! with dates in the future, the step commits a mended one, and the next step has the page again.
 
+use catalog_iceberg::apply::{self, conflict};
+use catalog_iceberg::format::refusal::Refusal;
+use catalog_iceberg::prepare;
+use catalog_iceberg::state::branches::{BRANCHES, Branch, Branched};
+use catalog_iceberg::state::command::Swap;
+use catalog_iceberg::state::keys::{WAREHOUSES, live_namespace};
+use catalog_iceberg::state::maintenance::leases::check_worker;
+use catalog_iceberg::state::model::{Kind, Object, Warehouse};
+use catalog_iceberg::state::moments::undo::{decoded, id_in};
+use catalog_iceberg::state::overlay::PREFIX_BYTES;
 use quorate_guest::requests::continue_with;
 use quorate_guest::{
     Codec, Context, Evaluation, Failure, Reply, Tokens, WriteStore, clock, codec, errors,
@@ -17,16 +27,6 @@ use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::times::Redating;
 use crate::starrocks;
-use catalog_iceberg::apply::{self, conflict};
-use catalog_iceberg::format::refusal::Refusal;
-use catalog_iceberg::prepare;
-use catalog_iceberg::state::branches::{BRANCHES, Branch, Branched};
-use catalog_iceberg::state::command::Swap;
-use catalog_iceberg::state::keys::{WAREHOUSES, live_namespace};
-use catalog_iceberg::state::maintenance::leases::check_worker;
-use catalog_iceberg::state::model::{Kind, Object, Warehouse};
-use catalog_iceberg::state::moments::undo::{decoded, id_in};
-use catalog_iceberg::state::overlay::PREFIX_BYTES;
 
 /// The form, for the description of the module.
 pub const FORM: &str = "MEND TIMES ..";

@@ -12,6 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+pub use compactor::Compactor;
+use file::{ALL, Engine, Kind};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use quorate::mysql::client::{Connection, Login};
@@ -22,8 +24,6 @@ use tokio_util::task::TaskTracker;
 
 use super::reread::Reread;
 use crate::client::tls;
-pub use compactor::Compactor;
-use file::{ALL, Engine, Kind};
 
 /// Time limit for a connection to an engine, with its login.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);

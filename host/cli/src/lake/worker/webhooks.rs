@@ -12,10 +12,10 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use quorate_lake::webhooks::{Receivers, Sender, Webhook};
 use quorate_lake::worker::Cluster;
+use receiver::Receiver;
 
 use super::metrics::label;
 use super::reread::Reread;
-use receiver::Receiver;
 
 /// The end of a name, the type, the help and the value of a metric.
 type Metric = (&'static str, &'static str, &'static str, fn(&Webhook) -> u64);

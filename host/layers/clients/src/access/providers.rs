@@ -19,17 +19,16 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use browser::{Begun, Grant};
 use futures_util::future::join_all;
+pub use jwt::{JWT_BYTES_MAX, Jwt, Refusal};
 use parking_lot::Mutex;
 use quorate_wire::{Failure, errors};
+use settings::Settings;
 use tokio::time::Instant;
 
 use super::AccountSource;
 use crate::types::{ExternalCommand, Integration, Properties};
-use settings::Settings;
-
-pub use browser::{Begun, Grant};
-pub use jwt::{JWT_BYTES_MAX, Jwt, Refusal};
 
 /// Minimum time between two fetches of a provider's keys, however many tokens name unknown ones.
 pub(super) const PAUSE: Duration = Duration::from_secs(5);

@@ -82,8 +82,9 @@ fn is_open(config: &Config, path: &str) -> bool {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use super::*;
     use quorate_base::testing::settings;
+
+    use super::*;
 
     #[test]
     fn probes_are_for_everybody_and_metadata_is_not() {

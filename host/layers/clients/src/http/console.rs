@@ -30,13 +30,13 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
+use guard::Siblings;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use super::{Services, metrics, refusal};
 use crate::config::{Port, TlsMode};
 use crate::session::FrontendServices;
-use guard::Siblings;
 
 /// Returns the routes of the console. They do their own check of access.
 pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn FrontendServices>> {

@@ -309,11 +309,11 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use std::future::pending;
 
+    use quorate_base::testing::tls::{Certificates, server_name};
     use tokio::net::{TcpListener, TcpStream};
     use tokio::task::yield_now;
 
     use super::*;
-    use quorate_base::testing::tls::{Certificates, server_name};
 
     /// The payload with which the client asks for TLS in these tests.
     const REQUEST: &[u8] = b"tls";

@@ -7,6 +7,7 @@ mod secure_login;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use client::{Answer, CAPABILITIES, Client, PATIENCE};
 use mysql_common::constants::{CapabilityFlags, ColumnType, StatusFlags};
 use mysql_common::packets::session_state_change::SessionStateChange;
 use mysql_common::packets::{AuthPlugin, ComStmtExecuteRequestBuilder};
@@ -21,8 +22,6 @@ use tokio_util::sync::CancellationToken;
 use crate::mysql::serve;
 use crate::session::fake::{Fake, FakeServices};
 use crate::session::{PACKET_BYTES_MAX, RESERVED_SESSIONS, Sessions};
-
-use client::{Answer, CAPABILITIES, Client, PATIENCE};
 
 const SESSIONS_MAX: usize = 3;
 

@@ -15,12 +15,11 @@ use std::io::{self, Write};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+pub use event::{AuditEvent, AuditKind};
 use quorate_wire::Failure;
 
 use super::line_queue::LineQueue;
 use crate::access::{Login, without_token};
-
-pub use event::{AuditEvent, AuditKind};
 
 /// Maximum memory of events that wait for the disk. Further events are dropped.
 const QUEUE_BYTES_MAX: usize = 32 << 20;

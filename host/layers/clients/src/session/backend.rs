@@ -12,7 +12,6 @@ use tokio::time::Instant;
 use crate::query;
 use crate::session::FollowUp;
 use crate::types::{Caller, Cancel, Generation, LogPosition};
-
 pub use crate::wasm::Request;
 
 /// The freshness that a statement requires of the state it reads.

@@ -17,14 +17,13 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+pub(crate) use last::{CheckedClient, checked_client};
 use quorate_wire::{Failure, errors};
+pub use released::{Client, client, log_in};
 
 use crate::access::{Authenticated, Logins, is_external_name, resembles_jwt};
 use crate::security::PeerCertificate;
 use crate::session::Sessions;
-
-pub(crate) use last::{CheckedClient, checked_client};
-pub use released::{Client, client, log_in};
 
 /// The values of the header `WWW-Authenticate` in the answer to a request without a valid login.
 const CHALLENGES: [HeaderValue; 2] = [

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use quorate_base::testing::tls::without_tls;
 use quorate_sql::{AccountStatement, ClusterStatement, KillTarget};
 use quorate_wire::{
     BodyPart, Codec, Column, ColumnType, Failure, HttpAnswer, HttpRequest, Reply, SessionChange,
@@ -30,7 +31,6 @@ use crate::session::{
 };
 use crate::state_machine::Accounts;
 use crate::types::{Caller, ConnectionId, ExternalCommand, Generation, wall_clock_us};
-use quorate_base::testing::tls::without_tls;
 
 /// The id of the only connection on other frontends.
 pub(crate) const ELSEWHERE: u64 = 77;

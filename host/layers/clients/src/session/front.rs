@@ -84,10 +84,10 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use axum::body::{Body, to_bytes};
     use axum::http::Uri;
+    use quorate_base::testing::settings;
     use tower::ServiceExt;
 
     use super::*;
-    use quorate_base::testing::settings;
 
     async fn echo(ConnectInfo(peer): ConnectInfo<Peer>, target: Uri) -> String {
         format!("{} {:?} {target}", peer.address, peer.certificate)

@@ -109,13 +109,13 @@ fn check(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use crate::session::{permit, while_allowed};
     use futures_util::stream;
     use quorate_wire::errors;
 
     use super::*;
     use crate::session::credentials::fixture::{DB_ADMIN, ETL};
     use crate::session::fake::{self, Fake};
+    use crate::session::{permit, while_allowed};
 
     const REPOSITORY: AllOf = &[SystemPrivilege::Repository];
 

@@ -81,8 +81,11 @@ use tokio::net::TcpListener;
 use tokio::time::Instant;
 
 use crate::access::Logins;
+pub use crate::cluster::health::report::HealthReport;
+pub use crate::cluster::modules::install::MODULE_BYTES_MAX;
 use crate::config::networks::Trusted;
 use crate::config::{Config, Port};
+pub use crate::documents::DocumentCounts;
 use crate::incoming::{Connection, ConnectionLimits, Origin, accept};
 use crate::proto::client::{
     InstallModuleResponse, SaveSnapshotResponse, SubscribeRequest, SubscribeResponse,
@@ -93,10 +96,6 @@ use crate::security::{Tls, TlsStatus};
 use crate::session::{BackupHold, Sessions};
 use crate::storage::log::WriteCounters;
 use crate::types::{Caller, ClusterId, Frontend, Level, NodeId, Rejection};
-
-pub use crate::cluster::health::report::HealthReport;
-pub use crate::cluster::modules::install::MODULE_BYTES_MAX;
-pub use crate::documents::DocumentCounts;
 
 /// Accepts the connections of clients to one port, within the limits of the frontend.
 pub fn incoming(

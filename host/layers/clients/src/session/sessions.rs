@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+pub use current::CurrentQuery;
 use parking_lot::Mutex;
 use quorate_sql::KillTarget;
 use quorate_wire::{Column, ColumnType, Failure, Rows, Value, errors};
@@ -22,8 +23,6 @@ use crate::session::tally::{Counted, Tally};
 use crate::session::variables::{self, Values};
 use crate::session::{Audit, Backend, Session, signed};
 use crate::types::{Caller, ConnectionId, Generation};
-
-pub use current::CurrentQuery;
 
 /// Maximum number of bytes of a running statement that `SHOW FULL PROCESSLIST` shows.
 const INFO_BYTES_MAX: usize = 8 << 10;

@@ -14,15 +14,15 @@ mod table;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub(super) use charset::{CHARSETS, COLLATIONS, Charset, charset, collation};
 use quorate_wire::{Failure, Value, Warning, errors};
+pub(super) use replicated::{replicated, setting};
+use table::VARIABLES;
+pub(super) use table::{Access, Kind, Variable};
 
 use crate::query::Zone;
 pub(super) use crate::query::string;
 use crate::types::LogPosition;
-pub(super) use charset::{CHARSETS, COLLATIONS, Charset, charset, collation};
-pub(super) use replicated::{replicated, setting};
-use table::VARIABLES;
-pub(super) use table::{Access, Kind, Variable};
 
 /// Maximum memory of the value of a text variable, in bytes.
 const TEXT_BYTES_MAX: usize = 1 << 10;

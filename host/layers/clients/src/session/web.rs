@@ -162,9 +162,9 @@ fn host(named: &str) -> Option<String> {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use axum::http::HeaderName;
+    use quorate_base::testing::settings;
 
     use super::*;
-    use quorate_base::testing::settings;
 
     fn refused(config: &Config, peer: &str, headers: &[(HeaderName, &str)]) -> Option<String> {
         let headers = headers.iter().map(|(name, value)| (name.clone(), value.parse().unwrap()));

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::types::Backoff;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -13,6 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Claim, DocumentStore, Location, Scheme, StoreError, StoreErrorKind};
+use crate::types::Backoff;
 
 /// Maximum number of calls that run at once for one folder. Each call to a folder on a disk needs a
 /// thread until the disk answers.

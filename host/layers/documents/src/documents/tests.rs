@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_wire::{Failure, errors};
+use scripted::{Fault, Scripted};
 use tokio::time::{Instant, timeout_at};
 
 use super::{DocumentStore, Documents, Location, MemoryDocuments, StoreErrorKind};
 use crate::types::{ClusterId, Generation};
-use scripted::{Fault, Scripted};
 
 const LAKE: &str = "s3://bucket/lake";
 

@@ -29,6 +29,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+pub use report::{Remark, RemarkLevel, Report};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use crate::maintenance::MaintenanceError;
@@ -38,8 +39,6 @@ use crate::storage::snapshots::Snapshots;
 use crate::storage::{Log, SnapshotError, StateError};
 use crate::types::{ModuleDigest, ViewError};
 use crate::wasm::{Fault, lower_priority};
-
-pub use report::{Remark, RemarkLevel, Report};
 
 /// Default number of entries to replay.
 pub const ENTRIES_DEFAULT: u64 = 10_000;

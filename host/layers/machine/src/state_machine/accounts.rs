@@ -20,6 +20,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 
+pub use builtin::{
+    CLUSTER_ADMIN, DB_ADMIN, PUBLIC, ROOT_ROLE, ROOT_USER, SECURITY_ADMIN, USER_ADMIN,
+};
+pub(super) use builtin::{is_builtin, is_fixed};
+pub(super) use hosts::is_pattern;
 use quorate_sql::SystemPrivilege;
 use quorate_wire::roles::{actor, actor_mark};
 use quorate_wire::{Failure, errors};
@@ -28,12 +33,6 @@ use super::{keys, rows};
 use crate::types::{
     AccountName, Caller, Granted, Group, Integration, Role, Token, User, View, ViewError,
 };
-
-pub use builtin::{
-    CLUSTER_ADMIN, DB_ADMIN, PUBLIC, ROOT_ROLE, ROOT_USER, SECURITY_ADMIN, USER_ADMIN,
-};
-pub(super) use builtin::{is_builtin, is_fixed};
-pub(super) use hosts::is_pattern;
 
 /// Privileges that only a built-in role can give. With them, a caller could get all others.
 pub const NEVER_GRANTED: [SystemPrivilege; 2] = [SystemPrivilege::Grant, SystemPrivilege::Node];

@@ -28,9 +28,25 @@ mod shadow;
 
 use std::sync::Arc;
 
+pub use accounts::{
+    ACCOUNT_NAME_BYTES_MAX, COMMENT_BYTES_MAX, GRANTS_MAX, ROLES_MAX, TOKEN_SECONDS_MAX,
+    TOKENS_MAX, TOKENS_PER_USER_MAX, USERS_MAX,
+};
+pub use activation::HISTORY_MAX;
 use crash_points::CrashPoints;
 use entry::entry_run;
+pub use explain::{Explained, ExplainedCommand};
+pub use frontends::{FRONTENDS_MAX, is_address};
+pub use membership::{FOLLOWERS_MAX, may_be_repeated};
+pub use migration::{
+    CHECK_PAGES_MAX, MIGRATION_BYTES_MAX, MIGRATION_FUEL_MAX, MIGRATION_STEPS_MAX,
+};
+pub use modules::{CHUNK_BYTES_MAX, FILE_BYTES_MAX, INSTALLED_MAX, RETIRED_MAX, UPLOADS_MAX};
+pub use observer::{CommandResult, Observer};
+pub use purge::PURGE_STEP_ROWS;
 use quorate_wire::Codec;
+pub use settings::{ALLOW_COLOCATED, SETTINGS_MAX};
+pub use shadow::{ComparedOutcome, Migrated, Shadow, ShadowEnd, ShouldContinue, Written};
 
 use super::changes::Recorder;
 use super::digest_barriers::DigestBarrier;
@@ -41,23 +57,6 @@ use super::{Machine, Published, keys};
 use crate::storage::state::StateStore;
 use crate::types::{BatchReply, Entry, LogId, Lsn};
 use crate::wasm::{EntryRun, Fault, Gaps, Overlay, Tracer};
-
-pub use accounts::{
-    ACCOUNT_NAME_BYTES_MAX, COMMENT_BYTES_MAX, GRANTS_MAX, ROLES_MAX, TOKEN_SECONDS_MAX,
-    TOKENS_MAX, TOKENS_PER_USER_MAX, USERS_MAX,
-};
-pub use activation::HISTORY_MAX;
-pub use explain::{Explained, ExplainedCommand};
-pub use frontends::{FRONTENDS_MAX, is_address};
-pub use membership::{FOLLOWERS_MAX, may_be_repeated};
-pub use migration::{
-    CHECK_PAGES_MAX, MIGRATION_BYTES_MAX, MIGRATION_FUEL_MAX, MIGRATION_STEPS_MAX,
-};
-pub use modules::{CHUNK_BYTES_MAX, FILE_BYTES_MAX, INSTALLED_MAX, RETIRED_MAX, UPLOADS_MAX};
-pub use observer::{CommandResult, Observer};
-pub use purge::PURGE_STEP_ROWS;
-pub use settings::{ALLOW_COLOCATED, SETTINGS_MAX};
-pub use shadow::{ComparedOutcome, Migrated, Shadow, ShadowEnd, ShouldContinue, Written};
 
 /// A run ends after the entry with which its writes, outcomes and events exceed this many bytes.
 /// They are held in memory until the commit.

@@ -19,18 +19,17 @@ mod edit;
 mod read;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, DecodeError, Reader, Writer, codec, versioned};
-
-use super::registry::Registry;
-use crate::types::Lsn;
-
 pub(super) use capture::Recorder;
 pub use capture::{BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX};
 pub(super) use describe::{
     CommandDescription, describe_clock, describe_command, membership as describe_membership,
 };
+use quorate_wire::{Codec, DecodeError, Reader, Writer, codec, versioned};
 pub(super) use read::is_recorded;
 pub use read::{ChangeCursor, ChangesError};
+
+use super::registry::Registry;
+use crate::types::Lsn;
 
 /// The setting that controls the recording of changes. They are recorded unless it is [`OFF`].
 pub const CHANGE_FEED: &str = "change_feed";

@@ -9,14 +9,13 @@ use wasmtime::component::{
     ComponentExportIndex, ComponentNamedList, Lift, Linker, Lower, WasmList,
 };
 
-pub(crate) use super::abi::{NextStep, RelationPage};
-pub(crate) use super::prices::Prices;
-pub(crate) use super::program::Answer;
-
 use super::abi::{ClientSession, Request};
+pub(crate) use super::abi::{NextStep, RelationPage};
 use super::call::{Call, EntryContext};
 use super::imports::{self, Cx};
 use super::interfaces::{self, Needs};
+pub(crate) use super::prices::Prices;
+pub(crate) use super::program::Answer;
 use super::program::RunningInstance;
 
 /// Another form of the interface of modules. `describe`, `apply` and `check` have the types of

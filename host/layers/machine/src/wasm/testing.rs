@@ -14,10 +14,11 @@ use quorate_wire::{ColumnType, Description, Limits, Relation, RelationColumn, Re
 
 mod guest;
 
+pub(crate) use guest::guest_with;
+
 use super::{EntryContext, Module, ReadCall, Runtime, RuntimeOptions};
 use crate::faults;
 use crate::types::{Caller, Cancel, Lsn, Pairs, Range, Scan, View, ViewError};
-pub(crate) use guest::guest_with;
 
 /// A view of a map that returns pages of at most `page_rows`.
 #[derive(Default)]

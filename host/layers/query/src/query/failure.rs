@@ -1,9 +1,9 @@
 //! Errors for clients, with MySQL's codes, and the translation of SQLite's errors into them.
 
-pub(super) use crate::types::cancel::cancelled;
 use quorate_wire::{ErrorCode, Failure, RelationName, errors};
 
 use super::function::is_missing;
+pub(super) use crate::types::cancel::cancelled;
 
 pub(super) fn syntax(detail: &str) -> Failure {
     Failure::of(errors::SYNTAX, format!("syntax error: {detail}"))

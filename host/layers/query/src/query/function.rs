@@ -15,6 +15,8 @@ mod time;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) use missing::is_missing;
+pub(super) use number::unhex;
 use quorate_wire::{ColumnType, Failure, Value};
 use rusqlite::functions::{Aggregate, Context, FunctionFlags};
 use rusqlite::{Connection, Result};
@@ -24,8 +26,6 @@ use super::memory::Held;
 use super::regexp::Pattern;
 use super::table::{self, Cell};
 use super::{Scope, failure};
-pub(super) use missing::is_missing;
-pub(super) use number::unhex;
 
 /// The maximum length of a text or row in a query, in bytes. A longer one makes the query fail.
 pub(super) const VALUE_BYTES_MAX: usize = 16 << 20;

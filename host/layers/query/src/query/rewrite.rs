@@ -15,6 +15,9 @@ mod set;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+pub(super) use cast::{Target, target};
+pub(super) use expression::{arguments, function_name, is_predicate};
+pub(super) use name::{mangle, variable};
 use quorate_wire::{Failure, Relation, Value, errors};
 use sqlparser::ast::{
     Distinct, Expr, GroupByExpr, Ident, JoinConstraint, JoinOperator, LimitClause, ObjectName,
@@ -26,9 +29,6 @@ use sqlparser::ast::{
 use super::shape::Output;
 use super::tables::Tables;
 use super::{Scope, failure};
-pub(super) use cast::{Target, target};
-pub(super) use expression::{arguments, function_name, is_predicate};
-pub(super) use name::{mangle, variable};
 
 /// The maximum length of the alias that the rewriter gives to an expression without one, in
 /// characters. This is MySQL's own limit.

@@ -31,16 +31,14 @@ mod serve;
 
 use std::time::Duration;
 
-use tokio::sync::watch;
-use tokio::time::Instant;
-
-use openraft::Instant as _;
-use openraft::async_runtime::watch::WatchReceiver;
-
 pub use follow::FeedEnd;
 pub(super) use follow::Follower;
+use openraft::Instant as _;
+use openraft::async_runtime::watch::WatchReceiver;
 pub use serve::AddressOf;
 pub(super) use serve::Feeds;
+use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::Raft;
 use super::contact::MajorityContact;

@@ -30,12 +30,11 @@ use openraft::raft::{
 };
 use openraft::{RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
+pub use peers::{MESSAGE_BYTES_MAX, server};
+pub(super) use peers::{Peers, Remote};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Response, Status};
-
-pub use peers::{MESSAGE_BYTES_MAX, server};
-pub(super) use peers::{Peers, Remote};
 pub use transport::{Called, Dial, GrpcChannel, SecureTcp, Tcp, Transport};
 
 use self::early_vote::Ends;

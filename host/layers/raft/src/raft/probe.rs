@@ -25,6 +25,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tonic::{Code, Request, Response, Status};
+pub(super) use unanswered::Unanswered;
 
 use super::Raft;
 use super::clock::AgreedClock;
@@ -38,7 +39,6 @@ use crate::proto::peer::probes_client::ProbesClient;
 use crate::proto::peer::probes_server::{Probes as ProbesService, ProbesServer};
 use crate::proto::peer::{ProbeReply, ProbeRequest};
 use crate::types::NodeId;
-pub(super) use unanswered::Unanswered;
 
 /// Time between two probes of a voter. Other frontends probe half as often.
 const INTERVAL: Duration = Duration::from_millis(250);

@@ -18,17 +18,16 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use batcher::Active;
+pub(super) use batcher::Batcher;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use parking_lot::Mutex;
+use queue::Admission;
+pub(super) use queue::{Answer, ProposalBatch, ProposalClass, Queue};
 use quorate_wire::{Codec, Failure, errors};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
-
-pub use batcher::Active;
-pub(super) use batcher::Batcher;
-use queue::Admission;
-pub(super) use queue::{Answer, ProposalBatch, ProposalClass, Queue};
 
 use super::leadership::Leadership;
 use super::stages::WriteStages;

@@ -23,7 +23,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::storage::SnapshotMeta;
-
 pub(super) use receive::Receiver;
 pub(super) use send::{Transfer, send};
 

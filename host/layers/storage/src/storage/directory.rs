@@ -42,10 +42,6 @@ use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
-
-use super::log::{has_database, open_fence};
-use super::sync_directory;
 pub use aside::QuarantineMove;
 pub use error::DirectoryError;
 pub use held::HeldDirectory;
@@ -53,6 +49,10 @@ pub(super) use lines::Lines;
 pub use lock::PidFile;
 pub use notes::{Note, Notes};
 pub use owner::{Handover, create_folder, open_log};
+
+use super::log::{has_database, open_fence};
+use super::sync_directory;
+use crate::types::{ClusterId, FrontendKind, Generation, NodeId};
 
 /// The format version that this version of Quorate writes and reads. The next one must be 3.
 const FORMAT: u64 = 1;

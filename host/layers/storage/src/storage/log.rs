@@ -42,35 +42,33 @@ mod tail;
 mod tests;
 mod writer;
 
-pub use device::{Change, LoadedRecords, LogDevice, Slot, entry_key};
-pub use error::LogError;
-pub use fence::{Acknowledged, FENCE_INTERVAL, fenced};
-pub use group::{GROUP_BYTES_MAX, GROUP_ENTRIES_MAX};
-pub use layout::unseal_entry;
-pub use offline::Positions;
-pub use rocks::RocksLogDevice;
-pub(in crate::storage) use rocks::{has_database, open_fence};
-pub use sim::{SimFault, SimLogDevice};
-pub use state::WriteCounters;
-pub use tail::LogOptions;
-pub use writer::{LogWriter, Step};
-
 use std::ops::Range;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Instant;
 
+pub use device::{Change, LoadedRecords, LogDevice, Slot, entry_key};
+pub use error::LogError;
+use fence::Fence;
+pub use fence::{Acknowledged, FENCE_INTERVAL, fenced};
+use group::Completion;
+pub use group::{GROUP_BYTES_MAX, GROUP_ENTRIES_MAX};
+use layout::entry_size;
+pub use layout::unseal_entry;
+pub use offline::Positions;
 use parking_lot::{Condvar, Mutex};
+pub use rocks::RocksLogDevice;
+pub(in crate::storage) use rocks::{has_database, open_fence};
+pub use sim::{SimFault, SimLogDevice};
+pub use state::WriteCounters;
+use state::{Phase, Plan, State};
+pub use tail::LogOptions;
 use tokio::sync::{Notify, Semaphore, oneshot};
+pub use writer::{LogWriter, Step};
 
 use crate::faults::crash_point;
 use crate::storage::record::Damage;
 use crate::types::{Entry, Latency, LogId, Lsn, Vote};
-
-use fence::Fence;
-use group::Completion;
-use layout::entry_size;
-use state::{Phase, Plan, State};
 
 /// Maximum number of bytes of entries that wait in the queue or are being written. At this limit
 /// `append` waits, which blocks Raft. Commands of clients cannot reach the limit, because fewer

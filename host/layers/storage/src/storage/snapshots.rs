@@ -31,16 +31,15 @@ mod memory;
 #[cfg(test)]
 mod tests;
 
-pub use directory::{DirectorySnapshots, Stored, create_state, stored};
-pub use error::SnapshotError;
-pub use manifest::{FILES_MAX, Manifest, SnapshotFile, StateMark};
-pub use memory::MemorySnapshots;
-
 use std::fmt::Debug;
 use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+pub use directory::{DirectorySnapshots, Stored, create_state, stored};
+pub use error::SnapshotError;
+pub use manifest::{FILES_MAX, Manifest, SnapshotFile, StateMark};
+pub use memory::MemorySnapshots;
 
 use crate::types::{View, ViewError};
 

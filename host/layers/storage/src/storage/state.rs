@@ -14,14 +14,13 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
-pub use directories::StateDirectories;
-pub use memory::MemoryState;
-pub use rocks::{RocksState, RocksStateOptions};
-
 use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+pub use directories::StateDirectories;
+pub use memory::MemoryState;
+pub use rocks::{RocksState, RocksStateOptions};
 
 use super::{DiskError, StorageErrorKind};
 use crate::types::{Range, Scan, View, ViewError, Writes};

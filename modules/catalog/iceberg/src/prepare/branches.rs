@@ -42,7 +42,7 @@ impl<'a> Scope<'a> {
 
     /// Returns whether a merge has brought all snapshots of a commit into the lake. The document on
     /// the branch cannot tell, because the document has only the heads.
-    pub(super) fn was_rebased(&self, branch: &Branch, table: &Object, commit: &Commit<'_>) -> bool {
+    pub(super) fn was_merged(&self, branch: &Branch, table: &Object, commit: &Commit<'_>) -> bool {
         let added = commit.valid_snapshots();
         let is_known = |id| SNAPSHOTS.contains(self.store, &(table.history.0, id));
         let is_earlier = |list: &String| !list.contains(&branch.life);

@@ -4,7 +4,7 @@
 //!
 //! 1. `admit` decides what the state alone can: privileges, repetitions, lost races, the turn.
 //! 2. `on_thin`, or else `on_whole`, reads the [`Source`] on which the further stages work.
-//! 3. `merge` may replace the commit by one that stands for several appends.
+//! 3. `rebase` may replace the commit by one that stands for several appends.
 //! 4. `change` checks the requirements and applies the updates.
 //! 5. `check` looks at the manifest lists of new snapshots, and `check_rows` at their manifests.
 //!    On a branch, `copy_deletes` takes delete files out of the lake's folders.
@@ -220,12 +220,11 @@ impl<'r> Committing<'r> {
         }
         // Ids of snapshots are random, so this is no new wish, even if it could be applied again.
         let is_recent = self.is_recent();
-        let was_rebased =
-            self.branch.is_some_and(|branch| scope.was_rebased(branch, object, commit));
-        if commit.adds_snapshots() && is_recent || was_rebased {
+        let was_merged = self.branch.is_some_and(|branch| scope.was_merged(branch, object, commit));
+        if commit.adds_snapshots() && is_recent || was_merged {
             return Err(CommitStop::Repeated);
         }
-        // After a rebase, only the lake has the snapshots. Success would let an engine delete them.
+        // After a merge, only the lake has the snapshots. Success would let an engine delete them.
         if self.branch.is_some() && commit.removes_snapshots() {
             let is_harmless = commit.cleanup == Cleanup::Nothing && commit.only_expires();
             return Err(if is_harmless {
@@ -257,7 +256,7 @@ impl<'r> Committing<'r> {
             let (metadata, thin) = (&Metadata::Table(table), Some((&thin, &held)));
             let source = Source { metadata, outline: Some(&outline), thin };
             source.decides(self.commit)?;
-            match self.merge(&source, random) {
+            match self.rebase(&source, random) {
                 Err(CommitStop::Cold) => {}
                 // The reason may be a cold item that seems to be missing.
                 Err(CommitStop::Refused(_)) if !is_outdated => break,
@@ -276,11 +275,11 @@ impl<'r> Committing<'r> {
         };
         let metadata = &Metadata::parse(object.kind, &json).map_err(|why| damaged(object, &why))?;
         let outline = scope.outlined(object).map(|(outline, _)| outline);
-        self.merge(&Source { metadata, outline: outline.as_ref(), thin: None }, random)
+        self.rebase(&Source { metadata, outline: outline.as_ref(), thin: None }, random)
     }
 
     /// Goes on with the commit that stands for rebased appends, or else with that of the client.
-    fn merge(self, source: &Source<'_, 'r>, random: &mut Random) -> Passed<Prepared> {
+    fn rebase(self, source: &Source<'_, 'r>, random: &mut Random) -> Passed<Prepared> {
         let merged = match (self.appends, source.metadata) {
             (Some(appends), Metadata::Table(table)) => appends.merge(self.commit, table, random)?,
             _ => None,

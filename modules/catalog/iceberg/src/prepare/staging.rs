@@ -1,8 +1,7 @@
 //! The commit that ends a staged creation.
 
-use quorate_guest::documents::delete_after_command;
-
 use quorate_guest::clock;
+use quorate_guest::documents::delete_after_command;
 
 use super::appends::Company;
 use super::create::{LOGGED_BYTES_MAX, created, staged_document};

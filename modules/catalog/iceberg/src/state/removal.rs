@@ -13,7 +13,6 @@ use super::model::{Dropped, Object};
 use super::records::jobs;
 use crate::shared::digest::digest;
 use crate::shared::keys::tag;
-
 pub use crate::shared::model::RECOVERABLE_US;
 
 /// The time for which a staged table keeps its folders, in microseconds: three days. After that,

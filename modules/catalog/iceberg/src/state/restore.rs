@@ -10,7 +10,6 @@
 //! [`ending`] removes the drafts and tags of a restore. One that does not fit into a command is
 //! [`large`]: a publication of the same [`edits`].
 
-pub use super::records::restore as model;
 use quorate_guest::{Context, ReadStore};
 
 use self::ending::IDLE_US;
@@ -18,6 +17,7 @@ use self::model::{DRAFTS, RESTORES, Restore, Rewound, Stored};
 use self::plan::Item;
 use super::maintenance::settings::Settings;
 use super::model::Warehouse;
+pub use super::records::restore as model;
 use super::rules::bindings;
 use crate::format::metadata::evidence::Evidence;
 use crate::format::refusal::{Reason, Refusal};

@@ -1,11 +1,11 @@
 //! Golden tests for the tags of logged commands. Each catalog tests the bytes of its own commands.
 
+use catalog_iceberg::state::command::{Action, Client};
 use quorate_guest::testing::assert_golden;
 
 use super::*;
 use crate::shared::grants::{INTERNAL, Securable};
 use crate::shared::model::Ref;
-use catalog_iceberg::state::command::{Action, Client};
 
 #[test]
 fn a_command_of_the_internal_catalog_is_logged_as_it_is() {

@@ -1,5 +1,7 @@
 //! Finds the objects that `GRANT` names, and the names of objects on which something is granted.
 
+use catalog_iceberg as iceberg;
+use catalog_iceberg::state::branches::Branched;
 use quorate_guest::{Failure, ReadStore};
 use quorate_sql::{DatabaseName, GrantTarget, ObjectName, ObjectPrivilege};
 
@@ -9,8 +11,6 @@ use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema, is_system}
 use crate::shared::refusal;
 use crate::shared::sql::{Scope, relations};
 use crate::starrocks;
-use catalog_iceberg as iceberg;
-use catalog_iceberg::state::branches::Branched;
 
 /// Returns the objects of a `GRANT` with their names. A set has the name of its place. `within` is
 /// the catalog of `ALL DATABASES`, if that is not the session's.

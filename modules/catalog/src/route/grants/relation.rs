@@ -5,6 +5,7 @@
 //! `ALL TABLES IN DATABASE shop`. A caller sees the grants to itself and its active roles, and with
 //! the privilege `GRANT` those of all users and roles.
 
+use catalog_iceberg::front::search::Search;
 use quorate_guest::store::prefix_end;
 use quorate_guest::{
     ColumnType, Constraint, Failure, Indexing, Operator, Relation, RelationColumn, RelationName,
@@ -19,7 +20,6 @@ use crate::shared::keys::{GRANTS, GRANTS_OF, tag};
 use crate::shared::sql::filter::{self, Wanted, narrowed};
 use crate::shared::sql::page::Row;
 use crate::starrocks;
-use catalog_iceberg::front::search::Search;
 
 /// The name of the relation.
 pub const NAME: &str = "object_grants";

@@ -2,11 +2,10 @@
 
 use quorate_guest::Codec;
 use quorate_guest::testing::assert_golden;
+use quorate_sql::ViewColumn;
 use quorate_sql::{
     AggregateType, DataType, DistributionMethod, Every, KeyKind, StructField, TimeUnit,
 };
-
-use quorate_sql::ViewColumn;
 
 use super::*;
 

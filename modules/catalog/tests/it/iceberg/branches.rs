@@ -1,11 +1,11 @@
 //! Branches of a whole catalog.
 
+use catalog::WholeCatalog;
 use quorate_guest::testing::EvaluationStore;
 use quorate_guest::{Body, Context, Machine, Request};
 use serde_json::Value;
 
 use super::client::{Client, DAY_US, ORDERS, TABLES, append, cell_texts, request};
-use catalog::WholeCatalog;
 
 mod fence;
 mod random;

@@ -1,16 +1,15 @@
 //! A client of Iceberg's REST protocol, with its own catalog.
 
-use quorate_guest::testing::Harness;
-use quorate_guest::{
-    BodyPart, Evaluation, Header, HttpAnswer, HttpRequest, Machine, Request, Writing,
-};
-use serde_json::{Value, json};
-
 use catalog::WholeCatalog;
 use catalog_format::metadata::plain;
 use catalog_iceberg::front::http::failure;
 use catalog_iceberg::released::twin::twin;
 use catalog_iceberg::state::command::{Action, Client as Sender, Command};
+use quorate_guest::testing::Harness;
+use quorate_guest::{
+    BodyPart, Evaluation, Header, HttpAnswer, HttpRequest, Machine, Request, Writing,
+};
+use serde_json::{Value, json};
 
 /// A command as the module logs it.
 pub type Logged = <WholeCatalog as Machine>::Command;

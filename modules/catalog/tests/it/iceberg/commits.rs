@@ -1,10 +1,10 @@
 //! Commits to one table and to several.
 
+use catalog_iceberg::state::keys::HISTORY;
+use catalog_shared::keys::CHANGES;
 use serde_json::{Value, json};
 
 use super::client::{Client, ORDERS, TRANSACTION, append, new_table, snapshot, to_schema};
-use catalog_iceberg::state::keys::HISTORY;
-use catalog_shared::keys::CHANGES;
 
 #[test]
 fn a_requirement_that_does_not_hold_is_a_conflict() {

@@ -1,12 +1,12 @@
 //! `GET /v1/config`, unknown paths, and errors of the host.
 
+use catalog_format::refusal::{Reason, Refusal};
+use catalog_iceberg::front::http::failure;
 use quorate_guest::{Failure, errors};
 use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, NAMESPACES, TABLES};
 use super::staging::{creation, staged};
-use catalog_format::refusal::{Reason, Refusal};
-use catalog_iceberg::front::http::failure;
 
 #[test]
 fn a_client_without_a_known_warehouse_learns_which_ones_exist() {

@@ -1,5 +1,6 @@
 //! Privileges of the users who create databases and tables.
 
+use catalog_shared::keys::GRANTS;
 use serde_json::{Value, json};
 
 use super::client::{
@@ -7,7 +8,6 @@ use super::client::{
     snapshot, update,
 };
 use super::staging::{creation, staged};
-use catalog_shared::keys::GRANTS;
 
 const MAY_CREATE: &str = "GRANT CREATE TABLE ON DATABASE lake.shop TO jack";
 const KEYS: &str = "ALTER CATALOG lake SET ('iceberg.catalog.vended-credentials-enabled' = 'true')";

@@ -1,13 +1,13 @@
 //! Commands on a draft.
 
-use quorate_guest::{Context, Machine, Then};
-use serde_json::json;
-
-use super::client::{Client, ORDERS, append, request, snapshot};
 use catalog::WholeCatalog;
 use catalog_iceberg::apply;
 use catalog_shared::draft::Draft;
 use catalog_shared::keys::tag;
+use quorate_guest::{Context, Machine, Then};
+use serde_json::json;
+
+use super::client::{Client, ORDERS, append, request, snapshot};
 
 #[test]
 fn a_rehearsed_commit_has_the_answer_and_events_of_the_real_one_without_its_upkeep() {

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
-use serde_json::{Value, json};
-
-use super::client::{Client, ORDERS, TABLES, append, cell_texts, reference, to_schema, update};
 use catalog_format::cel::Shape;
 use catalog_iceberg::state::rules::expression::shape::CHANGE;
 use catalog_shared::calendar::parse_datetime;
+use serde_json::{Value, json};
+
+use super::client::{Client, ORDERS, TABLES, append, cell_texts, reference, to_schema, update};
 
 const MANUAL: &str = include_str!("../../../../../docs/use/rule-expressions.md");
 const ALTER: &str = "ALTER TABLE lake.shop.orders";

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use catalog::WholeCatalog;
+use catalog_format::names::encode_levels;
+use catalog_shared::keys::tag;
+use catalog_shared::sql::page::Row;
 use quorate_guest::testing::{EvaluationStore, NativeAccounts};
 use quorate_guest::{Constraint, Context, Machine, Operator, Relation, Value, WriteStore};
 use serde_json::json;
 
 use super::client::{Client, DAY_US, JACK, NAMESPACES, append, new_table, snapshot};
 use crate::counting::Counting;
-use catalog::WholeCatalog;
-use catalog_format::names::encode_levels;
-use catalog_shared::keys::tag;
-use catalog_shared::sql::page::Row;
 
 /// The columns with a catalog, a database, a table, and another text that narrows a scan.
 const COLUMNS: [&[&str]; 4] = [

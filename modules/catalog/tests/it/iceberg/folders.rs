@@ -1,5 +1,6 @@
 //! The owners of folders.
 
+use catalog_iceberg::state::removal::{RECOVERABLE_US, STAGED_US};
 use quorate_guest::BodyPart;
 use serde_json::{Value, json};
 
@@ -9,7 +10,6 @@ use super::client::{
 };
 use super::staging::{creation, staged};
 use super::views::view;
-use catalog_iceberg::state::removal::{RECOVERABLE_US, STAGED_US};
 
 const KEYS: (&str, &str) = ("x-iceberg-access-delegation", "vended-credentials");
 

@@ -1,12 +1,12 @@
 //! Privileges of the users who send requests.
 
+use catalog_iceberg::state::removal::RECOVERABLE_US;
+use catalog_shared::keys::GRANTS;
 use serde_json::{Value, json};
 
 use super::client::{
     Client, JACK, LAKE, ORDERS, REGISTER, TABLES, append, new_table, renaming, request, snapshot,
 };
-use catalog_iceberg::state::removal::RECOVERABLE_US;
-use catalog_shared::keys::GRANTS;
 
 const JILL: u64 = 101;
 

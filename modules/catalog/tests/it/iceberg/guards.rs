@@ -1,5 +1,8 @@
 //! Changes that would cost a table its rows, its keys or its readers.
 
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::keys::{DEFINITIONS, WAREHOUSES};
+use catalog_shared::model::Ref;
 use serde_json::{Value, json};
 
 use super::client::{
@@ -7,9 +10,6 @@ use super::client::{
     update,
 };
 use super::folders::{client, moved, opened};
-use catalog_iceberg::state::command::Action;
-use catalog_iceberg::state::keys::{DEFINITIONS, WAREHOUSES};
-use catalog_shared::model::Ref;
 
 /// Stores an edited document of `orders`, and returns the request that replaces the table by it.
 fn edited(client: &mut Client, edit: impl FnOnce(&mut Value)) -> Value {

@@ -1,13 +1,13 @@
 //! The counts of rows, the metadata tables, the details of changes, and the rollback.
 
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::history::notes::{NOTES, TABLE_REFS};
 use quorate_guest::{Then, Value as Cell};
 use serde_json::{Value, json};
 
 use super::client::{
     Client, DAY_US, ORDERS, append, cell_texts, logged, reference, request, set, update,
 };
-use catalog_iceberg::state::command::Action;
-use catalog_iceberg::state::history::notes::{NOTES, TABLE_REFS};
 
 /// Returns the commit of the next snapshot. The counts are the added, removed and total ones.
 pub(super) fn write(id: i64, operation: &str, records: [u64; 3], positions: [u64; 3]) -> Value {

@@ -1,10 +1,10 @@
 //! Requests with an `Idempotency-Key`.
 
+use catalog_iceberg::state::keys::OUTCOMES;
+use catalog_iceberg::state::outcome::LIFETIME_US;
 use serde_json::{Value, json};
 
 use super::client::{Answer, Client, ORDERS, TABLES, append, new_table, request, snapshot};
-use catalog_iceberg::state::keys::OUTCOMES;
-use catalog_iceberg::state::outcome::LIFETIME_US;
 
 const KEY: &str = "017F22E2-79B0-7CC3-98C4-DC0C0C07398F";
 

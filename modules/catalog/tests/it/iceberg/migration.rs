@@ -1,5 +1,11 @@
 //! States of schema 1, which has no owners of folders.
 
+use catalog::Catalog;
+use catalog_iceberg::state::keys::{
+    DEFINITIONS, FOLDER_OWNERS, FOLDERS, NAMESPACES, OBJECTS, OWNERS,
+};
+use catalog_iceberg::state::maintenance::model::SWITCHES;
+use catalog_shared::keys::{Tail, tag};
 use quorate_guest::{
     Context, Description, Document, Evaluation, Failure, Machine, ReadStore, Reply, Request,
     Session, WriteStore,
@@ -8,12 +14,6 @@ use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, NAMESPACES as CREATE, ORDERS, TABLES, placed, set, snapshot};
 use super::folders::opened;
-use catalog::Catalog;
-use catalog_iceberg::state::keys::{
-    DEFINITIONS, FOLDER_OWNERS, FOLDERS, NAMESPACES, OBJECTS, OWNERS,
-};
-use catalog_iceberg::state::maintenance::model::SWITCHES;
-use catalog_shared::keys::{Tail, tag};
 
 /// A module whose command leaves the switches of maintenance as an earlier release has stored them.
 /// With `IS_FIRST`, its migration leaves the rows that the catalog 1.0.0 has for the same tables.

@@ -1,10 +1,10 @@
 //! Tags, the retention, and reading a catalog as it was.
 
+use catalog_shared::keys::tag;
 use quorate_guest::{Body, Evaluation, ReadStore, Request};
 use serde_json::{Value, json};
 
 use super::client::{Client, DAY_US, JACK, ORDERS, TABLES, append, request, set, update};
-use catalog_shared::keys::tag;
 
 mod bytes;
 mod fence;

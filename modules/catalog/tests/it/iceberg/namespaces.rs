@@ -1,9 +1,9 @@
 //! Namespaces: nested, with any characters, in pages.
 
+use catalog_iceberg::state::keys::NAMESPACES;
 use serde_json::{Value, json};
 
 use super::client::Client;
-use catalog_iceberg::state::keys::NAMESPACES;
 
 fn create(client: &mut Client, levels: &[&str]) {
     client.done("POST", "/v1/lake/namespaces", &json!({ "namespace": levels }));

@@ -1,15 +1,15 @@
 //! Tests of commits to large tables, which read only a part of the document.
 
+use catalog_format::metadata::outline::{Fields, List, Outline, Run};
+use catalog_iceberg::state::command::Action;
+use catalog_iceberg::state::keys::{OBJECTS, RECENT};
+use catalog_iceberg::state::model::{Object, Recent};
 use quorate_guest::{BodyPart, Codec, Evaluation, Failure, Request, Then};
 use serde_json::{Value, json};
 
 use super::client::{
     Client, Logged, ORDERS, TRANSACTION, reference, request, set, to_schema, update,
 };
-use catalog_format::metadata::outline::{Fields, List, Outline, Run};
-use catalog_iceberg::state::command::Action;
-use catalog_iceberg::state::keys::{OBJECTS, RECENT};
-use catalog_iceberg::state::model::{Object, Recent};
 
 mod random;
 

@@ -1,5 +1,8 @@
 //! Standard properties, the spellings of other programs, and limits.
 
+use catalog_format::metadata::{Extent, Table, compressed};
+use catalog_iceberg::prepare::{DOCUMENT_BYTES_MAX, obsolete_documents};
+use catalog_iceberg::state::keys::{DEFINITIONS, DROPPED};
 use serde_json::{Value, json};
 
 use super::client::{
@@ -7,9 +10,6 @@ use super::client::{
     update,
 };
 use super::staging::{creation, staged};
-use catalog_format::metadata::{Extent, Table, compressed};
-use catalog_iceberg::prepare::{DOCUMENT_BYTES_MAX, obsolete_documents};
-use catalog_iceberg::state::keys::{DEFINITIONS, DROPPED};
 
 /// Writes a document of another catalog, and returns the request that registers it.
 fn foreign(client: &mut Client, name: &str, content: impl Into<Vec<u8>>) -> Value {

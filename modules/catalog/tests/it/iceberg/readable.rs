@@ -1,11 +1,11 @@
 //! The files that a frontend may read for a user of a table.
 
+use catalog_iceberg::state::removal::RECOVERABLE_US;
 use quorate_guest::percent_encode;
 use serde_json::{Value, json};
 
 use super::client::{Client, LAKE, ORDERS, TABLES, placed, set};
 use super::folders::moved;
-use catalog_iceberg::state::removal::RECOVERABLE_US;
 
 const GRANT: &str = "GRANT SELECT, INSERT, ALTER ON TABLE lake.shop.orders TO USER jack";
 const CREATOR: &str = "GRANT CREATE TABLE ON DATABASE lake.shop TO USER jack";

@@ -1,13 +1,13 @@
 //! Dropped tables.
 
-use serde_json::{Value, json};
-
-use super::client::{Client, Logged, ORDERS, logged, snapshot};
 use catalog_iceberg::state::command::Action;
 use catalog_iceberg::state::keys::{
     DEFINITIONS, DROPPED, HISTORY, last_dropped, namespace_id, warehouse_id,
 };
 use catalog_iceberg::state::removal::RECOVERABLE_US;
+use serde_json::{Value, json};
+
+use super::client::{Client, Logged, ORDERS, logged, snapshot};
 
 /// Returns the command that recovers the last dropped table `shop.orders` as `name`.
 fn recover(client: &Client, name: &str) -> Option<Logged> {

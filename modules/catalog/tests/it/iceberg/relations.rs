@@ -1,10 +1,10 @@
 //! The relations of the database `quorate`.
 
+use catalog_iceberg::state::removal::RECOVERABLE_US;
 use quorate_guest::Value as Cell;
 use serde_json::Value;
 
 use super::client::{Client, LAKE, snapshot};
-use catalog_iceberg::state::removal::RECOVERABLE_US;
 
 fn text(cell: &Cell) -> &str {
     match cell {

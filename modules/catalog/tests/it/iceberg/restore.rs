@@ -13,11 +13,11 @@ mod writers;
 
 use std::collections::BTreeMap;
 
+use catalog_format::metadata::Table;
 use quorate_guest::{Body, Reply};
 use serde_json::{Value, json};
 
 use super::client::{Client, DAY_US, JACK, append, cell_texts, update};
-use catalog_format::metadata::Table;
 
 const CATALOG: &str = "RESTORE CATALOG lake TO 'm'";
 const TABLE: &str = "RESTORE TABLE lake.shop.orders TO 'm'";

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
+use catalog_iceberg::state::rules::structures::STRUCTURES;
 use quorate_guest::{Codec, Then, errors};
 use quorate_rule::{Change, RefAction};
 use serde_json::{Value, json};
@@ -11,7 +12,6 @@ use super::client::{
     to_schema, update,
 };
 use super::history::{accident, back_to, filled, write};
-use catalog_iceberg::state::rules::structures::STRUCTURES;
 
 /// The inputs of a rule that accepts everything.
 #[derive(Clone, Default)]

@@ -1,14 +1,14 @@
 //! Properties that would steer the clients of other users.
 
-use serde_json::{Value, json};
-
-use super::branches::{CREATE, grow, metadata, on_dev};
-use super::client::{Client, ORDERS, REGISTER, TABLES, append, logged, new_table, set};
 use catalog_format::metadata::{PropertyChange, Summary};
 use catalog_iceberg::state::command::{Action, Swap, Target};
 use catalog_iceberg::state::keys::OBJECTS;
 use catalog_iceberg::state::model::Pointer;
 use catalog_shared::digest::digest;
+use serde_json::{Value, json};
+
+use super::branches::{CREATE, grow, metadata, on_dev};
+use super::client::{Client, ORDERS, REGISTER, TABLES, append, logged, new_table, set};
 
 const SIGNER: &str = "s3.signer.uri";
 const ELSEWHERE: &str = "http://127.0.0.1:9";

@@ -1,12 +1,12 @@
 //! Tables: creation, loading, lists, names and registration.
 
+use catalog_iceberg::state::removal::RECOVERABLE_US;
 use serde_json::{Value, json};
 
 use super::client::{
     Client, LAKE, ORDERS, REGISTER, TABLES, append, new_table, placed, renaming, request, snapshot,
     update,
 };
-use catalog_iceberg::state::removal::RECOVERABLE_US;
 
 #[test]
 fn an_impossible_table_is_refused_and_leaves_no_file() {

@@ -1,5 +1,6 @@
 //! The privileges of single updates, repeated commits, and updates that come too late.
 
+use catalog_format::random::Random;
 use serde_json::{Value, json};
 
 use super::client::{
@@ -7,7 +8,6 @@ use super::client::{
     to_schema, update,
 };
 use super::staging::{creation, staged};
-use catalog_format::random::Random;
 
 /// Returns a snapshot whose id is also its sequence number.
 fn snapshot(id: i64, parent: Option<i64>, summary: Value) -> Value {

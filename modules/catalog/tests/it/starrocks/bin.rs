@@ -1,19 +1,19 @@
 //! Tests of the stored and logged bytes, of costs, and of the check.
 
+use catalog::Catalog;
+use catalog_shared::keys::FIRST_ID;
 use catalog_shared::keys::tag;
+use catalog_shared::model::Ref;
 use catalog_shared::model::Stamp;
+use catalog_starrocks::bin::*;
+use catalog_starrocks::keys::{DATABASES, PARTITIONS};
 use catalog_starrocks::model::Database;
+use catalog_starrocks::{Command, Target};
 use quorate_guest::Machine;
 use quorate_guest::testing::{Harness, assert_golden};
 use quorate_guest::{Indexing as _, Key as _, WriteStore};
 
 use crate::counting::Counting;
-use catalog::Catalog;
-use catalog_shared::keys::FIRST_ID;
-use catalog_shared::model::Ref;
-use catalog_starrocks::bin::*;
-use catalog_starrocks::keys::{DATABASES, PARTITIONS};
-use catalog_starrocks::{Command, Target};
 
 const TABLE: Slot = ((FIRST_ID, 0), FIRST_ID + 1);
 

@@ -1,19 +1,19 @@
 //! Tests that the check finds every kind of damage, and reports nothing else.
 
+use catalog::Catalog;
+use catalog_shared::grants::{Grant, INTERNAL, Securable};
 use catalog_shared::keys::tag;
+use catalog_shared::keys::{FIRST_ID, GRANTS, NEXT_ID, Tail};
+use catalog_shared::model::Stamp;
+use catalog_starrocks::keys::{self, ROWS, SPANS};
 use catalog_starrocks::keys::{DATABASE_NAMES, DATABASES, OBJECT_NAMES, OBJECTS, PARTITIONS};
+use catalog_starrocks::model::Partition;
 use catalog_starrocks::model::{Object, Table};
 use quorate_guest::store::PAGE_ROWS_MAX;
 use quorate_guest::testing::Harness;
 use quorate_guest::{Machine, Severity, WriteStore};
 
 use crate::counting::Counting;
-use catalog::Catalog;
-use catalog_shared::grants::{Grant, INTERNAL, Securable};
-use catalog_shared::keys::{FIRST_ID, GRANTS, NEXT_ID, Tail};
-use catalog_shared::model::Stamp;
-use catalog_starrocks::keys::{self, ROWS, SPANS};
-use catalog_starrocks::model::Partition;
 
 fn harness() -> Harness<Catalog> {
     let mut harness = Harness::new();

@@ -1,13 +1,13 @@
 //! Tests that the cost of a statement does not depend on the size of the catalog.
 
+use catalog::Catalog;
+use catalog_shared::draft::Draft;
 use quorate_guest::testing::Harness;
 use quorate_guest::{
     Caller, Context, Evaluation, Listing, Machine, ReadStore, Request, Session, Value,
 };
 
 use crate::counting::Counting;
-use catalog::Catalog;
-use catalog_shared::draft::Draft;
 
 fn evaluate(store: &dyn ReadStore, statement: &str) -> Evaluation<<Catalog as Machine>::Command> {
     let session = Session { id: 1, database: Some("d".into()) };

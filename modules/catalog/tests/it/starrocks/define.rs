@@ -1,11 +1,10 @@
 //! Tests with tables that only an earlier release accepted, and with damaged groups.
 
-use quorate_guest::testing::Harness;
-use quorate_sql::{IndexDef, Property};
-
 use catalog::Catalog;
 use catalog_starrocks::keys::{self, GROUPS, MEMBERS, OBJECTS};
 use catalog_starrocks::model::{self, Object, Table};
+use quorate_guest::testing::Harness;
+use quorate_sql::{IndexDef, Property};
 
 /// Returns a catalog with the table `d.t`, whose record `change` has changed.
 fn stored(change: impl FnOnce(&mut Table)) -> (Harness<Catalog>, (u64, u64)) {

@@ -1,11 +1,10 @@
 //! Tests of views that were stored without an analysis.
 
+use catalog::Catalog;
 use catalog_starrocks::keys::{self, OBJECTS};
 use catalog_starrocks::model::{Object, View};
-use quorate_guest::testing::Harness;
-
-use catalog::Catalog;
 use catalog_starrocks::views::*;
+use quorate_guest::testing::Harness;
 
 #[test]
 fn a_view_without_an_analysis_shows_what_its_author_could_read() {

@@ -11,13 +11,12 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+pub(super) use groups::Lack;
 use serde_json::Value;
 
 use super::keys;
 use super::settings::Settings;
 use crate::types::{ExternalUser, Integration, format_time};
-
-pub(super) use groups::Lack;
 
 /// Maximum length of a provider's token, in bytes.
 pub const JWT_BYTES_MAX: usize = 64 << 10;

@@ -9,10 +9,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use futures_util::future::join_all;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::json;
+use site::{ADDRESS, GROUP, ID, Key, NOW, Site, properties};
 
 use super::{Grant, JWT_BYTES_MAX, OWN_EXCHANGES_MAX, PAUSE, PERIOD, Providers};
 use crate::state_machine::{DB_ADMIN, PUBLIC};
-use site::{ADDRESS, GROUP, ID, Key, NOW, Site, properties};
 
 #[tokio::test]
 async fn a_token_gives_the_roles_of_its_groups_to_a_user_without_an_account() {

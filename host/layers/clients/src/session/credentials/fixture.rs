@@ -6,9 +6,8 @@ use quorate_sql::NewPassword;
 
 use crate::access::verifier;
 use crate::session::fake::Fake;
-use crate::state_machine::{Accounts, ROOT_ROLE, ROOT_USER};
-
 pub(crate) use crate::state_machine::DB_ADMIN;
+use crate::state_machine::{Accounts, ROOT_ROLE, ROOT_USER};
 
 /// The number of the user `etl`.
 pub(crate) const ETL: u64 = 100;

@@ -21,13 +21,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use plan::{HEARD_MAX, Next, ReadyCounts, Registered, Step};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::changes::Changes;
 use crate::cluster::{Cluster, Health};
 use crate::raft::{MemberError, Node};
 use crate::types::{Lsn, NodeId};
-use plan::{HEARD_MAX, Next, ReadyCounts, Registered, Step};
 
 /// Pause between two checks for answers of the voters. Voters answer every heartbeat.
 const HEARD_INTERVAL: Duration = Duration::from_millis(10);

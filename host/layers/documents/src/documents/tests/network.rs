@@ -1,9 +1,10 @@
 //! Stores in a company's network.
 
+use quorate_base::testing::service::Service;
+
 use super::server::Server;
 use super::*;
 use crate::documents::Stores;
-use quorate_base::testing::service::Service;
 
 fn stores(endpoint: &str, further: &[(&str, &str)], file: Option<std::path::PathBuf>) -> Stores {
     let usual = [

@@ -7,13 +7,12 @@ use quorate_sql::SystemPrivilege::{
     self, CreateExternalCatalog, File, Grant, Node, Operate, Plugin, Repository, Security,
     UseModule,
 };
-
-use super::system_bits;
-use crate::types::{AccountName, Granted, Role, User, Verifier};
-
 pub use quorate_wire::roles::{
     CLUSTER_ADMIN, DB_ADMIN, PUBLIC, ROOT_ROLE, ROOT_USER, SECURITY_ADMIN, USER_ADMIN,
 };
+
+use super::system_bits;
+use crate::types::{AccountName, Granted, Role, User, Verifier};
 
 /// Returns the user `root` of a new cluster.
 pub fn root() -> User {

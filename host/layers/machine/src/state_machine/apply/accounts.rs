@@ -18,13 +18,12 @@ use std::sync::Arc;
 
 use quorate_sql::SystemPrivilege;
 use quorate_wire::{Codec, ErrorCode, errors};
+pub use tokens::{TOKEN_SECONDS_MAX, TOKENS_MAX, TOKENS_PER_USER_MAX};
 
 use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::accounts::{Accounts, ROOT_USER, is_pattern};
 use crate::state_machine::keys;
 use crate::types::{AccountCommand, AccountName, Granted, Role, RoleNames, User, Verifier};
-
-pub use tokens::{TOKEN_SECONDS_MAX, TOKENS_MAX, TOKENS_PER_USER_MAX};
 
 /// Maximum number of users in a cluster. Further ones are refused.
 pub const USERS_MAX: usize = 10_000;

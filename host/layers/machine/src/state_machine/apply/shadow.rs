@@ -16,6 +16,9 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use quorate_wire::Codec;
+pub use results::{ComparedOutcome, Migrated, Written};
+use steps::{Steps, told};
+use stoppable::Stoppable;
 
 use super::entry::command_run;
 use super::host::{Halt, Host, outcome};
@@ -39,9 +42,6 @@ use crate::wasm::{
     CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
     Runtime, Tracer,
 };
-pub use results::{ComparedOutcome, Migrated, Written};
-use steps::{Steps, told};
-use stoppable::Stoppable;
 
 /// A callback that returns whether a shadow run should continue.
 pub type ShouldContinue = Arc<dyn Fn() -> bool + Send + Sync>;

@@ -13,17 +13,16 @@
 
 mod description;
 
+use description::own_schema;
+pub use description::{CATALOG_SCHEMAS, description};
 use quorate_wire::{DecodeError, Description, Failure, errors};
 use wasmtime::component::{ComponentType, Lower, WasmList};
-
-pub use description::{CATALOG_SCHEMAS, description};
 
 use crate::types::Level;
 use crate::wasm::dialect::{
     Answer, Dialect, Guest, ImportCall, Imports, NextStep, Prices, RelationPage,
 };
 use crate::wasm::{ClientSession, Needs, Request, Runtime};
-use description::own_schema;
 
 /// Makes a runtime accept the modules of commit df14fc4.
 #[must_use]

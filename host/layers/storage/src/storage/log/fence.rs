@@ -23,13 +23,12 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use quorate_wire::{Codec, codec};
 
-use crate::storage::DiskError;
-use crate::storage::record::{seal, unseal};
-use crate::types::{LogId, NodeId, RaftType, Vote};
-
 use super::Log;
 use super::device::LogDevice;
 use super::error::LogError;
+use crate::storage::DiskError;
+use crate::storage::record::{seal, unseal};
+use crate::types::{LogId, NodeId, RaftType, Vote};
 
 /// Shortest time between two writes that advance the fence. Each write costs one more fsync.
 pub const FENCE_INTERVAL: Duration = Duration::from_secs(1);

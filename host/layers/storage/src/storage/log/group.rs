@@ -4,12 +4,11 @@ use std::collections::VecDeque;
 
 use quorate_wire::Codec;
 
-use crate::types::{Entry, LogId, RaftType, Vote};
-
 use super::device::{Change, Slot};
 use super::error::LogError;
 use super::fence::Durable;
 use super::layout::{seal_entry, seal_slot};
+use crate::types::{Entry, LogId, RaftType, Vote};
 
 /// Maximum number of bytes of a group. A single larger operation forms a group of its own.
 pub const GROUP_BYTES_MAX: usize = 4 << 20;

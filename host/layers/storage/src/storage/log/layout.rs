@@ -3,10 +3,9 @@
 use bytes::Bytes;
 use quorate_wire::Codec;
 
+use super::device::{Slot, entry_key};
 use crate::storage::record::{Damage, seal, unseal};
 use crate::types::{Entry, EntryPayload, RaftType, decode_entry, encode_entry};
-
-use super::device::{Slot, entry_key};
 
 /// Estimates the size of an entry in memory and on disk, in bytes.
 pub(super) fn entry_size(entry: &Entry) -> usize {

@@ -6,11 +6,10 @@
 use std::sync::mpsc::sync_channel;
 use std::time::{Duration, Instant};
 
-use crate::types::{Entry, LogId, Vote};
-
 use super::group::Completion;
 use super::state::State;
 use super::{Log, LogError, READ_BYTES_MAX};
+use crate::types::{Entry, LogId, Vote};
 
 /// Maximum number of writes that [`Log::measure_sync_time`] times. It returns the median.
 const MEASURED_WRITES: usize = 5;

@@ -16,10 +16,9 @@ use openraft::storage::{
 use openraft::type_config::TypeConfigExt;
 use openraft::{OptionalSend, RaftLogReader};
 
+use super::{Log, READ_BYTES_MAX};
 use crate::faults::crash_point;
 use crate::types::{Entry, LeaderId, LogId, TypeConfig, Vote};
-
-use super::{Log, READ_BYTES_MAX};
 
 impl Log {
     /// Calls [`read`](Self::read), on a blocking thread if it must access a disk.

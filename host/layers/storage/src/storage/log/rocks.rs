@@ -21,12 +21,11 @@ use rocksdb::{
     WriteBatch, WriteOptions,
 };
 
+use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes, entry_key};
+use super::error::LogError;
 use crate::faults;
 use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, LOG_BUFFER_BYTES, StorageErrorKind, sync_directory};
-
-use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes, entry_key};
-use super::error::LogError;
 
 /// Size of the cache for blocks that were read. It is small, because old entries are rarely read,
 /// and the log itself keeps the newest entries in memory.

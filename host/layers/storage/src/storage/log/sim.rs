@@ -13,11 +13,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::storage::{DiskError, StorageErrorKind};
-use crate::types::{LogId, Vote};
-
 use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes};
 use super::layout::unseal_slot;
+use crate::storage::{DiskError, StorageErrorKind};
+use crate::types::{LogId, Vote};
 
 /// The way in which the next write fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

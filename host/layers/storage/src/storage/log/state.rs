@@ -4,8 +4,6 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Instant;
 
-use crate::types::{Entry, LatencyCounts, LogId, Vote};
-
 use super::device::{LoadedRecords, Slot};
 use super::error::LogError;
 use super::fence::{Acknowledged, Durable};
@@ -13,6 +11,7 @@ use super::group::{self, Completion, Operation, Queued};
 use super::layout::{entry_size, unseal_entry, unseal_slot};
 use super::sizes::Sizes;
 use super::tail::{LogOptions, Tail};
+use crate::types::{Entry, LatencyCounts, LogId, Vote};
 
 /// The phase of the log. It decides which operations the log accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

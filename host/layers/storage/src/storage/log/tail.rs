@@ -8,9 +8,8 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use crate::types::Entry;
-
 use super::layout::entry_size;
+use crate::types::Entry;
 
 /// Limits of the log entries that are kept in memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,14 +7,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::faults::crash_point;
-use crate::storage::DiskError;
-
 use super::Shared;
 use super::error::LogError;
 use super::fence::{Durable, FENCE_INTERVAL, Fence};
 use super::group::{Completion, Group};
 use super::state::{Phase, State};
+use crate::faults::crash_point;
+use crate::storage::DiskError;
 
 /// Longest time for which a commit position waits until an append takes it along. Then it gets a
 /// write of its own, without an fsync. After a kill, the next start applies the entries up to the

@@ -28,17 +28,16 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use super::files::{Files, contents, describe, read_manifest, write_manifest};
+use super::incoming::{ExclusiveUse, IncomingFiles};
+use super::manifest::{Manifest, SnapshotFile};
+use super::{Incoming, ReadMark, SnapshotError, Snapshots, StoredSnapshot};
 use crate::faults::crash_point;
 use crate::storage::folder::{TEMPORARY, discard, names, remove};
 use crate::storage::space::{Space, Watermarks};
 use crate::storage::state::{RocksState, RocksStateOptions, StateDirectories, StateStore};
 use crate::storage::sync_directory;
 use crate::types::{LogId, Lsn};
-
-use super::files::{Files, contents, describe, read_manifest, write_manifest};
-use super::incoming::{ExclusiveUse, IncomingFiles};
-use super::manifest::{Manifest, SnapshotFile};
-use super::{Incoming, ReadMark, SnapshotError, Snapshots, StoredSnapshot};
 
 const SNAPSHOT: &str = "snap-";
 const INCOMING: &str = "incoming-";

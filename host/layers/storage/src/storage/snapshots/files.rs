@@ -11,12 +11,11 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use crc32fast::Hasher;
 
-use crate::storage::folder::{Folder, names};
-use crate::storage::sync_directory;
-
 use super::incoming::ExclusiveUse;
 use super::manifest::{Manifest, SnapshotFile};
 use super::{CHUNK_BYTES_MAX, SnapshotError, StoredSnapshot};
+use crate::storage::folder::{Folder, names};
+use crate::storage::sync_directory;
 
 /// Name of the manifest's file.
 pub(super) const MANIFEST: &str = "MANIFEST.quorate";

@@ -14,13 +14,12 @@ use std::sync::Arc;
 use crc32fast::Hasher;
 use parking_lot::Mutex;
 
-use crate::faults::crash_point;
-use crate::storage::folder::{names, remove};
-use crate::storage::sync_directory;
-
 use super::files::{Files, MANIFEST, hash, read_manifest, write_manifest};
 use super::manifest::Manifest;
 use super::{Incoming, SnapshotError, StoredSnapshot};
+use crate::faults::crash_point;
+use crate::storage::folder::{names, remove};
+use crate::storage::sync_directory;
 
 /// The exclusive right to build or to receive a snapshot, until this value is dropped.
 #[derive(Debug)]

@@ -10,10 +10,9 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use quorate_wire::{Codec, codec};
 
+use super::SnapshotError;
 use crate::storage::record::{Damage, seal, unseal};
 use crate::types::{ClusterId, Generation, LogId, RaftType, StateDigest, StoredMembership};
-
-use super::SnapshotError;
 
 /// Maximum number of files of a snapshot. The limit makes a manifest fit into one message.
 pub const FILES_MAX: usize = 65_536;

@@ -9,11 +9,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::storage::state::{MemoryState, StateStore};
-
 use super::incoming::{ExclusiveUse, check_place};
 use super::manifest::{Manifest, SnapshotFile};
 use super::{CHUNK_BYTES_MAX, Incoming, ReadMark, SnapshotError, Snapshots, StoredSnapshot};
+use crate::storage::state::{MemoryState, StateStore};
 
 /// Name of the only file of a snapshot.
 const FILE: &str = "pairs";

@@ -19,11 +19,10 @@ use tokio::sync::watch;
 use crate::faults::crash_point;
 use crate::storage::directory::{DirectoryError, Lines, read_lines, write_lines};
 use crate::storage::folder::{names, remove};
-use crate::storage::{DiskError, StorageErrorKind, sync_directory};
-use crate::types::{View, Writes};
-
 use crate::storage::state::rocks::Failures;
 use crate::storage::state::{RocksState, RocksStateOptions, StateError, StateStore};
+use crate::storage::{DiskError, StorageErrorKind, sync_directory};
+use crate::types::{View, Writes};
 
 /// The file with the number of the state in force, and the key of that number.
 const CURRENT: &str = "current";

@@ -12,12 +12,11 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_wire::Codec;
 
+use super::shared_map::SharedMap;
+use super::{StateError, StateStore, is_void, portion};
 use crate::storage::record::{Damage, seal, unseal};
 use crate::storage::{DiskError, StorageErrorKind, sync_directory};
 use crate::types::{Range, Scan, View, ViewError, Writes};
-
-use super::shared_map::SharedMap;
-use super::{StateError, StateStore, is_void, portion};
 
 /// Name of the only file of a checkpoint.
 const FILE: &str = "pairs";

@@ -16,16 +16,15 @@ use rocksdb::{
 };
 use tokio::sync::watch;
 
+use super::row_cache::RowCache;
+use super::snapshot::OwnedSnapshot;
+use super::{StateError, StateStore, is_void, portion};
 use crate::faults::crash_point;
 use crate::storage::folder::Folder;
 use crate::storage::record::{Damage, payload_of, seal_to};
 use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, STATE_BUFFER_BYTES, StorageErrorKind};
 use crate::types::{Range, Scan, View, ViewError, Writes, size_of_writes};
-
-use super::row_cache::RowCache;
-use super::snapshot::OwnedSnapshot;
-use super::{StateError, StateStore, is_void, portion};
 
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
 

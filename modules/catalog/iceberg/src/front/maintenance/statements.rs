@@ -4,17 +4,16 @@ use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{Property, TaskLease, TaskStatement};
 
 use super::execute;
+pub use super::execute::execute;
 use crate::shared::duration;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::state::command::{Action, Client, Command};
 use crate::state::keys;
+pub use crate::state::maintenance::leases::check_worker;
 use crate::state::maintenance::model::{Claim, Ending, Lease, Report, Step, Work};
 use crate::state::maintenance::settings::time_us;
 use crate::state::maintenance::{SECOND_US, leases};
-
-pub use super::execute::execute;
-pub use crate::state::maintenance::leases::check_worker;
 
 /// The length of a lease if the worker names none, and the longest one.
 const LEASE_US: u64 = 60 * SECOND_US;

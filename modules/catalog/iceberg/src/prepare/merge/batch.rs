@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::prepare::appends::{DOCUMENTS_MAX, Halt};
 use quorate_guest::{ReadStore, parts};
 
 use super::Merger;
 use crate::apply::merge::rehearse;
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
+use crate::prepare::appends::{DOCUMENTS_MAX, Halt};
 use crate::prepare::graft::{Graft, Grafted, MergedTable, Onto};
 use crate::prepare::restore::batch::SNAPSHOTS_MAX;
 use crate::prepare::rows::shelf::READS_MAX;

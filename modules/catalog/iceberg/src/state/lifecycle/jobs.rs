@@ -1,5 +1,7 @@
 //! Runs the jobs that remove what was dropped or has expired.
 
+use quorate_guest::{Codec, DecodeError, Failure, WriteStore};
+
 use super::{content, forget_owner, lapsed};
 use crate::shared::model::Stamp;
 use crate::shared::refusal::unknown_job;
@@ -11,7 +13,6 @@ use crate::state::moments::{HELD, Recorder, prune};
 use crate::state::owners::Holder;
 use crate::state::removal::{RECOVERABLE_US, Removal, begin, begin_at};
 use crate::state::rules::bindings;
-use quorate_guest::{Codec, DecodeError, Failure, WriteStore};
 
 /// The time between two looks whether the catalog of an unregistered table still exists.
 const UNREGISTERED_US: u64 = 90 * RECOVERABLE_US;

@@ -1,8 +1,9 @@
 //! The record of the folders of an owner.
 
+use quorate_guest::{codec, versioned};
+
 use crate::format::folders::is_in;
 use crate::shared::keys::Tail;
-use quorate_guest::{codec, versioned};
 
 /// The folders of a database, table or view. Its id is the key.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,12 +1,13 @@
 //! The record of a branch, and the ways to find it.
 
+use quorate_guest::{Index, IndexedTable, ReadStore, versioned};
+
 use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 use crate::state::keys::{self, WAREHOUSES};
 use crate::state::model::Warehouse;
-use quorate_guest::{Index, IndexedTable, ReadStore, versioned};
 
 /// The branches by warehouse and name.
 pub const BRANCHES: IndexedTable<(u64, String), Branch> =

@@ -1,7 +1,8 @@
 //! The jobs of maintenance, as their payloads have them.
 
-use crate::shared::keys::tag;
 use quorate_guest::{Key, codec};
+
+use crate::shared::keys::tag;
 
 /// The id of a parent, the name of a namespace in it, and the name of a table in that.
 pub(crate) type Position = (u64, String, String);

@@ -1,8 +1,9 @@
 //! The records of the merge of a branch.
 
+use quorate_guest::{ReadStore, Table, codec, versioned};
+
 use super::command::Swap;
 use crate::shared::keys::tag;
-use quorate_guest::{ReadStore, Table, codec, versioned};
 
 /// The publications that are merges, by number.
 pub const MERGES: Table<u64, Merge> = Table::new(tag::MERGES);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use catalog_format::random::parse_uuid;
 use serde_json::{Value, json};
 
 use crate::iceberg::branches::{CREATE, grow, on_dev, with_branch};
@@ -9,7 +10,6 @@ use crate::iceberg::client::{
     Answer, Client, JACK, LAKE, NAMESPACES, ORDERS, REGISTER, TABLES, request, set,
 };
 use crate::iceberg::views::view;
-use catalog_format::random::parse_uuid;
 
 const TAG: &str = "CREATE TAG t ON CATALOG lake";
 

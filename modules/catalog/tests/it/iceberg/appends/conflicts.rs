@@ -1,9 +1,9 @@
 //! Commits that have lost a race in a table without merging.
 
+use catalog_iceberg::state::appends::{Appended, Counts, Further, Tally};
 use quorate_guest::Codec;
 
 use super::*;
-use catalog_iceberg::state::appends::{Appended, Counts, Further, Tally};
 
 #[test]
 fn a_commit_that_has_lost_is_refused_without_the_metadata() {

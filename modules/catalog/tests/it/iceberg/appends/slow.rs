@@ -1,11 +1,11 @@
 //! A slow store never causes a conflict, because another copy of the request may be merged.
 
+use catalog::Catalog;
+use catalog_iceberg::front::http::evaluate;
 use quorate_guest::testing::{EvaluationStore, Given};
 use quorate_guest::{Body, Context, Document, Evaluation, Machine};
 
 use super::*;
-use catalog::Catalog;
-use catalog_iceberg::front::http::evaluate;
 
 /// Evaluates a request while the optional reads of some files time out. Returns the status of its
 /// answer, or `None` if it becomes a command.

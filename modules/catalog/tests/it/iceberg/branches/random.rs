@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use catalog_format::random::Random;
+use catalog_shared::keys::{ID_COUNTER, tag};
 use serde_json::{Value, json};
 
 use super::{CREATE, DAY_US};
 use crate::iceberg::client::{Client, append, new_table, renaming, set};
 use crate::iceberg::staging::{creation, staged};
 use crate::iceberg::views::view;
-use catalog_format::random::Random;
-use catalog_shared::keys::{ID_COUNTER, tag};
 
 const DATABASES: [&str; 2] = ["shop", "more"];
 const NAMES: [&str; 3] = ["orders", "a", "b"];

@@ -1,12 +1,12 @@
 //! The limit on the size of a branch.
 
+use catalog_iceberg::state::branches::layer::{BYTES_MAX, LAYERS, SIZE};
+use catalog_iceberg::state::branches::{self, Branch};
+use catalog_shared::keys::Tail;
 use quorate_guest::{Codec, store};
 
 use super::{CREATE, DROP, with_branch};
 use crate::iceberg::client::Client;
-use catalog_iceberg::state::branches::layer::{BYTES_MAX, LAYERS, SIZE};
-use catalog_iceberg::state::branches::{self, Branch};
-use catalog_shared::keys::Tail;
 
 fn size_key(client: &Client) -> (u64, Tail) {
     let Branch { number, .. } = branches::named(&client.harness.store, "lake@dev").unwrap();

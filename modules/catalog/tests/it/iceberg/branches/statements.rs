@@ -1,16 +1,16 @@
 //! The statements about branches, and SQL on a branch.
 
-use quorate_guest::testing::assert_golden;
-use quorate_guest::{WriteStore, errors};
-
-use super::{CREATE, DAY_US, DROP, column, grow, on_dev, request, snapshots, with_branch};
-use crate::iceberg::client::{Client, ORDERS, append, cell_texts, reference, update};
 use catalog_iceberg::state::branches::command::BranchCommand;
 use catalog_iceberg::state::branches::{BRANCHES, Branch};
 use catalog_iceberg::state::command::{Action, Client as Sender, Command};
 use catalog_iceberg::state::moments::TAGS;
 use catalog_shared::keys::tag;
 use catalog_shared::model::Stamp;
+use quorate_guest::testing::assert_golden;
+use quorate_guest::{WriteStore, errors};
+
+use super::{CREATE, DAY_US, DROP, column, grow, on_dev, request, snapshots, with_branch};
+use crate::iceberg::client::{Client, ORDERS, append, cell_texts, reference, update};
 
 const SHOW: &str = "SHOW BRANCHES FROM lake";
 

@@ -1,11 +1,11 @@
 //! Tests of ages that count from the last use.
 
+use catalog_iceberg::state::history::USED;
+use catalog_iceberg::state::holds::ledger::LEDGERS;
 use serde_json::json;
 
 use super::super::client::{Client, ORDERS, reference, update};
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
-use catalog_iceberg::state::history::USED;
-use catalog_iceberg::state::holds::ledger::LEDGERS;
 
 fn point(client: &mut Client, name: &str, id: i64) {
     let set = reference("branch", name, id);

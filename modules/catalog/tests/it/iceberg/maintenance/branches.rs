@@ -1,8 +1,9 @@
 //! The facts that a clean gets about branches.
 
+use catalog_iceberg::state::holds::lives::{ENDED, SAVED};
+
 use super::*;
 use crate::iceberg::branches::{CREATE, DROP, grow, metadata, on_dev};
-use catalog_iceberg::state::holds::lives::{ENDED, SAVED};
 
 const NONE: [&str; 0] = [];
 

@@ -1,14 +1,14 @@
 //! Tests of the holds of backups, take-overs, streaming writers and shared folders.
 
+use catalog::AnyCommand;
+use catalog_iceberg::state::holds::Care;
+use catalog_iceberg::state::holds::ledger::LEDGERS;
+use catalog_iceberg::state::holds::sharing::{Sharing, TENURES};
 use quorate_guest::Codec;
 use serde_json::json;
 
 use super::super::client::{Client, JACK, LAKE, ORDERS, REGISTER, TABLES, placed, set, update};
 use super::{DAY, HOUR, Maintained, assert_idle, maintained};
-use catalog::AnyCommand;
-use catalog_iceberg::state::holds::Care;
-use catalog_iceberg::state::holds::ledger::LEDGERS;
-use catalog_iceberg::state::holds::sharing::{Sharing, TENURES};
 
 /// Returns a column of the holds of one kind, as a clean gets them.
 fn for_clean(client: &Client, kind: &str, column: usize) -> Vec<String> {

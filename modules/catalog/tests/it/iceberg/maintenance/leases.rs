@@ -1,11 +1,11 @@
 //! Tests of the statements of workers.
 
+use catalog_iceberg::state::maintenance::leases::FAILURES_MAX;
+use catalog_iceberg::state::maintenance::queue::ENDED_MAX;
 use serde_json::json;
 
 use super::super::client::{JACK, LAKE};
 use super::{DAY, HOUR, Maintained, SECOND, assert_idle, files, maintained};
-use catalog_iceberg::state::maintenance::leases::FAILURES_MAX;
-use catalog_iceberg::state::maintenance::queue::ENDED_MAX;
 
 #[test]
 fn a_task_passes_to_another_worker_when_its_lease_ends() {

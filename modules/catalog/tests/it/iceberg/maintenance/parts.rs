@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use catalog_format::names::encode_levels;
+use catalog_iceberg::front::maintenance::parts;
+use catalog_iceberg::state::publication::layer;
+use catalog_shared::sql::Scope;
 use quorate_guest::testing::NativeAccounts;
 use quorate_guest::{Context, Evaluation};
 
 use super::*;
 use crate::counting::Counting;
 use crate::iceberg::client::{JACK, NAMESPACES, new_table, placed, set};
-use catalog_format::names::encode_levels;
-use catalog_iceberg::front::maintenance::parts;
-use catalog_iceberg::state::publication::layer;
-use catalog_shared::sql::Scope;
 
 const NONE: [&str; 0] = [];
 

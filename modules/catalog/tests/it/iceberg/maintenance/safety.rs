@@ -1,11 +1,11 @@
 //! Tests of the ways in which users could lose files or snapshots.
 
+use catalog_iceberg::state::keys::WAREHOUSES;
+use catalog_iceberg::state::maintenance::settings::Settings;
 use serde_json::json;
 
 use super::super::client::{Client, LAKE, ORDERS, request};
 use super::{DAY, Maintained, SECOND, maintained};
-use catalog_iceberg::state::keys::WAREHOUSES;
-use catalog_iceberg::state::maintenance::settings::Settings;
 
 /// Returns the status of a registration.
 fn register(client: &mut Client, name: &str, url: &str) -> u16 {

@@ -1,11 +1,11 @@
 //! Tests of the places in which maintenance is on.
 
+use catalog_iceberg::state::keys::RECENT;
 use serde_json::json;
 
 use super::super::client::{Client, ORDERS, set};
 use super::super::migration::EarlierCatalog;
 use super::{DAY, Maintained, ON, assert_idle, files, maintained};
-use catalog_iceberg::state::keys::RECENT;
 
 /// Returns the names of the owners whose folders the running clean may enter.
 fn cleaned(client: &Client) -> Vec<String> {

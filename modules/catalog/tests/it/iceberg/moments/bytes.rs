@@ -1,12 +1,11 @@
 //! Golden tests for the rows and commands of moments. Their bytes must never change.
 
-use quorate_guest::testing::assert_golden;
-
 use catalog_format::metadata::{Earlier, Effects, Heads};
 use catalog_iceberg::state::command::Action;
 use catalog_iceberg::state::moments::{Journal, Tag, Undo};
 use catalog_iceberg::state::removal::Removal;
 use catalog_shared::model::Stamp;
+use quorate_guest::testing::assert_golden;
 
 const AT: Stamp = Stamp { lsn: 5, time_us: 6 };
 

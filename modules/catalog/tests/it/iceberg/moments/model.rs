@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalog_format::random::Random;
+
 use super::super::client::{new_table, reference};
 use super::super::views::view;
 use super::*;
-use catalog_format::random::Random;
 
 const SEEDS: u8 = 12;
 const STEPS: i64 = 120;

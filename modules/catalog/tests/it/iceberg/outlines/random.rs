@@ -1,5 +1,8 @@
 //! Random histories, in which each request is evaluated with the outline and without it.
 
+use catalog_format::metadata::Table;
+use catalog_format::metadata::outline::has_digest;
+use catalog_format::random::Random;
 use quorate_guest::{Evaluation, Request};
 use serde_json::{Value, json};
 
@@ -8,9 +11,6 @@ use super::{
     MAINTAIN, RETAIN, comparable, document, id, orders, outline, schema, slowly, snapshot,
     statistics, with_history,
 };
-use catalog_format::metadata::Table;
-use catalog_format::metadata::outline::has_digest;
-use catalog_format::random::Random;
 
 const SEEDS: u8 = 8;
 const STEPS: usize = 120;

@@ -1,8 +1,5 @@
 //! The bytes of the command, the rows and the jobs. They must never change.
 
-use quorate_guest::Codec;
-use quorate_guest::testing::assert_golden;
-
 use catalog::AnyCommand;
 use catalog_format::metadata::Summary;
 use catalog_format::refusal::{Reason, Refusal};
@@ -20,6 +17,8 @@ use catalog_iceberg::state::restore::plan::parts::{Cursor, Pass};
 use catalog_shared::grants::Securable;
 use catalog_shared::keys::Tail;
 use catalog_shared::model::Stamp;
+use quorate_guest::Codec;
+use quorate_guest::testing::assert_golden;
 
 #[test]
 fn a_restore_is_logged_and_stored_in_these_bytes() {

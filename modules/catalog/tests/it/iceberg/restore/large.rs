@@ -2,6 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use catalog::WholeCatalog;
+use catalog_format::random::Random;
+use catalog_iceberg::state::keys::CHANGES;
+use catalog_iceberg::state::publication::layer::{self, LAYERS};
+use catalog_shared::keys::{Tail, tag};
 use quorate_guest::roles::DB_ADMIN;
 use quorate_guest::{Machine, ReadStore, errors, store};
 use serde_json::json;
@@ -10,11 +15,6 @@ use super::random::try_change;
 use super::steps::{MINUTE_US, many};
 use super::{CATALOG, DAY_US, path, take_in, texts, warnings};
 use crate::iceberg::client::{Client, JACK, LAKE, append, cell_texts, request, set};
-use catalog::WholeCatalog;
-use catalog_format::random::Random;
-use catalog_iceberg::state::keys::CHANGES;
-use catalog_iceberg::state::publication::layer::{self, LAYERS};
-use catalog_shared::keys::{Tail, tag};
 
 mod leases;
 

@@ -1,10 +1,10 @@
 //! A restore keeps what later snapshots and running writers need.
 
+use catalog_iceberg::state::moments::UNDO;
 use serde_json::{Value, json};
 
 use super::{CATALOG, DAY_US, TABLE, tagged, texts, warnings};
 use crate::iceberg::client::{Client, NAMESPACES, ORDERS, TABLES, new_table, set, to_schema};
-use catalog_iceberg::state::moments::UNDO;
 
 const MAPPING: &str = "schema.name-mapping.default";
 const TAG: &str = "CREATE TAG m ON CATALOG lake";

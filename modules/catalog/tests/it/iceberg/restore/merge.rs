@@ -7,12 +7,12 @@ mod names;
 mod replacements;
 mod undo;
 
+use catalog_iceberg::state::keys::{self, OWNERS};
 use quorate_guest::{ErrorCode, errors};
 use serde_json::{Value, json};
 
 use super::{path, texts, warnings};
 use crate::iceberg::client::{Client, DAY_US, append, request};
-use catalog_iceberg::state::keys::{self, OWNERS};
 
 const DEV: &str = "lake@dev";
 const CREATE: &str = "CREATE BRANCH dev ON CATALOG lake";

@@ -2,6 +2,12 @@
 
 use std::cell::Cell;
 
+use catalog::WholeCatalog;
+use catalog_iceberg::state::keys;
+use catalog_iceberg::state::moments::prune;
+use catalog_iceberg::state::restore::CHANGED_MAX;
+use catalog_iceberg::state::restore::model::{DRAFTS, RESTORES};
+use catalog_shared::model::Stamp;
 use quorate_guest::testing::MemoryStore;
 use quorate_guest::{
     Context, Deletion, Evaluation, Job, Machine, Page, ReadStore, Request, Then, WriteStore,
@@ -12,12 +18,6 @@ use serde_json::json;
 use super::{CATALOG, TABLE, tagged, texts};
 use crate::iceberg::client::{Client, JACK, Logged, ORDERS, set};
 use crate::iceberg::rule_input::{Seen, moves};
-use catalog::WholeCatalog;
-use catalog_iceberg::state::keys;
-use catalog_iceberg::state::moments::prune;
-use catalog_iceberg::state::restore::CHANGED_MAX;
-use catalog_iceberg::state::restore::model::{DRAFTS, RESTORES};
-use catalog_shared::model::Stamp;
 
 pub(super) const MINUTE_US: u64 = 60_000_000;
 

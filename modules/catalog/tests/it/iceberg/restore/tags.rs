@@ -1,7 +1,8 @@
 //! The tags of restores count for their users.
 
-use super::{Client, DAY_US, JACK, TABLE, tagged, texts};
 use catalog_iceberg::state::moments::JOURNALS;
+
+use super::{Client, DAY_US, JACK, TABLE, tagged, texts};
 
 const CHANGE: &str = "ALTER TABLE lake.shop.orders SET ('x' = '1')";
 

@@ -1,5 +1,6 @@
 //! The writer whose work a restore undoes cannot make the restore fail.
 
+use catalog_iceberg::state::keys::{self, DEFINITIONS};
 use serde_json::{Value, json};
 
 use super::content::partition_by;
@@ -8,7 +9,6 @@ use crate::iceberg::client::{
     Client, JACK, NAMESPACES, ORDERS, REGISTER, TABLES, placed, to_schema,
 };
 use crate::iceberg::views::view;
-use catalog_iceberg::state::keys::{self, DEFINITIONS};
 
 const SHOP: &str = "RESTORE DATABASE lake.shop TO 'm'";
 const IN_STEPS: &str = "ALTER CATALOG lake SET ('restore.step-size' = '1')";

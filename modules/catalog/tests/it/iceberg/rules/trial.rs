@@ -1,12 +1,12 @@
 //! The trial before a binding is created or changed.
 
+use catalog_iceberg::state::keys::{self, DEFINITIONS, OBJECT_NAMES, OBJECTS};
+use catalog_iceberg::state::model::{Entry, Object};
+use catalog_iceberg::state::rules::structures::STRUCTURES;
 use quorate_guest::{Body, errors};
 use quorate_rule::{Change, Operation, SETTINGS_CALL, SETTINGS_TAG};
 
 use crate::iceberg::client::{Client, cell_texts};
-use catalog_iceberg::state::keys::{self, DEFINITIONS, OBJECT_NAMES, OBJECTS};
-use catalog_iceberg::state::model::{Entry, Object};
-use catalog_iceberg::state::rules::structures::STRUCTURES;
 
 const OWNER: &str = "CREATE COMMIT RULE r USING 'owner@1' ON CATALOG lake";
 

@@ -1,8 +1,9 @@
 //! Delete files that a writer on a branch puts beside the lake's data files.
 
+use catalog_format::folders::is_in;
+
 use super::*;
 use crate::iceberg::client::placed;
-use catalog_format::folders::is_in;
 
 impl Lake {
     /// Writes delete files whose content is their path, and returns their commit on the branch.

@@ -1,8 +1,5 @@
 //! The bytes of the commands and rows. They must never change.
 
-use quorate_guest::Codec;
-use quorate_guest::testing::assert_golden;
-
 use catalog::AnyCommand;
 use catalog_format::metadata::Summary;
 use catalog_iceberg::state::command::{Swap, Target};
@@ -10,6 +7,8 @@ use catalog_iceberg::state::merge::{Merge, Merged, SmallMerge};
 use catalog_iceberg::state::model::Pointer;
 use catalog_iceberg::state::publication::PortableChange;
 use catalog_iceberg::state::restore::large::Stage;
+use quorate_guest::Codec;
+use quorate_guest::testing::assert_golden;
 
 #[test]
 fn a_merge_is_logged_and_stored_in_these_bytes() {

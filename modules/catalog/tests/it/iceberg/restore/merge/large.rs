@@ -1,5 +1,8 @@
 //! Merges that are publications. A small step size makes few tables take that way.
 
+use catalog::WholeCatalog;
+use catalog_format::random::Random;
+use catalog_shared::keys::tag;
 use quorate_guest::{Evaluation, Machine, Request, Then, Writing, store};
 
 use super::*;
@@ -7,9 +10,6 @@ use crate::iceberg::client::{LAKE, cell_texts, renaming};
 use crate::iceberg::restore::{new_query, take_in};
 use crate::iceberg::staging::{creation, staged};
 use crate::iceberg::views::view;
-use catalog::WholeCatalog;
-use catalog_format::random::Random;
-use catalog_shared::keys::tag;
 
 const LOCKED: &str = "is changing this catalog";
 
