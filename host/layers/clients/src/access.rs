@@ -135,6 +135,8 @@ pub struct Logins {
     pauses: Pauses,
     providers: Arc<Providers>,
     known: Cache<Credential, Arc<Known>>,
+    /// The providers' logins that programs have got through the released functions.
+    given_out: Cache<released::BareKey, Authenticated>,
     workers: Arc<Semaphore>,
     exchange_key: Arc<OnceLock<Option<ExchangeKey>>>,
     /// The time when the last refresh began.
@@ -158,6 +160,7 @@ impl Logins {
             token_us: u64::from(seconds.min(u32::MAX / 2)) * 1_000_000,
             pauses: Pauses::new(),
             known: Cache::new(KNOWN_MAX),
+            given_out: Cache::new(KNOWN_MAX),
             workers: Arc::new(Semaphore::new(WORKERS_MAX)),
             exchange_key: Arc::default(),
             refreshed: Mutex::default(),

@@ -1,7 +1,4 @@
 //! The released functions that take a bare login, which the host itself does not use.
-//!
-//! A bare [`Login`] has no provider's token. A session that a program opens with it ends when its
-//! time is over or its integration is dropped, but is not checked again after other changes.
 
 use std::sync::Arc;
 
@@ -16,7 +13,7 @@ impl Session {
     /// from [`Logins`](crate::access::Logins), which checks the credentials. Before this call, the
     /// session runs no statement.
     pub fn authenticate(&mut self, login: Login) {
-        self.admit(Authenticated::plain(login));
+        self.admit(self.sessions.logins().whole(login));
     }
 }
 
@@ -47,5 +44,5 @@ pub fn while_allowed<T: Send + 'static>(
     login: Login,
     privileges: AllOf,
 ) -> Messages<T> {
-    while_permitted(messages, logins, Authenticated::plain(login), privileges)
+    while_permitted(messages, logins, logins.whole(login), privileges)
 }

@@ -24,7 +24,7 @@ impl Credentials {
     /// # Errors
     /// 1045 if they are wrong, and the errors of `Logins`.
     pub async fn log_in(self, sessions: &Sessions, peer: &Peer) -> Result<Login, Failure> {
-        Ok(self.authenticate(sessions, peer).await?.login)
+        Ok(sessions.logins().bare(self.authenticate(sessions, peer).await?))
     }
 }
 
@@ -37,7 +37,7 @@ pub async fn log_in(
     peer: &Peer,
     headers: &HeaderMap,
 ) -> Result<Login, Failure> {
-    Ok(authenticate(sessions, peer, headers).await?.login)
+    Ok(sessions.logins().bare(authenticate(sessions, peer, headers).await?))
 }
 
 /// Finds out which client sends a request. Works as [`log_in`], but does not check the credentials
@@ -51,5 +51,8 @@ pub async fn client(
     headers: &HeaderMap,
 ) -> Result<Arc<Client>, Failure> {
     let checked = checked_client(sessions, caller, headers).await?;
-    Ok(Arc::new(Client { peer: checked.peer.clone(), login: checked.login.login.clone() }))
+    Ok(Arc::new(Client {
+        peer: checked.peer.clone(),
+        login: sessions.logins().bare(checked.login.clone()),
+    }))
 }

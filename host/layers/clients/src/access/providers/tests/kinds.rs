@@ -210,3 +210,13 @@ async fn a_session_has_a_longest_time() {
         assert!(ending(&site, &over).unwrap().contains("quorate.session_seconds"));
     }
 }
+
+#[tokio::test]
+async fn the_session_of_a_released_login_ends_when_its_token_no_longer_counts() {
+    let site = Site::start(&[]).await;
+    let bare = site.logins.with_token(&site.token(json!({})), super::site::ADDRESS).await.unwrap();
+    let login = site.logins.whole(bare);
+    assert_eq!(ending(&site, &login), None);
+    site.alter(&[("groups_field", "roles")]);
+    assert!(ending(&site, &login).unwrap().contains("other groups"));
+}
