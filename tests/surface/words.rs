@@ -12,7 +12,7 @@ use crate::source::{self, has, last_name, text};
 /// The module outside of the host that prints values in its refusals.
 const PACK: &str = "guest-sdk/wire/src/pack";
 /// Modules of the host that make refusals, or print the values in them.
-const FILES: [&str; 17] = [
+const FILES: [&str; 16] = [
     "state_machine/accounts",
     "state_machine/activation_check",
     "state_machine/apply",
@@ -23,7 +23,6 @@ const FILES: [&str; 17] = [
     "state_machine/signature",
     "types/account",
     "types/address",
-    "types/epoch",
     "types/frontend",
     "types/ids",
     "types/level",

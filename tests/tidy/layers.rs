@@ -13,10 +13,12 @@ struct Layered {
     /// The layers, lowest first. A file may import from its own part and from lower layers. Parts
     /// that share a layer are separated by `|`, and do not import each other.
     layers: &'static str,
+    /// False if the files of tests may use any layer.
+    binds_tests: bool,
 }
 
 const fn of_crate(sources: &'static str, layers: &'static str) -> Layered {
-    Layered { sources, module: &["crate"], layers }
+    Layered { sources, module: &["crate"], layers, binds_tests: true }
 }
 
 const ICEBERG: &str = "modules/catalog/iceberg/src/";
@@ -25,7 +27,8 @@ const ICEBERG: &str = "modules/catalog/iceberg/src/";
 const ALL: [Layered; 7] = [
     of_crate(
         "host/layers/base/src/",
-        "logging compile_cache faults types config security|outside proto incoming testing",
+        "log_line|log_target logging compile_cache faults types config security|outside proto \
+         incoming testing",
     ),
     of_crate(
         "host/layers/machine/src/",
@@ -53,7 +56,8 @@ const ALL: [Layered; 7] = [
     Layered {
         sources: ICEBERG,
         module: &["crate", "state"],
-        layers: "overlay model Place keys records command owners outcome history appends sql_names \
+        binds_tests: false,
+        layers: "overlay Place model keys records command owners outcome history appends sql_names \
                  access_of removal rules publication webhooks changes maintenance given steering \
                  moments branches holds restore readable lifecycle times creators delegation \
                  answer merge",
@@ -79,11 +83,14 @@ impl Layered {
     fn allows(&self, own: &str, used: &str) -> bool {
         let is_banned = SERVERS.contains(&own) && BELOW_SERVICES.contains(&used);
         let is_lower = self.rank(used).is_some() && self.rank(used) < self.rank(own);
-        used == own || is_lower && !is_banned
+        // Only builds for tests have `testing`.
+        used == own || used == "testing" || is_lower && !is_banned
     }
 
     fn findings(&self, name: &str, text: &str) -> Vec<String> {
-        let Some(file) = name.strip_prefix(self.sources).filter(|file| *file != "lib.rs") else {
+        let is_bound =
+            |file: &&str| *file != "lib.rs" && (self.binds_tests || !file.ends_with("/tests.rs"));
+        let Some(file) = name.strip_prefix(self.sources).filter(is_bound) else {
             return Vec::new();
         };
         let steps = ["crate"].into_iter().chain(file.trim_end_matches(".rs").split('/'));

@@ -47,7 +47,11 @@ macro_rules! log_target {
 #[macro_export]
 macro_rules! log_line {
     ($level:ident, target: $target:expr, $($rest:tt)+) => {
-        $crate::logging::tracing::event!(target: $target, $crate::logging::tracing::Level::$level, $($rest)+)
+        $crate::logging::tracing::event!(
+            target: $target,
+            $crate::logging::tracing::Level::$level,
+            $($rest)+
+        )
     };
     ($level:ident, $($rest:tt)+) => {
         $crate::log_line!($level, target: $crate::log_target!(), $($rest)+)

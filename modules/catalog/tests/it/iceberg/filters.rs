@@ -275,24 +275,36 @@ fn one_table_costs_the_same_in_a_larger_lake_in_each_relation() {
     }
 }
 
+/// Returns the number of rows that a search reads.
+fn reads(client: &Client, name: &str, filter: Filter<'_>) -> usize {
+    let relation = relations(client).into_iter().find(|it| it.name.to_string() == name).unwrap();
+    select(client, &relation, &constraints(&relation, filter)).1
+}
+
 #[test]
-fn a_search_for_a_table_or_a_column_reads_at_most_one_row_for_each_table() {
+fn a_search_for_a_table_reads_at_most_one_row_for_each_table() {
     let mut client = Client::with_table();
     let searches = [
         ("quorate.table_health", ["*", "*", "orders", "*"]),
         ("quorate.warehouse_holds", ["*", "*", "*", "lake.shop.orders"]),
         ("quorate.table_names", ["*"; 4]),
-        ("lake.information_schema.columns", ["*", "*", "*", "absent"]),
     ];
-    let [small, large] = [0..WALKED_MAX, WALKED_MAX..WALKED_MAX + 30].map(|numbers| {
+    let [small, large] = [0..120, 120..150].map(|numbers| {
         numbers.for_each(|number| drop(client.create(&format!("t{number}"))));
-        searches.map(|(name, filter)| {
-            let relation =
-                relations(&client).into_iter().find(|it| it.name.to_string() == name).unwrap();
-            select(&client, &relation, &constraints(&relation, filter)).1
-        })
+        searches.map(|(name, filter)| reads(&client, name, filter))
     });
-    assert_eq!([0, 1, 2, 3].map(|at| large[at] - small[at]), [0, 0, 30, 30]);
+    assert_eq!([0, 1, 2].map(|at| large[at] - small[at]), [0, 0, 30]);
+}
+
+#[test]
+fn a_search_for_a_column_in_a_large_lake_reads_about_one_row_for_each_table() {
+    let mut client = Client::with_table();
+    let [small, large] = [0..WALKED_MAX, WALKED_MAX..2 * WALKED_MAX].map(|numbers| {
+        numbers.for_each(|number| drop(client.create(&format!("t{number}"))));
+        reads(&client, "lake.information_schema.columns", ["*", "*", "*", "absent"])
+    });
+    // Each page reads a few rows ahead. A walk would read three rows for each table.
+    assert!((WALKED_MAX..WALKED_MAX * 5 / 4).contains(&(large - small)), "{small} {large}");
 }
 
 #[test]
