@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use quorate::faults::CLOCK_OFFSET_US;
+use quorate::faults::{CLOCK_OFFSET_FILE, CLOCK_OFFSET_US};
 use quorate_tests::lake::{self, CATALOG, Python, S3};
 use quorate_tests::{Cluster, Ended, Frontend, binary, run_program};
 use tempfile::TempDir;
@@ -53,7 +53,7 @@ fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
     files.filter(|path| path.to_string_lossy().ends_with(ending)).collect()
 }
 
-/// Runs the program with a clock that is a week ahead, so that all files are old.
+/// Runs the program as if all clocks were a week ahead, so that all files are old.
 fn run_next_week(arguments: Vec<&str>) -> Ended {
     let mut command = Command::new(binary());
     Ended::of(command.env(CLOCK_OFFSET_US, WEEK.as_micros().to_string()).args(arguments))
@@ -93,6 +93,13 @@ fn tables_of_another_catalog_are_taken_over_cleaned_and_checked() {
     quorate("check", &[]).expect(0, &[]);
     quorate("clean", &[]).expect(0, &["these 0 files"]);
     let all = files(&warehouse, "");
+    // Only the clock of the command is ahead, so no file is old.
+    let (offset, mut ahead) = (dir.path().join("offset"), Command::new(binary()));
+    fs::write(&offset, WEEK.as_micros().to_string()).expect("a test may write files");
+    ahead.env(CLOCK_OFFSET_FILE, offset).args(["lake", "clean", CATALOG, "--delete"]);
+    Ended::of(ahead.args(["--endpoints", &endpoint]))
+        .expect(0, &["clock is ahead", "0 files with 0 B"]);
+    assert_eq!(files(&warehouse, "").len(), all.len());
     let quorate = |verb: &str, more: &[&str]| -> Ended {
         run_next_week([&["lake", verb, CATALOG, "--endpoints", &endpoint], more].concat())
     };

@@ -6,6 +6,7 @@
 mod catalog;
 mod check;
 mod clean;
+mod clock;
 mod files;
 mod import;
 mod inventory;

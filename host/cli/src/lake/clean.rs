@@ -5,14 +5,13 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use indicatif::HumanBytes;
-use quorate::faults::clock_offset_us;
-use quorate::types::{format_time, wall_clock_us};
+use quorate::types::format_time;
 use quorate_lake::clean::{Amount, Observer, Summary, Wanted, clean};
 use quorate_lake::{Doubt, Kept, Listed};
 use serde_json::json;
 
 use super::catalog::Source;
-use super::{BAR, progress};
+use super::{BAR, clock, progress};
 use crate::{Exit, table};
 
 /// Minimum age of files that are deleted. Transactions must be shorter.
@@ -51,7 +50,6 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         return Err(Exit::usage(anyhow!(message)));
     }
     let age_us = i64::try_from(older_than.as_micros()).unwrap_or(i64::MAX);
-    let before_us = (wall_clock_us() + clock_offset_us()).saturating_sub(age_us);
     let mut catalog = source.connect().await?;
     let files = catalog.files.clone();
     if let Err(error) = catalog.check_owner().await {
@@ -61,6 +59,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         table::print_error(&format!("with --delete, this command would fail: {error:#}"));
     }
     catalog.must_own = delete;
+    let before_us = clock::now_us(&catalog, delete).await?.saturating_sub(age_us);
     let warehouse = catalog.warehouse.clone();
     let wanted = Wanted { warehouse, before_us, unknown_tables, other_files, delete };
     let bar = table::progress_bar(BAR);
