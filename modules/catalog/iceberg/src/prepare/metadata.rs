@@ -1,5 +1,6 @@
 //! The metadata of a table or of a view.
 
+use super::finish::Results;
 use super::{DOCUMENT_BYTES_MAX, Documents, Prepared, documents, in_warehouse};
 use crate::format::folders::{self, Spelling};
 use crate::format::metadata::checked::Checked;
@@ -10,7 +11,7 @@ use crate::format::metadata::{Effects, Path, Schema, Size, Summary, Table, View,
 use crate::format::random::{Random, parse_uuid};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
-use crate::state::command::{Action, Swap, Target};
+use crate::state::command::{Swap, Target};
 use crate::state::model::{Kind, Pointer, Properties, Warehouse};
 use crate::state::moments::shown::check_unfenced;
 use crate::state::steering;
@@ -69,10 +70,8 @@ impl NextDocument {
     }
 
     /// Returns the commit that writes some other documents and this one.
-    pub fn commit(self, asked: Effects, mut documents: Documents) -> Prepared {
-        let (swap, content) = self.finish(asked);
-        documents.push((swap.metadata.location.clone(), content));
-        Prepared::Write(documents, Action::Commit(Box::new(swap)))
+    pub fn commit(self, effects: Effects, documents: Documents) -> Prepared {
+        Results { effects, documents, ..Results::default() }.complete(self).into()
     }
 }
 

@@ -105,7 +105,7 @@ kinds! {
     // The table in `iceberg/state/steering.rs`.
     69 = Checked, CHECKED;
 
-    // The tables in `iceberg/state/restore/model.rs`.
+    // The tables in `iceberg/state/records/restore.rs`.
     42 = Restores, RESTORES;
     43 = RestoreDrafts, RESTORE_DRAFTS;
 
@@ -132,7 +132,7 @@ kinds! {
     // The table in `iceberg/state/restore/ending.rs`.
     44 = RestoreTags, RESTORE_TAGS;
 
-    // The tables in `iceberg/state/maintenance/model.rs`.
+    // The tables in `iceberg/state/records/maintenance.rs`.
     46 = Maintenance, MAINTENANCE;
     47 = Switches, SWITCHES;
     48 = Plans, PLANS;

@@ -170,7 +170,7 @@ fn load_with(store: &dyn ReadStore, object: &Object, size: Option<Size>) -> Load
 }
 
 /// Returns whether a table has got enough small files and delete files since its last compaction.
-/// What that has left cannot be compacted, for example because each file is in another partition.
+/// The files that this compaction has left do not count: each may be in another partition.
 pub fn needs_merge(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
     let Load { files, bytes, deletes } = plan.merged;
     let full = load.bytes.saturating_sub(bytes) / settings.small_bytes();

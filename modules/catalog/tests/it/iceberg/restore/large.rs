@@ -358,7 +358,7 @@ fn the_removal_of_a_layer_passes_no_key_twice() {
     assert_eq!(Vec::from_iter(LAYERS.iter(store).map(|row| row.0)), [0, 1, 2].map(key));
 }
 
-/// Fails for a new kind of row that is missing in `is_layered`.
+/// Fails for a new kind of row whose `Behaviour` lacks `is_published`.
 #[test]
 fn settling_adds_and_removes_no_row_that_readers_need() {
     let keys = |store: &dyn ReadStore| {
