@@ -16,5 +16,8 @@ pub mod metadata;
 pub mod names;
 pub mod random;
 pub mod refusal;
+pub mod routes;
 pub mod rows;
+pub mod rules;
 pub mod signing;
+pub mod sql;

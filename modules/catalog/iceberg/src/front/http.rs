@@ -13,6 +13,7 @@ use quorate_guest::{
 use quorate_sql::ObjectPrivilege;
 
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::routes::{self, Operation};
 use crate::prepare::Scope;
 use crate::shared::grants::Securable;
 use crate::state::answer;
@@ -38,11 +39,9 @@ mod objects;
 mod pages;
 pub mod path;
 mod repeats;
-mod routes;
 mod spelling;
 
 use repeats::Key;
-use routes::Operation;
 
 type Evaluated = Result<Evaluation<Command>, Refusal>;
 

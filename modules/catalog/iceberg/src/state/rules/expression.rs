@@ -7,10 +7,8 @@ use quorate_guest::rules::Verdict;
 use quorate_sql::RuleUse;
 
 use crate::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
+use crate::format::rules::shape;
 use crate::state::model::Properties;
-
-#[doc(hidden)]
-pub mod shape;
 
 /// The name of the rule in a binding. The name of an installed rule has an `@`.
 pub(crate) const RULE: &str = RuleUse::CEL;
