@@ -5,7 +5,7 @@
 //! [`StateStore::flush`] makes all commits durable. An orderly close does too.
 
 mod directories;
-mod empty_ranges;
+mod known_ranges;
 mod memory;
 mod rocks;
 mod row_cache;

@@ -16,6 +16,7 @@ use rocksdb::{
 };
 use tokio::sync::watch;
 
+use super::known_ranges::Sample;
 use super::row_cache::RowCache;
 use super::snapshot::OwnedSnapshot;
 use super::{StateError, StateStore, is_void, portion};
@@ -265,8 +266,11 @@ impl View for RocksView {
     }
 
     fn scan(&self, range: Range<'_>, rows_max: usize, bytes_max: usize) -> Result<Scan, ViewError> {
-        if is_void(&range) || self.rows.has_none_in(&range, self.commit) {
+        if is_void(&range) {
             return Ok(Scan { pairs: Vec::new(), done: true });
+        }
+        if let Some(scan) = self.rows.scan(&range, rows_max, bytes_max, self.commit) {
+            return Ok(scan);
         }
         let mut reads = ReadOptions::default();
         reads.set_iterate_lower_bound(range.low);
@@ -287,10 +291,10 @@ impl View for RocksView {
             };
             Some(self.value(key, record).map(|value| (Bytes::copy_from_slice(key), value)))
         });
+        let mut sample = Sample::default();
+        let pairs = pairs.inspect(|pair| pair.iter().for_each(|pair| sample.push(pair)));
         let scan = portion(pairs, rows_max, bytes_max)?;
-        if scan.done && scan.pairs.is_empty() {
-            self.rows.add_empty(&range, self.commit);
-        }
+        self.rows.add_scan(&range, sample, scan.done, self.commit);
         Ok(scan)
     }
 }

@@ -11,7 +11,7 @@
 //! - A view takes no row that is valid since a later commit.
 //! - A view adds what it has read from the database only while no later commit has begun.
 //!
-//! The same rules hold for the ranges in which scans have found no row.
+//! The same rules hold for the small ranges that scans have read.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,8 +19,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 
-use super::empty_ranges::EmptyRanges;
-use crate::types::{Range, Writes};
+use super::known_ranges::{KnownRanges, Sample};
+use crate::types::{Range, Scan, Writes};
 
 /// The number of parts, each with a lock. So readers rarely wait for each other.
 const PARTS: usize = 16;
@@ -35,7 +35,7 @@ const FIXED_BYTES: usize = 200;
 #[derive(Default)]
 pub(super) struct RowCache {
     parts: [Mutex<Part>; PARTS],
-    empty: Mutex<EmptyRanges>,
+    ranges: Mutex<KnownRanges>,
     /// Allows one commit at a time.
     commit: Mutex<()>,
     /// The last commit that has begun.
@@ -83,9 +83,7 @@ impl RowCache {
         let since = self.begun.load(Ordering::Relaxed);
         for (key, value) in writes {
             self.part(key).change(key, value.as_ref(), since);
-            if value.is_some() {
-                self.empty.lock().fill(key);
-            }
+            self.ranges.lock().change(key, value.is_none());
         }
         committing
     }
@@ -95,6 +93,7 @@ impl RowCache {
         let committing = self.enter();
         let since = self.begun.load(Ordering::Relaxed);
         self.parts.iter().for_each(|part| part.lock().remove(low, high, since));
+        self.ranges.lock().forget_all_in(low, high);
         committing
     }
 
@@ -125,16 +124,22 @@ impl RowCache {
         }
     }
 
-    /// Returns whether it is remembered that a range had no row after `commit`.
-    pub fn has_none_in(&self, range: &Range<'_>, commit: u64) -> bool {
-        self.empty.lock().covers(range.low, range.high, commit)
+    /// Returns the result that a scan had after `commit`, if its rows are remembered.
+    pub fn scan(
+        &self,
+        range: &Range<'_>,
+        rows_max: usize,
+        bytes_max: usize,
+        commit: u64,
+    ) -> Option<Scan> {
+        self.ranges.lock().scan(range, rows_max, bytes_max, commit)
     }
 
-    /// Remembers that a range had no row after `commit`, unless a later commit has begun.
-    pub fn add_empty(&self, range: &Range<'_>, commit: u64) {
-        let mut empty = self.empty.lock();
-        if self.begun.load(Ordering::SeqCst) == commit {
-            empty.add(range.low, range.high, commit);
+    /// Remembers the rows that a scan has read after `commit`, unless a later commit has begun.
+    pub fn add_scan(&self, range: &Range<'_>, sample: Sample, done: bool, commit: u64) {
+        let mut ranges = self.ranges.lock();
+        if sample.is_small() && self.begun.load(Ordering::SeqCst) == commit {
+            ranges.add(range, sample, done, commit);
         }
     }
 
@@ -233,14 +238,30 @@ mod tests {
     fn a_range_counts_as_empty_from_the_commit_of_its_scan_until_it_gets_a_row() {
         let (cache, range) = (RowCache::default(), Range { low: b"k", high: b"l", reverse: false });
         drop(cache.begin(&change(b"k", None)));
-        cache.add_empty(&range, 1);
+        cache.add_scan(&range, Sample::default(), true, 1);
         drop(cache.begin(&change(b"l", Some(VALUE))));
-        assert_eq!([0, 1, 2].map(|commit| cache.has_none_in(&range, commit)), [false, true, true]);
+        let is_known = |commit| cache.scan(&range, 1, 1, commit).is_some();
+        assert_eq!([0, 1, 2].map(is_known), [false, true, true]);
         let committing = cache.begin(&change(b"k", Some(VALUE)));
-        cache.add_empty(&range, 2);
+        cache.add_scan(&range, Sample::default(), true, 2);
         drop(committing);
-        cache.add_empty(&range, 2);
-        assert!(!cache.has_none_in(&range, 3));
+        cache.add_scan(&range, Sample::default(), true, 2);
+        assert!(!is_known(3));
+    }
+
+    #[test]
+    fn a_range_is_forgotten_with_a_removal_and_a_long_one_is_not_remembered() {
+        let (cache, range) = (RowCache::default(), Range { low: b"k", high: b"m", reverse: false });
+        let is_known_with = |value: Bytes, commit| {
+            let mut sample = Sample::default();
+            sample.push(&(Bytes::from_static(b"l"), value));
+            cache.add_scan(&range, sample, true, commit);
+            cache.scan(&range, 9, usize::MAX, commit).is_some()
+        };
+        assert!(is_known_with(VALUE, 0));
+        drop(cache.begin_removal(b"l", b"z"));
+        assert_eq!(cache.scan(&range, 9, usize::MAX, 1), None);
+        assert!(!is_known_with(vec![0; ROW_BYTES_MAX].into(), 1));
     }
 
     #[test]
