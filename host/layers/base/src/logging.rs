@@ -84,6 +84,13 @@ macro_rules! log_error {
 
 pub use {log_debug as debug, log_error as error, log_info as info, log_warn as warn};
 
+/// Notes one costly step of a request, for the filter `quorate::cost=trace`. Counts of such lines
+/// do not depend on the speed of the machine.
+#[inline]
+pub fn cost(step: &'static str) {
+    tracing::trace!(target: "quorate::cost", %step);
+}
+
 #[test]
 fn the_target_of_a_line_is_the_released_path_of_its_module() {
     assert_eq!(log_target!(), "quorate::logging");

@@ -11,7 +11,7 @@
 
 use wasmtime::{
     Config, Enabled, Engine, InstanceAllocationStrategy, OptLevel, PoolingAllocationConfig,
-    RegallocAlgorithm, Strategy, WasmBacktraceDetails,
+    ProfilingStrategy, RegallocAlgorithm, Strategy, WasmBacktraceDetails,
 };
 
 use super::prices::PriceList;
@@ -84,6 +84,9 @@ const TARGET: &str = if cfg!(all(target_arch = "x86_64", target_os = "linux")) {
 
 /// The target for wasmtime's interpreter, which is the same for all 64-bit architectures.
 const INTERPRETER: &str = "pulley64";
+
+/// The variable that lets the engines name their functions for `perf`, in `/tmp/perf-PID.map`.
+const PERF_MAP: &str = "QUORATE_PERF_MAP";
 
 /// The purpose of an engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -180,6 +183,10 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
 
     // Backtraces name the trapped function, for the local log only. Details are not needed.
     config.wasm_backtrace_details(WasmBacktraceDetails::Disable);
+    // The map changes neither the machine code nor an outcome.
+    if std::env::var_os(PERF_MAP).is_some_and(|value| value == "yes") {
+        config.profiler(ProfilingStrategy::PerfMap);
+    }
     Engine::new(&config)
 }
 

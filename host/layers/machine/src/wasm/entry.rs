@@ -145,6 +145,7 @@ impl EntryRun {
         context: EntryContext,
         command: &[u8],
     ) -> Result<(Outcome, Effects), Fault> {
+        crate::logging::cost("command");
         let ended = match &self.module.code {
             Code::Native(module) => native::run(overlay, &self.prefix, |store| {
                 module.apply(store, &context, command).map(|reply| reply.pack())

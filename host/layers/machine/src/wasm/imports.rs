@@ -352,8 +352,9 @@ fn line(mut cx: Cx<'_>, (level, text): (Level, WasmStr)) -> wasmtime::Result<()>
     Ok(())
 }
 
-/// Records the arguments of an import, if the call has a tracer.
+/// Counts an import, and records its arguments if the call has a tracer.
 fn asked(cx: &Cx<'_>, name: &'static str, data: impl FnOnce(&Cx<'_>) -> Data) {
+    crate::logging::cost("host-call");
     if let Some(tracer) = &cx.data().tracer {
         tracer.asked(name, cx.get_fuel().unwrap_or_default(), data(cx));
     }

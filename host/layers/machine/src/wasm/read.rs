@@ -116,6 +116,7 @@ impl Module {
         documents: &[Document],
         given: Given,
     ) -> (Result<Evaluation, ReadError>, Asked) {
+        crate::logging::cost("evaluation");
         if let Code::Native(module) = &self.code {
             return native::evaluate(module, call, session, request, documents, given);
         }

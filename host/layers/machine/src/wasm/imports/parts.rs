@@ -9,6 +9,7 @@ use wasmtime::component::{LinkerInstance, WasmList, WasmStr};
 
 use super::Cx;
 use crate::documents::{DOCUMENT_BYTES_MAX, READS_MAX};
+use crate::logging::cost;
 use crate::wasm::abi::{DocumentRange, Part, Reading};
 use crate::wasm::call::{Call, Named};
 use crate::wasm::call_error::ImportError;
@@ -36,6 +37,7 @@ pub(in crate::wasm) fn link(to: &mut LinkerInstance<'_, Call>) -> wasmtime::Resu
 }
 
 fn read_as(mut cx: Cx<'_>, (location, how): (WasmStr, Reading)) -> wasmtime::Result<()> {
+    cost("host-call");
     let location = text(&cx, &location)?;
     let readings = &mut named_mut(cx.data_mut())?.asked.readings;
     let Reading { is_held, optional_bytes_max } = how;
@@ -47,11 +49,13 @@ fn read_as(mut cx: Cx<'_>, (location, how): (WasmStr, Reading)) -> wasmtime::Res
 }
 
 fn size(cx: Cx<'_>, (location,): (WasmStr,)) -> wasmtime::Result<(Option<u64>,)> {
+    cost("host-call");
     let location = text(&cx, &location)?;
     Ok((named(cx.data())?.given.content(&location).map(|content| content.len() as u64),))
 }
 
 fn slice(cx: Cx<'_>, (range,): (DocumentRange,)) -> wasmtime::Result<(Vec<u8>,)> {
+    cost("host-call");
     let (_, bytes) = content(&cx, &range)?;
     Ok((bytes.to_vec(),))
 }
@@ -60,11 +64,13 @@ fn find(
     cx: Cx<'_>,
     (range, bytes): (DocumentRange, WasmList<u8>),
 ) -> wasmtime::Result<(Option<u64>,)> {
+    cost("host-call");
     let (_, within) = content(&cx, &range)?;
     Ok((memmem::find(&within, bytes.as_le_slice(&cx)).map(|at| range.start + at as u64),))
 }
 
 fn splice(mut cx: Cx<'_>, (location, list): (WasmStr, WasmList<Part>)) -> wasmtime::Result<()> {
+    cost("host-call");
     let location = text(&cx, &location)?;
     let splices = &mut named_mut(cx.data_mut())?.splices;
     splices.parts += list.len();

@@ -21,6 +21,7 @@ use super::row_cache::RowCache;
 use super::snapshot::OwnedSnapshot;
 use super::{StateError, StateStore, is_void, portion};
 use crate::faults::crash_point;
+use crate::logging::cost;
 use crate::storage::folder::Folder;
 use crate::storage::record::{Damage, payload_of, seal_to};
 use crate::storage::rocks_options::shared_options;
@@ -186,6 +187,7 @@ impl StateStore for RocksState {
         let mut batch = WriteBatch::with_capacity_bytes(size);
         let mut record = Vec::with_capacity(longest + RECORD_BYTES);
         for (key, value) in writes {
+            cost("row");
             match value {
                 Some(value) => {
                     seal_to(&mut record, &key, &value);
@@ -259,6 +261,7 @@ impl View for RocksView {
         if let Some(value) = self.rows.get(key, self.commit) {
             return Ok(value);
         }
+        cost("lookup");
         let found = self.snapshot.find(key).map_err(|e| self.failed(&e))?;
         let value = found.map(|record| self.value(key, &record)).transpose()?;
         self.rows.add(key, value.as_ref(), self.commit);
@@ -272,6 +275,7 @@ impl View for RocksView {
         if let Some(scan) = self.rows.scan(&range, rows_max, bytes_max, self.commit) {
             return Ok(scan);
         }
+        cost("iterator");
         let mut reads = ReadOptions::default();
         reads.set_iterate_lower_bound(range.low);
         reads.set_iterate_upper_bound(range.high);
