@@ -16,6 +16,8 @@
 //! 3). Where they are silent, tables behave as those of the reference implementation, because
 //! clients rely on it. The texts of errors are also the ones that clients know.
 
+#[doc(hidden)]
+pub mod accepted;
 mod additions;
 #[doc(hidden)]
 pub mod annex;

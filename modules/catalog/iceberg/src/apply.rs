@@ -4,12 +4,13 @@
 //! that each pointer is still the one that the new document replaces, that names are free, and that
 //! folders do not overlap. The evaluation runs the command on a draft first and tells the client
 //! each refusal. So a refusal here is the result of a race: [`logged`] makes the host evaluate the
-//! request again.
+//! request again. Only expressions that have judged the same commit for the same names are spared.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use quorate_guest::{Context, Failure, HttpAnswer, Reply, WriteStore, errors};
 
+use crate::format::metadata::accepted::Accepted;
 use crate::format::metadata::checked::Checked;
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
@@ -117,14 +118,19 @@ pub fn run(
     run_with(context, store, command, &Observed::default())
 }
 
-/// Returns the result of [`run`], for a draft that nothing reads afterwards, and the commit rule
-/// that has refused the command.
+/// The result of a command on a draft.
 #[doc(hidden)]
-pub fn rehearse(
-    context: &Context,
-    draft: &mut Draft<'_>,
-    command: Command,
-) -> (Result<Reply, Refusal>, Option<Refused>) {
+pub struct Rehearsal {
+    pub reply: Result<Reply, Refusal>,
+    /// The commit rule that has refused the command.
+    pub refused: Option<Refused>,
+    /// The consent of the expressions to the last change of the command.
+    pub accepted: Option<Accepted>,
+}
+
+/// Works as [`run`], for a draft that nothing reads afterwards.
+#[doc(hidden)]
+pub fn rehearse(context: &Context, draft: &mut Draft<'_>, command: Command) -> Rehearsal {
     let seen = creators::presumed(&command.action);
     rehearse_with(context, draft, command, &seen)
 }
@@ -135,7 +141,7 @@ pub(crate) fn rehearse_with(
     draft: &mut Draft<'_>,
     command: Command,
     seen: &Observed,
-) -> (Result<Reply, Refusal>, Option<Refused>) {
+) -> Rehearsal {
     let upkeep = match &command.action {
         Action::Commit(_) => Upkeep::Skipped,
         Action::Transaction { swaps, .. } if swaps.len() == 1 => Upkeep::Skipped,
@@ -145,7 +151,8 @@ pub(crate) fn rehearse_with(
     let store = &mut Recorder::new(draft, Stamp::of(context));
     let mut change = Change { upkeep, ..Change::new(context, store, seen) };
     change.verdicts.get_mut().is_rehearsal = true;
-    (run_in(&mut change, command), change.verdicts.take().refused)
+    let reply = run_in(&mut change, command);
+    Rehearsal { reply, refused: change.verdicts.take().refused, accepted: change.accepted.get() }
 }
 
 fn run_with(
@@ -203,6 +210,8 @@ struct Change<'a> {
     context: &'a Context,
     seen: &'a Observed,
     verdicts: RefCell<rules::RuleVerdicts>,
+    /// The consent of the expressions to the last change.
+    accepted: Cell<Option<Accepted>>,
     upkeep: Upkeep,
     /// Further warnings for a statement.
     notes: Vec<String>,
@@ -224,8 +233,9 @@ impl From<HttpAnswer> for Done {
 
 impl<'a> Change<'a> {
     fn new(context: &'a Context, store: &'a mut dyn WriteStore, seen: &'a Observed) -> Self {
-        let (stamp, verdicts) = (Stamp::of(context), RefCell::default());
-        Self { store, stamp, context, seen, verdicts, upkeep: Upkeep::Done, notes: Vec::new() }
+        let (stamp, upkeep) = (Stamp::of(context), Upkeep::Done);
+        let (verdicts, accepted, notes) = Default::default();
+        Self { store, stamp, context, seen, verdicts, accepted, upkeep, notes }
     }
 
     fn run(&mut self, action: Action, is_engine: bool) -> Result<Done, Refusal> {

@@ -62,6 +62,9 @@ pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 /// The maximum size of a command, of its answer, of its events and of each value that it stores, in
 /// bytes. The host accepts 1 MiB of each.
 const COMMAND_BYTES_MAX: usize = 900_000;
+/// The maximum size of a command that carries the verdict of its expressions, in bytes. A summary
+/// near its limit would leave out a snapshot for that further fact.
+const JUDGED_ONCE_BYTES_MAX: usize = COMMAND_BYTES_MAX / 2;
 
 /// A request with the state and the documents that it can read.
 pub struct Scope<'a> {
@@ -271,7 +274,8 @@ impl<'a> Scope<'a> {
             command_bytes = command.pack().len();
         }
         let mut draft = Draft::new(self.store);
-        let (reply, refused) = apply::rehearse(self.context, &mut draft, command.clone());
+        let apply::Rehearsal { reply, refused, accepted } =
+            apply::rehearse(self.context, &mut draft, command.clone());
         let reply = reply.inspect_err(|_| refused.iter().for_each(|it| it.announce(self.store)))?;
         // In the log, a tag of one byte precedes the command.
         let bytes = (1 + command_bytes).max(reply.pack().len()).max(draft.largest());
@@ -281,6 +285,11 @@ impl<'a> Scope<'a> {
                  possible; split it into several"
             );
             return Err(Refusal::new(Reason::TooLarge, message));
+        }
+        if let (Action::Commit(swap), Some(accepted)) = (&mut command.action, accepted)
+            && command_bytes <= JUDGED_ONCE_BYTES_MAX
+        {
+            swap.summary.carry(&accepted);
         }
         self.hand_over(&mut documents);
         Ok(Evaluation::Write(Writing { claims, owned, documents, then: Then::Command(command) }))

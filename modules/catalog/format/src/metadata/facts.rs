@@ -7,6 +7,7 @@
 use quorate_guest::{Codec, DecodeError};
 
 use super::Summary;
+use super::accepted::Accepted;
 use super::annex::Annex;
 use super::checked::Checked;
 use super::evidence::Evidence;
@@ -67,6 +68,7 @@ facts! {
     b'c' = Checked,
     b'e' = Evidence,
     b'h' = Stayed,
+    b'j' = Accepted,
     b'r' = Findings,
     b's' = Structure,
     b'v' = LongValues,

@@ -78,7 +78,9 @@ impl Change<'_> {
             verdicts.judge.further = Further::default();
             return Ok(());
         }
-        for mut objection in verdicts.judge.objections_to(self.context, case, switches) {
+        let objections = verdicts.judge.objections_to(self.context, case, switches);
+        self.accepted.set(verdicts.judge.accepted);
+        for mut objection in objections {
             objection.warns |= verdicts.only_warns;
             let message = objection.message_on(case);
             if verdicts.judge.is_outdated {

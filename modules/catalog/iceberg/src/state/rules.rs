@@ -35,6 +35,7 @@ pub(crate) mod json;
 pub(crate) mod judge;
 mod naming;
 mod no_drop;
+mod once;
 pub(crate) mod portrait;
 pub(crate) mod provenance;
 mod required;

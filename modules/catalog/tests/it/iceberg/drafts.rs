@@ -26,7 +26,7 @@ fn a_rehearsed_commit_has_the_answer_and_events_of_the_real_one_without_its_upke
     let context = Context { caller, time_us, schema, ..Context::default() };
     let [mut real, mut rehearsed] = [(); 2].map(|()| Draft::new(&client.harness.store));
     let reply = apply::run(&context, &mut real, (command).clone()).unwrap();
-    assert_eq!(apply::rehearse(&context, &mut rehearsed, command).0.unwrap(), reply);
+    assert_eq!(apply::rehearse(&context, &mut rehearsed, command).reply.unwrap(), reply);
     assert_eq!((rehearsed.largest(), rehearsed.notices().1), (real.largest(), real.notices().1));
     let retires = |draft: Draft<'_>| draft.into_writes().keys().any(|key| key[0] == tag::RETIRED);
     assert_eq!([real, rehearsed].map(retires), [true, false]);

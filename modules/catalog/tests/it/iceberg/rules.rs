@@ -2,6 +2,7 @@
 
 mod counts;
 mod doubts;
+mod once;
 mod trial;
 
 use quorate_guest::errors;

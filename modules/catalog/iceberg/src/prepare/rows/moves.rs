@@ -59,7 +59,7 @@ impl Scope<'_> {
             Err(Halt::Cold) => unreachable!("whole metadata has no cold items"),
         };
         let mut draft = Draft::new(self.store);
-        let (reply, refused) =
+        let apply::Rehearsal { reply, refused, .. } =
             apply::rehearse_with(self.context, &mut draft, command.clone(), &seen);
         reply.inspect_err(|_| refused.iter().for_each(|it| it.announce(self.store)))?;
         Ok(Some(Ok(seen)))

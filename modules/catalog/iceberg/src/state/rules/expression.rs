@@ -66,6 +66,12 @@ pub(super) fn sides<'a>(all: impl Iterator<Item = &'a Properties> + Clone) -> su
     if is_named("partial") { super::json::BOTH } else { ["before", "after"].map(is_named) }
 }
 
+/// Returns whether the expression in some settings may read the time of a change.
+pub(super) fn reads_time(settings: &Properties) -> bool {
+    let text = settings.get(RuleUse::CHECK).map_or("", String::as_str);
+    text.split(|letter: char| !letter.is_ascii_alphabetic() && letter != '_').any(|it| it == "time")
+}
+
 /// The expressions that one command has read, by their texts.
 #[derive(Default)]
 pub(super) struct Expressions(BTreeMap<String, Result<Condition, String>>);

@@ -7,9 +7,12 @@ use quorate_guest::rules::{self, Verdict};
 
 use super::bindings::Binding;
 use super::expression::{self, Expressions};
-use super::{Case, Check, FullCase, FullRule, Operation, Switches, bindings, json, provenance};
+use super::{
+    Case, Check, FullCase, FullRule, Operation, Switches, bindings, json, once, provenance,
+};
 use crate::format::cel::Document;
 use crate::format::metadata::Summary;
+use crate::format::metadata::accepted::Accepted;
 use crate::format::names::dotted;
 use crate::state::access_of;
 use crate::state::model::Properties;
@@ -79,6 +82,8 @@ pub struct Judge {
     pub(crate) has_rules: bool,
     /// The further facts about the next change.
     pub(crate) further: json::Further,
+    /// The consent of the bindings to the last change, if `apply` may rely on that consent.
+    pub(crate) accepted: Option<Accepted>,
 }
 
 impl Judge {
@@ -128,7 +133,13 @@ impl Judge {
         }));
         let is_on = |rule: FullRule| rule.setting(switches.value(own, rule.property)).is_some();
         self.has_rules = !bound.is_empty() || super::all().any(is_on);
-        let found = self.ask_all(context, case, bound, found);
+        let (consent, built_in) = (once::consent(context, case, &bound), found.len());
+        if consent.is_none() || consent != case.summary.and_then(Summary::carried) {
+            found = self.ask_all(context, case, bound, found);
+        }
+        // After a refusal, the bindings were not asked.
+        self.accepted =
+            consent.filter(|_| found.len() == built_in && found.iter().all(|it| it.warns));
         self.further = json::Further::default();
         found
     }
