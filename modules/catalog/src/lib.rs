@@ -44,6 +44,7 @@ use quorate_guest::{
 };
 
 use crate::route::grants::namer;
+use crate::shared::cached::Cached;
 use crate::shared::grants::Access;
 use crate::shared::sql::Scope;
 
@@ -108,6 +109,10 @@ impl Machine for WholeCatalog {
         documents: &[Document],
     ) -> Result<Evaluation<AnyCommand>, Failure> {
         layer::read(store, |store| {
+            // A load reads each of its few rows once.
+            let is_write = matches!(request, Request::Http(request) if request.method == "POST");
+            let cached = is_write.then(|| Cached::small(store));
+            let store = cached.as_ref().map_or(store, |cached| cached as &dyn ReadStore);
             route::requests::evaluate(&Scope { session, context, store, documents, namer }, request)
         })
     }

@@ -97,11 +97,13 @@ fn observed(
         _ => None,
     };
     let is_long = matches!(&command.action, Action::Restore(step) if step.last.is_some());
+    let is_commit = matches!(&command.action, Action::Commit(_));
     let run =
         |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
     match binding {
         Some(name) => rules::retaining(store, &name, run),
         None if is_long => run(&mut Cached::new(store)),
+        None if is_commit => run(&mut Cached::small(store)),
         None => run(store),
     }
 }

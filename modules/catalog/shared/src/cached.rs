@@ -1,14 +1,17 @@
-//! A store that remembers the rows which a command has used lately.
+//! A store that remembers the rows which a call has used lately.
 //!
-//! A restore runs the commands of hundreds of tables. Each of these commands reads the rows of
-//! catalog and database again, and each call of the host takes the fuel of 6,000 instructions.
+//! The parts of a commit read the rows of catalog, database and table again and again, and a restore
+//! does so for hundreds of tables. Each call of the host takes the fuel of 6,000 instructions.
 
 use std::cell::RefCell;
+use std::ops::{Deref, DerefMut};
 
 use quorate_guest::{Deletion, Job, Page, ReadStore, WriteStore};
 
 /// The number of remembered rows, a prime. A key has one slot, and displaces the row in that slot.
 const SLOTS: usize = 1021;
+/// The same for work on one table.
+const FEW_SLOTS: usize = 127;
 /// The size of the largest remembered row, in bytes.
 const ROW_BYTES_MAX: usize = 4096;
 
@@ -16,14 +19,25 @@ const ROW_BYTES_MAX: usize = 4096;
 type Row = (Vec<u8>, Option<Vec<u8>>);
 
 /// Gives the same answers as the wrapped store, which gets each write at once.
-pub struct Cached<'a> {
-    store: &'a mut dyn WriteStore,
+pub struct Cached<S> {
+    store: S,
     slots: RefCell<Vec<Option<Row>>>,
 }
 
-impl<'a> Cached<'a> {
-    pub fn new(store: &'a mut dyn WriteStore) -> Self {
+impl<S> Cached<S> {
+    /// Wraps a store for work on many tables.
+    pub fn new(store: S) -> Self {
         Self { store, slots: RefCell::new(vec![None; SLOTS]) }
+    }
+
+    /// Wraps a store for work on one table.
+    pub fn small(store: S) -> Self {
+        Self { store, slots: RefCell::new(vec![None; FEW_SLOTS]) }
+    }
+
+    fn slot_of(&self, key: &[u8]) -> usize {
+        let hash = |hash: u32, byte: &u8| hash.wrapping_mul(257).wrapping_add(u32::from(*byte));
+        key.iter().fold(0, hash) as usize % self.slots.borrow().len()
     }
 
     fn remember(&self, slot: usize, key: &[u8], value: Option<&[u8]>) {
@@ -32,28 +46,11 @@ impl<'a> Cached<'a> {
     }
 }
 
-fn slot_of(key: &[u8]) -> usize {
-    key.iter().fold(0, |slot, byte| (slot * 256 + usize::from(*byte)) % SLOTS)
-}
-
-impl ReadStore for Cached<'_> {
-    #[cfg(not(target_family = "wasm"))]
-    fn native_clock(&self) -> (Option<u64>, Option<quorate_guest::clock::Reset>) {
-        self.store.native_clock()
-    }
-
-    #[cfg(not(target_family = "wasm"))]
-    fn native_judge(
-        &self,
-        rule: &str,
-        change: &str,
-        settings: &[(String, String)],
-    ) -> quorate_guest::rules::Verdict {
-        self.store.native_judge(rule, change, settings)
-    }
+impl<S: Deref<Target: ReadStore>> ReadStore for Cached<S> {
+    crate::host_of!(store);
 
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
-        let slot = slot_of(key);
+        let slot = self.slot_of(key);
         if let Some((known, value)) = &self.slots.borrow()[slot]
             && known == key
         {
@@ -73,14 +70,14 @@ impl ReadStore for Cached<'_> {
     }
 }
 
-impl WriteStore for Cached<'_> {
+impl<S: DerefMut<Target: WriteStore>> WriteStore for Cached<S> {
     fn put(&mut self, key: &[u8], value: &[u8]) {
-        self.remember(slot_of(key), key, Some(value));
+        self.remember(self.slot_of(key), key, Some(value));
         self.store.put(key, value);
     }
 
     fn delete(&mut self, key: &[u8]) {
-        self.remember(slot_of(key), key, None);
+        self.remember(self.slot_of(key), key, None);
         self.store.delete(key);
     }
 
@@ -110,10 +107,10 @@ mod tests {
 
     #[test]
     fn no_write_leaves_an_outdated_row() {
-        let (key, rival) = ([0, 0], (SLOTS as u16).to_be_bytes());
-        assert_eq!(slot_of(&key), slot_of(&rival));
         let mut store = MemoryStore::default();
-        let mut cached = Cached::new(&mut store);
+        let mut cached = Cached::small(&mut store);
+        let (key, rival) = ([0, 0], (FEW_SLOTS as u16).to_be_bytes());
+        assert_eq!(cached.slot_of(&key), cached.slot_of(&rival));
         for value in [vec![1], vec![2], vec![3; ROW_BYTES_MAX], Vec::new()] {
             cached.put(&key, &value);
             let found = [key, rival, key].map(|key| cached.get(&key));

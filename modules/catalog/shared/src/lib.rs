@@ -28,4 +28,5 @@ pub mod names;
 pub mod refusal;
 pub mod sql;
 pub mod times;
+mod wrapper;
 pub mod zone;

@@ -19,7 +19,8 @@ use crate::state::keys::{HISTORY, OBJECTS, WAREHOUSE_NAMES};
 use crate::state::model::{Commit, Definition, Object, Recent, Warehouse};
 use crate::state::moments::undo::{decoded, id_in};
 use crate::state::moments::{Past, newest};
-use crate::state::overlay::{Overlay, host_of};
+use crate::state::overlay::{Overlay};
+use crate::shared::host_of;
 use crate::state::owners::{Holder, Owner};
 
 /// The store of a branch.

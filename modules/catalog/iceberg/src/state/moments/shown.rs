@@ -15,7 +15,7 @@ use crate::shared::keys::{GRANTS, tag};
 use crate::state::access_of;
 use crate::state::keys::{self, OBJECTS};
 use crate::state::model::{Entry, Object, Pointer, Warehouse};
-use crate::state::overlay::host_of;
+use crate::shared::host_of;
 use crate::state::records::branches;
 use crate::state::steering;
 

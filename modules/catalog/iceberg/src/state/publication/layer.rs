@@ -9,7 +9,8 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::{Behaviour, Tail, tag};
 use crate::state::keys::OBJECTS;
 use crate::state::model::Object;
-use crate::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay, host_of};
+use crate::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay};
+use crate::shared::host_of;
 
 /// The rows by the number of the publication and their key. `None` hides a row of the state.
 pub const LAYERS: Layers = Table::new(tag::LAYERS);
