@@ -4,7 +4,7 @@
 #   host       clang, libclang (bindgen for RocksDB), and RocksDB itself as a static library
 #   guest      a Rust compiler with the target wasm32-unknown-unknown, and rustup's wasm32-wasip1
 #   client     tools for tests: the mariadb client, xz, mkfs.ext4, curl, patch, minisign, ip
-#   tests      cargo-nextest, which runs the tests, and git and mount, which some of them call
+#   tests      cargo-nextest, which runs the tests, and git, mount and strace, which some call
 #   package    tools that make Debian packages
 #   profdata   llvm-profdata for the LLVM of the Rust compiler, for xtask/pgo.sh. Prints its path
 #   image      umoci, which makes container images without a daemon, and CA certificates
@@ -250,6 +250,7 @@ setup_rust_program() {
 setup_tests() {
     command -v git >/dev/null || install_packages git
     command -v mount >/dev/null || install_packages mount
+    [ "$(uname)" != Linux ] || command -v strace >/dev/null || install_packages strace
     setup_cargo_command nextest 0.9.132
 }
 

@@ -21,6 +21,7 @@ mod compiling;
 mod component;
 mod connections;
 mod conversation;
+mod costs;
 mod counters;
 mod crashes;
 mod daemon;

@@ -15,6 +15,26 @@ const SHOP: &str = "/v1/lake/namespaces/shop";
 const ORDERS: &str = "/tables/orders";
 const ONE_TRIP: &str = "GET avro, PUT json";
 
+/// Returns a manifest list with a row of each of the first snapshots of the table in a folder.
+pub fn list_of(folder: &str, rows: i64) -> Vec<u8> {
+    let mut writer = Writer::new(2, [0; 16]);
+    for snapshot in 1..=rows {
+        let entry = Entry {
+            path: format!("{folder}/metadata/{snapshot}.avro"),
+            bytes: Some(500),
+            spec: Some(0),
+            sequence: Some(snapshot),
+            min_sequence: Some(snapshot),
+            snapshot: Some(snapshot),
+            files: [1, 0, 0].map(Some),
+            rows: [1, 0, 0].map(Some),
+            ..Entry::default()
+        };
+        writer.add(&entry).expect("the entry is complete");
+    }
+    writer.list(&[]).expect("the list is small")
+}
+
 struct Lake {
     cluster: Cluster,
     bucket: Arc<Bucket>,
@@ -68,23 +88,8 @@ impl Lake {
     /// Returns an append to a loaded table. Its list has a row of each of the first snapshots.
     fn append(&self, table: &Value, id: i64, rows: i64) -> Value {
         let folder = table["metadata"]["location"].as_str().expect("a table has a folder");
-        let mut writer = Writer::new(2, [0; 16]);
-        for snapshot in 1..=rows {
-            let entry = Entry {
-                path: format!("{folder}/metadata/{snapshot}.avro"),
-                bytes: Some(500),
-                spec: Some(0),
-                sequence: Some(snapshot),
-                min_sequence: Some(snapshot),
-                snapshot: Some(snapshot),
-                files: [1, 0, 0].map(Some),
-                rows: [1, 0, 0].map(Some),
-                ..Entry::default()
-            };
-            writer.add(&entry).expect("the entry is complete");
-        }
         let list = format!("{folder}/metadata/snap-{id}.avro");
-        self.bucket.files.lock().insert(list.clone(), writer.list(&[]).expect("the list is small"));
+        self.bucket.files.lock().insert(list.clone(), list_of(folder, rows));
         append_to(&table["metadata"], id, &list).expect("the metadata is complete").0
     }
 

@@ -9,6 +9,7 @@ use crate::format::branches::fence;
 use crate::format::metadata::properties::{GC, METADATA_PATH, PATHS};
 use crate::format::refusal::Refusal;
 use crate::shared::grants::Securable;
+use crate::shared::host_of;
 use crate::shared::keys::OnBranch;
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
@@ -19,8 +20,7 @@ use crate::state::keys::{HISTORY, OBJECTS, WAREHOUSE_NAMES};
 use crate::state::model::{Commit, Definition, Object, Recent, Warehouse};
 use crate::state::moments::undo::{decoded, id_in};
 use crate::state::moments::{Past, newest};
-use crate::state::overlay::{Overlay};
-use crate::shared::host_of;
+use crate::state::overlay::Overlay;
 use crate::state::owners::{Holder, Owner};
 
 /// The store of a branch.

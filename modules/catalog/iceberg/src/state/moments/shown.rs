@@ -11,11 +11,11 @@ use crate::format::metadata::Table;
 use crate::format::metadata::properties::{GC, PATHS};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
+use crate::shared::host_of;
 use crate::shared::keys::{GRANTS, tag};
 use crate::state::access_of;
 use crate::state::keys::{self, OBJECTS};
 use crate::state::model::{Entry, Object, Pointer, Warehouse};
-use crate::shared::host_of;
 use crate::state::records::branches;
 use crate::state::steering;
 

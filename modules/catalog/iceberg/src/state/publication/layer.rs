@@ -6,11 +6,11 @@ use quorate_guest::{Codec, Page, ReadStore, Table, WriteStore};
 
 use super::Lock;
 use crate::format::refusal::{Reason, Refusal};
+use crate::shared::host_of;
 use crate::shared::keys::{Behaviour, Tail, tag};
 use crate::state::keys::OBJECTS;
 use crate::state::model::Object;
 use crate::state::overlay::{LAYERED_BYTES_MAX, Layers, Overlay};
-use crate::shared::host_of;
 
 /// The rows by the number of the publication and their key. `None` hides a row of the state.
 pub const LAYERS: Layers = Table::new(tag::LAYERS);
