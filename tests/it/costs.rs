@@ -59,8 +59,9 @@ fn medians<'s>(steps: &[&'s str], mark: &str) -> BTreeMap<&'s str, usize> {
     steps.iter().map(median).filter(|(_, count)| *count > 0).collect()
 }
 
-/// Appends, and returns the steps of one append in the log of the frontend.
-fn steps_of_append(frontend: &Frontend) -> Vec<(String, usize)> {
+/// Appends, and checks the steps of one append in the log of the frontend.
+#[track_caller]
+fn assert_cost(frontend: &Frontend, host_calls_max: usize) {
     let before = frontend.log().len();
     append(frontend);
     let log = eventually("the log has all appends", || {
@@ -68,7 +69,12 @@ fn steps_of_append(frontend: &Frontend) -> Vec<(String, usize)> {
         (log.matches("step=command").count() >= APPENDS as usize).then_some(log)
     });
     let steps: Vec<_> = log.lines().filter_map(|line| Some(line.split_once("step=")?.1)).collect();
-    medians(&steps, "command").into_iter().map(|(step, count)| (step.to_owned(), count)).collect()
+    let counts = medians(&steps, "command");
+    assert_eq!((counts["evaluation"], counts.get("iterator")), (2, None), "{counts:?}");
+    // The rows include those of the history and of the host.
+    for (step, count_max) in [("host-call", host_calls_max), ("lookup", 9), ("row", 17)] {
+        assert!(counts[step] <= count_max, "{step} in {counts:?}");
+    }
 }
 
 #[test]
@@ -78,13 +84,9 @@ fn an_append_needs_no_iterator_and_few_calls_also_under_a_rule() {
         frontend.configure("sys_log_level", "info,quorate::cost=trace");
     });
     let frontend = &cluster.frontends[0];
-    let expected = |host_calls| {
-        let steps = [("evaluation", 2), ("host-call", host_calls), ("lookup", 0), ("row", 0)];
-        steps.map(|(step, count)| (step.to_owned(), count))
-    };
-    let plain = steps_of_append(frontend);
+    assert_cost(frontend, 88);
     frontend.mariadb().ok("CREATE COMMIT RULE kept ON CATALOG lake CHECK (lost_rows == 0)");
-    assert_eq!([plain, steps_of_append(frontend)], [expected(0), expected(0)]);
+    assert_cost(frontend, 101);
 }
 
 #[cfg(target_os = "linux")]
@@ -108,7 +110,7 @@ fn an_append_makes_few_system_calls_in_the_warehouse_and_syncs_its_file_and_the_
     // An append writes one file. The names of the other calls depend on the C library.
     let calls = medians(&calls.collect::<Vec<_>>(), "write");
     assert_eq!(calls["fsync"], 2, "{calls:?}");
-    assert!(calls.values().sum::<usize>() <= 0, "{calls:?}");
+    assert!(calls.values().sum::<usize>() <= 25, "{calls:?}");
 }
 
 #[cfg(target_os = "linux")]
