@@ -1,6 +1,6 @@
 //! A store that remembers the rows which a call has used lately.
 //!
-//! The parts of a commit read the rows of catalog, database and table again and again, and a restore
+//! The parts of a commit read the rows of catalog, database and table again and again. A restore
 //! does so for hundreds of tables. Each call of the host takes the fuel of 6,000 instructions.
 
 use std::cell::RefCell;

@@ -1,9 +1,9 @@
 //! Small ranges of keys that scans have read, with all their rows.
 //!
 //! Modules often scan to learn that something is absent, or to read a few rows that rarely change:
-//! rules, grants, the owner of a folder. No Bloom filter helps with a scan, so RocksDB searches each
-//! write buffer and many table files. [`row_cache`](super::row_cache) has the rules by which views
-//! share these ranges.
+//! rules, grants, the owner of a folder. No Bloom filter helps with a scan, so RocksDB searches
+//! each write buffer and many table files. [`row_cache`](super::row_cache) has the rules by which
+//! views share these ranges.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
