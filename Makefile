@@ -275,6 +275,6 @@ bench: production ## throughput, latency and costs beside etcd, in alternating r
 	@xtask/setup.sh etcd
 	$(measure) $(args)
 
-bench-lake: production  ## the lake beside rustberg and SeaweedFS, on a far store, with 100,000 tables: args='--only PART'; needs micromamba
-	@xtask/setup.sh $(if $(findstring --only,$(args)),,rustberg seaweedfs engines) lake >/dev/null
+bench-lake: production  ## the lake beside other catalogs, on a far store, with 100,000 tables: args='--only PART'; needs micromamba
+	@xtask/setup.sh $(if $(findstring --only,$(args)),,rustberg rivals seaweedfs engines) lake >/dev/null
 	$(measure) --lake $(args)

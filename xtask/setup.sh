@@ -46,6 +46,8 @@
 #   hive       Hive Metastore 2.3 and 4, and Thrift for PyIceberg. Prints their folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
 #              folder
+#   rivals     Iceberg's REST fixture and Nessie, with Java 21 and PostgreSQL, for the same comparison.
+#              Needs micromamba. Prints their folder
 #   seaweedfs  SeaweedFS from conda-forge, for the same comparison. Prints its folder
 #
 # The guest toolchain is rustup's when rustup can provide the target. Otherwise it is Debian's
@@ -640,6 +642,33 @@ setup_hive() {
     printf '%s\n' "$folder"
 }
 
+# Installs Iceberg's REST fixture into `fixture`, Nessie as `nessie.jar`, and the Java of both.
+setup_rivals() {
+    local sources="$root/tests/rivals" nessie=0.99.0 java folder
+    install_packages postgresql
+    java=$(setup_conda java-21 "the tools of Java 21" openjdk=21) || exit
+    folder=${java%/*}/rivals-$nessie-$(cat "$sources"/* | sha256sum | cut -c 1-12)
+    mkdir -p "$folder"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -f "$folder/complete" ]; then
+        setup_java
+        say "installing Iceberg's REST fixture and Nessie $nessie (330 MB to download)"
+        cp "$sources/pom.xml" "$folder"
+        maven_dependency copy-dependencies --file "$folder/pom.xml" \
+            "-DoutputDirectory=$folder/fixture"
+        maven_dependency copy "-DoutputDirectory=$folder" \
+            "-Dartifact=org.projectnessie.nessie:nessie-quarkus:$nessie:jar:runner"
+        mv "$folder/nessie-quarkus-$nessie-runner.jar" "$folder/nessie.jar"
+        ln -sf "$java/bin/java" "$folder/java"
+        "$java/bin/javac" -proc:none -cp "$folder/fixture/*" -d "$folder/fixture" \
+            "$sources"/*.java >&2 || die "could not compile tests/rivals"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Installs SeaweedFS, which has an Iceberg catalog of its own.
 setup_seaweedfs() {
     local version=4.18
@@ -717,6 +746,7 @@ for part in "${parts[@]}"; do
     provider) setup_provider ;;
     seaweedfs) setup_seaweedfs ;;
     rustberg) setup_rustberg ;;
+    rivals) setup_rivals ;;
     *) die "unknown part '$part'; the head of this script lists the parts" ;;
     esac
 done

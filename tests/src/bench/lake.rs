@@ -39,6 +39,8 @@ pub enum Part {
     Long,
     /// Commits and loads of many tables beside rustberg
     Rustberg,
+    /// Appends and loads of 1, 8 and 64 clients beside Iceberg's REST fixture and Nessie
+    Rivals,
     /// Commits with history beside those without
     History,
     /// Commits under five expressions beside those without rules
@@ -105,6 +107,13 @@ async fn measure(dir: &Path, options: &Options, part: Part) -> Result<()> {
             long::run(&site(Store::Folder, two).await?, rounds).await
         }
         Part::Rustberg => many::run(&site(Store::Folder, two).await?, options).await,
+        Part::Rivals => {
+            const RIVALS: &[Server] =
+                &[Server::Quorate, Server::Single, Server::Fixture, Server::Nessie];
+            // Nessie has no warehouses in folders.
+            many::rivals::run(&site(Store::Folder, &RIVALS[..3]).await?, options).await?;
+            many::rivals::run(&site(Store::Minio, RIVALS).await?, options).await
+        }
         Part::History => many::history(&site(Store::Folder, alone).await?, options).await,
         Part::Rules => many::rules(&site(Store::Folder, alone).await?, options).await,
         Part::Branches => many::branches::run(&site(Store::Folder, alone).await?, options).await,

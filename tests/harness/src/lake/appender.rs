@@ -45,7 +45,9 @@ pub async fn create_table_with(
 ) -> Result<()> {
     let field = json!({ "id": 1, "name": "id", "type": "long", "required": false });
     let schema = json!({ "type": "struct", "schema-id": 0, "fields": [field] });
-    let body = json!({ "name": name, "schema": schema, "properties": properties });
+    // Nessie needs `stage-create`, which the specification leaves optional.
+    let body =
+        json!({ "name": name, "schema": schema, "properties": properties, "stage-create": false });
     match client.call("POST", &format!("/namespaces/{namespace}/tables"), Some(&body)).await {
         Ok(_) => Ok(()),
         Err(miss) => bail!("cannot create the table {name}: {miss:?}"),

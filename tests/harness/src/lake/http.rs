@@ -44,6 +44,8 @@ pub struct Client {
     /// Limits how often the client tries again. It exists after the first failure.
     retries: Option<Interval>,
     answer_timeout: Duration,
+    /// The number of times that a request is sent while it meets conflicts.
+    attempts: usize,
 }
 
 impl Client {
@@ -63,6 +65,7 @@ impl Client {
             connection: None,
             retries: None,
             answer_timeout: ANSWER_TIMEOUT,
+            attempts: 1,
         }
     }
 
@@ -71,7 +74,13 @@ impl Client {
         Self { answer_timeout, ..self }
     }
 
-    /// Sends a request once and returns the answer, or null if it has no body. `path` is the part
+    /// Sends each request up to this number of times while it meets conflicts, for a catalog in
+    /// which commits to different tables compete.
+    pub fn with_attempts(self, attempts: usize) -> Self {
+        Self { attempts, ..self }
+    }
+
+    /// Sends a request and returns the answer, or null if it has no body. `path` is the part
     /// behind the prefix, for example `/namespaces`.
     ///
     /// # Errors
@@ -93,7 +102,11 @@ impl Client {
     /// # Errors
     /// As for [`call`](Self::call).
     pub async fn send(&mut self, method: &str, path: &str, body: Bytes) -> Result<Bytes, Miss> {
-        let answer = self.attempt(method, path, body).await;
+        let mut answer = self.attempt(method, path, body.clone()).await;
+        for _ in 1..self.attempts {
+            let Err(Miss::Conflict(_)) = answer else { break };
+            answer = self.attempt(method, path, body.clone()).await;
+        }
         if let Err(Miss::Unavailable(_) | Miss::Unknown(_)) = answer {
             self.connection = None;
             self.at = (self.at + 1) % self.addresses.len();

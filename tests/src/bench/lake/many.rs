@@ -2,6 +2,7 @@
 //! or rules, beside one without.
 
 pub mod branches;
+pub mod rivals;
 
 use std::sync::Arc;
 
@@ -16,7 +17,6 @@ use super::site::{Files, Server, Site};
 use super::table::Table;
 use super::{NAMESPACE, Options};
 use crate::bench::load::measure;
-use crate::bench::rustberg::Rustberg;
 use crate::bench::{Operation, Running, System, report};
 use crate::lake::addresses;
 use crate::lake::appender::create_namespace;
@@ -186,18 +186,16 @@ impl System for Catalog<'_> {
     }
 
     fn processes(&self) -> Vec<u32> {
-        match self.server {
-            Server::Rustberg => self.site.rustberg.iter().flat_map(Rustberg::processes).collect(),
-            _ => self.site.cluster.processes(),
-        }
+        self.site.processes(self.server)
     }
 
     /// A put adds a snapshot to a table, and removes the oldest one if there are too many. A get
-    /// reads the whole metadata of a table. There are always as many clients as workers.
-    fn run(&self, operation: Operation, _: usize, plan: Plan) -> Running<'_> {
+    /// reads the whole metadata of a table. The clients are the first workers.
+    fn run(&self, operation: Operation, clients: usize, plan: Plan) -> Running<'_> {
         async move {
             let turn = |worker: &Arc<_>| Turn { worker: Arc::clone(worker), operation };
-            let measured = measure(self, plan, self.workers.iter().map(turn).collect()).await?;
+            let turns = self.workers.iter().take(clients).map(turn).collect();
+            let measured = measure(self, plan, turns).await?;
             // After a failed commit, a worker does not know its table any more.
             let error = measured.report.first_error.as_deref().unwrap_or_default();
             ensure!(measured.report.failed == 0, "a request failed: {error}");

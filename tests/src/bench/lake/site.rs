@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use super::delay::Delay;
 use super::{FRONTENDS, NAMESPACE};
+use crate::bench::java::JavaCatalog;
 use crate::bench::rustberg::Rustberg;
 use crate::bench::seaweedfs::Seaweedfs;
 use crate::lake::appender::create_namespace;
@@ -19,8 +20,12 @@ use crate::{Cluster, Frontend};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Server {
     Quorate,
+    /// Quorate with one frontend.
+    Single,
     Rustberg,
     Seaweedfs,
+    Fixture,
+    Nessie,
 }
 
 impl Server {
@@ -29,6 +34,9 @@ impl Server {
             Self::Quorate => "quorate",
             Self::Rustberg => "rustberg",
             Self::Seaweedfs => "seaweedfs",
+            Self::Single => "one frontend",
+            Self::Fixture => "fixture",
+            Self::Nessie => "nessie",
         }
     }
 }
@@ -42,11 +50,19 @@ pub enum Store {
     Far,
 }
 
+/// A catalog beside the cluster of three frontends.
+enum Other {
+    Single(Cluster),
+    Rustberg(Rustberg),
+    Seaweedfs(Seaweedfs),
+    Java(JavaCatalog),
+}
+
 /// All servers for one store.
 pub struct Site {
     pub cluster: Cluster,
-    pub rustberg: Option<Rustberg>,
-    seaweedfs: Option<Seaweedfs>,
+    /// The other catalogs, in the order of `servers`.
+    others: Vec<Other>,
     servers: &'static [Server],
     minio: Option<Minio>,
     _delay: Option<Delay>,
@@ -65,7 +81,7 @@ impl Site {
         let mut minio = (store != Store::Folder).then(|| Minio::start(&python, &dir.join("store")));
         minio.iter().for_each(|minio| minio.open_to_all(&python));
         let near = minio.as_ref().map(|minio| minio.address().to_owned());
-        let (mut delay, mut rustberg, mut seaweedfs) = (None, None, None);
+        let mut delay = None;
         if let (Store::Far, Some(minio)) = (store, &mut minio) {
             let proxy = delay.insert(Delay::before(minio.address()).await?);
             minio.hide_behind(&proxy.address);
@@ -75,22 +91,31 @@ impl Site {
                 frontend.set_environment(&name, &value);
             }
         };
-        let start = || Cluster::start_prepared(&dir.join("quorate"), FRONTENDS, None, prepare);
-        let cluster = tokio::task::block_in_place(start);
-        if servers.contains(&Server::Rustberg) {
-            rustberg = Some(Rustberg::start(&dir.join("rustberg"), minio.as_ref()).await?);
-        }
-        if servers.contains(&Server::Seaweedfs) {
-            seaweedfs = Some(Seaweedfs::start(&dir.join("seaweedfs")).await?);
-        }
-        match store {
-            Store::Folder => lake::create(&cluster, &dir.join("warehouse")),
-            Store::Minio | Store::Far => {
-                lake::create_at(&cluster, &format!("s3://{BUCKET}/quorate"))
+        let quorate = |name: &str, frontends| {
+            let start = || Cluster::start_prepared(&dir.join(name), frontends, None, prepare);
+            let cluster = tokio::task::block_in_place(start);
+            match store {
+                Store::Folder => lake::create(&cluster, &dir.join(format!("{name}-warehouse"))),
+                _ => lake::create_at(&cluster, &format!("s3://{BUCKET}/{name}")),
             }
+            cluster
+        };
+        let (cluster, mut others) = (quorate("quorate", FRONTENDS), Vec::new());
+        for server in &servers[1..] {
+            let (dir, minio) = (dir.join(server.name()), minio.as_ref());
+            others.push(match server {
+                Server::Quorate => unreachable!("the cluster comes first"),
+                Server::Single => Other::Single(quorate("single", 1)),
+                Server::Rustberg => Other::Rustberg(Rustberg::start(&dir, minio).await?),
+                Server::Seaweedfs => Other::Seaweedfs(Seaweedfs::start(&dir).await?),
+                Server::Fixture => Other::Java(JavaCatalog::fixture(&dir, minio).await?),
+                Server::Nessie => {
+                    let minio = minio.context("Nessie needs a bucket")?;
+                    Other::Java(JavaCatalog::nessie(&dir, minio).await?)
+                }
+            });
         }
-        let site =
-            Self { cluster, rustberg, seaweedfs, servers, minio, _delay: delay, near, rows, dir };
+        let site = Self { cluster, others, servers, minio, _delay: delay, near, rows, dir };
         for server in site.servers() {
             create_namespace(&mut site.client(*server, 0), NAMESPACE).await?;
         }
@@ -109,12 +134,30 @@ impl Site {
 
     /// Creates the client of a catalog with this number.
     pub fn client(&self, server: Server, number: usize) -> Client {
-        match (server, &self.rustberg, &self.seaweedfs) {
-            (Server::Rustberg, Some(rustberg), _) => rustberg.client(),
-            (Server::Seaweedfs, _, Some(seaweedfs)) => seaweedfs.client(),
-            (Server::Quorate, ..) => Client::new(addresses(&self.cluster), number),
-            _ => unreachable!("{server:?} was not started"),
+        match self.other(server) {
+            None => Client::new(addresses(&self.cluster), number),
+            Some(Other::Single(cluster)) => Client::new(addresses(cluster), number),
+            Some(Other::Rustberg(rustberg)) => rustberg.client(),
+            Some(Other::Seaweedfs(seaweedfs)) => seaweedfs.client(),
+            Some(Other::Java(catalog)) => catalog.client(),
         }
+    }
+
+    /// Returns the ids of the processes of a catalog. SeaweedFS has none apart from its store.
+    pub fn processes(&self, server: Server) -> Vec<u32> {
+        match self.other(server) {
+            None => self.cluster.processes(),
+            Some(Other::Single(cluster)) => cluster.processes(),
+            Some(Other::Rustberg(rustberg)) => rustberg.processes(),
+            Some(Other::Seaweedfs(_)) => Vec::new(),
+            Some(Other::Java(catalog)) => catalog.processes(),
+        }
+    }
+
+    /// Returns a running catalog, or `None` for the cluster.
+    fn other(&self, server: Server) -> Option<&Other> {
+        let at = self.servers.iter().position(|started| *started == server);
+        Some(&self.others[at.expect("the catalog was started").checked_sub(1)?])
     }
 
     /// Creates a client of the store.

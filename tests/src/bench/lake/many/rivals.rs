@@ -1,0 +1,50 @@
+//! Appends and loads of few and many clients, beside the catalogs in Java.
+
+use anyhow::Result;
+use quorate_cli::load::Plan;
+use serde_json::json;
+
+use super::{Catalog, FIRST_SNAPSHOTS};
+use crate::bench::lake::Options;
+use crate::bench::lake::site::{Server, Site};
+use crate::bench::{Operation, System, report};
+
+/// Numbers of clients. Few are the usual case for a catalog.
+const CLIENTS: [usize; 3] = [1, 8, 64];
+/// Number of tables of each catalog.
+const TABLES: usize = 256;
+/// The load with which a JVM compiles its code: numbers of clients, and times as those of so many
+/// rounds.
+const WARM_UP: [(Operation, usize, u32); 3] =
+    [(Operation::Put, 8, 18), (Operation::Put, 1, 3), (Operation::Get, 8, 6)];
+
+/// Measures all catalogs of a site, and prints the results.
+pub async fn run(site: &Site, options: &Options) -> Result<()> {
+    let (options, mut catalogs) = (&Options { tables: TABLES, ..options.clone() }, Vec::new());
+    for &server in site.servers() {
+        let mut catalog = Catalog { name: server.name(), site, server, workers: Vec::new() };
+        let client = |number| site.client(server, number);
+        // Nessie takes one snapshot in a commit.
+        catalog.fill(client, options, &json!({}), (1, FIRST_SNAPSHOTS)).await?;
+        // All get the same load, so that their tables have histories of a similar length.
+        eprintln!("{}: warming up", catalog.name);
+        for (operation, clients, rounds) in WARM_UP {
+            let plan =
+                Plan { duration: options.rounds.plan.duration * rounds, ..options.rounds.plan };
+            catalog.run(operation, clients, plan).await?;
+        }
+        catalogs.push(catalog);
+    }
+    let side = |is_ours| {
+        let has_side =
+            |it: &&Catalog<'_>| matches!(it.server, Server::Quorate | Server::Single) == is_ours;
+        catalogs.iter().filter(has_side).map(|it| it as &dyn System).collect::<Vec<_>>()
+    };
+    println!("{}\n{}", site.name(), report::header());
+    for (name, operation) in [("append", Operation::Put), ("load", Operation::Get)] {
+        for clients in CLIENTS {
+            options.rounds.compare(name, (operation, clients), &side(true), &side(false)).await?;
+        }
+    }
+    Ok(())
+}
