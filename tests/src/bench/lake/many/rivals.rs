@@ -24,8 +24,9 @@ pub async fn run(site: &Site, options: &Options) -> Result<()> {
     for &server in site.servers() {
         let mut catalog = Catalog { name: server.name(), site, server, workers: Vec::new() };
         let client = |number| site.client(server, number);
-        // Nessie takes one snapshot in a commit.
-        catalog.fill(client, options, &json!({}), (1, FIRST_SNAPSHOTS)).await?;
+        // Nessie shows only the newest snapshot of a table, and refuses to remove one.
+        let kept = if server == Server::Nessie { usize::MAX } else { FIRST_SNAPSHOTS };
+        catalog.fill(client, options, &json!({}), (1, kept)).await?;
         // All get the same load, so that their tables have histories of a similar length.
         eprintln!("{}: warming up", catalog.name);
         for (operation, clients, rounds) in WARM_UP {
