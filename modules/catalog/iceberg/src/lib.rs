@@ -16,7 +16,7 @@
 //! | `released` | the frozen types and the paths of earlier releases |
 //! | `front` | finds the operation of an HTTP request or a statement, and answers reads |
 //! | [`prepare`] | turns a write into new documents and a command, which it tries on a draft |
-//! | [`apply`](mod@apply) | runs the command on every frontend, and checks everything again |
+//! | [`apply`](mod@apply) | runs the command on every frontend, and checks it again |
 //! | `state` | rows and commands. `lifecycle` tells each feature what happens to a table |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]

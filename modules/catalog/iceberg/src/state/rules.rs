@@ -1,6 +1,7 @@
 //! Commit rules: conditions that each change of a table or view must fulfil.
 //!
-//! A rule judges a change when it is applied, so no client can get round it. There are two kinds:
+//! A rule judges a change when it is applied, so no client can get round it. `once` says when the
+//! verdict of the evaluation still holds there. There are two kinds of rules:
 //!
 //! - A built-in rule is switched on by a property of a table, a namespace or a warehouse. The
 //!   nearest one counts, so that a weaker value in a table makes an exception, which needs `ALTER`
