@@ -1,10 +1,12 @@
 //! Schemas of Avro files.
 
+mod json;
+
 use std::collections::BTreeMap;
 
 use anyhow::{Context, bail, ensure};
-use serde_json::Value;
 
+use self::json::{Json, Key};
 use super::DEPTH_MAX;
 
 /// Maximum length of the full name of a type in bytes. Each type inside repeats the namespace.
@@ -57,7 +59,7 @@ struct Parser {
 
 impl Parser {
     /// Adds a type and returns its position. `space` is the namespace of the type around it.
-    fn add(&mut self, json: &Value, space: &str, depth: u32) -> anyhow::Result<usize> {
+    fn add(&mut self, json: &Json<'_>, space: &str, depth: u32) -> anyhow::Result<usize> {
         ensure!(depth < DEPTH_MAX, "it is nested more than {DEPTH_MAX} deep");
         let depth = depth + 1;
         if let Some(name) = json.as_str() {
@@ -72,37 +74,37 @@ impl Parser {
             self.types[at] = Type::Union(variants.collect::<Result<_, _>>()?);
             return Ok(at);
         }
-        let part = |name: &str| json.get(name).with_context(|| format!("'{name}' is missing"));
-        let kind = part("type")?;
+        let part = |key: Key| json.get(key).with_context(|| format!("'{}' is missing", key.name()));
+        let kind = part(Key::Type)?;
         match kind.as_str() {
             Some("array") => {
                 let at = self.push(Type::Fixed(0));
-                let item = self.add(part("items")?, space, depth)?;
+                let item = self.add(part(Key::Items)?, space, depth)?;
                 self.types[at] = Type::List { key: None, item };
                 Ok(at)
             }
             Some("map") => {
                 let (at, key) = (self.push(Type::Fixed(0)), self.push(Type::Bytes));
-                let item = self.add(part("values")?, space, depth)?;
+                let item = self.add(part(Key::Values)?, space, depth)?;
                 self.types[at] = Type::List { key: Some(key), item };
                 Ok(at)
             }
             Some(kind @ ("record" | "fixed" | "enum")) => {
-                let name = part("name")?.as_str().context("'name' is no text")?;
-                let space = json.get("namespace").and_then(Value::as_str).unwrap_or(space);
+                let name = part(Key::Name)?.as_str().context("'name' is no text")?;
+                let space = json.get(Key::Namespace).and_then(Json::as_str).unwrap_or(space);
                 let name = full(name, space);
                 ensure!(name.len() <= NAME_BYTES_MAX, "a name has {} bytes", name.len());
                 let space = name.rsplit_once('.').map_or("", |(space, _)| space).to_owned();
                 let at = self.push(Type::Int);
                 self.names.insert(name, at);
                 if kind == "fixed" {
-                    let size = part("size")?.as_u64().context("'size' is no number")?;
+                    let size = part(Key::Size)?.as_u64().context("'size' is no number")?;
                     self.types[at] = Type::Fixed(size);
                 } else if kind == "record" {
-                    let fields = part("fields")?.as_array().context("'fields' is no list")?;
+                    let fields = part(Key::Fields)?.as_array().context("'fields' is no list")?;
                     let fields = fields.iter().map(|field| {
-                        let of = field.get("type").context("a field has no type")?;
-                        let id = field.get("field-id").and_then(Value::as_i64);
+                        let of = field.get(Key::Type).context("a field has no type")?;
+                        let id = field.get(Key::FieldId).and_then(Json::as_i64);
                         Ok((id, self.add(of, &space, depth)?))
                     });
                     self.types[at] = Type::Record(fields.collect::<anyhow::Result<_>>()?);
