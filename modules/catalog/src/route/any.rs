@@ -14,6 +14,7 @@ use quorate_guest::{
 use super::batch::{self, Batch};
 use super::command::Command;
 use super::times::{self, Mending};
+use crate::shared::cached::Cached;
 
 /// The lowest tag of a [`Family`]. A [`Command`] has lower ones.
 const FIRST_FAMILY: u8 = 128;
@@ -111,8 +112,10 @@ pub fn apply(
             iceberg::apply::merge::run(context, store, *merge).0.map_err(iceberg::apply::conflict)
         }
         // After a conflict, the next evaluation finds the reason and gives the restore up.
-        Family::Restore(step) => iceberg::apply::restore::large::run(context, store, *step)
-            .map(|()| Reply::done())
-            .map_err(|refusal| Failure::of(errors::CONFLICT, refusal.message)),
+        Family::Restore(step) => {
+            iceberg::apply::restore::large::run(context, &mut Cached::new(store), *step)
+                .map(|()| Reply::done())
+                .map_err(|refusal| Failure::of(errors::CONFLICT, refusal.message))
+        }
     }
 }

@@ -14,6 +14,7 @@ use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, W
 use super::any::{AnyCommand, Family};
 use super::command::{Command, converted};
 use super::{batch, times};
+use crate::shared::cached::Cached;
 use crate::shared::sql::Scope;
 
 /// `None` leaves a statement to the main grammar, which has other statements with these keywords.
@@ -148,7 +149,7 @@ fn procedure(scope: &Scope<'_>, text: &str) -> Parsed {
 }
 
 fn merge_branch(scope: &Scope<'_>, text: &str) -> Parsed {
-    match merge::evaluate(scope, text)? {
+    match merge::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
         Some(merge::Way::Small(it)) => of_family(Some(*it), |merge| Family::Merge(Box::new(merge))),
         Some(merge::Way::Large(it)) => of_family(Some(*it), large_step),
         None => Ok(None),
@@ -156,7 +157,7 @@ fn merge_branch(scope: &Scope<'_>, text: &str) -> Parsed {
 }
 
 fn restore(scope: &Scope<'_>, text: &str) -> Parsed {
-    match large::evaluate(scope, text)? {
+    match large::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
         Some(large::Way::Small(it)) => of_plain(Some(*it)),
         Some(large::Way::Large(it)) => of_family(Some(*it), large_step),
         None => Ok(None),
