@@ -97,7 +97,7 @@ fn observed(
         _ => None,
     };
     let is_long = matches!(&command.action, Action::Restore(step) if step.last.is_some());
-    let is_commit = matches!(&command.action, Action::Commit(_));
+    let is_commit = command.action.only_swap().is_some();
     let run =
         |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
     match binding {
@@ -144,12 +144,8 @@ pub(crate) fn rehearse_with(
     command: Command,
     seen: &Observed,
 ) -> Rehearsal {
-    let upkeep = match &command.action {
-        Action::Commit(_) => Upkeep::Skipped,
-        Action::Transaction { swaps, .. } if swaps.len() == 1 => Upkeep::Skipped,
-        // A later step of the command could read the rows.
-        _ => Upkeep::Done,
-    };
+    // With several changes, a later one could read the rows.
+    let upkeep = command.action.only_swap().map_or(Upkeep::Done, |_| Upkeep::Skipped);
     let store = &mut Recorder::new(draft, Stamp::of(context));
     let mut change = Change { upkeep, ..Change::new(context, store, seen) };
     change.verdicts.get_mut().is_rehearsal = true;

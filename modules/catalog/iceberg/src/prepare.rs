@@ -286,7 +286,7 @@ impl<'a> Scope<'a> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
-        if let (Action::Commit(swap), Some(accepted)) = (&mut command.action, accepted)
+        if let (Some(swap), Some(accepted)) = (command.action.only_swap_mut(), accepted)
             && command_bytes <= JUDGED_ONCE_BYTES_MAX
         {
             swap.summary.carry(&accepted);

@@ -235,13 +235,28 @@ codec!(enum Action {
 });
 
 impl Action {
+    /// Returns the swap of a commit, or of a transaction that changes one table. DuckDB sends each
+    /// commit as such a transaction.
+    pub fn only_swap(&self) -> Option<&Swap> {
+        match self {
+            Self::Commit(swap) => Some(swap),
+            Self::Transaction { swaps, .. } if swaps.len() == 1 => swaps.first(),
+            _ => None,
+        }
+    }
+
+    /// Works as [`only_swap`](Self::only_swap).
+    pub fn only_swap_mut(&mut self) -> Option<&mut Swap> {
+        match self {
+            Self::Commit(swap) => Some(swap),
+            Self::Transaction { swaps, .. } if swaps.len() == 1 => swaps.first_mut(),
+            _ => None,
+        }
+    }
+
     /// Returns the requests that the change serves besides its own.
     pub fn further(&self) -> &[Further] {
-        match self {
-            Self::Commit(swap) => swap.further(),
-            Self::Transaction { swaps, .. } if swaps.len() == 1 => swaps[0].further(),
-            _ => &[],
-        }
+        self.only_swap().map_or(&[], Swap::further)
     }
 }
 

@@ -43,7 +43,7 @@ fn too_many_rows(client: &Client) -> Writing<Logged> {
 fn carries_verdict(client: &Client, commit: &Value) -> bool {
     let mut carries = false;
     evaluated(client, commit, |action| {
-        carries = matches!(action, Action::Commit(swap) if swap.summary.carries::<Accepted>());
+        carries = action.only_swap().is_some_and(|swap| swap.summary.carries::<Accepted>());
     });
     carries
 }
@@ -80,6 +80,39 @@ fn a_commit_is_judged_again_after_a_change_of_its_rules_or_of_its_callers_roles(
         assert_eq!(answer.status, 403, "{at}");
         assert!(answer.error().2.starts_with("Commit rule few forbids"), "{at}: {answer:?}");
     }
+}
+
+#[test]
+fn a_commit_is_judged_again_after_its_table_has_got_a_name_that_a_rule_forbids() {
+    let mut client = guarded("name != 'sealed' || size(snapshots) == 0");
+    let writing = evaluated(&client, &append(None, snapshot(1)), |_| ());
+    client.run_for_jack(&["ALTER TABLE lake.shop.orders RENAME sealed"]);
+    let answer = client.write(&writing);
+    assert_eq!(answer.status, 403);
+    assert!(answer.error().2.starts_with("Commit rule few forbids"), "{answer:?}");
+}
+
+#[test]
+fn a_transaction_carries_a_verdict_only_if_it_changes_one_table() {
+    let mut client = guarded(FEW_ROWS);
+    client.run_for_jack(&[
+        "CREATE TABLE lake.shop.items (id INT)",
+        "GRANT ALL ON TABLE lake.shop.items TO USER jack",
+    ]);
+    let verdicts = |names: &[&str]| {
+        let commit = |name| {
+            let mut commit = update(json!({ "action": "set-properties", "updates": { "a": "b" } }));
+            commit["identifier"] = json!({ "namespace": ["shop"], "name": name });
+            commit
+        };
+        let body = json!({ "table-changes": Vec::from_iter(names.iter().map(commit)) });
+        let writing = client.evaluate(&request("POST", "/v1/lake/transactions/commit", &body, &[]));
+        let Then::Command(logged) = writing.then else { panic!("{writing:?}") };
+        let Action::Transaction { swaps, .. } = lake_command(logged).action else { panic!() };
+        Vec::from_iter(swaps.iter().map(|swap| swap.summary.carries::<Accepted>()))
+    };
+    assert_eq!(verdicts(&["orders"]), [true]);
+    assert_eq!(verdicts(&["orders", "items"]), [false, false]);
 }
 
 #[test]
