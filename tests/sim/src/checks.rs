@@ -2,17 +2,24 @@
 //!
 //! The id of a snapshot decides its rows, so each commit has one right verdict, whatever the store
 //! does. Warnings are part of the state: a frontend with another verdict gets another digest.
+//! One more rule comes and goes, also between the evaluation of a commit and its `apply`.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use quorate::session::Request;
 use quorate_avro::manifests::{self, ADDED, File};
 use serde_json::Value;
+use tokio::time::sleep;
 
 use super::writer::Writer;
 
 const BY_ROWS: &str = "checks: refused by a condition for rows";
 const BY_EXPRESSION: &str = "checks: refused by an expression";
+const RULE_CHANGED: &str = "checks: rules bound or dropped";
 /// The events that the scenario must reach.
-pub(super) const EVENTS: [&str; 5] = [
+pub(super) const EVENTS: [&str; 6] = [
+    RULE_CHANGED,
     BY_ROWS,
     BY_EXPRESSION,
     "appends: merged on format 2",
@@ -29,6 +36,14 @@ const STATEMENTS: [&str; 3] = [
     "CREATE COMMIT RULE IF NOT EXISTS few_rows ON CATALOG lake \
      CHECK (new_rows == null || new_rows.records < 3) WARN",
 ];
+
+/// The name of the rule that comes and goes.
+pub(super) const PASSING_RULE: &str = "passing";
+/// Its condition, which about every second commit fulfils. It only warns.
+const PASSING_CHECK: &str =
+    "new_rows == null || new_rows.files == 0 || new_rows.columns.id.max < 6";
+/// The pause between two changes of that rule, in milliseconds.
+const PASSING_MS: RangeInclusive<u64> = 10..=400;
 
 /// Returns the value of the column `id` in the new rows of a snapshot.
 fn value(snapshot: i64) -> i64 {
@@ -61,6 +76,22 @@ impl Writer {
             let Some(Ok(_)) = self.ask(request, true).await else { return false };
         }
         true
+    }
+
+    /// Binds and drops a rule in turn, until `stop` is set.
+    pub(super) async fn change_rules(self) {
+        let statements = [
+            format!(
+                "CREATE COMMIT RULE {PASSING_RULE} ON CATALOG lake CHECK ({PASSING_CHECK}) WARN"
+            ),
+            format!("DROP COMMIT RULE {PASSING_RULE}"),
+        ];
+        for statement in statements.into_iter().cycle().take_while(|_| !self.is_stopped()) {
+            sleep(Duration::from_millis(self.context.dice.within(&PASSING_MS))).await;
+            if let Some(Ok(_)) = self.ask(Request::Text(statement), true).await {
+                self.context.count(RULE_CHANGED);
+            }
+        }
     }
 
     /// Returns the event for the refusal that a commit or transaction must get, if any.

@@ -12,6 +12,7 @@ use tokio::time::sleep;
 
 use super::batch::Variant;
 use super::dice::Dice;
+use super::mutation::Mutation;
 use super::plan::Plan;
 use super::scenario::Scenario;
 use super::world::World;
@@ -75,10 +76,11 @@ impl Crowd {
 impl Plan {
     /// Returns this plan with a crowd if its seed has one, and if it allows that.
     pub fn with_crowd(self, seed: u64, variant: Variant) -> Self {
-        let is_checked = variant.scenario == Some(Scenario::Checks);
+        let is_checked = variant.scenario == Some(Scenario::Checks)
+            || variant.mutate == Some(Mutation::OverlookedRule);
         let is_wanted = match variant.scenario {
             Some(scenario) => scenario == Scenario::Crowd || is_checked,
-            None => variant.mutate.is_none() && seed % CROWD_EVERY == 5,
+            None => is_checked || variant.mutate.is_none() && seed % CROWD_EVERY == 5,
         };
         if !is_wanted || !self.has_whole_catalog() {
             return self;
@@ -98,6 +100,9 @@ impl World {
         for number in 0..self.plan.crowd.map_or(0, |crowd| crowd.writers) {
             let role = if number.is_multiple_of(2) { Role::Keyed } else { Role::Keyless };
             self.start_client(Writer { role, ..self.writer() }.run_in_crowd());
+        }
+        if self.plan.crowd.is_some_and(|crowd| crowd.is_checked) {
+            self.start_client(self.writer().change_rules());
         }
     }
 }

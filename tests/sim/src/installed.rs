@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use quorate::types::{Level, Levels, ModuleDigest};
 use quorate::wasm::{Fault, Runtime};
 
+use super::native::verdicts::Way;
 use super::release::Release;
 
 /// The level that only the newer release of the program knows.
@@ -26,6 +27,7 @@ struct State {
     is_newer: bool,
     /// The running process, or the last one.
     process: Option<Process>,
+    way: Way,
 }
 
 struct Process {
@@ -99,6 +101,16 @@ impl InstalledReleases {
     /// Installs the newer or the older release of the program for the next process.
     pub fn install(&self, newer: bool) {
         self.0.lock().is_newer = newer;
+    }
+
+    /// Returns the way in which the host applies a commit that carries a verdict.
+    pub(crate) fn way(&self) -> Way {
+        self.0.lock().way
+    }
+
+    /// Sets that way.
+    pub(crate) fn set_way(&self, way: Way) {
+        self.0.lock().way = way;
     }
 
     /// Returns the levels that the running process knows.

@@ -80,6 +80,8 @@ pub enum Mutation {
     ReadyByHearing,
     /// A leader whose entries do not commit stays, and says nothing.
     StuckLeader,
+    /// A new commit rule does not end the verdict that a commit carries from its evaluation.
+    OverlookedRule,
 }
 
 impl Mutation {

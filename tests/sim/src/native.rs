@@ -2,6 +2,7 @@
 //! WebAssembly, without the engine. Each version also contains the catalog of Iceberg tables.
 
 pub(super) mod beside;
+pub(super) mod verdicts;
 
 use std::cell::Cell;
 use std::marker::PhantomData;
@@ -26,6 +27,7 @@ use quorate_wire::{
     Description, Failure, Finding, HttpAnswer, HttpRequest, RelationName, Reply, pack_rows,
 };
 
+use self::verdicts::Way;
 use super::installed::InstalledReleases;
 use super::queries::Query;
 use super::release::Release;
@@ -68,14 +70,16 @@ struct Store<'a, 'b> {
     has_refused: Cell<bool>,
     /// The first byte of the keys that scans do not find, because of an injected defect.
     hidden: Option<u8>,
+    /// The key that reads do not find, for the same reason.
+    hidden_key: Option<Vec<u8>>,
     /// The context of the call, if it may use commit rules.
     entry: Option<&'a EntryContext>,
 }
 
 impl<'a, 'b> Store<'a, 'b> {
     fn new(inner: &'a mut NativeStore<'b>, prefix: &'static [u8]) -> Self {
-        let has_refused = Cell::new(false);
-        Self { inner, prefix, rows_max: PAGE_ROWS_MAX, has_refused, hidden: None, entry: None }
+        let (has_refused, hidden, hidden_key, entry) = Default::default();
+        Self { inner, prefix, rows_max: PAGE_ROWS_MAX, has_refused, hidden, hidden_key, entry }
     }
 
     /// Returns the store of the catalog for one request. If that may remove snapshots, a defect
@@ -109,7 +113,8 @@ impl<'a, 'b> Store<'a, 'b> {
 
 impl ReadStore for Store<'_, '_> {
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
-        self.inner.get(&self.full(key)).map(Vec::from)
+        let is_hidden = self.hidden_key.as_deref() == Some(key);
+        self.inner.get(&self.full(key)).filter(|_| !is_hidden).map(Vec::from)
     }
 
     fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
@@ -391,12 +396,16 @@ impl<M: Machine + 'static> Native for NativeModule<M> {
         entry: &EntryContext,
         command: &[u8],
     ) -> Result<Reply, Failure> {
-        match command.strip_prefix(CATALOG) {
-            Some(command) => {
-                apply::<WholeCatalog>(Store::of_catalog(store, entry, false), entry, command)
-            }
-            None => apply::<M>(Store::new(store, MACHINE), entry, command),
+        let Some(command) = command.strip_prefix(CATALOG) else {
+            return apply::<M>(Store::new(store, MACHINE), entry, command);
+        };
+        let mut store = Store::of_catalog(store, entry, false);
+        match (self.installed.way(), verdicts::spoiled(command)) {
+            (Way::JudgesAgain, Some(other)) => return apply::<WholeCatalog>(store, entry, &other),
+            (Way::OverlooksRule, Some(_)) => store.hidden_key = Some(verdicts::overlooked_key()),
+            _ => {}
         }
+        apply::<WholeCatalog>(store, entry, command)
     }
 
     /// Runs a job of the catalog. `kv` has none, because no simulated client sends `EXPIRE`.

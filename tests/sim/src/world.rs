@@ -23,6 +23,7 @@ use super::history::History;
 use super::initial::{Foundings, SET_ASIDE};
 use super::installed::InstalledReleases;
 use super::mutation::Mutation;
+use super::native::verdicts::assign_ways;
 use super::network::Network;
 use super::oracle::Oracle;
 use super::plan::Plan;
@@ -124,6 +125,7 @@ impl World {
         let hosts: Vec<_> = (0..plan.hosts + plan.spares).map(host).collect();
         // A plan with releases begins with the older one, at the first level.
         hosts.iter().for_each(|host| host.installed.install(plan.release_rate == 0));
+        assign_ways(hosts.iter().map(|host| &*host.installed), context.mutation);
         let disks = hosts.iter().map(|host| (host.disk.clone(), Arc::clone(&host.installed)));
         let oracle = Arc::new(Mutex::new(Oracle::new(Arc::clone(&context), disks)));
         network.set_oracle(Arc::clone(&oracle));
