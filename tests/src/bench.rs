@@ -4,6 +4,7 @@
 //!
 //! The loop of [`quorate_cli::load`] drives all systems that are compared.
 
+mod chart;
 pub mod compare;
 pub mod ddl;
 pub mod etcd;

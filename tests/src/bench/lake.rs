@@ -68,6 +68,8 @@ pub struct Options {
     pub module: PathBuf,
     /// The rounds for each kind of request.
     pub rounds: Rounds,
+    /// The file for the chart of the part `rivals`.
+    pub chart: Option<PathBuf>,
 }
 
 /// Measures these parts, or all if none is given, and prints the results.
@@ -111,8 +113,11 @@ async fn measure(dir: &Path, options: &Options, part: Part) -> Result<()> {
             const RIVALS: &[Server] =
                 &[Server::Quorate, Server::Single, Server::Fixture, Server::Nessie];
             // Nessie has no warehouses in folders.
-            many::rivals::run(&site(Store::Folder, &RIVALS[..3]).await?, options).await?;
-            many::rivals::run(&site(Store::Minio, RIVALS).await?, options).await
+            let folder =
+                many::rivals::run(&site(Store::Folder, &RIVALS[..3]).await?, options).await?;
+            let minio = many::rivals::run(&site(Store::Minio, RIVALS).await?, options).await?;
+            let panels = Vec::from_iter(folder.into_iter().chain(minio));
+            options.chart.as_ref().map_or(Ok(()), |file| many::rivals::draw(file, &panels))
         }
         Part::History => many::history(&site(Store::Folder, alone).await?, options).await,
         Part::Rules => many::rules(&site(Store::Folder, alone).await?, options).await,

@@ -39,7 +39,8 @@ pub struct Arguments {
     /// Folder for the data of all systems, on the disk to be measured
     #[arg(long, default_value = ".")]
     dir: PathBuf,
-    /// Folder for the file results.json, with all figures of the comparison
+    /// Folder for the file results.json, with all figures of the comparison, or for the chart
+    /// rivals.svg
     #[arg(long)]
     out: Option<PathBuf>,
     /// Measures statements of the catalog with 1000 tables and then with this number, instead of
@@ -99,7 +100,10 @@ pub async fn run(arguments: Arguments) -> Result<()> {
     if lake {
         ensure!(!snapshots.contains(&0), "--snapshots must be at least 1");
         let module = module.unwrap_or_else(|| quorate_tests::modules::CATALOG_2.into());
-        let options = lake::Options { clients: 64, tables: 1000, snapshots, sizes, module, rounds };
+        out.iter().try_for_each(std::fs::create_dir_all).context("cannot create --out")?;
+        let chart = out.map(|folder| folder.join("rivals.svg"));
+        let options =
+            lake::Options { clients: 64, tables: 1000, snapshots, sizes, module, rounds, chart };
         return lake::run(dir.path(), &options, &only).await;
     }
     if beside {

@@ -1,10 +1,13 @@
 //! Appends and loads of few and many clients, beside the catalogs in Java.
 
-use anyhow::Result;
+use std::path::Path;
+
+use anyhow::{Context, Result};
 use quorate_cli::load::Plan;
 use serde_json::json;
 
 use super::{Catalog, FIRST_SNAPSHOTS};
+use crate::bench::chart::{self, Panel};
 use crate::bench::lake::Options;
 use crate::bench::lake::site::{Server, Site};
 use crate::bench::{Operation, System, report};
@@ -18,8 +21,8 @@ const TABLES: usize = 256;
 const WARM_UP: [(Operation, usize, u32); 3] =
     [(Operation::Put, 8, 18), (Operation::Put, 1, 3), (Operation::Get, 8, 6)];
 
-/// Measures all catalogs of a site, and prints the results.
-pub async fn run(site: &Site, options: &Options) -> Result<()> {
+/// Measures all catalogs of a site, and prints and returns the results.
+pub async fn run(site: &Site, options: &Options) -> Result<Vec<Panel>> {
     let (options, mut catalogs) = (&Options { tables: TABLES, ..options.clone() }, Vec::new());
     for &server in site.servers() {
         let mut catalog = Catalog { name: server.name(), site, server, workers: Vec::new() };
@@ -42,10 +45,24 @@ pub async fn run(site: &Site, options: &Options) -> Result<()> {
         catalogs.iter().filter(has_side).map(|it| it as &dyn System).collect::<Vec<_>>()
     };
     println!("{}\n{}", site.name(), report::header());
+    let mut panels = Vec::new();
     for (name, operation) in [("append", Operation::Put), ("load", Operation::Get)] {
+        let mut groups = Vec::new();
         for clients in CLIENTS {
-            options.rounds.compare(name, (operation, clients), &side(true), &side(false)).await?;
+            let load = (operation, clients);
+            let figures = options.rounds.compare(name, load, &side(true), &side(false)).await?;
+            let label = format!("{clients} client{}", if clients == 1 { "" } else { "s" });
+            groups.push((label, figures.iter().map(|it| it.per_second.median).collect()));
         }
+        panels.push(Panel { title: format!("{name}s per second, {}", site.name()), groups });
     }
-    Ok(())
+    Ok(panels)
+}
+
+/// Writes the results of all sites as a chart.
+pub fn draw(file: &Path, panels: &[Panel]) -> Result<()> {
+    let title = "Requests per second of Quorate, Iceberg's REST fixture and Nessie";
+    let systems = ["three frontends", "one frontend", "Iceberg's fixture", "Nessie"];
+    let written = std::fs::write(file, chart::svg(title, systems, panels));
+    written.with_context(|| format!("cannot write {}", file.display()))
 }
