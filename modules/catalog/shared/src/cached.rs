@@ -152,6 +152,8 @@ mod tests {
 
     use super::*;
 
+    type Write = fn(&mut dyn WriteStore, &[u8]);
+
     #[test]
     fn no_write_leaves_an_outdated_row() {
         let mut store = MemoryStore::default();
@@ -175,11 +177,11 @@ mod tests {
         let keys: [&[u8]; 8] = [&[], &[1], &[1, 5], &[2], &[2, 0], &[3], &[255], &[255, 1]];
         let (mut store, mut plain) = (MemoryStore::default(), MemoryStore::default());
         let mut cached = Cached::small(&mut store);
-        let writes: [&dyn Fn(&mut dyn WriteStore, &[u8]); 4] = [
-            &|store, key| store.put(key, b"first"),
-            &|store, key| store.delete(key),
-            &|store, key| store.put(key, b"second"),
-            &|store, key| _ = store.delete_some(&[], key, 9),
+        let writes: [Write; 4] = [
+            |store, key| store.put(key, b"first"),
+            |store, key| store.delete(key),
+            |store, key| store.put(key, b"second"),
+            |store, key| _ = store.delete_some(&[], key, 9),
         ];
         for (write, key) in writes.iter().flat_map(|write| keys.map(|key| (write, key))) {
             write(&mut cached, key);

@@ -83,13 +83,12 @@ fn a_commit_is_judged_again_after_a_change_of_its_rules_or_of_its_callers_roles(
 }
 
 #[test]
-fn a_commit_is_judged_again_after_its_table_has_got_a_name_that_a_rule_forbids() {
+fn a_verdict_does_not_carry_a_commit_into_a_table_that_has_got_another_name() {
     let mut client = guarded("name != 'sealed' || size(snapshots) == 0");
     let writing = evaluated(&client, &append(None, snapshot(1)), |_| ());
     client.run_for_jack(&["ALTER TABLE lake.shop.orders RENAME sealed"]);
-    let answer = client.write(&writing);
-    assert_eq!(answer.status, 403);
-    assert!(answer.error().2.starts_with("Commit rule few forbids"), "{answer:?}");
+    // A rename outdates the version, so the host evaluates the request again.
+    assert_eq!(client.write(&writing).status, 409);
 }
 
 #[test]
