@@ -14,8 +14,11 @@ use super::scenario::Scenario;
 
 /// First word of the lines with the numbers of events, which follow the trace of a seed.
 pub const COUNT: &str = "count ";
-/// Time after which the process of a seed is killed. A seed takes a few seconds.
-const SEED_TIMEOUT: Duration = Duration::from_secs(600);
+/// Processor time after which the process of a seed ends itself. A seed takes a few seconds.
+pub const SEED_PROCESSOR_TIME: Duration = Duration::from_secs(600);
+/// Time after which the process of a seed is killed, for the case that it waits without computing.
+/// Beside other tests, a process of the lowest priority can get a thirtieth of a processor.
+const SEED_TIMEOUT: Duration = Duration::from_secs(3000);
 /// Number of trace lines that are shown for a failed seed.
 const LINES_SHOWN: usize = 40;
 

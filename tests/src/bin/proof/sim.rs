@@ -4,8 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::{Args, ValueEnum};
-use quorate_tests::sim::batch::{Batch, COUNT, Variant};
+use quorate_tests::sim::batch::{Batch, COUNT, SEED_PROCESSOR_TIME, Variant};
 use quorate_tests::sim::{Scenario, World};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing_subscriber::EnvFilter;
 
 use crate::entropy;
@@ -54,6 +55,8 @@ fn grow(seed: u64, observers: usize) -> Result<()> {
 fn run_here(seed: u64, variant: Variant) -> Result<()> {
     let selected = EnvFilter::from_default_env();
     tracing_subscriber::fmt().with_env_filter(selected).with_writer(std::io::stderr).init();
+    let seconds = Some(SEED_PROCESSOR_TIME.as_secs());
+    setrlimit(Resource::Cpu, Rlimit { current: seconds, ..getrlimit(Resource::Cpu) })?;
     entropy::seed(seed);
     let (counts, violation) = World::run(seed, variant);
     for (event, count) in counts {
