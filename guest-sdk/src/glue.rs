@@ -88,7 +88,7 @@ impl<M: Machine> exported::Guest for Exported<M> {
         report_panics();
         let mut description = M::describe();
         description.version = build_mark::marked(description.version);
-        description.pack()
+        M::api().map_or_else(|| description.pack(), |api| api.pack_with(&description))
     }
 
     fn evaluate(

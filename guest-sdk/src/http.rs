@@ -34,6 +34,8 @@ pub(crate) fn status(failure: &Failure) -> u16 {
         403
     } else if is(&[errors::TOO_LARGE]) {
         413
+    } else if is(&[errors::KEY_REUSED]) {
+        422
     } else if is(&[errors::UNSUPPORTED]) {
         501
     } else if is(&[errors::OUTCOME_UNKNOWN, errors::TIMEOUT, errors::INTERRUPTED, errors::OTHER]) {

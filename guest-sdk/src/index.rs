@@ -41,7 +41,7 @@ pub struct Index<K, V, I> {
 /// assert_eq!(BY_OWNER.keys(&store, &String::from("bob")).count(), 2);
 /// ```
 pub struct IndexedTable<K: 'static, V: 'static> {
-    table: Table<K, V>,
+    pub(crate) table: Table<K, V>,
     indexes: &'static [&'static dyn Indexing<K, V>],
 }
 

@@ -42,6 +42,16 @@ macro_rules! unsigned {
 
 unsigned!(u8, u32, u64);
 
+impl Key for bool {
+    fn encode_key(&self, out: &mut Vec<u8>) {
+        out.push(u8::from(*self));
+    }
+
+    fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
+        u8::decode_key(input)?.try_into().map_err(|_| DecodeError::Range)
+    }
+}
+
 impl Key for i64 {
     fn encode_key(&self, out: &mut Vec<u8>) {
         (self.cast_unsigned() ^ (1 << 63)).encode_key(out);

@@ -6,6 +6,9 @@
 //! the machine with [`export!`], and tests it natively with [`testing::Harness`]. [`Tokens`] reads
 //! statements, and [`table_relation!`] shows a table to SELECT.
 //!
+//! Most applications need none of the trait's methods: with the feature `service`, the attribute
+//! `#[service]` makes the machine of plain functions.
+//!
 //! # How a request is processed
 //!
 //! The client's frontend calls `evaluate`, which either answers from the state or proposes a
@@ -101,6 +104,9 @@ pub mod parts;
 pub mod requests;
 mod result_set;
 pub mod rules;
+#[cfg(feature = "service")]
+#[doc(hidden)]
+pub mod service;
 pub mod store;
 mod table;
 mod table_relation;
@@ -119,7 +125,11 @@ pub use machine::{
     Caller, CheckPage, Context, Document, Evaluation, Machine, RelationPage, Request, Session,
     Then, Writing,
 };
+#[cfg(feature = "service")]
+pub use quorate_macros::{Codec, Data, service};
 pub use result_set::ResultSet;
+#[cfg(feature = "service")]
+pub use service::{Data, KeyedRelation, LiveTopic};
 pub use store::{Deletion, Job, Page, ReadStore, WriteStore};
 pub use table::{Entries, Table, TablePage};
 pub use table_relation::TableRelation;

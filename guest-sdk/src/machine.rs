@@ -1,7 +1,7 @@
 //! The trait that a module implements, and the types of its calls.
 
 use quorate_wire::{
-    Codec, Constraint, DecodeError, Description, Failure, Finding, HttpAnswer, HttpRequest,
+    Api, Codec, Constraint, DecodeError, Description, Failure, Finding, HttpAnswer, HttpRequest,
     Listing, Relation, RelationName, Reply, Value, errors,
 };
 
@@ -19,6 +19,13 @@ pub trait Machine {
 
     /// Returns the module's description. It must be the same on every call.
     fn describe() -> Description;
+
+    /// Returns the services that the module asks of the host for applications: idempotency keys and
+    /// live events. It must be the same on every call. With an [`Api`], the module needs release
+    /// 0.4.0.
+    fn api() -> Option<Api> {
+        None
+    }
 
     /// Turns a request into a reply or into a command to be logged. Runs on the client's frontend,
     /// on a state that may be stale. So `apply` must check again what `evaluate` has checked.

@@ -27,7 +27,7 @@ use crate::store::{self, Range, ReadStore, WriteStore};
 /// is damaged data or a missing migration. In the host the panic is a trap, which is the same on
 /// every frontend, and the command is rejected.
 pub struct Table<K, V> {
-    tag: u8,
+    pub(crate) tag: u8,
     types: PhantomData<fn() -> (K, V)>,
 }
 
@@ -171,7 +171,7 @@ impl<K: Key, V: Codec> Table<K, V> {
         bytes
     }
 
-    fn entry(&self, key: &[u8], value: &[u8]) -> (K, V) {
+    pub(crate) fn entry(&self, key: &[u8], value: &[u8]) -> (K, V) {
         let mut rest = &key[1..];
         let decoded = K::decode_key(&mut rest).and_then(|key| match rest {
             [] => Ok(key),

@@ -4,15 +4,19 @@
 //! command as bytes, applies it at the next log sequence number, drops the writes of a failed
 //! command, and reads all pages of rows and findings. Documents and accounts are in memory.
 //! [`MemoryStore`] enforces the store's limits and panics where the host would trap. Each command
-//! is applied twice and must have the same result both times.
+//! is applied twice and must have the same result both times. A command that would run out of
+//! fuel by its calls of the host fails.
 //!
 //! [`assert_golden`] checks that an encoding has not changed. [`assert_same_digest`] replays a log
 //! under different conditions, for property tests: the same log must give the same digest.
 
 mod accounts;
+#[cfg(feature = "service")]
+mod calls;
 mod cleanup;
 mod documents;
 mod evaluate;
+mod fuel;
 mod golden;
 mod harness;
 mod memory;
@@ -37,6 +41,8 @@ pub use requests::History;
 #[doc(hidden)]
 pub use round::Round;
 pub use round::{Asked, Copied, Given};
+#[cfg(feature = "service")]
+pub use serde_json::json;
 
 /// Returns the value of [`Context::seed`](crate::Context::seed) on native targets. Splitmix64
 /// derives it from the LSN of the entry and the index of the command.

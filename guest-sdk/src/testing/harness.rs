@@ -14,6 +14,7 @@ use quorate_wire::{
 use super::accounts::MemoryAccounts;
 use super::cleanup::Cleanups;
 use super::documents::MemoryDocuments;
+use super::fuel::Fuel;
 use super::memory::{Event, MemoryStore};
 use super::replay::{Entry, Log, Work, assert_same_digest, run};
 use super::requests::History;
@@ -63,6 +64,7 @@ pub struct Harness<M> {
     pub(super) copied: Cell<Copied>,
     pub(super) trips: RefCell<Vec<Vec<String>>>,
     pub(super) cleanups: Cleanups,
+    pub(super) fuel: Fuel,
     machine: PhantomData<M>,
 }
 
@@ -96,6 +98,11 @@ impl<M: Machine> Harness<M> {
             copied: Cell::default(),
             trips: RefCell::default(),
             cleanups: Cleanups::default(),
+            fuel: Fuel {
+                declared: description.limits.fuel,
+                is_beside: M::api().is_some(),
+                used: 0,
+            },
             machine: PhantomData,
         }
     }
@@ -144,7 +151,7 @@ impl<M: Machine> Harness<M> {
         answer.body.iter().flat_map(part).collect()
     }
 
-    fn request(&mut self, request: Request<'_>) -> Result<Reply, Failure> {
+    pub(super) fn request(&mut self, request: Request<'_>) -> Result<Reply, Failure> {
         self.copied.take();
         let reply = self.run(request, None, &[]).0?;
         for change in &reply.session {
@@ -221,14 +228,19 @@ impl<M: Machine> Harness<M> {
         };
         // Keeps what the test has written directly to the store.
         self.store.savepoint();
-        let outcome = twice(&mut self.store, |store| run::<M>(&context, store, &work));
+        let outcome;
+        (outcome, self.fuel.used) =
+            twice(&mut self.store, |store| run::<M>(&context, store, &work));
+        // A replay counts no fuel, so it must not run this work.
+        let work = if self.fuel.check().is_ok() { vec![work] } else { Vec::new() };
+        let outcome = self.fuel.check().and(outcome);
         if outcome.is_err() {
             self.store.roll_back();
         }
         self.events.extend(self.store.savepoint());
         let Context { time_us, caller, .. } = context;
         let accounts = self.accounts.clone();
-        self.log.entries.push(Entry { time_us, caller, accounts, work: vec![work] });
+        self.log.entries.push(Entry { time_us, caller, accounts, work });
         outcome
     }
 
@@ -369,6 +381,7 @@ impl<M: Machine> Harness<M> {
         next.history = self.history.clone();
         next.lsn = self.lsn + 1;
         next.time_us = self.time_us;
+        next.fuel.is_beside |= self.fuel.is_beside;
         next
     }
 

@@ -6,15 +6,16 @@
 //! usual causes are a `static` or thread-local variable that outlives the call, the order of a
 //! `HashMap`, a memory address, or a clock.
 
+use std::cell::Cell;
 use std::fmt::Write;
 
 use quorate_wire::{Codec, Failure, Reply, Writer};
 
 use super::accounts::MemoryAccounts;
+use super::fuel::Metered;
 use super::harness::{packed, root};
 use super::memory::{Effects, MemoryStore};
 use crate::machine::{Caller, Context, Machine, undecodable};
-use crate::store::WriteStore;
 
 /// The number of entries between two restarts, for each replay with restarts.
 const RUNS: [usize; 4] = [1, 2, 3, 7];
@@ -46,24 +47,24 @@ pub(super) enum Work {
     Job(Vec<u8>),
 }
 
-/// Runs a command or job as the host does.
+/// Runs a command or job as the host does. Also returns the fuel of its calls of the host.
 pub(super) fn run<M: Machine>(
     context: &Context,
     store: &mut MemoryStore,
     work: &Work,
-) -> Result<Reply, Failure> {
-    match work {
-        Work::Command(command) => {
-            let command = M::Command::unpack(command).map_err(undecodable)?;
-            M::apply(context, store, command).map(packed)
-        }
-        Work::Job(key) => {
-            // The job may have been removed since; then nothing happens.
-            let Some(job) = store.take_job(key) else { return Ok(Reply::done()) };
-            let store: &mut dyn WriteStore = store;
-            M::run_job(context, store, &job.key, &job.payload).map(|()| Reply::done())
-        }
-    }
+) -> (Result<Reply, Failure>, u64) {
+    let used = Cell::new(0);
+    let store = &mut Metered { store, used: &used };
+    let outcome = match work {
+        Work::Command(command) => M::Command::unpack(command)
+            .map_err(undecodable)
+            .and_then(|command| M::apply(context, store, command).map(packed)),
+        // The job may have been removed since; then nothing happens.
+        Work::Job(key) => (store.store.take_job(key))
+            .map_or(Ok(()), |job| M::run_job(context, store, &job.key, &job.payload))
+            .map(|()| Reply::done()),
+    };
+    (outcome, used.get())
 }
 
 /// The result of a command.
@@ -176,7 +177,7 @@ impl Replay {
                 native_accounts: entry.accounts.native(),
                 ..Context::default()
             };
-            let outcome = run::<M>(&context, &mut self.store, work);
+            let (outcome, _) = run::<M>(&context, &mut self.store, work);
             if outcome.is_err() {
                 self.store.roll_back();
             }

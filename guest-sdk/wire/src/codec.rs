@@ -115,13 +115,14 @@ primitive! {
     u16: |value, out| out.unsigned((*value).into()), |input| narrow(input.unsigned()?);
     u32: |value, out| out.unsigned((*value).into()), |input| narrow(input.unsigned()?);
     u64: |value, out| out.unsigned(*value), |input| input.unsigned();
+    i32: |value, out| out.signed((*value).into()), |input| narrow(input.signed()?);
     i64: |value, out| out.signed(*value), |input| input.signed();
     f64: |value, out| out.raw(&canonical(*value)), |input| input.array().map(Self::from_le_bytes);
     String: |value, out| out.text(value), |input| input.text();
     Bytes: |value, out| out.bytes(value), |input| input.shared_bytes();
 }
 
-fn narrow<T: TryFrom<u64>>(value: u64) -> Result<T, DecodeError> {
+fn narrow<T: TryFrom<W>, W>(value: W) -> Result<T, DecodeError> {
     T::try_from(value).map_err(|_| DecodeError::Range)
 }
 

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::api::Api;
 use crate::value::ColumnType;
 use crate::{codec, versioned};
 
@@ -36,7 +37,22 @@ pub struct Description {
 versioned!(struct Description {
     2 = { name, version, schema, migrates_from, limits, relations, statements, serves, guarded },
     was 1 = DescriptionV1,
+    was 3 = DescriptionV3,
 });
+
+/// The description of a module with an [`Api`]: the fields of version 2, and then the interface.
+pub(crate) struct DescriptionV3 {
+    first: DescriptionV1,
+    guarded: bool,
+    pub api: Api,
+}
+codec!(struct DescriptionV3 { first, guarded, api });
+
+impl From<DescriptionV3> for Description {
+    fn from(DescriptionV3 { first, guarded, .. }: DescriptionV3) -> Self {
+        Self { guarded, ..first.into() }
+    }
+}
 
 /// The description of modules that were built before there were accounts.
 struct DescriptionV1 {

@@ -268,6 +268,9 @@ table! {
     1205 "HY000" LAGGING:
         "The frontend has not applied the LSN that the session relies on in time.",
         "Ask another frontend, or raise query_timeout.";
+    1210 "22023" KEY_REUSED:
+        "The user has sent this Idempotency-Key with another request. Nothing was changed.",
+        "Make a new key for each request, and keep the key only to repeat that request.";
     1210 "HY000" INVALID_ARGUMENT:
         "A parameter of a prepared statement is NaN or infinite, long data is for a parameter that \
          does not exist, a date function has an unknown unit, a LIKE pattern is too long, a \

@@ -16,11 +16,15 @@
 //! [`calendar`] and [`store_url`] are no formats. They are here because host and modules must read
 //! dates and URLs in the same way.
 
+#[doc(hidden)]
+pub mod api;
 pub mod calendar;
 mod codec;
 mod delegation;
 mod describe;
 pub mod errors;
+#[doc(hidden)]
+pub mod fuel;
 mod http;
 mod listing;
 mod pack;
@@ -32,6 +36,7 @@ pub mod roles;
 pub mod store_url;
 mod value;
 
+pub use api::Api;
 pub use codec::Codec;
 pub use delegation::{Delegation, KeyScope, S3Request};
 pub use describe::{Description, Limits, Relation, RelationColumn, RelationName, StatementKind};

@@ -50,6 +50,12 @@ pub mod modules {
     pub const LEASE: &str = env!("MODULE_LEASE");
     /// The same as version 0.2.0, which migrates in steps.
     pub const LEASE_2: &str = env!("MODULE_LEASE_0_2_0");
+    /// A service that the attribute `service` makes, version 1.0.0.
+    pub const SEATS: &str = env!("MODULE_SEATS");
+    /// Its predecessor 0.2.0, which is written by hand.
+    pub const SEATS_BY_HAND: &str = env!("MODULE_SEATS_0_2_0");
+    /// Its version 2.0.0, which changes incompatibly.
+    pub const SEATS_2: &str = env!("MODULE_SEATS_2_0_0");
     /// A module that misbehaves on request.
     pub const FAULTY: &str = env!("MODULE_FAULTY");
     /// The same module with another schema.

@@ -1,0 +1,300 @@
+//! The types that clients see, in JSON and in SQL.
+
+use std::any::type_name;
+use std::collections::BTreeMap;
+
+use quorate_wire::api::{Field, NamedType, Shape, TypeKind, write_json_text};
+use quorate_wire::{Column, ColumnType, Reply, Value};
+
+use super::json::{Json, Members, Mismatch, Object};
+
+/// The name of the column of a value that is no struct.
+pub(super) const VALUE: &str = "value";
+
+/// A type that clients see: an argument, a result, a live event or a row. `#[derive(Data)]`
+/// implements it for structs and enums.
+///
+/// | Rust | JSON | SQL |
+/// |---|---|---|
+/// | `bool` | `true`, `false` | 1, 0 |
+/// | `u8`, `u16`, `u32`, `u64`, `i32`, `i64` | a number | a number |
+/// | `String` | a string | text |
+/// | `Option<T>` | `null`, or a member that is left out | `NULL` |
+/// | `Vec<T>`, `BTreeMap<String, T>` | an array, an object | JSON in a text |
+/// | a struct with named fields | an object | a row; as a column, JSON in a text |
+/// | a struct with one unnamed field | that field | that field |
+/// | an enum without fields | the name of the variant | the same |
+/// | an enum with named fields | an object whose member `type` names the variant | JSON in a text |
+#[diagnostic::on_unimplemented(
+    message = "clients cannot see a value of the type `{Self}`",
+    note = "use bool, u8, u16, u32, u64, i32, i64, String, Option, Vec or BTreeMap<String, _>, or \
+            add `#[derive(Data)]` to a type of your own. Modules have no floats"
+)]
+pub trait Data: Sized {
+    #[doc(hidden)]
+    const COLUMN: ColumnType = ColumnType::Json;
+
+    #[doc(hidden)]
+    fn shape(types: &mut Types) -> Shape;
+
+    #[doc(hidden)]
+    fn write_json(&self, out: &mut String);
+
+    #[doc(hidden)]
+    fn read_json(json: Json) -> Result<Self, Mismatch>;
+
+    /// Returns the value as JSON.
+    fn to_json(&self) -> String {
+        let mut json = String::new();
+        self.write_json(&mut json);
+        json
+    }
+
+    /// Returns the JSON for which a literal of SQL stands.
+    #[doc(hidden)]
+    fn json_of_literal(literal: Json) -> Json {
+        match &literal {
+            Json::String(text) if Self::COLUMN != ColumnType::Text => {
+                serde_json::from_str(text).unwrap_or(literal)
+            }
+            _ => literal,
+        }
+    }
+
+    /// Returns the value as one column.
+    #[doc(hidden)]
+    fn cell(&self) -> Value {
+        Value::Text(self.to_json())
+    }
+
+    /// Returns the columns of the value as a row.
+    #[doc(hidden)]
+    fn columns() -> Vec<Column> {
+        vec![Column::new(VALUE, Self::COLUMN)]
+    }
+
+    #[doc(hidden)]
+    fn cells(&self) -> Vec<Value> {
+        vec![self.cell()]
+    }
+
+    /// Returns the value as the answer to a statement.
+    #[doc(hidden)]
+    fn rows(&self) -> Reply {
+        Reply::rows(Self::columns(), vec![self.cells()])
+    }
+}
+
+/// The structs and enums of an interface, as far as they are collected.
+#[derive(Default)]
+pub struct Types {
+    pub(super) named: Vec<NamedType>,
+    /// The full name in Rust of each type that is or will be in `named`.
+    paths: BTreeMap<&'static str, &'static str>,
+}
+
+impl Types {
+    /// Adds the type `T`, which may contain itself, and returns its shape.
+    ///
+    /// # Panics
+    /// If another type has the same name.
+    pub fn define<T>(
+        &mut self,
+        name: &'static str,
+        doc: &str,
+        kind: fn(&mut Self) -> TypeKind,
+    ) -> Shape {
+        let path = type_name::<T>();
+        if let Some(other) = self.paths.insert(name, path) {
+            assert!(other == path, "clients cannot tell {other} from {path}; rename one of them");
+        } else {
+            let kind = kind(self);
+            self.named.push(NamedType { name: name.to_owned(), doc: doc.to_owned(), kind });
+        }
+        Shape::Named(name.to_owned())
+    }
+}
+
+/// Describes a field, an argument or a topic.
+pub fn field(name: &str, doc: &str, shape: Shape) -> Field {
+    Field { name: name.to_owned(), doc: doc.to_owned(), shape }
+}
+
+/// Returns the whole number in JSON. Some clients write 7 as `7.0`.
+fn whole(json: &Json) -> Option<i128> {
+    const EXACT_MAX: f64 = (1u64 << 53) as f64;
+    let number = json.as_number()?;
+    let float = || number.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < EXACT_MAX);
+    number.as_i128().or_else(|| float().map(|it| it as i128))
+}
+
+macro_rules! integers {
+    ($($type:ty: $column:ident),*) => {$(
+        impl Data for $type {
+            const COLUMN: ColumnType = ColumnType::$column;
+
+            fn shape(_: &mut Types) -> Shape {
+                Shape::Integer { min: Self::MIN as i64, max: Self::MAX as u64 }
+            }
+
+            fn write_json(&self, out: &mut String) {
+                out.push_str(&self.to_string());
+            }
+
+            fn read_json(json: Json) -> Result<Self, Mismatch> {
+                whole(&json).and_then(|number| number.try_into().ok()).ok_or_else(|| {
+                    let range = format!("a whole number from {} to {}", Self::MIN, Self::MAX);
+                    Mismatch::expected(&range, &json)
+                })
+            }
+
+            fn cell(&self) -> Value {
+                Value::$column((*self).into())
+            }
+        }
+    )*};
+}
+
+integers!(u8: UInt, u16: UInt, u32: UInt, u64: UInt, i32: Int, i64: Int);
+
+impl Data for bool {
+    const COLUMN: ColumnType = ColumnType::Int;
+
+    fn shape(_: &mut Types) -> Shape {
+        Shape::Bool
+    }
+
+    fn write_json(&self, out: &mut String) {
+        out.push_str(if *self { "true" } else { "false" });
+    }
+
+    fn read_json(json: Json) -> Result<Self, Mismatch> {
+        json.as_bool().ok_or_else(|| Mismatch::expected("true or false", &json))
+    }
+
+    fn json_of_literal(literal: Json) -> Json {
+        match literal.as_u64() {
+            Some(bit @ (0 | 1)) => Json::Bool(bit == 1),
+            _ => literal,
+        }
+    }
+
+    fn cell(&self) -> Value {
+        (*self).into()
+    }
+}
+
+impl Data for String {
+    const COLUMN: ColumnType = ColumnType::Text;
+
+    fn shape(_: &mut Types) -> Shape {
+        Shape::Text
+    }
+
+    fn write_json(&self, out: &mut String) {
+        write_json_text(self, out);
+    }
+
+    fn read_json(json: Json) -> Result<Self, Mismatch> {
+        match json {
+            Json::String(text) => Ok(text),
+            other => Err(Mismatch::expected("a text", &other)),
+        }
+    }
+
+    fn cell(&self) -> Value {
+        Value::Text(self.clone())
+    }
+}
+
+impl Data for () {
+    fn shape(_: &mut Types) -> Shape {
+        Shape::Nothing
+    }
+
+    fn write_json(&self, out: &mut String) {
+        out.push_str("null");
+    }
+
+    fn read_json(json: Json) -> Result<Self, Mismatch> {
+        json.as_null().ok_or_else(|| Mismatch::expected("null", &json))
+    }
+
+    fn rows(&self) -> Reply {
+        Reply::done()
+    }
+}
+
+impl<T: Data> Data for Option<T> {
+    const COLUMN: ColumnType = T::COLUMN;
+
+    fn shape(types: &mut Types) -> Shape {
+        Shape::Optional(T::shape(types).into())
+    }
+
+    fn write_json(&self, out: &mut String) {
+        match self {
+            Some(value) => value.write_json(out),
+            None => ().write_json(out),
+        }
+    }
+
+    fn read_json(json: Json) -> Result<Self, Mismatch> {
+        if json.is_null() { Ok(None) } else { T::read_json(json).map(Some) }
+    }
+
+    fn json_of_literal(literal: Json) -> Json {
+        T::json_of_literal(literal)
+    }
+
+    fn cell(&self) -> Value {
+        self.as_ref().map_or(Value::Null, T::cell)
+    }
+
+    fn rows(&self) -> Reply {
+        Reply::rows(T::columns(), self.iter().map(T::cells).collect())
+    }
+}
+
+impl<T: Data> Data for Vec<T> {
+    fn shape(types: &mut Types) -> Shape {
+        Shape::List(T::shape(types).into())
+    }
+
+    fn write_json(&self, out: &mut String) {
+        out.push('[');
+        for (index, item) in self.iter().enumerate() {
+            out.extend((index > 0).then_some(','));
+            item.write_json(out);
+        }
+        out.push(']');
+    }
+
+    fn read_json(json: Json) -> Result<Self, Mismatch> {
+        let Json::Array(items) = json else { return Err(Mismatch::expected("a list", &json)) };
+        let read = |(index, item)| T::read_json(item).map_err(|wrong| wrong.in_item(index));
+        items.into_iter().enumerate().map(read).collect()
+    }
+
+    fn rows(&self) -> Reply {
+        Reply::rows(T::columns(), self.iter().map(T::cells).collect())
+    }
+}
+
+impl<T: Data> Data for BTreeMap<String, T> {
+    fn shape(types: &mut Types) -> Shape {
+        Shape::Map(T::shape(types).into())
+    }
+
+    fn write_json(&self, out: &mut String) {
+        self.iter().fold(Object::begin(out), |all, (name, value)| all.member(name, value)).end();
+    }
+
+    fn read_json(json: Json) -> Result<Self, Mismatch> {
+        let read = |(name, value): (String, Json)| match T::read_json(value) {
+            Ok(value) => Ok((name, value)),
+            Err(wrong) => Err(wrong.in_member(&name)),
+        };
+        Members::of(json)?.0.into_iter().map(read).collect()
+    }
+}

@@ -1,0 +1,137 @@
+//! Reads and writes the objects of JSON, with errors that name the wrong member.
+
+use quorate_wire::api::write_json_text;
+use quorate_wire::{Failure, errors};
+pub use serde_json::Value as Json;
+
+use super::Data;
+
+/// The number of characters of a client's text that an error repeats.
+const SHOWN_CHARS_MAX: usize = 40;
+
+/// The reason why JSON is no value of a type.
+#[derive(Debug)]
+pub struct Mismatch {
+    /// The way to the wrong value, such as `.seats[2].row`.
+    path: String,
+    problem: String,
+}
+
+impl Mismatch {
+    pub fn expected(what: &str, found: &Json) -> Self {
+        let found = match found {
+            Json::Array(_) => "a list".to_owned(),
+            Json::Object(_) => "an object".to_owned(),
+            Json::String(text) => format!("the text '{}'", shown(text)),
+            plain => plain.to_string(),
+        };
+        Self { path: String::new(), problem: format!("must be {what}, not {found}") }
+    }
+
+    pub(super) fn in_member(self, name: &str) -> Self {
+        Self { path: format!(".{}{}", shown(name), self.path), ..self }
+    }
+
+    pub(super) fn in_item(self, index: usize) -> Self {
+        Self { path: format!("[{index}]{}", self.path), ..self }
+    }
+}
+
+impl From<Mismatch> for Failure {
+    fn from(Mismatch { path, problem }: Mismatch) -> Self {
+        let subject = match path.strip_prefix('.') {
+            Some(path) => format!("the argument '{path}'"),
+            None => "the body".to_owned(),
+        };
+        Self::of(errors::INVALID_ARGUMENT, format!("{subject} {problem}"))
+    }
+}
+
+/// Returns the start of a client's text, for an error.
+pub(super) fn shown(text: &str) -> String {
+    match text.char_indices().nth(SHOWN_CHARS_MAX) {
+        Some((end, _)) => format!("{}..", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Returns the position of a text among the names of an enum's variants.
+pub fn choice(json: &Json, names: &[&str]) -> Result<usize, Mismatch> {
+    let found = names.iter().position(|name| json.as_str() == Some(name));
+    found.ok_or_else(|| Mismatch::expected(&format!("one of {}", names.join(", ")), json))
+}
+
+/// The members of an object that is being read.
+#[derive(Default)]
+pub struct Members(pub(super) serde_json::Map<String, Json>);
+
+impl Members {
+    pub fn of(json: Json) -> Result<Self, Mismatch> {
+        match json {
+            Json::Object(members) => Ok(Self(members)),
+            other => Err(Mismatch::expected("an object", &other)),
+        }
+    }
+
+    /// Refuses members with other names: a misspelt optional member would have no effect.
+    pub fn allow_only(&self, names: &[&str]) -> Result<(), Mismatch> {
+        let Some(unknown) = self.0.keys().find(|name| !names.contains(&name.as_str())) else {
+            return Ok(());
+        };
+        let problem = match names {
+            [] => "is unknown; leave it out".to_owned(),
+            _ => format!("is unknown; the names here are {}", names.join(", ")),
+        };
+        Err(Mismatch { path: String::new(), problem }.in_member(unknown))
+    }
+
+    pub fn take<T: Data>(&mut self, name: &str) -> Result<T, Mismatch> {
+        let missing = || Mismatch { path: String::new(), problem: "is missing".to_owned() };
+        let read = match self.0.remove(name) {
+            Some(json) => T::read_json(json),
+            None => T::read_json(Json::Null).map_err(|_| missing()),
+        };
+        read.map_err(|mismatch| mismatch.in_member(name))
+    }
+
+    /// Takes the member `type`, and returns its position among the names of the variants.
+    pub fn take_variant(&mut self, names: &[&str]) -> Result<usize, Mismatch> {
+        let named = self.0.remove("type").unwrap_or_default();
+        choice(&named, names).map_err(|mismatch| mismatch.in_member("type"))
+    }
+}
+
+/// An object that is being written.
+pub struct Object<'o> {
+    out: &'o mut String,
+    is_empty: bool,
+}
+
+impl<'o> Object<'o> {
+    pub fn begin(out: &'o mut String) -> Self {
+        out.push('{');
+        Self { out, is_empty: true }
+    }
+
+    /// Begins the object of a variant of an enum.
+    pub fn of_variant(out: &'o mut String, name: &str) -> Self {
+        out.push_str("{\"type\":");
+        write_json_text(name, out);
+        Self { out, is_empty: false }
+    }
+
+    #[must_use]
+    pub fn member(self, name: &str, value: &impl Data) -> Self {
+        if !self.is_empty {
+            self.out.push(',');
+        }
+        write_json_text(name, self.out);
+        self.out.push(':');
+        value.write_json(self.out);
+        Self { is_empty: false, ..self }
+    }
+
+    pub fn end(self) {
+        self.out.push('}');
+    }
+}

@@ -1,0 +1,69 @@
+//! Parses the statement `CALL name(value, name => value)`.
+
+use quorate_wire::{Failure, errors};
+
+use super::calls::{Call, Service};
+use super::json::{Json, Members};
+use crate::Tokens;
+
+/// Returns the call that a statement names, and its arguments.
+pub(super) fn parse<'s>(service: &'s Service, text: &str) -> Result<(&'s Call, Members), Failure> {
+    let mut tokens = Tokens::new(text);
+    tokens.expect("CALL")?;
+    let call = service.find(&tokens.name()?, str::eq_ignore_ascii_case)?;
+    let mut members = Members::default();
+    if tokens.accept("(") && !tokens.accept(")") {
+        for position in 0..=call.arguments.len() {
+            let (name, value) = argument(&mut tokens, call, position)?;
+            if members.0.insert(name.clone(), value).is_some() {
+                let message = format!("the argument '{name}' is given twice");
+                return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+            }
+            if !tokens.accept(",") {
+                break;
+            }
+        }
+        tokens.expect(")")?;
+    }
+    tokens.end()?;
+    Ok((call, members))
+}
+
+/// Takes an argument. An unknown name is refused later, as it is in JSON.
+fn argument(
+    tokens: &mut Tokens<'_>,
+    call: &Call,
+    position: usize,
+) -> Result<(String, Json), Failure> {
+    let mut ahead = tokens.clone();
+    let name = match (ahead.name(), ahead.accept("=>"), call.arguments.get(position)) {
+        (Ok(name), true, _) => {
+            *tokens = ahead;
+            name
+        }
+        (_, _, Some(argument)) => argument.name.to_owned(),
+        (_, _, None) => {
+            return Err(tokens.error(&format!("{} has no further argument", call.name)));
+        }
+    };
+    let literal = literal(tokens)?;
+    Ok(match call.arguments.iter().find(|known| known.name.eq_ignore_ascii_case(&name)) {
+        Some(known) => (known.name.to_owned(), (known.json_of_literal)(literal)),
+        None => (name, literal),
+    })
+}
+
+fn literal(tokens: &mut Tokens<'_>) -> Result<Json, Failure> {
+    for (word, json) in [("NULL", Json::Null), ("TRUE", true.into()), ("FALSE", false.into())] {
+        if tokens.accept(word) {
+            return Ok(json);
+        }
+    }
+    if let Ok(text) = tokens.string() {
+        return Ok(text.into());
+    }
+    let digits: String = tokens.number()?;
+    // JSON has no `+7` and no `007`.
+    let whole = digits.parse().ok().and_then(serde_json::Number::from_i128);
+    Ok(whole.or_else(|| digits.parse().ok()).map_or_else(|| digits.into(), Json::Number))
+}

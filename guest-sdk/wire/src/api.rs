@@ -1,0 +1,295 @@
+//! The interface that a module offers to applications, and the formats that belong to it.
+
+use crate::describe::Description;
+use crate::pack::{DecodeError, Reader, Writer};
+use crate::{Codec, Failure, codec, errors, versioned};
+
+/// The version byte of a packed description that an [`Api`] follows.
+const WITH_API: u8 = 3;
+/// The maximum number of lists, maps and options around a type.
+const NESTING_MAX: usize = 32;
+
+/// The services that a module asks of the host for its applications. Such a module needs level 7,
+/// and the host answers `GET /events` and `GET /openapi.json` for it. The attribute `service` of
+/// the SDK makes this value.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Api {
+    /// True if the host honours the header `Idempotency-Key`.
+    pub has_idempotency_keys: bool,
+    #[doc(hidden)]
+    pub doc: String,
+    #[doc(hidden)]
+    pub calls: Vec<Call>,
+    /// The topics that users of the module can follow.
+    #[doc(hidden)]
+    pub topics: Vec<Field>,
+    #[doc(hidden)]
+    pub tables: Vec<StoredTable>,
+    #[doc(hidden)]
+    pub types: Vec<NamedType>,
+}
+versioned!(struct Api { 1 = { has_idempotency_keys, doc, calls, topics, tables, types } });
+
+/// A command or a query.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Call {
+    pub name: String,
+    pub doc: String,
+    pub is_command: bool,
+    pub arguments: Vec<Field>,
+    pub result: Shape,
+}
+codec!(struct Call { name, doc, is_command, arguments, result });
+
+/// An argument, a field of a struct, or a topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Field {
+    pub name: String,
+    pub doc: String,
+    pub shape: Shape,
+}
+codec!(struct Field { name, doc, shape });
+
+/// The layout of a table in the store.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct StoredTable {
+    pub name: String,
+    pub tag: u8,
+    /// The types of the parts of the key.
+    pub key: Vec<String>,
+    pub row: Shape,
+    /// The tag and the columns of each index.
+    pub indexes: Vec<(u8, Vec<String>)>,
+}
+codec!(struct StoredTable { name, tag, key, row, indexes });
+
+/// A struct or an enum.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct NamedType {
+    pub name: String,
+    pub doc: String,
+    pub kind: TypeKind,
+}
+codec!(struct NamedType { name, doc, kind });
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum TypeKind {
+    /// An object with these members.
+    Struct(Vec<Field>),
+    /// One of these texts.
+    Choice(Vec<String>),
+    /// An object whose member `type` names the variant, with the fields of that variant.
+    Variants(Vec<(String, Vec<Field>)>),
+}
+codec!(enum TypeKind { 0 = Struct(fields), 1 = Choice(names), 2 = Variants(variants) });
+
+/// The form of a value in JSON.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Shape {
+    Nothing,
+    Bool,
+    Integer {
+        min: i64,
+        max: u64,
+    },
+    Text,
+    /// The [`NamedType`] with this name.
+    Named(String),
+    Optional(Box<Self>),
+    List(Box<Self>),
+    /// An object with any names.
+    Map(Box<Self>),
+}
+
+impl Codec for Shape {
+    fn encode(&self, out: &mut Writer) {
+        match self {
+            Self::Nothing => out.byte(0),
+            Self::Bool => out.byte(1),
+            Self::Integer { min, max } => (2u8, *min, *max).encode(out),
+            Self::Text => out.byte(3),
+            Self::Named(name) => (4u8, name.clone()).encode(out),
+            Self::Optional(inner) => (5u8, inner.clone()).encode(out),
+            Self::List(inner) => (6u8, inner.clone()).encode(out),
+            Self::Map(inner) => (7u8, inner.clone()).encode(out),
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Self::decode_within(input, NESTING_MAX)
+    }
+}
+
+impl Shape {
+    fn decode_within(input: &mut Reader<'_>, nesting: usize) -> Result<Self, DecodeError> {
+        let around = match input.byte()? {
+            0 => return Ok(Self::Nothing),
+            1 => return Ok(Self::Bool),
+            2 => return Ok(Self::Integer { min: input.signed()?, max: input.unsigned()? }),
+            3 => return Ok(Self::Text),
+            4 => return input.text().map(Self::Named),
+            5 => Self::Optional,
+            6 => Self::List,
+            7 => Self::Map,
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
+        let left = nesting.checked_sub(1).ok_or(DecodeError::Range)?;
+        Ok(around(Box::new(Self::decode_within(input, left)?)))
+    }
+
+    /// Returns whether a member of this shape may be left out.
+    pub fn is_optional(&self) -> bool {
+        matches!(self, Self::Optional(_))
+    }
+}
+
+impl Call {
+    /// Returns the statement for the description. A long list of arguments is left out.
+    pub fn syntax(&self) -> String {
+        const SYNTAX_BYTES_MAX: usize = 256;
+        let names: Vec<_> = self.arguments.iter().map(|argument| argument.name.as_str()).collect();
+        let whole = format!("CALL {}({})", self.name, names.join(", "));
+        if whole.len() <= SYNTAX_BYTES_MAX { whole } else { format!("CALL {}(..)", self.name) }
+    }
+}
+
+impl Api {
+    /// Asks the host to honour `Idempotency-Key`.
+    #[must_use]
+    pub fn with_idempotency_keys(self) -> Self {
+        Self { has_idempotency_keys: true, ..self }
+    }
+
+    /// Returns the result of the export `describe` for a module with this interface.
+    #[doc(hidden)]
+    pub fn pack_with(&self, description: &Description) -> Vec<u8> {
+        let mut packed = description.pack();
+        packed[0] = WITH_API;
+        packed.extend(self.pack());
+        packed
+    }
+
+    /// Returns the interface in a packed description, if it has one.
+    #[doc(hidden)]
+    pub fn of_description(packed: &[u8]) -> Option<Self> {
+        let fields = packed.strip_prefix(&[WITH_API])?;
+        crate::describe::DescriptionV3::unpack(fields).ok().map(|described| described.api)
+    }
+
+    #[doc(hidden)]
+    pub fn call(&self, name: &str) -> Option<&Call> {
+        self.calls.iter().find(|call| call.name == name)
+    }
+
+    #[doc(hidden)]
+    pub fn topic(&self, name: &str) -> Option<&Field> {
+        self.topics.iter().find(|topic| topic.name == name)
+    }
+
+    #[doc(hidden)]
+    pub fn named(&self, name: &str) -> Option<&NamedType> {
+        self.types.iter().find(|named| named.name == name)
+    }
+}
+
+/// The users who may see a live event, among those who may use the module.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Audience {
+    All,
+    /// The numbers of users and roles.
+    Only(Vec<u64>),
+}
+codec!(enum Audience { 0 = All, 1 = Only(accounts) });
+
+impl Audience {
+    /// Returns whether a user with these active roles belongs to the audience.
+    pub fn includes(&self, user: u64, roles: &[u64]) -> bool {
+        match self {
+            Self::All => true,
+            Self::Only(accounts) => accounts.iter().any(|id| *id == user || roles.contains(id)),
+        }
+    }
+}
+
+/// The body of an event whose topic an [`Api`] declares.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct LiveBody {
+    pub audience: Audience,
+    pub json: String,
+}
+versioned!(struct LiveBody { 1 = { audience, json } });
+
+/// Appends a text as a string of JSON.
+#[doc(hidden)]
+pub fn write_json_text(text: &str, out: &mut String) {
+    out.reserve(text.len() + 2);
+    out.push('"');
+    let mut rest = text;
+    while let Some(at) = rest.bytes().position(|byte| matches!(byte, ..b' ' | b'"' | b'\\')) {
+        out.push_str(&rest[..at]);
+        match rest.as_bytes()[at] {
+            sign @ (b'"' | b'\\') => out.extend(['\\', char::from(sign)]),
+            control => out.push_str(&format!("\\u{control:04x}")),
+        }
+        rest = &rest[at + 1..];
+    }
+    out.push_str(rest);
+    out.push('"');
+}
+
+/// Returns a failure in the form that applications get, from the module and from the host.
+#[doc(hidden)]
+pub fn failure_json(failure: &Failure) -> String {
+    let known = errors::TABLE.iter().find(|entry| entry.code.is(failure));
+    let name = known.map_or("APPLICATION", |entry| entry.name);
+    let mut json = format!("{{\"error\":\"{name}\",\"code\":{},\"message\":", failure.code);
+    write_json_text(&failure.message, &mut json);
+    json + "}"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_of_descriptions_skips_the_interface() {
+        let description = Description::new("m", "1.0.0", 1);
+        let api = Api::default().with_idempotency_keys();
+        let packed = api.pack_with(&description);
+        assert!(packed.starts_with(b"\x03\x01m") && packed.ends_with(&[0, 1, 1, 0, 0, 0, 0, 0]));
+        assert_eq!(Api::of_description(&description.pack()), None);
+        assert_eq!(Api::of_description(&packed), Some(api));
+        assert_eq!(Description::unpack(&packed), Ok(description));
+    }
+
+    #[test]
+    fn the_bytes_of_shapes_and_live_events_never_change() {
+        let byte = Shape::Integer { min: 0, max: 255 };
+        let shape = Shape::Optional(Shape::List(Shape::Map(byte.into()).into()).into());
+        assert_eq!(shape.pack(), [5, 6, 7, 2, 0, 0xff, 1]);
+        assert_eq!(Shape::unpack(&shape.pack()), Ok(shape));
+        let body = LiveBody { audience: Audience::Only(vec![9]), json: "7".into() };
+        assert_eq!(body.pack(), [1, 1, 1, 9, 1, b'7']);
+    }
+
+    #[test]
+    fn a_shape_cannot_overflow_the_stack_of_its_reader() {
+        let deep = [vec![6; 100_000], vec![0]].concat();
+        assert_eq!(Shape::unpack(&deep), Err(DecodeError::Range));
+    }
+
+    #[test]
+    fn a_failure_is_one_line_of_json_whatever_its_message_has() {
+        let json = failure_json(&Failure::of(errors::NOT_FOUND, "\"ä\"\n\\"));
+        assert_eq!(json, r#"{"error":"NOT_FOUND","code":1032,"message":"\"ä\"\u000a\\"}"#);
+    }
+}

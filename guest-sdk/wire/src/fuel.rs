@@ -1,0 +1,27 @@
+//! The fuel that calls of the host cost, for the host and for the SDK's test harness. Fuel decides
+//! outcomes, so these numbers never change.
+
+/// Each call of an imported function.
+pub const CALL: u64 = 400;
+/// Finding a key, or the first row of a range.
+pub const SEEK: u64 = 6_000;
+/// Each row that a scan reads.
+pub const ROW: u64 = 600;
+/// Each row that is written or deleted, and each event.
+pub const WRITE: u64 = 4_000;
+/// Each change of a job.
+pub const JOB: u64 = 22_000;
+/// Each byte that is read or written.
+pub const BYTE: u64 = 1;
+/// The maximum for a command or job of a module beside the default one.
+pub const BESIDE_MAX: u64 = 10_000_000;
+
+/// Returns the words that follow the error of a command which has used up `limit`.
+pub fn advice(limit: u64, is_beside: bool) -> String {
+    let place = if is_beside && limit == BESIDE_MAX { " beside the default module" } else { "" };
+    format!(
+        "A command{place} has {limit} units of fuel, and each written row costs over {}. Change \
+         fewer rows in one command, and leave the rest to a job",
+        CALL + WRITE
+    )
+}
