@@ -9,9 +9,10 @@ use std::{env, fs};
 use anyhow::{Context, Result};
 
 /// Folders of the workspace that `quorate module new` copies, and their paths in the new crate.
-const MODULE: [(&str, &str); 5] = [
+const MODULE: [(&str, &str); 6] = [
     ("guest-sdk/template", ""),
     ("guest-sdk/src", "sdk/guest-sdk/src/"),
+    ("guest-sdk/macros/src", "sdk/guest-sdk/macros/src/"),
     ("guest-sdk/wasi", "sdk/guest-sdk/wasi/"),
     ("guest-sdk/wire/src", "sdk/guest-sdk/wire/src/"),
     ("wit", "sdk/wit/"),

@@ -37,7 +37,7 @@ pub(crate) use folders::{has_folders, offers, watch_folders};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use quorate_sql::ClockStatement;
-use quorate_wire::{Column, Failure, HttpAnswer, Reply, errors};
+use quorate_wire::{Column, Description, Failure, HttpAnswer, Reply, errors};
 pub(crate) use show::open_access;
 use tokio::task::JoinError;
 
@@ -48,8 +48,9 @@ use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
-use crate::session::Step;
 use crate::session::{Answer, Backend, Request, Sessions, Statement, StatementContext, keep_with};
+use crate::session::{Application, Step};
+use crate::types::Caller;
 use crate::wasm::lower_priority;
 
 /// The priority of threads that run queries: 0 is the normal priority and 19 the lowest.
@@ -208,6 +209,18 @@ impl Backend for Services {
 
     fn has_path(&self, name: &str) -> bool {
         choice::has_path(&self.cluster.machine().view(), name)
+    }
+
+    fn application(
+        &self,
+        caller: &Caller,
+        name: Option<&str>,
+    ) -> Result<Option<Application>, Failure> {
+        let view = self.cluster.machine().view();
+        let module = &choice::chosen(&view, caller, name)?.module;
+        let Description { name, version, .. } = module.description();
+        let (name, version) = (name.clone(), version.clone());
+        Ok(module.api().cloned().map(|api| Application { name, version, api }))
     }
 }
 

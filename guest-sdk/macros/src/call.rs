@@ -37,7 +37,11 @@ impl Call {
             values.push(match parameter {
                 Parameter::Context => quote_spanned!(input.span()=> _context),
                 Parameter::Store => quote_spanned!(input.span()=> _store),
-                Parameter::Argument(field) => value(arguments.push_mut(*field)),
+                Parameter::Argument(field) => {
+                    let value = value(&field);
+                    arguments.push(*field);
+                    value
+                }
             });
         }
         let returned = match output {

@@ -44,6 +44,7 @@ pub fn beside<'v>(view: &'v MachineView, name: Option<&str>) -> Option<&'v Activ
 pub fn has_path(view: &MachineView, name: &str) -> bool {
     let Some(default) = view.active() else { return true };
     view.shipped_with(default.digest).is_some()
+        || default.name() == name && default.module.api().is_some()
         || beside(view, Some(name)).is_some()
         || view.active_modules().any(|active| active.is_beside) && is_installed(view, name)
 }

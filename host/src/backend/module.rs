@@ -2,6 +2,7 @@
 //! this frontend. The answer comes from the state, or this file proposes the resulting command and
 //! answers after this frontend has applied it, or a second after the outcome is known.
 
+mod application;
 mod decide;
 mod documents;
 mod failures;
@@ -27,7 +28,7 @@ use super::Services;
 use crate::cluster::Cluster;
 use crate::raft::{ProposeError, Room};
 use crate::session::{Answer, Request, StatementContext, Step};
-use crate::types::{Action, AnyAction, Caller, Lsn, Outcome, Rejection};
+use crate::types::{AnyAction, Caller, Lsn, Outcome, Rejection};
 
 /// Maximum time by which an epilogue delays the answer to its request.
 const EPILOGUE_TIME: Duration = Duration::from_secs(3);
@@ -66,7 +67,7 @@ fn room(request: &Request) -> Room {
 fn proposal(
     cluster: &Cluster,
     (context, request): (&StatementContext, &Request),
-    action: Action,
+    action: AnyAction,
     deadline: Instant,
 ) -> impl Future<Output = Proposed> + use<> {
     let (cluster, caller) = (cluster.clone(), context.caller.clone());
@@ -74,9 +75,7 @@ fn proposal(
     async move {
         let node = cluster.node();
         let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
-        node.proposer()
-            .propose_any(&caller, AnyAction::Plain(action), room, deadline, give_up)
-            .await
+        node.proposer().propose_any(&caller, action, room, deadline, give_up).await
     }
 }
 
@@ -98,7 +97,10 @@ impl Services {
         request: Request,
     ) -> Result<Step, Failure> {
         let mut epilogue = None;
-        let answer = self.run_stages(&context, request, &mut epilogue).await;
+        let mut answer = self.run_stages(&context, request, &mut epilogue).await;
+        if let Ok(step) = &mut answer {
+            self.add_position(&context, &mut step.answer);
+        }
         if let Some(statement) = epilogue {
             Box::pin(self.run_epilogue(&context, statement)).await;
         }
@@ -177,11 +179,11 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        PendingCommand { digest, payload, written, .. }: &PendingCommand,
+        command: &PendingCommand,
     ) -> Result<Ended, Failure> {
-        let action = Action::Module { digest: *digest, payload: payload.clone() };
+        let action = command.action();
         let proposed = proposal(&self.cluster, (context, request), action, context.deadline).await;
-        self.conclude(context, request, proposed, payload, written).await
+        self.conclude(context, request, proposed, &command.payload, &command.written).await
     }
 
     /// Returns the end of a command, or an error if it may have run. Deletes the documents that
@@ -226,7 +228,7 @@ impl Services {
             Outcome::Rejected(Rejection::Stale) => Err(ProposeError::OutcomeUnknown.failure()),
             Outcome::Refused(failure) => {
                 self.discard(written);
-                match errors::CONFLICT.is(&failure) {
+                match errors::CONFLICT.is(&failure) || errors::KEY_REUSED.is(&failure) {
                     true => Ok(Ended::Again(lsn, failure)),
                     false => Ok(Ended::Refused(failure)),
                 }

@@ -1,6 +1,7 @@
 //! Implements the services that the servers for client protocols call.
 
 mod backup;
+mod live;
 mod subscribe;
 
 use std::ops::Range;
@@ -11,6 +12,7 @@ pub(super) use backup::begin_saving;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
+pub(super) use live::LiveEvents;
 use quorate_wire::{Codec, Description, Failure, errors};
 pub(super) use subscribe::Subscriptions;
 use tokio::time::Instant;
@@ -30,9 +32,9 @@ use crate::proto::client::{
     SubscribeResponse,
 };
 use crate::security::Tls;
-use crate::session::{BackupHold, FrontendServices, FrontendStatus, Messages, Sessions};
+use crate::session::{BackupHold, FrontendServices, FrontendStatus, LiveBatch, Messages, Sessions};
 use crate::storage::Log;
-use crate::types::Caller;
+use crate::types::{Caller, EventPosition};
 
 /// The services of a running frontend.
 pub(super) struct LocalServices {
@@ -44,6 +46,7 @@ pub(super) struct LocalServices {
     pub tls: Arc<Tls>,
     pub backups: Holds,
     pub subscriptions: Subscriptions,
+    pub live_events: LiveEvents,
     pub readiness: Readiness,
     pub local: Local,
 }
@@ -150,6 +153,15 @@ impl FrontendServices for LocalServices {
         request: SubscribeRequest,
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>> {
         async { Ok(self.subscriptions.begin(request).await?.boxed()) }.boxed()
+    }
+
+    fn live_events(
+        &self,
+        module: String,
+        user: u64,
+        after: Option<EventPosition>,
+    ) -> BoxFuture<'_, Result<Messages<LiveBatch>, Failure>> {
+        self.live_events.follow(module, (user, self.config().max_event_streams()), after).boxed()
     }
 }
 

@@ -28,7 +28,7 @@ use super::local::Local;
 use super::protection::{self, serve_protected};
 use super::readiness::Readiness;
 use super::root_password::RootPassword;
-use super::services::{LocalServices, Subscriptions};
+use super::services::{LiveEvents, LocalServices, Subscriptions};
 use super::space::{Disk, DiskSpace};
 use super::tasks::{RunningTasks, Tasks};
 use super::{RequiredAction, SetLogLevel, StartError, engine};
@@ -181,6 +181,7 @@ impl Frontend {
             tls,
             backups,
             subscriptions: Subscriptions::of(&cluster, draining.clone()),
+            live_events: LiveEvents::of(&cluster, &sessions.settings().memory, draining.clone()),
             readiness: readiness.clone(),
             local: local.clone(),
         });

@@ -3,6 +3,7 @@
 //!
 //! This crate is internal: any release may change its items. It links no module.
 
+pub mod application;
 pub mod author;
 mod ca;
 mod cluster;

@@ -108,7 +108,9 @@ impl Report {
             fact("Schema", description.schema.to_string());
             fact("MigratesFrom", schemas(&description.migrates_from));
             fact("Serves", schemas(&description.serves));
-            fact("Fuel", format!("{} per command", description.limits.fuel));
+            let fuel = description.limits.fuel;
+            let beside = fuel.min(quorate_wire::fuel::BESIDE_MAX);
+            fact("Fuel", format!("{fuel} per command; {beside} beside the default module"));
             fact("Memory", format!("{} bytes", description.limits.memory_bytes));
         }
         fact("Problems", or_none(self.problems.join("\n")));

@@ -15,7 +15,7 @@ use crate::client::{Client, Endpoints, latest_rows, rows};
 use crate::{Exit, table};
 
 /// The subjects of a check's findings that the token of the activation approves.
-const BREAKS: [&str; 3] = ["name", "statements", "relations"];
+const BREAKS: [&str; 6] = ["name", "statements", "relations", "calls", "topics", "tables"];
 
 #[derive(Args)]
 pub(super) struct Arguments {

@@ -10,6 +10,7 @@
 //! configurations still reach the same state.
 
 mod address;
+mod applications;
 mod backups;
 mod dynamic;
 mod earlier;
@@ -355,6 +356,7 @@ impl Config {
         };
         get("login_without_majority_seconds").optional::<u64>("a number of seconds")?;
         get("console_rows").parsed::<bool>("true or false")?;
+        applications::check(settings)?;
         config.check_ports_differ(settings)?;
         Ok(config)
     }

@@ -14,6 +14,7 @@ pub mod cancel;
 mod command;
 mod consensus;
 mod entry;
+mod event_position;
 mod external;
 mod frontend;
 mod ids;
@@ -39,7 +40,7 @@ pub use account::{
 };
 pub use address::{Address, AddressError};
 #[doc(hidden)]
-pub use any_command::{AnyAction, AnyCommand};
+pub use any_command::{AnyAction, AnyCommand, IdempotencyKey, KeyedCommand};
 #[doc(hidden)]
 pub use backoff::Backoff;
 pub use caller::Caller;
@@ -50,6 +51,8 @@ pub use consensus::{
     TypeConfig, Vote,
 };
 pub use entry::{Batch, BatchHeader, BatchReply, ENTRY_BYTES_MAX, ENTRY_COMMANDS_MAX};
+#[doc(hidden)]
+pub use event_position::EventPosition;
 pub use external::{
     ExternalCommand, ExternalUser, Group, Integration, Properties, PublicKey, Published,
 };

@@ -6,7 +6,8 @@
 //! the host go through the module too, because only the module knows the form that its clients
 //! expect.
 //!
-//! The server answers one path itself, at which clients get tokens: see [`oauth`].
+//! The server answers some requests itself: those for tokens ([`oauth`]), the questions of browsers
+//! ([`origins`]), and those for the events and the [`openapi`] document of a module for applications.
 //!
 //! Answers are not compressed: the documents in them are sent from memory without a copy.
 
@@ -14,26 +15,32 @@ mod acting;
 mod answer;
 mod body;
 mod oauth;
+mod openapi;
+mod origins;
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Router;
+use axum::body::Body;
 use axum::extract::{ConnectInfo, Request, State};
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
+use futures_util::StreamExt;
 use quorate_wire::{Failure, Header, HttpRequest, errors};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
+use self::origins::AllowedOrigin;
 use crate::config::Port;
 use crate::query::Held;
 use crate::session::credentials::{Peer, challenged};
 use crate::session::front::Front;
 use crate::session::web::{self, Listener};
-use crate::session::{FrontendServices, HttpReply, signpost};
+use crate::session::{FrontendServices, HostRoute, HttpReply, Session, signpost};
 
 /// The status for clients whose address is not trusted.
 const FORBIDDEN: u16 = 403;
@@ -67,33 +74,50 @@ async fn handle(
     let target = request.uri().clone();
     let is_root = target.path() == "/";
     let hint = is_root.then(|| signpost::to_console(&*services, &peer, request.headers()));
-    let mut reply = match sessions.settings().trusted.refusal(peer.address) {
+    let origin = AllowedOrigin::of(&*services, request.headers());
+    let (mut reply, events) = match sessions.settings().trusted.refusal(peer.address) {
         // Strangers must not make the module work.
-        Some(reason) => HttpReply::text(FORBIDDEN, &reason),
-        None => match reply(&*services, &peer, request).await {
-            Ok(reply) => reply,
-            Err(failure) => sessions.http_failure_at(target.path(), failure).await,
+        Some(reason) => (HttpReply::text(FORBIDDEN, &reason), None),
+        None => match reply(&*services, &peer, origin.as_ref(), request).await {
+            Ok(answer) => answer,
+            Err(failure) => (sessions.http_failure_at(target.path(), failure).await, None),
         },
     };
     if let Some(hint) = hint.flatten() {
         signpost::add(&mut reply, &hint);
     }
     sessions.http().note(reply.status, began.elapsed());
-    challenged(answer::response(reply, &sessions.settings().memory))
+    let mut response = challenged(answer::response(reply, &sessions.settings().memory));
+    if let Some(events) = events {
+        *response.body_mut() = events;
+    }
+    if let Some(origin) = origin {
+        origin.share(response.headers_mut());
+    }
+    response
 }
+
+/// An answer, and the endless body that takes the place of its own.
+type Replied = (HttpReply, Option<Body>);
 
 /// Receives the whole request and lets the module answer it.
 async fn reply(
     services: &dyn FrontendServices,
     peer: &Peer,
+    origin: Option<&AllowedOrigin>,
     request: Request,
-) -> Result<HttpReply, Failure> {
+) -> Result<Replied, Failure> {
     let (parts, body) = request.into_parts();
-    if let Some(reason) = web::refusal(services, peer.address, &parts.headers) {
+    let checked = origin.map(|_| AllowedOrigin::removed_from(&parts.headers));
+    let checked = checked.as_ref().unwrap_or(&parts.headers);
+    if let Some(reason) = web::refusal(services, peer.address, checked) {
         return Err(Failure::of(errors::DENIED, reason));
     }
+    if let Some(preflight) = origin.and_then(|_| origins::preflight(&parts)) {
+        return Ok((preflight, None));
+    }
     if oauth::asks_for_token(&parts) {
-        return Ok(oauth::answer(services.sessions(), peer, &parts, body).await);
+        return Ok((oauth::answer(services.sessions(), peer, &parts, body).await, None));
     }
     let (login, user) = acting::log_in(services.sessions(), peer, &parts.headers).await?;
     let mut session = services.sessions().open(peer.address)?;
@@ -110,7 +134,43 @@ async fn reply(
             return Err(Failure::of(errors::INTERRUPTED, "the request was interrupted"));
         }
     };
-    Ok(session.execute_http(&module_request(parts, body)).await)
+    let request = module_request(parts, body);
+    if let Some(route) = HostRoute::of(&request)
+        && let Some(replied) = Box::pin(own_reply(services, &mut session, route, &request)).await?
+    {
+        return Ok(replied);
+    }
+    Ok((session.execute_http(&request).await, None))
+}
+
+/// Answers a route of the host, unless the module has no interface for applications.
+async fn own_reply(
+    services: &dyn FrontendServices,
+    session: &mut Session,
+    route: HostRoute,
+    request: &HttpRequest,
+) -> Result<Option<Replied>, Failure> {
+    let began = Instant::now();
+    let Some(application) = session.application(request).await? else { return Ok(None) };
+    let header = |name: &str, value: &str| Header { name: name.into(), value: value.into() };
+    let (headers, body, events) = match route {
+        HostRoute::OpenApi => {
+            session.audit_route(request, began, None);
+            let document = openapi::document(&application, &services.config()).to_string();
+            (vec![header("content-type", "application/json")], vec![document.into()], None)
+        }
+        HostRoute::Events => {
+            let chunks = session.follow(services, application, request, began).await?.into_chunks();
+            // Without the second header, nginx holds events back until its buffer is full.
+            let headers = vec![
+                header("content-type", "text/event-stream"),
+                header("x-accel-buffering", "no"),
+            ];
+            (headers, Vec::new(), Some(Body::from_stream(chunks.map(Ok::<_, Infallible>))))
+        }
+    };
+    let headers = [headers, vec![header("cache-control", "no-store")]].concat();
+    Ok(Some((HttpReply { status: 200, headers, body }, events)))
 }
 
 /// Returns the request as the module gets it: without the password or token of the client.

@@ -30,6 +30,7 @@
 //! backend's work is cancelled. A session runs one statement at a time.
 
 mod answer;
+mod application;
 mod audit;
 mod backend;
 mod backups;
@@ -44,6 +45,7 @@ mod http;
 mod identity;
 mod kept;
 mod line_queue;
+mod live;
 mod local;
 mod permission;
 mod prepared;
@@ -66,6 +68,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use answer::Transaction;
+#[doc(hidden)]
+pub use application::Application;
+pub(crate) use application::HostRoute;
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
 pub use backups::{BackupHold, BackupStatus, SAVE};
@@ -76,6 +81,9 @@ pub use http::{HttpCounted, HttpReply};
 use identity::Identity;
 pub use kept::{keep, keep_with};
 pub use line_queue::LineQueue;
+pub(crate) use live::{ERROR_EVENT, POSITION_EVENT};
+#[doc(hidden)]
+pub use live::{LiveBatch, LiveEvent};
 pub use permission::AllOf;
 pub(crate) use permission::{require, while_permitted};
 pub use prepared::Description;

@@ -29,6 +29,7 @@ mod breaking;
 mod changes;
 mod compare;
 mod digest_barriers;
+mod idempotency;
 mod jobs;
 mod keys;
 mod mark;
@@ -67,8 +68,11 @@ pub use apply::{
     TOKENS_PER_USER_MAX, UPLOADS_MAX, USERS_MAX, Written, is_address, may_be_repeated,
 };
 use arc_swap::ArcSwap;
+pub(crate) use breaking::noticed_with_api;
 pub use breaking::{Noticed, noticed};
 use bytes::Bytes;
+#[doc(hidden)]
+pub use changes::RecordedEvent;
 pub use changes::{
     BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX, Before, CHANGE_FEED, Change, ChangeBody,
     ChangeCursor, ChangesError, EntryChanges, OFF,
@@ -76,6 +80,8 @@ pub use changes::{
 pub use compare::{Compared, DIFFERENCES_MAX, Difference, compare};
 use digest_barriers::DigestBarriers;
 pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
+#[doc(hidden)]
+pub use idempotency::KeptAnswer;
 pub use jobs::Job;
 pub use keys::{is_secret as is_secret_key, name as key_name};
 pub use mark::read_mark;

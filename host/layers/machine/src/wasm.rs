@@ -25,6 +25,7 @@
 mod abi;
 mod accounts;
 mod address_space;
+mod api;
 mod artefact;
 mod attempts;
 mod call;

@@ -30,6 +30,12 @@ impl Services {
         {
             append(&mut failure.message, &reason);
         }
+        if rejection == Rejection::OutOfFuel
+            && let Some(active) = self.cluster.machine().view().module(context.module.as_deref())
+        {
+            let advice = quorate_wire::fuel::advice(active.limits().fuel, active.is_beside);
+            failure.message = format!("{}. {advice}", failure.message);
+        }
         failure
     }
 

@@ -7,6 +7,8 @@
 //!                    └─> Confirm └─> List
 //! ```
 //!
+//! A request whose idempotency key has an answer goes from `Evaluate` to `Reply`.
+//!
 //! All stages but `List` and `Finish` can lead back to `Evaluate`, and to no other earlier stage.
 //! So [`EVALUATIONS_MAX`] limits every kind of repetition.
 //!
@@ -28,7 +30,7 @@ use super::{Ended, Services};
 use crate::cluster::modules::shares::Admitted;
 use crate::session::{Answer, FollowUp, Request, StatementContext};
 use crate::state_machine::MachineView;
-use crate::types::{Lsn, ModuleDigest, Rejection};
+use crate::types::{Action, AnyAction, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection};
 
 /// Maximum number of evaluations of one request. After the last evaluation, or at its deadline, it
 /// fails with a retryable error.
@@ -58,7 +60,7 @@ enum RequestStage {
     Admit(PendingCommand),
     /// Proposes the command, also for the requests that it serves, and waits for its outcome.
     Propose(PendingCommand),
-    /// Waits for the state in which the command has met a conflict or another module.
+    /// Waits for the state in which the command has met a conflict, its key or another module.
     CatchUp { command: PendingCommand, lsn: Lsn },
     /// Ends the turn, answers, and lets go of the documents that the applied command has replaced.
     Finish { command: PendingCommand, reply: Reply, lsn: Lsn },
@@ -94,6 +96,18 @@ pub(super) struct PendingCommand {
     work: u64,
     /// True if a conflict leads to another evaluation.
     may_repeat: bool,
+    key: Option<IdempotencyKey>,
+}
+
+impl PendingCommand {
+    /// Returns the operation for the log.
+    pub fn action(&self) -> AnyAction {
+        let (digest, payload, may_repeat) = (self.digest, self.payload.clone(), self.may_repeat);
+        match self.key.clone() {
+            Some(key) => AnyAction::Keyed(KeyedCommand { key, may_repeat, digest, payload }),
+            None => AnyAction::Plain(Action::Module { digest, payload }),
+        }
+    }
 }
 
 /// A request, and all that it remembers from one evaluation to the next.
@@ -106,6 +120,8 @@ pub(super) struct StagedRequest<'a> {
     conflicts: usize,
     /// True if the wait at the barrier was put off, so that the state may be too old.
     is_deferred: bool,
+    /// The key that the module of the last evaluation honours.
+    key: Option<IdempotencyKey>,
     /// The document that the last reply has lacked.
     missing: Option<String>,
     /// The statement that follows the last decision.
@@ -133,6 +149,7 @@ impl<'a> StagedRequest<'a> {
             evaluations: 0,
             conflicts: 0,
             is_deferred: false,
+            key: None,
             missing: None,
             follow_up: None,
             epilogue,
@@ -193,7 +210,8 @@ impl<'a> StagedRequest<'a> {
 
     async fn begin(&mut self) -> NextStage {
         let Self { services, context, .. } = *self;
-        self.is_deferred = services.barrier.may_defer(context);
+        // The calls of an application seldom replace documents, so they would be evaluated twice.
+        self.is_deferred = services.barrier.may_defer(context) && !services.has_api(context);
         if !self.is_deferred {
             services.barrier.wait(context).await.map_err(|why| passing(&self.request, why))?;
         }
@@ -213,6 +231,17 @@ impl<'a> StagedRequest<'a> {
         *self.epilogue = None;
         let (began, given) = (Instant::now(), self.turn.as_mut().map(OwnTurn::offer));
         let evaluated = services.evaluate_with_documents(context, &self.request, given).await;
+        // The key is looked up afterwards, so that an evaluation which has seen the effect of the
+        // first request never answers the second one.
+        self.key = services.idempotency_key(context, &self.request)?;
+        if let Some(key) = &self.key {
+            if self.is_deferred {
+                return Ok(RequestStage::Confirm);
+            }
+            if let Some((reply, Lsn(lsn))) = services.first_answer(context, key)? {
+                return Ok(RequestStage::Reply { reply, lsn });
+            }
+        }
         let evaluated = match evaluated.map_err(|why| passing(&self.request, why)) {
             Ok(evaluated) => evaluated,
             Err(failure) if !self.is_deferred => return self.go_alone_or_fail(failure),
@@ -275,6 +304,7 @@ impl<'a> StagedRequest<'a> {
             written: written.unwrap_or_default(),
             served,
             work,
+            key: self.key.clone(),
         }))
     }
 
@@ -335,6 +365,10 @@ impl<'a> StagedRequest<'a> {
                         return Err(failure.into());
                     }
                     self.conflicts += 1;
+                }
+                if errors::KEY_REUSED.is(&failure) && command.key.is_none() {
+                    // The module handles keys itself, so the host has no first answer.
+                    return Err(failure.into());
                 }
                 Ok(RequestStage::CatchUp { command, lsn })
             }

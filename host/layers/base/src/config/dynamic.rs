@@ -236,6 +236,7 @@ mod tests {
                 "sys_log_level" => "debug",
                 "backup_location" => "file:///backups",
                 "console_rows" => "false",
+                "allowed_origins" => "https://app.test",
                 _ => "1234567",
             };
             assert_eq!(set(&live, &[(key.name, value)]), []);
@@ -244,7 +245,8 @@ mod tests {
             let without = |config: &Config| {
                 let settings = Settings::new();
                 let derived = (config.login_without_majority(), config.console_rows());
-                format!("{:?} {derived:?}", Config { settings, ..config.clone() })
+                let of_apps = (config.allows_origin(value), config.max_event_streams());
+                format!("{:?} {derived:?} {of_apps:?}", Config { settings, ..config.clone() })
             };
             assert_ne!(without(&before), without(&after), "{} has no effect", key.name);
         }

@@ -1,15 +1,18 @@
 //! All commands that the log can hold. [`Action`] and its parts are public and cannot grow, so each
 //! later family of commands gets a tag here.
 
-use quorate_wire::{Codec, DecodeError, Reader, Writer, versioned};
+use bytes::Bytes;
+use quorate_wire::{Codec, DecodeError, Reader, Writer, codec, versioned};
 
 use super::caller::Caller;
 use super::command::Action;
-use super::ids::RequestId;
+use super::ids::{ModuleDigest, RequestId};
 use super::timekeeping::ClockCommand;
 
 /// The tag before a [`ClockCommand`]. An [`Action`] has lower ones.
 const CLOCK: u8 = 2;
+/// The tag before a [`KeyedCommand`].
+const KEYED: u8 = 3;
 
 /// The twin of [`Command`](super::Command), with the same bytes for an [`Action`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +33,37 @@ pub enum AnyAction {
     Plain(Action),
     /// It needs level 7.
     Clock(ClockCommand),
+    /// It needs level 7, as every module does that asks for keys.
+    Keyed(KeyedCommand),
+}
+
+/// The `Idempotency-Key` of a request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct IdempotencyKey {
+    pub text: String,
+    /// The hash of the request's method, path, query and body.
+    pub request: [u8; 32],
+}
+codec!(struct IdempotencyKey { text, request });
+
+/// A command of a module that runs only if its user has not used the key before.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct KeyedCommand {
+    pub key: IdempotencyKey,
+    /// True if the frontend evaluates the request again after a conflict, which is no answer then.
+    pub may_repeat: bool,
+    pub digest: ModuleDigest,
+    pub payload: Bytes,
+}
+codec!(struct KeyedCommand { key, may_repeat, digest, payload });
+
+impl KeyedCommand {
+    /// Returns the command without its key.
+    pub fn action(&self) -> Action {
+        Action::Module { digest: self.digest, payload: self.payload.clone() }
+    }
 }
 
 impl Codec for AnyAction {
@@ -40,12 +74,17 @@ impl Codec for AnyAction {
                 out.byte(CLOCK);
                 command.encode(out);
             }
+            Self::Keyed(command) => {
+                out.byte(KEYED);
+                command.encode(out);
+            }
         }
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         match input.rest().first() {
             Some(&CLOCK) => input.byte().and_then(|_| Codec::decode(input)).map(Self::Clock),
+            Some(&KEYED) => input.byte().and_then(|_| Codec::decode(input)).map(Self::Keyed),
             _ => Action::decode(input).map(Self::Plain),
         }
     }
@@ -69,6 +108,16 @@ mod tests {
             assert_eq!(AnyAction::Clock(command).pack(), bytes);
             assert_eq!(AnyAction::unpack(bytes), Ok(AnyAction::Clock(command)));
         }
+    }
+
+    #[test]
+    fn the_bytes_of_a_command_with_a_key_are_fixed() {
+        let key = IdempotencyKey { text: "k".into(), request: [5; 32] };
+        let (digest, payload) = (ModuleDigest([7; 32]), Bytes::from_static(b"p"));
+        let action = AnyAction::Keyed(KeyedCommand { key, may_repeat: true, digest, payload });
+        let bytes = [&b"\x03\x01k"[..], &[5; 32], &[1], &[7; 32], b"\x01p"].concat();
+        assert_eq!(action.pack(), bytes);
+        assert_eq!(AnyAction::unpack(&bytes), Ok(action));
     }
 
     #[test]

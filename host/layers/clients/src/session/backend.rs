@@ -215,4 +215,18 @@ pub trait Backend: Send + Sync + 'static {
     fn has_path(&self, _name: &str) -> bool {
         false
     }
+
+    /// Returns the interface for applications of the module with this name, or of the default one,
+    /// in the state that this frontend has applied.
+    ///
+    /// # Errors
+    /// Fails if the module is not active, or if the caller may not use it.
+    #[doc(hidden)]
+    fn application(
+        &self,
+        _caller: &Caller,
+        _name: Option<&str>,
+    ) -> Result<Option<super::Application>, Failure> {
+        Ok(None)
+    }
 }

@@ -164,7 +164,7 @@ impl Session {
     }
 
     /// Chooses the module of a request, and returns the request as that module gets it.
-    async fn route(
+    pub(super) async fn route(
         &mut self,
         request: &HttpRequest,
         running: &Running,
@@ -187,7 +187,7 @@ impl Session {
 }
 
 /// Splits `/modules/NAME/path` into the name and the path.
-fn named(path: &str) -> Option<(&str, &str)> {
+pub(super) fn named(path: &str) -> Option<(&str, &str)> {
     let rest = path.strip_prefix(MODULES)?;
     let (name, path) = rest.find('/').map_or((rest, "/"), |at| rest.split_at(at));
     (!name.is_empty()).then_some((name, path))

@@ -200,6 +200,17 @@ pub trait FrontendServices: Send + Sync + 'static {
         request: SubscribeRequest,
     ) -> BoxFuture<'_, Result<Messages<SubscribeResponse>, Failure>>;
 
+    /// Streams the live events of a module to a user: those after a position, or else from now on.
+    #[doc(hidden)]
+    fn live_events(
+        &self,
+        _module: String,
+        _user: u64,
+        _after: Option<crate::types::EventPosition>,
+    ) -> BoxFuture<'_, Result<Messages<super::LiveBatch>, Failure>> {
+        Box::pin(async { Err(Failure::of(errors::UNSUPPORTED, "this frontend has no events")) })
+    }
+
     /// Reads a range of a file below a claimed folder, and follows no symbolic link there. The
     /// caller has checked that the user may read the file.
     fn read_range(

@@ -143,7 +143,8 @@ fn check(
     if let Some(page) = page.filter(|page| !of_page(page).is_some_and(is_ours)) {
         return Some(format!(
             "the request comes from the web page '{}', whose host is not a frontend of this \
-             cluster: add the host to http_hosts if the page may use the cluster",
+             cluster: add the host to http_hosts if the page may use the cluster, or the page to \
+             allowed_origins if it calls modules",
             page.escape_default()
         ));
     }

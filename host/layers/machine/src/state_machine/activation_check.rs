@@ -4,7 +4,7 @@
 
 use quorate_wire::{Description, Failure, RelationName, errors};
 
-use crate::state_machine::breaking::noticed;
+use crate::state_machine::breaking::noticed_with_api;
 use crate::state_machine::place::BESIDE_MAX;
 use crate::state_machine::registry::{Installed, Registry};
 use crate::types::{
@@ -65,7 +65,8 @@ impl Registry {
     /// Lists what clients of the active module lose if `target` replaces it.
     pub fn breaks(&self, place: Option<&str>, target: &Installed) -> Vec<String> {
         let Some(active) = &self.place(place).active else { return Vec::new() };
-        let found = noticed(active.module.description(), &target.description, None);
+        let tried = (&*target.description, target.api.as_deref());
+        let found = noticed_with_api(&active.module, tried, None);
         let mut breaks = self.lost_rules(target);
         breaks.extend(found.into_iter().filter(|one| one.breaks).map(|one| one.text));
         if breaks.len() > BREAKS_MAX {

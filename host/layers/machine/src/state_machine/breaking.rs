@@ -1,6 +1,10 @@
 //! Compares two module descriptions and finds the differences that clients would notice.
 
-use quorate_wire::{Description, Relation, StatementKind};
+mod api;
+
+use quorate_wire::{Api, Description, Relation, StatementKind};
+
+use crate::wasm::Module;
 
 /// A difference that clients could notice when one module replaces another.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,6 +73,24 @@ pub fn noticed(active: &Description, tried: &Description, stored: Option<u32>) -
     for (what, before, now) in lowered.into_iter().filter(|(_, before, now)| now < before) {
         add(false, "limits", format!("{what}: {now}, until now {before}"));
     }
+    found
+}
+
+/// Works as [`noticed`], and also compares the interfaces for applications.
+pub(crate) fn noticed_with_api(
+    active: &Module,
+    (tried, tried_api): (&Description, Option<&Api>),
+    stored: Option<u32>,
+) -> Vec<Noticed> {
+    let mut present = active.description().clone();
+    let Some(api) = active.api().filter(|_| present.name == tried.name) else {
+        return noticed(&present, tried, stored);
+    };
+    // The interface says more about the statements of calls.
+    let calls: Vec<_> = api.calls.iter().map(|call| call.syntax()).collect();
+    present.statements.retain(|statement| !calls.contains(&statement.syntax));
+    let mut found = api::breaks(api, tried_api, present.schema == tried.schema);
+    found.extend(noticed(&present, tried, stored));
     found
 }
 

@@ -16,6 +16,7 @@
 mod capture;
 mod describe;
 mod edit;
+mod live;
 mod read;
 
 use bytes::Bytes;
@@ -24,6 +25,8 @@ pub use capture::{BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX};
 pub(super) use describe::{
     CommandDescription, describe_clock, describe_command, membership as describe_membership,
 };
+pub use live::RecordedEvent;
+use quorate_wire::api::Audience;
 use quorate_wire::{Codec, DecodeError, Reader, Writer, codec, versioned};
 pub(super) use read::is_recorded;
 pub use read::{ChangeCursor, ChangesError};
@@ -92,6 +95,8 @@ pub enum ChangeBody {
 
 /// The tag before the encoding of a change of a module beside the default one.
 const BESIDE: u8 = 3;
+/// The tag before the audience and the change of a live event. It needs level 7.
+const LIVE: u8 = 4;
 
 impl Codec for ChangeBody {
     fn encode(&self, out: &mut Writer) {
@@ -197,11 +202,22 @@ struct PartHeader {
 versioned!(struct PartHeader { 2 = { more, time_us, ordinal } });
 
 pub(super) fn decode(lsn: Lsn, row: &Bytes) -> Result<EntryChanges, DecodeError> {
+    Ok(decode_with_audiences(lsn, row)?.0)
+}
+
+/// The audience of each live event in a part of an entry, with its position among the changes.
+type Audiences = Vec<(usize, Audience)>;
+
+fn decode_with_audiences(lsn: Lsn, row: &Bytes) -> Result<(EntryChanges, Audiences), DecodeError> {
     let mut input = Reader::shared(row);
     let PartHeader { more, time_us, ordinal } = Codec::decode(&mut input)?;
-    let mut changes = Vec::new();
+    let (mut changes, mut audiences) = (Vec::new(), Vec::new());
     while !input.is_done() {
-        changes.push(Change::decode(&mut input)?);
+        let index = u32::decode(&mut input)?;
+        if input.rest().first() == Some(&LIVE) {
+            audiences.push((changes.len(), <(u8, Audience)>::decode(&mut input)?.1));
+        }
+        changes.push(Change { index, what: ChangeBody::decode(&mut input)? });
     }
-    Ok(EntryChanges { lsn, time_us, ordinal, changes, more })
+    Ok((EntryChanges { lsn, time_us, ordinal, changes, more }, audiences))
 }

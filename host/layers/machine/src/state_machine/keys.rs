@@ -49,6 +49,10 @@
 //! | `0c 01 lsn:8 part:4`                    | the changes of an entry, for the change feed   |
 //! | `0c 02`                                 | the quarantine mark                            |
 //! | `0e node:8`                             | the token with which a frontend may join       |
+//! | `0f length name 00 user:8 key`          | the answer for an idempotency key of a module  |
+//! | `0f length name 01 user:8 lsn:8 index:4`| that key, among those of its user by age       |
+//! | `0f length name 02 lsn:8 index:4`       | that key, among those of all users by age      |
+//! | `0f length name 03 user:8`              | the bytes of a user's keys and answers         |
 //! | `10 length name key…`                   | a key in a module's store                      |
 //!
 //! A store belongs to the *name* of a module: all versions of the module share it, and no other
@@ -105,6 +109,7 @@ pub const CHANGES_BEGIN: Bytes = Bytes::from_static(&[0x0c, 0]);
 pub const CHANGES: &[u8] = &[0x0c, 1];
 pub const QUARANTINE: Bytes = Bytes::from_static(&[0x0c, 2]);
 pub const JOIN_TOKENS: &[u8] = &[0x0e];
+const IDEMPOTENCY: &[u8] = &[0x0f];
 const PLACES: &[u8] = &[0x03, 6];
 const SPACES: u8 = 0x10;
 
@@ -259,6 +264,11 @@ pub fn connection_limit(user: u64) -> Bytes {
     join(CONNECTION_LIMITS, &[&user.to_be_bytes()])
 }
 
+/// Returns the key prefix of a module's idempotency keys.
+pub fn idempotency(module: &str) -> Bytes {
+    join(IDEMPOTENCY, &[&[length(module)], module.as_bytes()])
+}
+
 pub fn changes(lsn: Lsn, part: u32) -> Bytes {
     join(CHANGES, &[&lsn.0.to_be_bytes(), &part.to_be_bytes()])
 }
@@ -318,6 +328,7 @@ pub fn name(key: &[u8]) -> String {
         [0x0b, 6, ..] => "external group",
         [0x0b, 7, ..] => "limit on connections",
         [0x0e, ..] => "join token of a frontend",
+        [0x0f, ..] => "idempotency key",
         _ => "",
     };
     match in_space(key) {

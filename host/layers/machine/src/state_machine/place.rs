@@ -22,7 +22,7 @@ pub const BESIDE_MAX: usize = 16;
 
 /// Maximum fuel of a command or job of a module beside the default one: about five milliseconds.
 /// All modules share one log, so the others wait that long.
-pub const BESIDE_FUEL_MAX: u64 = 10_000_000;
+pub const BESIDE_FUEL_MAX: u64 = quorate_wire::fuel::BESIDE_MAX;
 
 /// Maximum fuel of the commands of one such module in one entry, up to the next command of the
 /// host. Its further commands run out of fuel.

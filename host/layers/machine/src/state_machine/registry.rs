@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Description, Reader, codec};
+use quorate_wire::{Api, Description, Reader, codec};
 
 use super::accounts::Accounts;
 use super::jobs;
@@ -92,6 +92,7 @@ pub enum Wait {
 pub struct Installed {
     pub manifest: ModuleManifest,
     pub description: Arc<Description>,
+    pub api: Option<Arc<Api>>,
     /// The acknowledgements of frontends. `None` means that the frontend can run the module, a text
     /// is the reason why it cannot.
     pub acknowledgements: BTreeMap<NodeId, Option<String>>,
@@ -309,8 +310,9 @@ impl Registry {
 impl Installed {
     /// Returns a module without acknowledgements.
     pub fn new(manifest: ModuleManifest, description: Arc<Description>) -> Self {
-        let acknowledgements = BTreeMap::new();
-        Self { manifest, description, acknowledgements, signed: None, retired: None, shipped: None }
+        let api = Api::of_description(&manifest.description).map(Arc::new);
+        let (acknowledgements, signed, retired, shipped) = Default::default();
+        Self { manifest, description, api, acknowledgements, signed, retired, shipped }
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate_wire::{Codec, Description, Limits};
+use quorate_wire::{Api, Codec, Description, Limits};
 use wasmtime::Engine;
 use wasmtime::component::Linker;
 
@@ -115,6 +115,7 @@ pub enum LoadError {
 pub struct Module {
     digest: ModuleDigest,
     description: Description,
+    api: Option<Arc<Api>>,
     packed: Bytes,
     needs: Needs,
     pub(super) name: Arc<str>,
@@ -163,6 +164,12 @@ impl Module {
         &self.description
     }
 
+    /// Returns the interface that the module offers to applications, if it has one.
+    #[doc(hidden)]
+    pub fn api(&self) -> Option<&Arc<Api>> {
+        self.api.as_ref()
+    }
+
     /// Returns the description as the log has it.
     pub fn packed_description(&self) -> &Bytes {
         &self.packed
@@ -188,15 +195,19 @@ impl Module {
     /// Creates a module from native code.
     pub(super) fn native(digest: ModuleDigest, native: Arc<dyn Native>) -> Self {
         let description = native.describe();
-        let packed = description.pack().into();
-        let name = full_name(&description);
+        let api = native.api();
+        let packed =
+            api.as_ref().map_or_else(|| description.pack(), |it| it.pack_with(&description));
+        let needs = if api.is_some() { super::api::needs() } else { Needs::first() };
+        let (name, code) = (full_name(&description), Code::Native(native));
         Self {
             digest,
             description,
-            packed,
-            needs: Needs::first(),
+            api: api.map(Arc::new),
+            packed: packed.into(),
+            needs,
             name,
-            code: Code::Native(native),
+            code,
         }
     }
 
@@ -234,7 +245,7 @@ impl Module {
         let (rule, description, needs) = CommitRule::load(engine, bytes, artefacts)?;
         let (packed, name) = (description.pack().into(), full_name(&description));
         let (digest, code) = (ModuleDigest::of(bytes), Code::Rule(Box::new(rule)));
-        Ok(Self { digest, description, packed, needs, name, code })
+        Ok(Self { digest, description, api: None, packed, needs, name, code })
     }
 
     /// Checks and compiles a component. Each step below can refuse it.
@@ -258,7 +269,7 @@ impl Module {
             Ok((program, of_dialect.filter(|it| it.level >= needs.level).unwrap_or(needs)))
         };
 
-        let (apply, needs) = compile(apply)?;
+        let (apply, mut needs) = compile(apply)?;
         let widest = Limits { fuel: DESCRIBE_FUEL, memory_bytes: MEMORY_BYTES_MAX };
         let mut live = start(&apply, &widest, None)?;
         let left = live
@@ -278,6 +289,11 @@ impl Module {
         let description = Description::unpack(&packed)
             .map_err(|error| LoadError::Description(error.to_string()))?;
         super::description::check(&description).map_err(LoadError::Description)?;
+        let api = Api::of_description(&packed).map(Arc::new);
+        if let Some(api) = &api {
+            super::api::check(api, &structure::names(bytes).0).map_err(LoadError::Description)?;
+            needs = std::cmp::max_by_key(super::api::needs(), needs, |needs| needs.level);
+        }
 
         // Calls `describe` again with another context, under the limits that the module asked for,
         // and on the read engine.
@@ -298,7 +314,7 @@ impl Module {
         let name = full_name(&description);
         let (idle, limiter) = (Idle::new(&limiter.idle, &name), Arc::clone(limiter));
         let code = Code::Component(Box::new(Compiled { apply, read, limiter, idle }));
-        Ok(Self { digest, description, packed: packed.into(), needs, name, code })
+        Ok(Self { digest, description, api, packed: packed.into(), needs, name, code })
     }
 }
 

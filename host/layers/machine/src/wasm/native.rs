@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Description, Failure, Finding, HttpAnswer, Reply, errors};
+use quorate_wire::{Api, Description, Failure, Finding, HttpAnswer, Reply, errors};
 
 use super::abi::{ClientSession, Request, Verdict};
 use super::call::{Effects, EntryContext, Event, JobChange};
@@ -21,6 +21,11 @@ use crate::types::{Outcome, Range, Scan, ViewError};
 pub trait Native: Send + Sync + 'static {
     /// Returns the module's description.
     fn describe(&self) -> Description;
+
+    /// Returns the interface that the module offers to applications.
+    fn api(&self) -> Option<Api> {
+        None
+    }
 
     /// Checks whether this frontend can run the module. Called each time the module is loaded.
     ///

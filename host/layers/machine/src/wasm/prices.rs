@@ -4,6 +4,7 @@
 //! prices are a new entry of [`PRICE_LISTS`], with a new level. Levels with the same prices share
 //! their engines and compiled modules.
 
+use quorate_wire::fuel::{BYTE, CALL, JOB, ROW, SEEK, WRITE};
 use wasmtime::{OperatorCost, VariableOperatorCost};
 
 use crate::types::Level;
@@ -42,7 +43,7 @@ pub(crate) struct Prices {
 
 impl Prices {
     pub const FIRST: Self =
-        Self { call: 400, seek: 6_000, row: 600, write: 4_000, job: 22_000, byte: 1 };
+        Self { call: CALL, seek: SEEK, row: ROW, write: WRITE, job: JOB, byte: BYTE };
 }
 
 /// All price lists, the oldest first.

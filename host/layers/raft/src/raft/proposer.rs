@@ -228,6 +228,7 @@ impl<'a> Request<'a> {
         const HEAD_BYTES: usize = 200;
         let payload = match action {
             AnyAction::Plain(Action::Module { payload, .. }) => payload.len(),
+            AnyAction::Keyed(command) => command.payload.len() + HEAD_BYTES,
             _ => 0,
         };
         let (caller, action) = (caller.clone(), action.clone());

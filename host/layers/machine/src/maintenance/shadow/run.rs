@@ -14,7 +14,8 @@ use crate::maintenance::shadow::judge::OutcomeChecks;
 use crate::maintenance::shadow::report::{RemarkLevel, Report};
 use crate::maintenance::shadow::{Bounds, Parts, ShadowError, ShadowOptions};
 use crate::state_machine::{
-    Active, DIGESTS_KEPT, Machine, MachineView, Noticed, Shadow, ShadowEnd, ShouldContinue, noticed,
+    Active, DIGESTS_KEPT, Machine, MachineView, Noticed, Shadow, ShadowEnd, ShouldContinue,
+    noticed_with_api,
 };
 use crate::storage::log::READ_BYTES_MAX;
 use crate::storage::{Log, RocksState, StateStore};
@@ -168,7 +169,7 @@ impl Attempt<'_> {
             active.clone(),
         )?;
         let tried = shadow.module().description().clone();
-        let is_same = active.is_some_and(|active| self.compare(&active, &tried));
+        let is_same = active.is_some_and(|active| self.compare(&active, shadow.module()));
         let activates = self.activate(&mut shadow, &tried)?;
         if activates {
             self.check_tried("check after", &shadow)?;
@@ -185,8 +186,8 @@ impl Attempt<'_> {
     }
 
     /// Reports what clients would notice. Returns whether both are versions of one module.
-    fn compare(&mut self, active: &Active, tried: &Description) -> bool {
-        let present = active.module.description();
+    fn compare(&mut self, active: &Active, module: &Module) -> bool {
+        let (present, tried) = (active.module.description(), module.description());
         if present.name != tried.name {
             let names = format!("'{}' is not '{}'", tried.name, present.name);
             let finding = format!(
@@ -196,7 +197,9 @@ impl Attempt<'_> {
             self.report.notice("commands", finding);
             return false;
         }
-        for Noticed { breaks, subject, text } in noticed(present, tried, Some(active.schema)) {
+        let tried = (tried, module.api().map(|api| &**api));
+        let found = noticed_with_api(&active.module, tried, Some(active.schema));
+        for Noticed { breaks, subject, text } in found {
             let weight = if breaks { RemarkLevel::Error } else { RemarkLevel::Notice };
             self.report.add(weight, subject, text);
         }

@@ -10,6 +10,7 @@ use super::host::{Host, outcome};
 use super::observer::CommandResult;
 use super::{Run, jobs};
 use crate::state_machine::digest_barriers::DigestBarrier;
+use crate::state_machine::idempotency::{KeptAnswers, is_final};
 use crate::state_machine::keys;
 use crate::state_machine::place::{BESIDE_ENTRY_FUEL_MAX, Place, limits_at};
 use crate::state_machine::position::{Author, DigestInput, Position, seed};
@@ -21,8 +22,8 @@ use crate::state_machine::work::{self, WorkKind};
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
     Action, AnyAction, AnyCommand, BatchHeader, BatchReply, Caller, Entry, EntryPayload,
-    HostCommand, LogId, Lsn, ModuleDigest, NodeId, Outcome, PlaceCommand, RaftType, Rejection,
-    StoredMembership,
+    HostCommand, KeyedCommand, LogId, Lsn, ModuleDigest, NodeId, Outcome, PlaceCommand, RaftType,
+    Rejection, StoredMembership,
 };
 use crate::wasm::{CallAccounts, EntryContext, EntryRun, Event, Fault, Module, Tracer};
 
@@ -161,6 +162,7 @@ impl Run<'_> {
                 let leader = log_id.leader_id.node_id;
                 match action {
                     AnyAction::Plain(action) => self.dispatch(leader, context, action, guest)?,
+                    AnyAction::Keyed(command) => self.keyed(leader, &context, &command, guest)?,
                     AnyAction::Clock(command) => self.clock(leader, &context, command, header)?,
                 }
             }
@@ -199,6 +201,29 @@ impl Run<'_> {
             observer.end_command(&result)?;
         }
         self.overlay.commit();
+        Ok(ended)
+    }
+
+    /// Runs a command of a module unless its key was used, and keeps its answer.
+    fn keyed(
+        &mut self,
+        leader: NodeId,
+        context: &EntryContext,
+        command: &KeyedCommand,
+        guest: &mut Guest,
+    ) -> Result<Ended, Fault> {
+        let Some(active) = self.registry.find_active(command.digest).cloned() else {
+            return self.dispatch(leader, context.clone(), command.action(), guest);
+        };
+        let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
+        if let Some(refusal) = answers.admit(&command.key.text, &self.registry.timekeeping)? {
+            return Ok(Ended::unrun(Outcome::Refused(refusal)));
+        }
+        let ended = self.dispatch(leader, context.clone(), command.action(), guest)?;
+        if ended.author == Author::Module && is_final(command, &ended.outcome) {
+            let mut answers = KeptAnswers::new(active.name(), &mut self.overlay, context);
+            answers.keep(&command.key, &ended.outcome)?;
+        }
         Ok(ended)
     }
 

@@ -169,6 +169,9 @@ impl Explainer {
             Some(AnyAction::Plain(Action::Module { digest, payload })) => {
                 ("module", None, Some((*digest, payload.clone())))
             }
+            Some(AnyAction::Keyed(command)) => {
+                ("module", None, Some((command.digest, command.payload.clone())))
+            }
             Some(AnyAction::Clock(command)) => {
                 let (name, details) = describe_clock(*command, *at, &after.registry).ended(outcome);
                 (name, Some(details), None)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, Description, errors};
+use quorate_wire::{Api, Codec, Description, errors};
 
 use super::activation::with_name;
 use super::frontends::check_version;
@@ -100,6 +100,12 @@ impl Host<'_> {
             return Err(refuse(message));
         }
         let description = check_description(&manifest.description)?;
+        if self.registry.level < Level::SEVENTH
+            && Api::of_description(&manifest.description).is_some()
+        {
+            // Earlier releases cannot read this description, so they refuse too.
+            return Err(refuse("the module needs level 7; run `quorate upgrade` first".to_owned()));
+        }
         let Description { name, version, .. } = &description;
         let same = |other: &Installed| {
             other.description.name == *name

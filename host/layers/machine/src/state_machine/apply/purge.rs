@@ -1,5 +1,5 @@
-//! Removes the rows of a module that is no longer installed: its store and its jobs, and at the end
-//! its history beside the default module, the grants on it and its hold on rules.
+//! Removes the rows of a module that is no longer installed: its store, jobs and idempotency keys,
+//! and at the end its history beside the default module, the grants on it and its hold on rules.
 //!
 //! The rows belong to the name of the module. They stay when the last version is retired, so that a
 //! later version finds them. A client removes them with `PURGE MODULE`. That command and each
@@ -53,7 +53,8 @@ impl Host<'_> {
     fn remove_rows(&mut self, purge: Purge) -> Result<(), Halt> {
         let name = &purge.name;
         // These ranges are in key order, so those below `purge.next` are empty already.
-        for low in [keys::jobs(name), keys::job_by_key(name, &[]), keys::space(name)] {
+        let jobs = [keys::jobs(name), keys::job_by_key(name, &[])];
+        for low in jobs.into_iter().chain([keys::idempotency(name), keys::space(name)]) {
             let high = keys::end(&low);
             let low = low.max(purge.next.clone());
             let removed = self.overlay.delete_step(&low, &high, PURGE_STEP_ROWS)?;

@@ -25,6 +25,7 @@ use super::host::{Halt, Host, outcome};
 use super::jobs;
 use super::observer::{CommandResult, Observer};
 use crate::state_machine::accounts::Accounts;
+use crate::state_machine::idempotency::was_turned_away;
 use crate::state_machine::keys;
 use crate::state_machine::modules::{LoadError, Modules};
 use crate::state_machine::place::{Active, Place};
@@ -289,6 +290,8 @@ impl Shadow {
                 };
                 let action = match command.action {
                     AnyAction::Plain(action) => action,
+                    AnyAction::Keyed(_) if was_turned_away(active) => continue,
+                    AnyAction::Keyed(command) => command.action(),
                     AnyAction::Clock(command) => {
                         let run = |host: &mut Host<'_>| host.keep_time(command, header.time_us);
                         outcome(self.host_at(&context, &mut overlay, None, run))?;

@@ -1,9 +1,10 @@
 //! Records what an entry changes, command by command, while it is applied.
 
+use quorate_wire::api::LiveBody;
 use quorate_wire::{Codec, Writer};
 
 use super::describe::{self, CommandDescription, describe_clock, describe_command};
-use super::{BESIDE, Before, Change, ChangeBody, PartHeader, encode_key, is_on};
+use super::{BESIDE, Before, Change, ChangeBody, LIVE, PartHeader, encode_key, is_on};
 use crate::state_machine::keys;
 use crate::state_machine::registry::Registry;
 use crate::state_machine::{Active, CommandResult, Observer};
@@ -187,11 +188,18 @@ impl EntryRecord {
     /// Adds the events that a module emitted in command `index`.
     fn emitted(&mut self, index: u32, active: &Active, events: &[Event]) {
         for Event { topic, key, body } in events.iter().cloned() {
+            let declared = active.module.api().and_then(|api| api.topic(&topic));
+            let (audience, body) = match declared.and_then(|_| LiveBody::unpack(&body).ok()) {
+                Some(LiveBody { audience, json }) => (Some(audience), json.into()),
+                None => (None, body),
+            };
             let event = ChangeBody::Event { module: active.name().to_owned(), topic, key, body };
-            self.add(
-                index,
-                if active.is_beside { ChangeBody::Beside(event.into()) } else { event },
-            );
+            let what = if active.is_beside { ChangeBody::Beside(event.into()) } else { event };
+            self.rows.add(|out| {
+                index.encode(out);
+                audience.into_iter().for_each(|audience| (LIVE, audience).encode(out));
+                what.encode(out);
+            });
         }
     }
 

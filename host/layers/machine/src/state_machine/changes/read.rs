@@ -1,6 +1,6 @@
 //! Reads the recorded changes of entries, in LSN order and without gaps.
 
-use super::{EntryChanges, decode, is_on};
+use super::{Audiences, EntryChanges, decode_with_audiences, is_on};
 use crate::state_machine::position::Position;
 use crate::state_machine::view::MachineView;
 use crate::state_machine::{keys, rows};
@@ -82,6 +82,15 @@ impl MachineView {
         rows_max: usize,
         bytes_max: usize,
     ) -> Result<Vec<EntryChanges>, ChangesError> {
+        Ok(self.parts(cursor, rows_max, bytes_max)?.into_iter().map(|(part, _)| part).collect())
+    }
+
+    pub(super) fn parts(
+        &self,
+        cursor: &mut ChangeCursor,
+        rows_max: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<(EntryChanges, Audiences)>, ChangesError> {
         // `lsn()` does not work here: it is also 0 if no entry was applied.
         if cursor.lsn >= self.position().next() {
             return Ok(Vec::new());
@@ -96,13 +105,14 @@ impl MachineView {
             if row_of(key)? != next {
                 break;
             }
-            let changes = decode(next.lsn, row).map_err(|error| rows::damaged(key, error))?;
-            next = if changes.more {
+            let part = decode_with_audiences(next.lsn, row);
+            let part = part.map_err(|error| rows::damaged(key, error))?;
+            next = if part.0.more {
                 ChangeCursor { lsn: next.lsn, part: next.part + 1 }
             } else {
                 ChangeCursor::at(Lsn(next.lsn.0 + 1))
             };
-            read.push(changes);
+            read.push(part);
         }
         if read.is_empty() || cursor.lsn < self.begin()? {
             return Err(self.gone(cursor.lsn)?);

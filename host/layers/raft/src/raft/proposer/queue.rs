@@ -83,6 +83,7 @@ impl ProposalClass {
             AnyAction::Plain(action) => {
                 Self { module: action.module(), activates: action.activates(), ..plain }
             }
+            AnyAction::Keyed(command) => Self { module: Some(command.digest), ..plain },
             AnyAction::Clock(command) => {
                 Self { precedes_time: matches!(command, ClockCommand::Pause { .. }), ..plain }
             }

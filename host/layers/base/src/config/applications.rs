@@ -1,0 +1,59 @@
+//! The settings for applications that call modules over HTTP.
+
+use reqwest::Url;
+
+use super::{Config, ConfigError, Settings, Value};
+
+impl Config {
+    /// Returns whether `allowed_origins` has the value of a header `Origin`.
+    #[doc(hidden)]
+    pub fn allows_origin(&self, origin: &str) -> bool {
+        origins(&self.settings).is_ok_and(|allowed| allowed.iter().any(|it| it == origin))
+    }
+
+    /// Returns the value of `max_event_streams`.
+    #[doc(hidden)]
+    pub fn max_event_streams(&self) -> usize {
+        max_event_streams(&self.settings).expect("the value was checked")
+    }
+}
+
+/// Checks the keys of this file.
+pub(super) fn check(settings: &Settings) -> Result<(), ConfigError> {
+    origins(settings).and(max_event_streams(settings)).map(drop)
+}
+
+fn max_event_streams(settings: &Settings) -> Result<usize, ConfigError> {
+    Value::of(settings, "max_event_streams").parsed("a number")
+}
+
+/// Returns the origins as browsers write them. There is no `*`: while `root` has no password, it
+/// would give the cluster to every web page.
+fn origins(settings: &Settings) -> Result<Vec<String>, ConfigError> {
+    let value = Value::of(settings, "allowed_origins");
+    let origin = |text: String| {
+        let url = Url::parse(&text).ok().filter(|_| !text.contains('*'))?;
+        let origin = url.origin().ascii_serialization();
+        (url.as_str() == format!("{origin}/")).then_some(origin)
+    };
+    let all: Option<_> = value.list().into_iter().map(origin).collect();
+    all.ok_or_else(|| value.wrong("origins such as https://app.example.com, without path or *"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::settings;
+
+    #[test]
+    fn an_origin_is_a_scheme_a_host_and_a_port() {
+        let of = |value| Config::from_settings(&settings(&[("allowed_origins", value)]));
+        let config = of("HTTPS://App.test:443/; http://localhost:8000").expect("they are origins");
+        let asked = ["https://app.test", "http://localhost:8000", "http://app.test", "null", ""];
+        assert_eq!(asked.map(|it| config.allows_origin(it)), [true, true, false, false, false]);
+        for wrong in ["*", "https://*.test", "app.test", "https://a.test/page", "file:///", "null"]
+        {
+            assert!(of(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The routes that the host answers for a module with an interface for applications. Other modules
+//! get these paths themselves.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use quorate_wire::{Api, Failure, HttpRequest, errors};
+
+use super::execute::Ended;
+use super::http::named;
+use super::identity::Identity;
+use super::live::Follower;
+use super::running::Effect;
+use super::{Consistency, FrontendServices, Session, Statement, StatementContext};
+use crate::types::EventPosition;
+
+/// An active module with its interface.
+#[derive(Debug, Clone)]
+#[doc(hidden)]
+pub struct Application {
+    pub name: String,
+    pub version: String,
+    pub api: Arc<Api>,
+}
+
+/// A route of the host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HostRoute {
+    Events,
+    OpenApi,
+}
+
+impl HostRoute {
+    pub fn of(request: &HttpRequest) -> Option<Self> {
+        let path = named(&request.path).map_or(&*request.path, |(_, path)| path);
+        match (request.method.as_str(), path) {
+            ("GET", "/events") => Some(Self::Events),
+            ("GET", "/openapi.json") => Some(Self::OpenApi),
+            _ => None,
+        }
+    }
+}
+
+impl Session {
+    /// Returns the module of a request if it has an interface and the user may use it. Waits for
+    /// all that other frontends have acknowledged, so each position that a client has is known here.
+    pub(crate) async fn application(
+        &mut self,
+        request: &HttpRequest,
+    ) -> Result<Option<Application>, Failure> {
+        self.refresh_user()?;
+        let running = self.begin(&format!("GET {}", request.path), false);
+        let context =
+            StatementContext { consistency: Consistency::Linearizable, ..self.context(&running) };
+        let backend = self.sessions.backend();
+        running.wait(Effect::None, backend.execute(context, Statement::Wait)).await?;
+        self.route(request, &running).await?;
+        if named(&request.path).is_some() && self.module().is_none() {
+            return Ok(None);
+        }
+        self.refresh_user()?;
+        // The way of all other requests answers and records a refusal.
+        Ok(backend.application(self.identity.caller(), self.module()).unwrap_or(None))
+    }
+
+    /// Records a request to a route of the host in the audit log.
+    pub(crate) fn audit_route(
+        &self,
+        request: &HttpRequest,
+        began: Instant,
+        error: Option<&Failure>,
+    ) {
+        let (statement, error) = (&format!("GET {}", request.path), error.map_or(0, |it| it.code));
+        self.audit(&Ended { began, error, rows: 0, is_query: false, statement });
+    }
+
+    /// Begins to follow the events that a request asks for. The follower takes the user along and
+    /// outlives the session, so that subscribers leave the sessions to other clients.
+    pub(crate) async fn follow(
+        &mut self,
+        services: &dyn FrontendServices,
+        application: Application,
+        request: &HttpRequest,
+        began: Instant,
+    ) -> Result<Follower, Failure> {
+        let begun = async {
+            let (topics, after) = wishes(request)?;
+            Follower::check_topics(&application, &topics)?;
+            let user = self.identity.caller().id;
+            Ok((topics, services.live_events(application.name.clone(), user, after).await?))
+        };
+        let begun = begun.await;
+        self.audit_route(request, began, begun.as_ref().err());
+        let (topics, batches) = begun?;
+        let identity = std::mem::replace(&mut self.identity, Identity::none());
+        let (sessions, module) = (Arc::clone(&self.sessions), application.name);
+        Ok(Follower { sessions, identity, module, topics, batches })
+    }
+}
+
+/// Returns the topics and the position that a request names. The header goes before the parameter,
+/// because a browser that connects again adds the header and keeps the URL.
+fn wishes(request: &HttpRequest) -> Result<(Vec<String>, Option<EventPosition>), Failure> {
+    let invalid = |message: &str| Failure::of(errors::INVALID_ARGUMENT, message);
+    let mut names = request.query.split('&').filter_map(|it| it.split('=').next());
+    let mut unused = vec!["topics", "after"];
+    if !names.all(|name| name.is_empty() || unused.extract_if(.., |it| *it == name).count() == 1) {
+        return Err(invalid(
+            "the parameters are topics and after, each at most once. A token belongs in the header \
+             Authorization",
+        ));
+    }
+    let text = |name| request.parameter(name).map(|it| String::from_utf8_lossy(&it).into_owned());
+    let topics = text("topics").map(|all| all.split(',').map(str::to_owned).collect());
+    let last_id = request.header("last-event-id").filter(|id| !id.is_empty());
+    let parse = |text: String| {
+        EventPosition::parse(&text).ok_or_else(|| {
+            invalid("the position must be the id of an event, or the header Quorate-Position of an answer")
+        })
+    };
+    let after = last_id.map(str::to_owned).or_else(|| text("after")).map(parse).transpose()?;
+    Ok((topics.unwrap_or_default(), after))
+}

@@ -1,0 +1,275 @@
+//! Finds the calls, topics and tables that another version of a module changes incompatibly. The
+//! findings decide whether an activation needs a token, so they belong to level 7.
+
+use std::collections::BTreeSet;
+
+use quorate_wire::Api;
+use quorate_wire::api::{Call, Field, Shape, StoredTable, TypeKind};
+
+use super::Noticed;
+
+/// The way of values between the two versions.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Flow {
+    /// Clients of the old version send arguments, and the new version refuses unknown members.
+    Sent,
+    /// Clients of the old version receive results and events, and ignore unknown members.
+    Received,
+    /// The new version decodes rows of the old one.
+    Stored,
+}
+
+/// Returns the incompatible changes. With another schema, a migration converts the rows.
+pub(super) fn breaks(old: &Api, new: Option<&Api>, has_same_schema: bool) -> Vec<Noticed> {
+    let mut found = Vec::new();
+    let mut add = |subject, text| found.push(Noticed { breaks: true, subject, text });
+    let (none, is_gone) = (Api::default(), new.is_none());
+    let new = new.unwrap_or(&none);
+    if old.has_idempotency_keys && !new.has_idempotency_keys {
+        add("calls", "the header Idempotency-Key is not honoured any more".to_owned());
+    }
+    for call in &old.calls {
+        if let Err(change) = compare_call((old, new), call) {
+            add("calls", format!("call {}: {change}", call.name));
+        }
+    }
+    for topic in &old.topics {
+        let compared =
+            new.topic(&topic.name).ok_or_else(|| "it is gone".to_owned()).and_then(|kept| {
+                Comparison::run(
+                    (old, new),
+                    Flow::Received,
+                    "the event",
+                    (&topic.shape, &kept.shape),
+                )
+            });
+        if let Err(change) = compared {
+            add("topics", format!("live topic {}: {change}", topic.name));
+        }
+    }
+    for table in old.tables.iter().filter(|_| has_same_schema && !is_gone) {
+        if let Err(change) = compare_table((old, new), table) {
+            let advice = "the stored rows need a migration to a new schema";
+            add("tables", format!("table {}: {change}, so {advice}", table.name));
+        }
+    }
+    found
+}
+
+fn compare_call(apis: (&Api, &Api), old: &Call) -> Result<(), String> {
+    let new = apis.1.call(&old.name).ok_or("it is gone")?;
+    if old.is_command != new.is_command {
+        return Err(format!("it is a {} now", if new.is_command { "command" } else { "query" }));
+    }
+    let mut arguments = Comparison::new(apis, Flow::Sent);
+    arguments.fields("the argument ", &old.arguments, &new.arguments)?;
+    arguments.finish()?;
+    if old.arguments.iter().zip(&new.arguments).any(|(old, new)| old.name != new.name) {
+        return Err("its arguments have another order, on which the statement CALL relies".into());
+    }
+    // Nobody has used a result that was nothing.
+    if old.result == Shape::Nothing {
+        return Ok(());
+    }
+    Comparison::run(apis, Flow::Received, "the result", (&old.result, &new.result))
+}
+
+fn compare_table(apis: (&Api, &Api), old: &StoredTable) -> Result<(), String> {
+    let Some(new) = apis.1.tables.iter().find(|new| new.tag == old.tag) else {
+        let is_moved = apis.1.tables.iter().any(|new| new.name == old.name);
+        return if is_moved { Err("it has another tag".into()) } else { Ok(()) };
+    };
+    if old.key != new.key {
+        return Err("its key has another type".into());
+    }
+    if let Some((_, columns)) = new.indexes.iter().find(|index| !old.indexes.contains(index)) {
+        return Err(format!("its index on {} is new", columns.join(", ")));
+    }
+    Comparison::run(apis, Flow::Stored, "the row", (&old.row, &new.row))
+}
+
+/// Compares shapes. Named types wait in a list, because they can contain themselves.
+struct Comparison<'a> {
+    apis: (&'a Api, &'a Api),
+    flow: Flow,
+    waiting: Vec<(&'a str, &'a str)>,
+    seen: BTreeSet<(&'a str, &'a str)>,
+}
+
+impl<'a> Comparison<'a> {
+    fn new(apis: (&'a Api, &'a Api), flow: Flow) -> Self {
+        Self { apis, flow, waiting: Vec::new(), seen: BTreeSet::new() }
+    }
+
+    fn run(
+        apis: (&'a Api, &'a Api),
+        flow: Flow,
+        place: &str,
+        (old, new): (&'a Shape, &'a Shape),
+    ) -> Result<(), String> {
+        let mut comparison = Self::new(apis, flow);
+        comparison.value(place, old, new)?;
+        comparison.finish()
+    }
+
+    fn finish(mut self) -> Result<(), String> {
+        while let Some((name, new)) = self.waiting.pop() {
+            let kinds = self.apis.0.named(name).zip(self.apis.1.named(new));
+            match kinds.map(|(old, new)| (&old.kind, &new.kind)) {
+                Some((TypeKind::Struct(old), TypeKind::Struct(new))) => {
+                    self.fields(&format!("the field {name}."), old, new)?;
+                }
+                Some((TypeKind::Choice(old), TypeKind::Choice(new))) => {
+                    self.variants(name, old.iter().collect(), new.iter().collect())?;
+                }
+                Some((TypeKind::Variants(old), TypeKind::Variants(new))) => {
+                    let names = |all: &'a [(String, _)]| all.iter().map(|it| &it.0).collect();
+                    self.variants(name, names(old), names(new))?;
+                    for (variant, fields) in old {
+                        if let Some((_, kept)) = new.iter().find(|it| it.0 == *variant) {
+                            self.fields(&format!("the field {name}::{variant}."), fields, kept)?;
+                        }
+                    }
+                }
+                _ => return Err(format!("{name} is another kind of type")),
+            }
+        }
+        Ok(())
+    }
+
+    fn variants(&self, name: &str, old: Vec<&String>, new: Vec<&String>) -> Result<(), String> {
+        let (written, read, word) =
+            if self.flow == Flow::Received { (new, old, "new") } else { (old, new, "gone") };
+        let unknown = written.into_iter().find(|variant| !read.contains(variant));
+        unknown.map_or(Ok(()), |variant| Err(format!("the variant {name}::{variant} is {word}")))
+    }
+
+    fn fields(&mut self, place: &str, old: &'a [Field], new: &'a [Field]) -> Result<(), String> {
+        for Field { name, shape, .. } in old {
+            let kept = new.iter().find(|kept| kept.name == *name);
+            let kept = kept.ok_or_else(|| format!("{place}{name} is gone"))?;
+            self.value(&format!("{place}{name}"), shape, &kept.shape)?;
+        }
+        let is_needed = |field: &&Field| match self.flow {
+            Flow::Sent => !field.shape.is_optional(),
+            Flow::Received => false,
+            // An enum has no empty value, and a struct may contain an enum.
+            Flow::Stored => matches!(field.shape, Shape::Named(_)),
+        };
+        let added = new.iter().filter(|field| old.iter().all(|it| it.name != field.name));
+        let needed = added.into_iter().find(is_needed);
+        needed.map_or(Ok(()), |it| Err(format!("{place}{} is new and no Option", it.name)))
+    }
+
+    fn value(&mut self, place: &str, old: &'a Shape, new: &'a Shape) -> Result<(), String> {
+        if self.fits(old, new) { Ok(()) } else { Err(format!("{place} has another type")) }
+    }
+
+    fn fits(&mut self, old: &'a Shape, new: &'a Shape) -> bool {
+        use Shape::{Integer, List, Map, Named, Optional};
+        match (old, new, self.flow) {
+            (Optional(old), Optional(new), _)
+            | (List(old), List(new), _)
+            | (Map(old), Map(new), _) => self.fits(old, new),
+            (_, Optional(new), Flow::Sent) => self.fits(old, new),
+            (Optional(old), _, Flow::Received) => self.fits(old, new),
+            (Integer { min, max }, Integer { min: wide_min, max: wide_max }, Flow::Sent)
+            | (Integer { min: wide_min, max: wide_max }, Integer { min, max }, Flow::Received) => {
+                wide_min <= min && max <= wide_max
+            }
+            (Named(old), Named(new), _) => {
+                if self.seen.insert((old, new)) {
+                    self.waiting.push((old, new));
+                }
+                true
+            }
+            _ => old == new,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_wire::api::NamedType;
+
+    use super::*;
+
+    const SMALL: Shape = Shape::Integer { min: 0, max: 255 };
+    const WIDE: Shape = Shape::Integer { min: -1, max: 999 };
+
+    /// Returns an interface that sends, returns and stores one type.
+    fn with(kind: TypeKind) -> Api {
+        let (name, shape) = (|| "T".to_owned(), || Shape::Named("T".into()));
+        let call = |name: &str, arguments, result| Call {
+            name: name.into(),
+            doc: String::new(),
+            is_command: true,
+            arguments,
+            result,
+        };
+        let mut api = Api::default();
+        api.calls = vec![
+            call("send", fields(&[("t", shape())]), Shape::Nothing),
+            call("receive", Vec::new(), Shape::List(shape().into())),
+        ];
+        let (key, indexes) = Default::default();
+        api.tables = vec![StoredTable { name: "store".into(), tag: 1, key, row: shape(), indexes }];
+        api.types = vec![NamedType { name: name(), doc: String::new(), kind }];
+        api
+    }
+
+    fn fields(all: &[(&str, Shape)]) -> Vec<Field> {
+        let field = |(name, shape): &(&str, Shape)| Field {
+            name: (*name).to_owned(),
+            doc: String::new(),
+            shape: shape.clone(),
+        };
+        all.iter().map(field).collect()
+    }
+
+    /// Returns the names of what breaks.
+    fn broken(old: &Api, new: &Api) -> String {
+        let texts = breaks(old, Some(new), true).into_iter().map(|found| found.text);
+        let name = |text: String| text.split([' ', ':']).nth(1).unwrap_or_default().to_owned();
+        texts.map(name).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_change_of_a_type_breaks_those_who_could_not_read_it() {
+        let optional = |shape: Shape| Shape::Optional(shape.into());
+        let own = || ("own", optional(Shape::Named("T".into())));
+        let of = |all: &[_]| with(TypeKind::Struct(fields(&[all, &[own()]].concat())));
+        let choice =
+            |all: &[&str]| with(TypeKind::Choice(all.iter().map(|it| (*it).into()).collect()));
+        let small = || of(&[("a", SMALL)]);
+        for (old, new, expected) in [
+            (small(), of(&[("b", optional(SMALL)), ("a", SMALL)]), ""),
+            (small(), of(&[("a", SMALL), ("b", SMALL)]), "send"),
+            (small(), of(&[("b", optional(SMALL))]), "send receive store"),
+            (small(), of(&[("a", WIDE)]), "receive store"),
+            (of(&[("a", WIDE)]), small(), "send store"),
+            (small(), of(&[("a", optional(SMALL))]), "receive store"),
+            (of(&[("a", optional(SMALL))]), small(), "send store"),
+            (small(), choice(&["A"]), "send receive store"),
+            (choice(&["A", "B"]), choice(&["B", "A"]), ""),
+            (choice(&["A"]), choice(&["A", "B"]), "receive"),
+            (choice(&["A", "B"]), choice(&["A"]), "send store"),
+        ] {
+            assert_eq!(broken(&old, &new), expected, "{:?}", new.types);
+        }
+    }
+
+    #[test]
+    fn arguments_keep_their_order_and_rows_their_place_unless_the_schema_changes() {
+        let mut old = with(TypeKind::Choice(Vec::new()));
+        old.calls[0].arguments = fields(&[("a", SMALL), ("b", SMALL)]);
+        let mut new = old.clone();
+        new.calls.reverse();
+        assert_eq!(broken(&old, &new), "");
+        new.calls[1].arguments.reverse();
+        new.tables[0].tag = 2;
+        assert_eq!(broken(&old, &new), "send store");
+        assert_eq!(breaks(&old, Some(&new), false).len(), 1);
+        assert_eq!(breaks(&old.with_idempotency_keys(), None, true).len(), 3);
+    }
+}

@@ -1,0 +1,56 @@
+//! Reads the live events of one module from the recorded changes.
+//!
+//! An event is live if the version that emitted it had declared its topic. The record says so, and
+//! hence a later version cannot make the private events of an earlier one public.
+
+use bytes::Bytes;
+use quorate_wire::api::Audience;
+
+use super::{ChangeBody, ChangeCursor, ChangesError};
+use crate::state_machine::MachineView;
+use crate::types::EventPosition;
+
+/// An event for applications.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct RecordedEvent {
+    /// The position after the event.
+    pub position: EventPosition,
+    pub topic: String,
+    pub audience: Audience,
+    pub json: Bytes,
+}
+
+impl MachineView {
+    /// Works as [`changes`](Self::changes), and returns only the live events of a module.
+    ///
+    /// # Errors
+    /// As [`changes`](Self::changes).
+    #[doc(hidden)]
+    pub fn live_events(
+        &self,
+        wanted: &str,
+        cursor: &mut ChangeCursor,
+        rows_max: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<RecordedEvent>, ChangesError> {
+        let (history, mut events) = (self.cluster().unwrap_or_default(), Vec::new());
+        for (part, audiences) in self.parts(cursor, rows_max, bytes_max)? {
+            for (at, audience) in audiences {
+                let what = match &part.changes[at].what {
+                    ChangeBody::Beside(inner) => inner,
+                    plain => plain,
+                };
+                if let ChangeBody::Event { module, topic, body, .. } = what
+                    && module == wanted
+                {
+                    let ordinal = part.ordinal + at as u32;
+                    let position = EventPosition::after_change(history, part.lsn, ordinal);
+                    let (topic, json) = (topic.clone(), body.clone());
+                    events.push(RecordedEvent { position, topic, audience, json });
+                }
+            }
+        }
+        Ok(events)
+    }
+}

@@ -1,0 +1,297 @@
+//! The answers that are kept for the idempotency keys of a module's users.
+//!
+//! An answer is written with the writes of its command, so every frontend has both or neither. Later
+//! commands with a key remove old answers, because an idle cluster writes nothing.
+
+use bytes::Bytes;
+use quorate_wire::{Codec, Failure, errors, versioned};
+
+use super::{MachineView, keys, rows};
+use crate::types::timekeeping::Timekeeping;
+use crate::types::{IdempotencyKey, KeyedCommand, Lsn, Outcome, Range, ViewError};
+use crate::wasm::{EntryContext, Overlay};
+
+// These limits change outcomes, so they belong to level 7.
+
+/// The time for which a key is kept, in microseconds, unless its user needs the room.
+const AGE_US: u64 = 24 * 3600 * 1_000_000;
+/// The time for which a key is kept in any case. If all keys of a user are younger and fill its
+/// room, a command with a new key is refused.
+const AGE_MIN_US: u64 = 300 * 1_000_000;
+/// The room of one user in one module, in bytes. The last answer can exceed it.
+const USER_BYTES_MAX: u64 = 256 << 20;
+/// The bytes that a key counts for its rows, besides its text and its answer.
+const ROWS_BYTES: u64 = 200;
+/// The number of expired keys that one command removes.
+const EXPIRED_STEP: usize = 4;
+/// The number of keys that one command removes for room: enough for the longest answer.
+const DISPLACED_STEP: usize = 8192;
+
+const ANSWERS: u8 = 0;
+const BY_USER: u8 = 1;
+const BY_AGE: u8 = 2;
+const USED_BYTES: u8 = 3;
+
+/// The first answer to a request with a key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct KeptAnswer {
+    /// The hash of the request.
+    pub request: [u8; 32],
+    pub lsn: Lsn,
+    pub outcome: Outcome,
+}
+versioned!(struct KeptAnswer { 1 = { request, lsn, outcome } });
+
+/// A key, as the two rows have it that order keys by age.
+struct Record {
+    user: u64,
+    key: String,
+    lsn: Lsn,
+    index: u32,
+    time_us: u64,
+    bytes: u64,
+}
+versioned!(struct Record { 1 = { user, key, lsn, index, time_us, bytes } });
+
+/// The keys of the rows of one module.
+struct Layout(Bytes);
+
+impl Layout {
+    fn key(&self, kind: u8, parts: &[&[u8]]) -> Bytes {
+        [&self.0[..], &[kind], &parts.concat()].concat().into()
+    }
+
+    fn answer(&self, user: u64, key: &str) -> Bytes {
+        self.key(ANSWERS, &[&user.to_be_bytes(), key.as_bytes()])
+    }
+
+    fn records(&self, Record { user, lsn, index, .. }: &Record) -> [Bytes; 2] {
+        let (lsn, index) = (lsn.0.to_be_bytes(), index.to_be_bytes());
+        [self.key(BY_USER, &[&user.to_be_bytes(), &lsn, &index]), self.key(BY_AGE, &[&lsn, &index])]
+    }
+
+    fn used_bytes(&self, user: u64) -> Bytes {
+        self.key(USED_BYTES, &[&user.to_be_bytes()])
+    }
+}
+
+impl MachineView {
+    /// Returns the answer that a user has got for a key. Blocks.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    #[doc(hidden)]
+    pub fn kept_answer(
+        &self,
+        module: &str,
+        user: u64,
+        key: &str,
+    ) -> Result<Option<KeptAnswer>, ViewError> {
+        rows::find(self.store(), &Layout(keys::idempotency(module)).answer(user, key))
+    }
+}
+
+/// Returns whether an outcome of the module is the answer for good. A failure that passes is not:
+/// its client is told to try again.
+pub(super) fn is_final(command: &KeyedCommand, outcome: &Outcome) -> bool {
+    match outcome {
+        Outcome::Applied(_) => true,
+        Outcome::Refused(failure) if errors::CONFLICT.is(failure) => !command.may_repeat,
+        Outcome::Refused(failure) => !errors::TRANSIENT.iter().any(|code| code.is(failure)),
+        Outcome::Rejected(_) => false,
+    }
+}
+
+/// Returns whether a command with a key may have ended by [`KeptAnswers::admit`].
+pub(super) fn was_turned_away(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Refused(it) if errors::KEY_REUSED.is(it) || errors::BUSY.is(it))
+}
+
+/// The answers of one module, while a command is applied.
+pub(super) struct KeptAnswers<'a> {
+    layout: Layout,
+    overlay: &'a mut Overlay,
+    context: &'a EntryContext,
+    user_bytes_max: u64,
+}
+
+impl<'a> KeptAnswers<'a> {
+    pub fn new(module: &str, overlay: &'a mut Overlay, context: &'a EntryContext) -> Self {
+        let layout = Layout(keys::idempotency(module));
+        Self { layout, overlay, context, user_bytes_max: USER_BYTES_MAX }
+    }
+
+    /// Makes room for a key of the caller. Returns the refusal if the command must not run.
+    pub fn admit(&mut self, key: &str, clock: &Timekeeping) -> Result<Option<Failure>, ViewError> {
+        let (user, now_us) = (self.context.caller.id, self.context.time_us);
+        if self.overlay.get(&self.layout.answer(user, key))?.is_some() {
+            return Ok(Some(Failure::of(errors::KEY_REUSED, "the Idempotency-Key is in use")));
+        }
+        // A key from before a reset of the clock may be dated in the future.
+        let dated_us = |record: &Record| match clock.last_reset {
+            Some(reset) if record.lsn <= reset.lsn => record.time_us.min(reset.to_us),
+            _ => record.time_us,
+        };
+        for _ in 0..EXPIRED_STEP {
+            match self.oldest(&self.layout.key(BY_AGE, &[]))? {
+                Some(old) if dated_us(&old) + AGE_US <= clock.age_us(now_us) => {
+                    self.forget(&old)?
+                }
+                _ => break,
+            }
+        }
+        for _ in 0..DISPLACED_STEP {
+            if self.used_bytes(user)? < self.user_bytes_max {
+                return Ok(None);
+            }
+            match self.oldest(&self.layout.key(BY_USER, &[&user.to_be_bytes()]))? {
+                Some(old) if dated_us(&old) + AGE_MIN_US <= now_us => self.forget(&old)?,
+                _ => break,
+            }
+        }
+        let message = format!(
+            "the answers for your idempotency keys of the last {} seconds fill {} MiB; nothing was \
+             changed. Try again later",
+            AGE_MIN_US / 1_000_000,
+            self.user_bytes_max >> 20
+        );
+        Ok(Some(Failure::of(errors::BUSY, message)))
+    }
+
+    /// Keeps the answer for a key that [`admit`](Self::admit) has accepted.
+    pub fn keep(&mut self, key: &IdempotencyKey, outcome: &Outcome) -> Result<(), ViewError> {
+        let EntryContext { lsn, index, time_us, ref caller, .. } = *self.context;
+        let answer = KeptAnswer { request: key.request, lsn, outcome: outcome.clone() }.pack();
+        let bytes = ROWS_BYTES + (key.text.len() + answer.len()) as u64;
+        let record = Record { user: caller.id, key: key.text.clone(), lsn, index, time_us, bytes };
+        self.overlay.put(self.layout.answer(caller.id, &key.text), answer.into());
+        let packed = Bytes::from(record.pack());
+        for row in self.layout.records(&record) {
+            self.overlay.put(row, packed.clone());
+        }
+        self.set_used_bytes(caller.id, self.used_bytes(caller.id)? + bytes);
+        Ok(())
+    }
+
+    fn forget(&mut self, record: &Record) -> Result<(), ViewError> {
+        self.overlay.delete(self.layout.answer(record.user, &record.key));
+        self.layout.records(record).into_iter().for_each(|row| self.overlay.delete(row));
+        let used = self.used_bytes(record.user)?;
+        assert!(used >= record.bytes, "the bytes of a user include those of each key");
+        self.set_used_bytes(record.user, used - record.bytes);
+        Ok(())
+    }
+
+    fn oldest(&self, low: &[u8]) -> Result<Option<Record>, ViewError> {
+        let range = Range { low, high: &keys::end(low), reverse: false };
+        let first = self.overlay.scan(range, 1, usize::MAX)?.pairs.pop();
+        first.map(|(key, value)| rows::unpack(&key, &value)).transpose()
+    }
+
+    fn used_bytes(&self, user: u64) -> Result<u64, ViewError> {
+        let key = self.layout.used_bytes(user);
+        self.overlay.get(&key)?.map_or(Ok(0), |value| rows::unpack(&key, &value))
+    }
+
+    fn set_used_bytes(&mut self, user: u64, bytes: u64) {
+        match bytes {
+            0 => self.overlay.delete(self.layout.used_bytes(user)),
+            _ => self.overlay.put(self.layout.used_bytes(user), bytes.pack().into()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::types::Caller;
+    use crate::types::timekeeping::{Pause, Reset};
+
+    const YEAR_US: u64 = 365 * AGE_US;
+
+    /// A module in which each user has room for three keys.
+    #[derive(Default)]
+    struct Keys {
+        overlay: Overlay,
+        clock: Timekeeping,
+        lsn: u64,
+    }
+
+    impl Keys {
+        /// Sends a command, and returns `runs`, `repeats` or `waits`.
+        fn send(&mut self, user: u64, key: &str, time_us: u64) -> &'static str {
+            self.lsn += 1;
+            let (lsn, caller) = (Lsn(self.lsn), Caller { id: user, ..Caller::NOBODY });
+            let context = EntryContext { lsn, time_us, caller, ..EntryContext::default() };
+            let all = KeptAnswers::new("m", &mut self.overlay, &context);
+            let mut all = KeptAnswers { user_bytes_max: 3 * ROWS_BYTES, ..all };
+            if let Some(refusal) = all.admit(key, &self.clock).unwrap() {
+                return if errors::BUSY.is(&refusal) { "waits" } else { "repeats" };
+            }
+            let key = IdempotencyKey { text: key.to_owned(), request: [0; 32] };
+            all.keep(&key, &Outcome::Applied(Bytes::new())).unwrap();
+            "runs"
+        }
+
+        fn rows(&self) -> usize {
+            let all = Range { low: &[], high: &[0xff], reverse: false };
+            self.overlay.scan(all, 100, usize::MAX).unwrap().pairs.len()
+        }
+    }
+
+    #[test]
+    fn a_key_belongs_to_its_user_for_a_day_and_then_leaves_no_row() {
+        let mut keys = Keys::default();
+        assert_eq!([keys.send(1, "a", 0), keys.send(2, "a", 0)], ["runs"; 2]);
+        keys.send(3, "b", AGE_US - 1);
+        assert_eq!(keys.send(1, "a", AGE_US - 1), "repeats");
+        keys.send(3, "c", 2 * AGE_US);
+        assert_eq!(keys.rows(), 4);
+        assert_eq!(keys.send(1, "a", 2 * AGE_US), "runs");
+    }
+
+    #[test]
+    fn a_user_without_room_loses_its_oldest_key_but_no_young_one_and_none_of_others() {
+        let mut keys = Keys::default();
+        keys.send(2, "other", 0);
+        let sent = ["a", "b", "c", "d", "a"].map(|key| keys.send(1, key, 0));
+        assert_eq!(sent, ["runs", "runs", "runs", "waits", "repeats"]);
+        let sent = ["d", "b", "a"].map(|key| keys.send(1, key, AGE_MIN_US));
+        assert_eq!(sent, ["runs", "repeats", "runs"]);
+        assert_eq!(keys.send(2, "other", AGE_MIN_US), "repeats");
+    }
+
+    #[test]
+    fn a_leap_of_the_clock_expires_no_key_and_its_reset_keeps_none_for_a_year() {
+        let mut keys = Keys::default();
+        keys.send(1, "before", 0);
+        keys.clock.pause = Some(Pause { since: Lsn(1), is_leap: true, age_us: 0, left_us: 1 });
+        keys.send(1, "during", YEAR_US);
+        assert_eq!(keys.send(1, "before", YEAR_US), "repeats");
+        let last_reset = Some(Reset { lsn: Lsn(keys.lsn), from_us: YEAR_US, to_us: 5 });
+        keys.clock = Timekeeping { last_reset, ..Timekeeping::default() };
+        keys.send(2, "a", AGE_US);
+        assert_eq!(keys.send(1, "during", AGE_US), "repeats");
+        keys.send(2, "b", AGE_US + 5);
+        assert_eq!(keys.send(1, "during", AGE_US + 5), "runs");
+    }
+
+    #[test]
+    fn the_bytes_of_the_rows_are_fixed() {
+        let mut keys = Keys::default();
+        keys.send(7, "k", 9);
+        let (user, at) = (7u64.to_be_bytes(), [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0]);
+        let record = b"\x01\x07\x01k\x01\x00\x09\xed\x01".to_vec();
+        for (key, value) in [
+            ([&[0][..], &user, b"k"].concat(), [&[1][..], &[0; 32], &[1, 0, 0]].concat()),
+            ([&[1][..], &user, &at].concat(), record.clone()),
+            ([&[2][..], &at].concat(), record),
+            ([&[3][..], &user].concat(), vec![0xed, 1]),
+        ] {
+            let stored = keys.overlay.get(&[b"\x0f\x01m", &key[..]].concat());
+            assert_eq!(stored.unwrap().unwrap(), value);
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! The host's part in the HTTP requests of a module for applications: idempotency keys, and the
+//! position that each answer carries.
+
+use quorate_wire::{Body, Codec, Failure, HttpRequest, Reply, errors};
+
+use super::Services;
+use crate::backend::choice::chosen;
+use crate::session::{Answer, Request, StatementContext};
+use crate::state_machine::KeptAnswer;
+use crate::types::{EventPosition, IdempotencyKey, Lsn, Outcome};
+
+const HEADER: &str = "idempotency-key";
+/// Maximum length of a key, in bytes.
+const KEY_BYTES_MAX: usize = 255;
+
+/// Returns the key of a request that may change something.
+fn key_of(request: &HttpRequest) -> Result<Option<IdempotencyKey>, Failure> {
+    let is_safe = matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS");
+    let Some(text) = request.header(HEADER).filter(|_| !is_safe) else { return Ok(None) };
+    let has_another = request.headers.iter().any(|it| it.name == HEADER && it.value != text);
+    let is_plain = |byte: u8| byte.is_ascii_graphic() || byte == b' ';
+    if text.is_empty() || text.len() > KEY_BYTES_MAX || !text.bytes().all(is_plain) || has_another {
+        let message = format!(
+            "send one Idempotency-Key with 1 to {KEY_BYTES_MAX} printable characters of ASCII, such \
+             as a UUID"
+        );
+        return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+    }
+    let target = (request.method.clone(), request.path.clone(), request.query.clone()).pack();
+    let hash = blake3::Hasher::new().update(&target).update(&request.body).finalize();
+    Ok(Some(IdempotencyKey { text: text.to_owned(), request: hash.into() }))
+}
+
+impl Services {
+    /// Returns whether the chosen module has an interface for applications.
+    pub(super) fn has_api(&self, context: &StatementContext) -> bool {
+        let view = self.cluster.machine().view();
+        view.module(context.module.as_deref()).is_some_and(|active| active.module.api().is_some())
+    }
+
+    /// Returns the key of a request, if the chosen module asks the host to honour it.
+    pub(super) fn idempotency_key(
+        &self,
+        context: &StatementContext,
+        request: &Request,
+    ) -> Result<Option<IdempotencyKey>, Failure> {
+        let Request::Http(packed) = request else { return Ok(None) };
+        let view = self.cluster.machine().view();
+        let api = view.module(context.module.as_deref()).and_then(|active| active.module.api());
+        let Some(api) = api.filter(|api| api.has_idempotency_keys) else { return Ok(None) };
+        let request = HttpRequest::unpack(packed)
+            .map_err(|error| Failure::of(errors::MALFORMED, error.to_string()))?;
+        match request.path.strip_prefix('/').and_then(|name| api.call(name)) {
+            Some(call) if !call.is_command => Ok(None),
+            _ => key_of(&request),
+        }
+    }
+
+    /// Returns the reply that the caller has got for a key, with its LSN.
+    ///
+    /// # Errors
+    /// The refusal that the caller has got, or 1210 if the key was for another request.
+    pub(super) fn first_answer(
+        &self,
+        context: &StatementContext,
+        key: &IdempotencyKey,
+    ) -> Result<Option<(Reply, Lsn)>, Failure> {
+        let view = self.cluster.machine().view();
+        let active = chosen(&view, &context.caller, context.module.as_deref())?;
+        let unreadable = |reason: String| Failure::of(errors::OUTCOME_UNKNOWN, reason);
+        let kept = view.kept_answer(active.name(), context.caller.id, &key.text);
+        let kept = kept.map_err(|error| unreadable(error.to_string()))?;
+        let Some(KeptAnswer { request, lsn, outcome }) = kept else { return Ok(None) };
+        if request != key.request {
+            let message = "this Idempotency-Key was used for a request with another path or body; \
+                           nothing was changed. Make a new key for each request";
+            return Err(Failure::of(errors::KEY_REUSED, message));
+        }
+        match outcome {
+            Outcome::Applied(packed) => match Reply::unpack(&packed) {
+                Ok(reply) => Ok(Some((reply, lsn))),
+                Err(error) => Err(unreadable(format!("the first answer cannot be read: {error}"))),
+            },
+            Outcome::Refused(failure) => Err(failure),
+            Outcome::Rejected(rejection) => Err(rejection.failure()),
+        }
+    }
+
+    /// Adds the position from which a client can follow the events that its answer lacks.
+    pub(super) fn add_position(&self, context: &StatementContext, answer: &mut Answer) {
+        if let Body::Http(http) = &mut answer.reply.body
+            && self.has_api(context)
+            && let Some(history) = self.cluster.machine().view().cluster()
+        {
+            let position = EventPosition::after_entry(history, Lsn(answer.lsn)).to_string();
+            let name = EventPosition::HEADER.to_owned();
+            http.headers.push(quorate_wire::Header { name, value: position });
+        }
+    }
+}
