@@ -108,10 +108,9 @@ impl Frontend {
     /// The reason why it cannot start. A failed first start leaves no files behind.
     pub async fn start(options: StartOptions, stop: CancellationToken) -> Result<Self, StartError> {
         let config = &options.config;
-        let registered = registered(config);
         refuse_second(config)?;
         let (tls, watching) = watched_tls(config)?;
-        let environment = environment(config, &tls);
+        let (registered, environment) = (registered(config), environment(config, &tls));
         let dial = Redial(Arc::new(SecureTcp(Arc::clone(&tls))));
         let clients = ClientRuntime::start()?;
         let limits = ConnectionLimits::of_process(clients.handle());

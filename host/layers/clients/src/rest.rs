@@ -7,7 +7,8 @@
 //! expect.
 //!
 //! The server answers some requests itself: those for tokens ([`oauth`]), the questions of browsers
-//! ([`origins`]), and those for the events and the [`openapi`] document of a module for applications.
+//! ([`origins`]), and those for the events and the [`openapi`] document of a module for
+//! applications.
 //!
 //! Answers are not compressed: the documents in them are sent from memory without a copy.
 

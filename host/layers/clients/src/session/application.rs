@@ -43,7 +43,8 @@ impl HostRoute {
 
 impl Session {
     /// Returns the module of a request if it has an interface and the user may use it. Waits for
-    /// all that other frontends have acknowledged, so each position that a client has is known here.
+    /// all that other frontends have acknowledged, so each position that a client has is known
+    /// here.
     pub(crate) async fn application(
         &mut self,
         request: &HttpRequest,

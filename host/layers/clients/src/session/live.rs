@@ -1,7 +1,7 @@
 //! Sends one user the live events of a module, as Server-Sent Events.
 //!
-//! A follower has no queue. It asks for the next events when the server has sent the last ones, so a
-//! slow client holds one chunk and delays nobody.
+//! A follower has no queue. It asks for the next events when the server has sent the last ones, so
+//! a slow client holds one chunk and delays nobody.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! The answers that are kept for the idempotency keys of a module's users.
 //!
-//! An answer is written with the writes of its command, so every frontend has both or neither. Later
-//! commands with a key remove old answers, because an idle cluster writes nothing.
+//! An answer is written with the writes of its command, so every frontend has both or neither.
+//! Later commands with a key remove old answers, because an idle cluster writes nothing.
 
 use bytes::Bytes;
 use quorate_wire::{Codec, Failure, errors, versioned};

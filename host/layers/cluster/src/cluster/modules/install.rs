@@ -176,7 +176,7 @@ async fn inspect(cluster: &Cluster, component: Bytes) -> Result<ModuleManifest, 
         .blocking(move || {
             let digest = ModuleDigest(Sha256::digest(&component).into());
             let module = machine.inspect_module(&component)?;
-            let description = module.description().pack().into();
+            let description = module.packed_description().clone();
             Ok(ModuleManifest { digest, size_bytes: component.len() as u64, description })
         })
         .await
