@@ -132,6 +132,9 @@ struct Asked {
     settings: Vec<String>,
     /// The `position` of the page's last answer. The statement sees all that happened up to it.
     position: Option<String>,
+    /// True if the client wants [`typed`] values. The Python package does.
+    #[serde(default)]
+    typed: bool,
 }
 
 /// Runs a statement in a new session.
@@ -165,29 +168,38 @@ async fn run(
     for setting in &asked.settings {
         session.execute(setting).await?;
     }
-    let mut result = result(session.execute(&asked.statement).await?);
+    let mut result = result(session.execute(&asked.statement).await?, asked.typed);
     result["position"] = session.take_changes().last_lsn.map(|last| last.to_string()).into();
     Ok(result.to_string().into_bytes())
 }
 
-fn result(reply: Reply) -> JsonValue {
+fn result(reply: Reply, is_typed: bool) -> JsonValue {
+    let cell = |value, column_type| match is_typed {
+        true => typed(value, column_type),
+        false => cell(value).into(),
+    };
+    let codes: Vec<u16> = reply.warnings.iter().map(|found| found.code).collect();
     let warnings: Vec<String> = reply.warnings.into_iter().map(|found| found.message).collect();
     let mut result = json!({ "columns": [], "rows": [], "warnings": warnings });
+    result["warning_codes"] = codes.into();
     match reply.body {
         Content::Rows(rows) => {
-            let columns = rows.columns.into_iter().map(|column| {
+            let columns = rows.columns.iter().map(|column| {
                 use ColumnType::{Decimal, Double, Int, UInt};
                 let is_numeric = matches!(column.column_type, Int | UInt | Double | Decimal);
                 json!({ "name": column.name, "numeric": is_numeric })
             });
-            let row = |row: Vec<Value>| row.into_iter().map(cell).collect::<JsonValue>();
+            let row = |row: Vec<Value>| {
+                let values = row.into_iter().zip(&rows.columns);
+                values.map(|(value, of)| cell(value, of.column_type)).collect::<JsonValue>()
+            };
             result["columns"] = columns.collect();
             result["rows"] = rows.rows.into_iter().map(row).collect();
         }
         Content::Done { affected } => result["affected"] = affected.into(),
         Content::Bytes(bytes) => {
             result["columns"] = json!([{ "name": "Answer", "numeric": false }]);
-            result["rows"] = json!([[cell(Value::Bytes(bytes))]]);
+            result["rows"] = json!([[cell(Value::Bytes(bytes), ColumnType::Bytes)]]);
         }
         Content::Http(_) => {}
     }
@@ -202,11 +214,36 @@ fn cell(value: Value) -> Option<String> {
         Value::UInt(number) => number.to_string(),
         Value::Double(number) => number.to_string(),
         Value::Text(text) => text,
-        Value::Bytes(bytes) => String::from_utf8(bytes).unwrap_or_else(|error| {
-            let digits = error.as_bytes().iter().map(|byte| format!("{byte:02x}"));
-            digits.fold("0x".to_owned(), |text, digits| text + &digits)
-        }),
+        Value::Bytes(bytes) => {
+            String::from_utf8(bytes).unwrap_or_else(|error| format!("0x{}", hex(error.as_bytes())))
+        }
     })
+}
+
+/// Returns a value as `quorate sql --format json` prints it. Only a decimal differs: its digits are
+/// in an object, because the numbers of this library would round them.
+fn typed(value: Value, column_type: ColumnType) -> JsonValue {
+    match value {
+        Value::Int(number) => number.into(),
+        Value::UInt(number) => number.into(),
+        Value::Double(number) if number.is_finite() => number.into(),
+        Value::Bytes(bytes)
+            if column_type == ColumnType::Bytes || str::from_utf8(&bytes).is_err() =>
+        {
+            json!({ "hex": hex(&bytes) })
+        }
+        Value::Text(digits)
+            if column_type == ColumnType::Decimal
+                && digits.parse::<serde_json::Number>().is_ok() =>
+        {
+            json!({ "decimal": digits })
+        }
+        other => cell(other).into(),
+    }
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[derive(Deserialize)]
@@ -304,7 +341,7 @@ mod tests {
     fn values_reach_the_page_as_text_with_all_their_digits() {
         let values = [Value::Int(i64::MAX), Value::Null, Value::Bytes(vec![0xff, 0])];
         let rows = values.into_iter().map(|value| vec![value]).collect();
-        let result = result(Reply::rows(vec![Column::new("id", ColumnType::Int)], rows));
+        let result = result(Reply::rows(vec![Column::new("id", ColumnType::Int)], rows), false);
         assert_eq!(result["columns"], json!([{ "name": "id", "numeric": true }]));
         assert_eq!(result["rows"], json!([["9223372036854775807"], [null], ["0xff00"]]));
     }
