@@ -114,6 +114,7 @@ add_system() {
 
 add_licences() {
     install -D -m 644 LICENSE "$root/usr/share/doc/quorate/LICENSE"
+    install -D -m 644 host/proto/client.proto "$root/usr/share/quorate/client.proto"
     # The files `copyright` refer to these texts.
     install -D -m 644 -t "$root/usr/share/common-licenses" /usr/share/common-licenses/*
     [ -n "$draft" ] || xtask/licences.sh >"$root/usr/share/doc/quorate/libraries.txt"

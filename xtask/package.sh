@@ -47,6 +47,7 @@ files="
 644 conf/dashboard.json   usr/share/quorate/dashboard.json        conf/dashboard.json
 644 conf/alerts.yml       usr/share/quorate/alerts.yml            conf/alerts.yml
 644 LEASE                 usr/share/quorate/modules/lease.wasm    modules/lease.wasm
+644 host/proto/client.proto usr/share/quorate/client.proto        proto/client.proto
 644 conf/debian/copyright usr/share/doc/quorate/copyright         -
 644 LICENSE               -                                       LICENSE
 644 CHANGELOG.md          usr/share/doc/quorate/CHANGELOG.md      CHANGELOG.md

@@ -37,7 +37,8 @@ mkdir -p "$scripts"
 # Crash reports need the names of functions. `strip` would remove what `precompile` adds.
 strip --strip-debug -o "$work/stripped" "$program"
 "$work/stripped" precompile --small "$scripts/quorate"
-install -D -m 644 -t "$work/files/quorate" python/quorate/*.py python/quorate/py.typed
+install -D -m 644 -t "$work/files/quorate" python/quorate/*.py python/quorate/py.typed \
+    host/proto/client.proto
 install -D -m 644 -t "$info" python/dist-info/*
 install -D -m 644 -t "$info/licenses" LICENSE
 [ -n "$draft" ] || xtask/licences.sh >"$info/licenses/libraries.txt"
