@@ -4,6 +4,7 @@
 //!
 //! The loop of [`quorate_cli::load`] drives all systems that are compared.
 
+pub mod applications;
 mod chart;
 pub mod compare;
 pub mod ddl;
