@@ -20,7 +20,7 @@ measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo 
 release_tests = ((test(/^(releases|format2|old_modules)::/) - test(/^releases::level_six::/)) & binary_id(quorate-tests::it))
 package_tests = (test(/^package::the_(debian|service|start)/) or test(/^package::systemd/) or test(/^deploy_guide::frontends/))
 component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules::a_rule_is_installed_bound))
-author_tests = ((test(/^module_guide::/) or test(/^module_loop::(a_crate|the_bindings)/)) - $(component_tests))
+author_tests = ((test(/^module_guide::/) or test(/^module_loop::(a_crate|a_wrong|the_bindings)/) or test(/^application_clients::/)) - $(component_tests))
 slow_tests = ($(package_tests) or $(author_tests) or test(~outwait_a_compilation) or test(/^processors::/))
 defect_tests = test(a_defect_put_in_on_purpose)
 engine_tests = test(/^(spark|trino|lake_clients)::/) or test(/^lake_import::hive_/)
@@ -129,7 +129,7 @@ test-quick: test-build  ## the tests that start no cluster
 test-releases: compile-tests  ## the data and the modules of the releases before the last one
 	@$(nextest) -E '$(release_tests)'
 
-test-slow: compile-tests  ## packages, authors' crates, a slow compiler, and old processors under QEMU
+test-slow: compile-tests  ## packages, authors' crates and pages, generated clients, a slow compiler, and old processors under QEMU
 	@xtask/setup.sh package qemu
 	@$(nextest) -E '$(slow_tests)'
 
@@ -274,6 +274,9 @@ bench bench-lake: also = -p catalog
 bench: production ## throughput, latency and costs beside etcd, in alternating rounds
 	@xtask/setup.sh etcd
 	$(measure) $(args)
+
+bench-applications: production  ## calls by the SDK's macro, lookups by key, and 5,000 subscribers
+	QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate $(proof) applications
 
 bench-lake: production  ## the lake beside other catalogs, on a far store, with 100,000 tables: args='--only PART'; needs micromamba
 	@xtask/setup.sh $(if $(findstring --only,$(args)),,rustberg rivals seaweedfs engines) lake >/dev/null

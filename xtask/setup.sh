@@ -34,6 +34,8 @@
 #   lake-tools the same with the compactor, dbt and Polars; needs Python 3.11. Prints their folder
 #   lake-clients  the same with Polars' own planner, Sail and dlt; needs Python 3.11. Prints their
 #              folder
+#   generators Schemathesis, and the generators of clients in Python and TypeScript. Prints their
+#              folder
 #   iceberg-go the program of tests/go. Needs Go, or else micromamba. Prints its path
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
@@ -460,6 +462,31 @@ setup_beside_lake() {
     printf '%s\n' "$folder"
 }
 
+# Installs the packages of tests/applications into a folder that all clones share.
+setup_generators() {
+    local source="$root/tests/applications" folder python
+    folder=$(cat "$source"/{requirements.txt,package-lock.json} | sha256sum | cut -c 1-12)
+    folder=${QUORATE_CACHE:-$HOME/.cache/quorate}/generators-$folder
+    mkdir -p "${folder%/*}"
+    exec 9>"$folder.lock"
+    flock 9
+    if [ ! -f "$folder/complete" ]; then
+        command -v npm >/dev/null || install_packages nodejs npm
+        python=$(setup_python)
+        say "installing Schemathesis and the generators of clients"
+        "$python" -m venv --clear "$folder"
+        "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --no-input \
+            --only-binary :all: -r "$source/requirements.txt" >&2 ||
+            die "pip could not install tests/applications/requirements.txt"
+        cp "$source"/package{,-lock}.json "$folder"
+        (cd "$folder" && npm ci --silent --no-audit --no-fund --ignore-scripts >&2) ||
+            die "npm could not install the packages of tests/applications/package.json"
+        : >"$folder/complete"
+    fi
+    flock -u 9
+    printf '%s\n' "$folder"
+}
+
 # Builds the program of tests/go, into a folder that all clones share.
 setup_iceberg_go() {
     local source="$root/tests/go" folder go=go
@@ -741,6 +768,7 @@ for part in "${parts[@]}"; do
     s3fs) setup_s3fs ;;
     lake-tools) setup_beside_lake tools "Zamboni, dbt and Polars" ;;
     lake-clients) setup_beside_lake clients "Polars, Sail and dlt" ;;
+    generators) setup_generators ;;
     iceberg-go) setup_iceberg_go ;;
     azurite) setup_azurite ;;
     provider) setup_provider ;;

@@ -17,7 +17,7 @@ fn text(path: &Path) -> &str {
 
 /// Restores an archive for a frontend that does not run. Returns the output. A restore can bring
 /// back users that were dropped, so it must list all.
-fn restore(file: &Path, target: &Frontend, more: &[&str]) -> String {
+pub fn restore(file: &Path, target: &Frontend, more: &[&str]) -> String {
     let (meta_dir, port) = (target.meta_dir(), target.edit_log_port().to_string());
     let place = ["--meta-dir", text(&meta_dir), "--edit-log-port", &port];
     let arguments = ["restore", text(file), "--host", "127.0.0.1"];

@@ -15,7 +15,7 @@ fn cell(client: &Mariadb, row: (&str, &str), column: &str) -> Option<String> {
     client.ok("SHOW MODULES").cell(row, column).map(str::to_owned)
 }
 
-fn install(client: &Mariadb, file: &str, module: &str) {
+pub fn install(client: &Mariadb, file: &str, module: &str) {
     client.ok(&format!("INSTALL MODULE FROM '{file}'"));
     eventually("every frontend has acknowledged the module", || {
         let plan = client.ok(&format!("EXPLAIN ACTIVATE MODULE '{module}' BESIDE"));

@@ -4,6 +4,8 @@
 mod access;
 mod accounts;
 mod alerts;
+mod application_clients;
+mod applications;
 mod azure_keys;
 mod backup;
 mod backup_holds;
@@ -58,6 +60,7 @@ mod lake_workers;
 mod lake_writers;
 mod lifecycle;
 mod links;
+mod live_events;
 mod logs;
 mod membership;
 mod module_guide;

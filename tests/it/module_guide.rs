@@ -1,13 +1,17 @@
-//! Runs the commands of `docs/extend/first-module.md` and `docs/extend/writing-a-rule.md`, compiles
-//! their code, and compares the output with the guides. The first one applies the patches in
-//! `tests/guide` and shows excerpts of the result.
+//! Runs the commands of the guides for authors of modules and rules, compiles their code, and
+//! compares the output with the guides.
 
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use quorate_tests::guide::{Block, SecondTerminal, blocks, like};
 use quorate_tests::lake::Python;
-use quorate_tests::{Ended, author, binary, free_dev_ports};
+use quorate_tests::{Cluster, Ended, author, binary, free_dev_ports};
+use serde_json::{Value, json};
+
+use crate::application_clients::set_up;
+use crate::applications::ROOT_PASSWORD;
 
 const GUIDE: &str = include_str!("../../docs/extend/first-module.md");
 const RULE_GUIDE: &str = include_str!("../../docs/extend/writing-a-rule.md");
@@ -16,6 +20,8 @@ const JAVASCRIPT_GUIDE: &str = include_str!("../../docs/extend/rule-in-javascrip
 const SECOND_TERMINAL: &str = "# in a second terminal";
 /// Start of a block of code that is a whole file. All other blocks of code are excerpts.
 const WHOLE_FILE: &str = "// src/";
+/// Start of a block of code that the reader adds at the end of the service.
+const ADDITION: &str = "// at the end of `mod";
 /// A line that stands for omitted code in an excerpt.
 const OMISSION: &str = "// …\n";
 
@@ -54,7 +60,6 @@ impl Reader {
         // A new module needs no crates beyond those that this build has used.
         bash.env("PATH", all).env("CARGO_NET_OFFLINE", "true");
         bash.env("QUORATE_ENDPOINTS", format!("127.0.0.1:{}", self.base_port + 1));
-        bash.env("SOURCES", xtask::workspace());
         bash.args(["-c", script]);
         bash
     }
@@ -75,8 +80,6 @@ impl Reader {
         let traced = format!("{script}\npwd > '{}'", place.display());
         let ended = Ended::of(&mut self.shell(&traced));
         assert_eq!(ended.code, Some(0), "{script}{}{}", ended.out, ended.err);
-        let is_inexact = ended.out.contains("fuzz") || ended.out.contains("offset");
-        assert!(!(script.starts_with("patch ") && is_inexact), "{script}: {}", ended.out);
         let place = std::fs::read_to_string(place).expect("the shell has written its directory");
         self.folder = PathBuf::from(place.trim());
         self.share_target();
@@ -106,7 +109,7 @@ fn assert_excerpt(folder: &Path, excerpt: &str) {
     let read = |name: &str| std::fs::read_to_string(folder.join(name)).expect("the file exists");
     let source = unindent(&["src/lib.rs", "src/tests.rs"].map(read).concat());
     for part in excerpt.split(OMISSION) {
-        assert!(source.contains(&unindent(part)), "the patched source does not contain\n{part}");
+        assert!(source.contains(&unindent(part)), "the source does not contain\n{part}");
     }
 }
 
@@ -126,6 +129,14 @@ fn write(folder: &Path, content: &str) {
     std::fs::write(folder.join(name), content).expect("a test may write files");
 }
 
+/// Adds code before the brace that ends the service.
+fn add(folder: &Path, code: &str) {
+    let path = folder.join("src/lib.rs");
+    let source = std::fs::read_to_string(&path).expect("the file exists");
+    let (before, after) = source.rsplit_once("\n}\n").expect("the service has an end");
+    std::fs::write(path, format!("{before}\n{code}}}\n{after}")).expect("a test may write files");
+}
+
 /// Types a guide, and returns the number of its blocks of commands.
 fn follow(reader: &mut Reader, guide: &str) -> usize {
     let (mut shown, mut commands) = (String::new(), 0);
@@ -140,6 +151,8 @@ fn follow(reader: &mut Reader, guide: &str) -> usize {
             }
             "text" => assert_shown(&text, &shown),
             "rust" | "js" if text.starts_with(WHOLE_FILE) => write(&reader.folder, &text),
+            "rust" if text.starts_with(ADDITION) => add(&reader.folder, &text),
+            "html" => write(&reader.folder, &text),
             "rust" => assert_excerpt(&reader.folder, &text),
             "python" => write(&reader.folder, &reader.here(&text)),
             other => panic!("a block of kind {other}"),
@@ -161,10 +174,81 @@ fn a_rule_in_javascript_built_by_jco_refuses_a_table_as_the_guide_says() {
 }
 
 #[test]
-fn a_module_is_written_tried_migrated_and_activated_as_the_guide_says() {
+fn an_application_is_built_as_the_guide_says_and_its_page_survives_a_failover_and_a_swap() {
     let mut reader = Reader::new("guide");
     let commands = follow(&mut reader, GUIDE);
-    assert!(commands > 6 && reader.cluster.is_some(), "the guide has more than these: {commands}");
-    let refused = Ended::of(&mut reader.shell("quorate sql --module tasks 'DONE 9'"));
-    assert_ne!(refused.code, Some(0), "a task that does not exist was done: {}", refused.out);
+    assert!(commands > 5 && reader.cluster.is_some(), "the guide has more than these: {commands}");
+    let source = std::fs::read_to_string(reader.folder.join("src/lib.rs")).expect("it exists");
+    let first = blocks(GUIDE).into_iter().find(|block| block.kind == "rust").expect("it has code");
+    assert!(first.text.lines().count() <= 60, "the module is too long for a first guide");
+    reader.cluster = None;
+    write(&reader.folder, &first.text);
+    let build = || {
+        let build = "cargo build --release --target wasm32-unknown-unknown && quorate module pack \
+                     target/wasm32-unknown-unknown/release/tasks.wasm --out tasks.wasm";
+        Ended::of(&mut reader.shell(build)).expect(0, &[]);
+        reader.folder.join("tasks.wasm").display().to_string()
+    };
+    let mut cluster = Cluster::start(3);
+    cluster.frontends[0].module(&["publish", &build()]).expect(0, &["activated"]);
+    write(&reader.folder, &source);
+    use_the_page_in_two_windows(&mut cluster, &reader.folder, &build());
+}
+
+/// Kills the leader and swaps the module while two windows add tasks, one of them at the leader.
+fn use_the_page_in_two_windows(cluster: &mut Cluster, folder: &Path, next_version: &str) {
+    let (_, _, node) = (set_up("console"), set_up("chromium"), set_up("node"));
+    let (order, port) = (cluster.leader_and_followers(), free_dev_ports());
+    let page = folder.join("index.html");
+    let mut html = std::fs::read_to_string(&page).expect("the guide has a page");
+    for (own, at) in (8181..).zip(order) {
+        let other = cluster.frontends[at].rest_port();
+        html = html.replace(&format!(":{own}\""), &format!(":{other}\""));
+    }
+    std::fs::write(&page, html).expect("a test may write files");
+    cluster.close(ROOT_PASSWORD);
+    let root = cluster.frontends[order[1]].mariadb();
+    let created = root.ok(&format!(
+        "ADMIN SET FRONTEND CONFIG ('allowed_origins' = 'http://127.0.0.1:{port}'); CREATE USER ann; \
+         GRANT USE MODULE ON MODULE tasks TO ann; CREATE TOKEN FOR ann"
+    ));
+    let mut windows = Command::new(node);
+    windows.arg(xtask::workspace().join("host/console/tests/tasks-page.js"));
+    windows.arg(&page).arg(port.to_string()).env("QUORATE_TOKEN", created.column("Token")[0]);
+    let windows = windows.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+    let mut windows = windows.expect("Node.js starts");
+    let output = BufReader::new(windows.stdout.take().expect("it is a pipe"));
+    let mut lines = output.lines().map(|line| line.expect("the output is text"));
+    let mut added: Vec<_> = lines.by_ref().take(10).collect();
+    // Each step waits until both windows have added tasks that the cluster had not known before.
+    let mut both_go_on = || {
+        let known = root.ok("SELECT text FROM tasks.tasks");
+        for window in ["<b>0.", "<b>1."] {
+            let is_new = |text: &String| {
+                text.starts_with(window) && !known.column("text").contains(&&**text)
+            };
+            while !added.iter().any(is_new) {
+                added.push(lines.next().expect("the windows go on"));
+            }
+        }
+    };
+    cluster.frontends[order[0]].kill();
+    both_go_on();
+    let swap = ["publish", next_version, "--stamp", "--quorum"];
+    cluster.frontends[order[1]].module(&swap).expect(0, &["activated"]);
+    both_go_on();
+    drop(windows.stdin.take());
+    added.extend(lines);
+    assert!(windows.wait().expect("it has started").success());
+
+    let shown: Value = added.pop().expect("it has a result").parse().expect("the result is JSON");
+    let stored = root.ok("SELECT text FROM tasks.tasks ORDER BY number");
+    let mut stored = stored.column("text");
+    let mut events: Vec<_> = stored.iter().map(|text| format!("added {text}")).collect();
+    events.push(format!("finished {}", stored[0]));
+    let expected = json!({"events": events, "tasks": stored});
+    assert_eq!(shown, json!([expected, expected]));
+    stored.sort_unstable();
+    added.sort_unstable();
+    assert_eq!(stored, added);
 }

@@ -97,11 +97,11 @@ fn a_crate_with_an_old_sdk_is_renewed_published_beside_the_catalog_and_followed(
 
     notes.run("publish").expect(0, &["installed notes@0.1.0", "activated at LSN"]);
     notes.run("publish").expect(0, &["notes@0.1.0 is active already"]);
-    client.ok("CREATE DATABASE still_there; SET module = 'notes'; PUT a 'first note'");
-    notes.edit("src/lib.rs", "\"PUT name text\"", "\"WRITE name text\"");
+    client.ok("CREATE DATABASE still_there; SET module = 'notes'; CALL put('a', 'first note')");
+    notes.edit("src/lib.rs", "fn get(", "fn look(");
     notes.run("publish").expect(1, &["exists with other content", "raise the version"]);
     notes.edit("Cargo.toml", "version = \"0.1.0\"", "version = \"0.2.0\"");
-    let refused = notes.run("publish").expect(1, &["--breaking"]);
+    let refused = notes.run("publish").expect(1, &["call get: it is gone", "--breaking"]);
     let token = refused.lines().find_map(|line| line.strip_prefix("| Token"));
     let token = token.expect("the plan has a token").trim_matches([' ', '|']);
     notes.run(&format!("publish --breaking {token}")).expect(0, &["activated at LSN"]);
@@ -113,17 +113,17 @@ fn a_crate_with_an_old_sdk_is_renewed_published_beside_the_catalog_and_followed(
     cluster.frontends[0].configure("development", "true");
     cluster.frontends[0].start_and_wait();
     dev.wait_for("published notes@0.2.0+dev.", 1);
-    notes.edit("src/lib.rs", "accept(\"GET\")", "accept(GET)");
+    notes.edit("src/lib.rs", "fn look(", "fn fetch((");
     dev.wait_for("notes does not build", 1);
-    notes.edit("src/lib.rs", "accept(GET)", "accept(\"FETCH\")");
+    notes.edit("src/lib.rs", "fn fetch((", "fn fetch(");
     dev.wait_for("published notes@0.2.0+dev.", 2);
     cluster.frontends[0].kill();
     dev.wait_for("waiting for the cluster", 2);
     cluster.frontends[0].start_and_wait();
     dev.wait_for("published notes@0.2.0+dev.", 3);
-    notes.edit("src/lib.rs", "FETCH", "READ");
-    notes.edit("src/lib.rs", "\"GET name\"", "\"READ name\"");
-    let is_read = || client.run("SET module = 'notes'; READ a").ok();
+    notes.edit("src/lib.rs", "fn fetch(", "fn peek(");
+    notes.edit("src/lib.rs", "fn peek(", "fn read(");
+    let is_read = || client.run("SET module = 'notes'; CALL read('a')").ok();
     let read = eventually_within(BUILD_LIMIT, "the last build is active", is_read);
     assert_eq!(read.column("text"), ["first note"]);
     eventually_within(BUILD_LIMIT, "only the last two builds stay", || {
@@ -132,6 +132,73 @@ fn a_crate_with_an_old_sdk_is_renewed_published_beside_the_catalog_and_followed(
         (versions.len() == 4).then_some(())
     });
     assert!(notes.read("Cargo.toml").contains("version = \"0.2.0\""));
+}
+
+/// Each line with a remark has a mistake, for which the compiler must show these words there.
+const WRONG_USES: &str = r#"use quorate_guest::*;
+#[derive(Data)]
+struct Pair(u8, u8); // give this field a name
+#[derive(Data)]
+struct Price {
+    euros: f64, // clients cannot see a value of the type `f64`
+}
+#[derive(Data, Codec)]
+struct Row { owner: String }
+#[service(shema = 2)] // the options are
+mod wrong {
+    use super::*;
+    #[table(one)] // name one column for each part of the key
+    const PAIRS: Table<(u8, u8), Row> = Table::new(1);
+    const OTHERS: Table<u8, Row> = Table::new(1); // PAIRS has this tag too
+    #[index(owner)]
+    const LOOSE: Index<u8, Row, String> = Index::new(2); // list this index in a `#[table]`
+    #[index(onwer)] // no field `onwer`
+    const BY_OWNER: Index<u8, Row, String> = Index::new(3);
+    #[table(id)]
+    const ROWS: IndexedTable<u8, Row> = IndexedTable::new(4, &[&BY_OWNER]);
+    #[query]
+    fn writes(
+        _: &mut dyn WriteStore, // a query cannot write
+    ) {}
+    #[command]
+    fn borrows(
+        _text: &str, // take this argument by value
+    ) {}
+    #[command]
+    async fn waits() {} // remove `async`
+    #[command]
+    fn floats(
+        _share: f32, // clients cannot see a value of the type `f32`
+    ) {}
+    #[query]
+    fn fails()
+        -> Result<u8, String> // a command or query cannot return
+    { Ok(1) }
+    #[migrate]
+    fn migrate() {} // mismatched types
+}
+"#;
+
+#[test]
+fn a_wrong_use_of_the_macros_is_a_compile_error_at_its_line() {
+    let folder = author::folder("wrong");
+    let script = format!(
+        "'{}' module new wrong --path . && printf %s \"$SOURCE\" >src/lib.rs && \
+         cargo check --offline --message-format short",
+        binary().display()
+    );
+    let mut shell = xtask::author_shell(&folder).expect("a compiler for guests is here");
+    shell.env("CARGO_TARGET_DIR", author::target("wrong")).env("SOURCE", WRONG_USES);
+    let said = Ended::of(shell.args(["-c", &script])).err;
+    let mut errors: Vec<_> = said.lines().filter(|line| line.contains(": error")).collect();
+    for (number, line) in (1..).zip(WRONG_USES.lines()) {
+        let Some((_, words)) = line.split_once(" // ") else { continue };
+        let place = format!("src/lib.rs:{number}:");
+        let mut own = errors.extract_if(.., |error| error.starts_with(&place));
+        assert!(own.by_ref().any(|error| error.contains(words)), "{place} {words}\n{said}");
+        own.for_each(drop);
+    }
+    assert_eq!(errors, [""; 0], "these errors point at other lines");
 }
 
 #[test]

@@ -70,8 +70,8 @@ fn a_new_module_builds_with_cargo_component_and_stores_a_value_on_a_cluster() {
 
     let cluster = Cluster::start_with(1, Some(&built));
     let client = cluster.frontends[0].mariadb();
-    client.ok("PUT greeting 'hello, world'");
-    assert_eq!(client.ok("GET greeting").column("text"), ["hello, world"]);
+    client.ok("CALL put('greeting', 'hello, world')");
+    assert_eq!(client.ok("CALL get('greeting')").column("text"), ["hello, world"]);
     assert_eq!(client.ok("SELECT name FROM zebra_7.entries").rows(), [["greeting"]]);
 }
 

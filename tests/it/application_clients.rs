@@ -1,0 +1,51 @@
+//! Clients that others' tools generate from the OpenAPI document of a module, and Schemathesis.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use quorate_tests::{Cluster, Ended, modules};
+
+use crate::applications::{ROOT_PASSWORD, publish, seats, user};
+
+/// Returns the output of `xtask/setup.sh` for one part.
+pub fn set_up(part: &str) -> PathBuf {
+    let mut setup = Command::new(xtask::workspace().join("xtask/setup.sh"));
+    Ended::of(setup.arg(part)).expect(0, &[]).trim().into()
+}
+
+#[test]
+fn generated_clients_call_a_module_and_schemathesis_finds_no_fault() {
+    let (tools, node, dir) = (set_up("generators"), set_up("node"), crate::folder());
+    let mut cluster = Cluster::start(1);
+    publish(&cluster.frontends[0], modules::SEATS, "1.0.0");
+    cluster.close(ROOT_PASSWORD);
+    let frontend = &cluster.frontends[0];
+    let login = user(&frontend.mariadb(), "ann");
+    let document = seats(frontend).with("Authorization", &login).ask("GET", "openapi.json", "");
+    std::fs::write(dir.path().join("openapi.json"), document.body.to_string()).expect("it writes");
+    for name in ["client.py", "client.mts", "schemathesis.toml"] {
+        let source = xtask::workspace().join("tests/applications").join(name);
+        std::fs::copy(source, dir.path().join(name)).expect("a test may copy files");
+    }
+    std::os::unix::fs::symlink(tools.join("node_modules"), dir.path().join("node_modules"))
+        .expect("a test may link files");
+    let url = format!("http://127.0.0.1:{}/modules/seats", frontend.rest_port());
+    let run = |program: &Path, arguments: &str| {
+        let mut command = Command::new(program);
+        command.args(arguments.split(' ')).current_dir(dir.path()).env("PATH", tools.join("bin"));
+        command.env("URL", &url).env("TOKEN", &login["Bearer ".len()..]).env("no_proxy", "*");
+        Ended::of(&mut command).expect(0, &[])
+    };
+    let python = |name: &str| tools.join("bin").join(name);
+
+    let generate = "generate --path openapi.json --meta none --fail-on-warning";
+    run(&python("openapi-python-client"), generate);
+    run(&python("python"), "client.py");
+    run(&node, "node_modules/.bin/openapi-typescript openapi.json --output seats.d.mts");
+    run(&node, "node_modules/.bin/tsc --strict --skipLibCheck --module nodenext client.mts");
+    run(&node, "client.mjs");
+    // A stream has no end for which Schemathesis could wait.
+    let fuzz = format!("run openapi.json --url {url} --exclude-path /events --seed 1 -n 40");
+    let report = run(&python("schemathesis"), &fuzz);
+    assert!(report.contains("Tested: 6"), "{report}");
+}

@@ -1,0 +1,198 @@
+//! Calls of a module for applications: idempotency keys, hot swaps, and web pages.
+
+use quorate_tests::application::{Answered, Application};
+use quorate_tests::{Cluster, Frontend, Mariadb, eventually, modules};
+use serde_json::{Value, json};
+
+pub const ROOT_PASSWORD: &str = "a long secret";
+
+pub fn seats(frontend: &Frontend) -> Application {
+    Application::new(frontend, "seats")
+}
+
+/// Activates a version beside the catalog, and approves all that breaks.
+pub fn publish(frontend: &Frontend, file: &str, version: &str) {
+    let (client, module) = (frontend.mariadb(), format!("'seats@{version}' BESIDE"));
+    client.ok(&format!("INSTALL MODULE FROM '{file}'"));
+    eventually("the voters that run have acknowledged the module", || {
+        let plan = client.ok(&format!("EXPLAIN ACTIVATE MODULE {module}"));
+        let token = plan.cell(("Property", "Token"), "Value");
+        let approval = token.map(|token| format!("BREAKING '{token}'")).unwrap_or_default();
+        client.run(&format!("ACTIVATE MODULE {module} QUORUM {approval}")).ok()
+    });
+}
+
+/// Creates a user who may use the module, and returns the value of its header `Authorization`.
+pub fn user(root: &Mariadb, name: &str) -> String {
+    root.ok(&format!(
+        "CREATE USER {name} IDENTIFIED BY '{ROOT_PASSWORD}'; \
+         GRANT USE MODULE ON MODULE seats TO {name}"
+    ));
+    format!("Bearer {}", root.ok(&format!("CREATE TOKEN FOR {name}")).column("Token")[0])
+}
+
+pub fn seat(seat: u32) -> Value {
+    json!({"show": "aida", "seat": seat, "guest": "ann"})
+}
+
+fn taken(client: &Application) -> Value {
+    client.call("taken", &json!({"show": "aida"})).body
+}
+
+/// Returns what a repetition must have in common with the first answer.
+fn essence(answered: &Answered) -> (u16, &Value, Option<&str>) {
+    (answered.status, &answered.body, answered.header("quorate-position"))
+}
+
+#[test]
+fn a_repeated_call_gets_its_first_answer_at_any_frontend_after_a_failover_and_a_swap() {
+    let mut cluster = Cluster::start(3);
+    let [leader, one, other] = cluster.leader_and_followers();
+    publish(&cluster.frontends[leader], modules::SEATS, "1.0.0");
+    let keyed = |frontend: &Frontend, key: &str| seats(frontend).with("Idempotency-Key", key);
+    let racing: Vec<_> = (cluster.frontends.iter().cycle().take(12))
+        .map(|frontend| keyed(frontend, "first"))
+        .map(|client| std::thread::spawn(move || client.call("reserve", &seat(7))))
+        .collect();
+    let answers: Vec<_> = racing.into_iter().map(|it| it.join().expect("it is answered")).collect();
+    let first = &answers[0];
+    assert_eq!((first.status, &first.body["guest"]), (200, &json!("ann")), "{first:?}");
+    assert!(answers.iter().all(|answer| essence(answer) == essence(first)), "{answers:?}");
+    let refused = keyed(&cluster.frontends[one], "second").call("reserve", &seat(7));
+    assert_eq!(refused.error(), (409, "DUPLICATE"));
+
+    cluster.frontends[leader].kill();
+    let (one, other) = (&cluster.frontends[one], &cluster.frontends[other]);
+    eventually("a new leader has freed the seats", || {
+        seats(one).call("clear", &json!({"show": "aida"}));
+        (taken(&seats(one)) == json!([])).then_some(())
+    });
+    let assert_first_answers = |frontend| {
+        assert_eq!(essence(&keyed(frontend, "first").call("reserve", &seat(7))), essence(first));
+        assert_eq!(
+            essence(&keyed(frontend, "second").call("reserve", &seat(7))),
+            essence(&refused)
+        );
+        assert_eq!(keyed(frontend, "first").call("reserve", &seat(8)).error(), (422, "KEY_REUSED"));
+    };
+    assert_first_answers(one);
+    // This version would refuse the arguments.
+    publish(one, modules::SEATS_2, "2.0.0");
+    assert_first_answers(other);
+    assert_eq!(taken(&keyed(other, "first")), json!([]), "a query ignores the key");
+    for key in ["", &"k".repeat(256), "schlüssel"] {
+        let answer = keyed(other, key).call("reserve", &json!({"show": "", "seat": 1, "cents": 1}));
+        assert_eq!(answer.error(), (400, "INVALID_ARGUMENT"), "{key}");
+    }
+}
+
+#[test]
+fn a_key_belongs_to_one_user_survives_a_backup_and_goes_with_the_rows_of_its_module() {
+    let (dir, mut cluster) = (crate::folder(), Cluster::start(1));
+    publish(&cluster.frontends[0], modules::SEATS, "1.0.0");
+    let root = cluster.frontends[0].mariadb();
+    let logins = ["ann", "bob"].map(|name| user(&root, name));
+    let reserve = |frontend: &Frontend, login: &str, number| {
+        let client = seats(frontend).with("Authorization", login).with("Idempotency-Key", "k");
+        client.call("reserve", &seat(number))
+    };
+    let ann = reserve(&cluster.frontends[0], &logins[0], 1);
+    let bob = reserve(&cluster.frontends[0], &logins[1], 2);
+    assert!(ann.status == 200 && bob.status == 200 && ann.body != bob.body, "{ann:?} {bob:?}");
+    root.ok("REVOKE USE MODULE ON MODULE seats FROM bob");
+    assert_eq!(reserve(&cluster.frontends[0], &logins[1], 2).error(), (403, "DENIED"));
+
+    let (file, address) = (dir.path().join("backup"), cluster.frontends[0].rpc());
+    let save = ["snapshot", "save", file.to_str().expect("it is text"), "--server", &address];
+    quorate_tests::run_program(save).expect(0, &[]);
+    let lost = seats(&cluster.frontends[0]).call("reserve", &seat(3));
+    cluster.frontends[0].kill();
+    let mut restored = Frontend::new(&dir.path().join("restored"), None, None);
+    crate::backup::restore(&file, &restored, &[]);
+    restored.start_and_wait();
+    assert_eq!(reserve(&restored, &logins[0], 1).body, ann.body);
+    (4..20).for_each(|number| drop(seats(&restored).call("reserve", &seat(number))));
+    let after =
+        |answer: &Answered| seats(&restored).follow(&format!("after={}", answer.position()));
+    assert_eq!(after(&lost).expect_err("it is lost").error(), (410, "CHANGES_GONE"));
+
+    let root = restored.mariadb();
+    root.ok("DEACTIVATE MODULE 'seats'; RETIRE MODULE 'seats@1.0.0'; PURGE MODULE 'seats'");
+    publish(&restored, modules::SEATS, "1.0.0");
+    root.ok("GRANT USE MODULE ON MODULE seats TO ann");
+    assert_eq!(reserve(&restored, &logins[0], 5).status, 200);
+}
+
+#[test]
+fn a_module_that_was_written_by_hand_keeps_its_rows_and_each_incompatible_call_is_named() {
+    let cluster = Cluster::start(1);
+    let (frontend, root) = (&cluster.frontends[0], cluster.frontends[0].mariadb());
+    let client = seats(frontend);
+    publish(frontend, modules::SEATS_BY_HAND, "0.2.0");
+    let keyed = client.with("Idempotency-Key", "k");
+    let statuses = [7, 7, 8].map(|number| keyed.call("reserve", &seat(number)).status);
+    assert_eq!(statuses, [200, 409, 200], "the module has not asked for keys");
+    assert_eq!(client.ask("GET", "events", "").body, "its own route");
+    assert_eq!(client.ask("GET", "openapi.json", "").body, "there is POST /reserve");
+
+    frontend.module(&["publish", modules::SEATS, "--limit", "0"]).expect(0, &["activated"]);
+    assert_eq!(taken(&client), json!([7, 8]));
+    let called = root.ok("SET module = 'seats'; CALL reserve('Aida', 9, guest => 'ANN')");
+    assert_eq!(called.column("guest"), ["ANN"]);
+    let select =
+        |condition| root.ok(&format!("SELECT seat FROM seats.seats WHERE {condition} ORDER BY 1"));
+    assert_eq!(select("guest = 'ann'").column("seat"), ["7", "8", "9"]);
+    assert_eq!(select("`show` = 'AIDA' AND seat > 7").column("seat"), ["8", "9"]);
+    let too_much = client.call("fill", &json!({"show": "tosca", "first": 0, "count": 1000}));
+    assert_eq!(too_much.error(), (413, "TOO_LARGE"));
+    let message = too_much.body["message"].to_string();
+    assert!(message.contains("10000000 units") && message.contains("to a job"), "{message}");
+    assert_eq!(client.ask("GET", "taken", "").header("allow"), Some("post"));
+    let arguments = |call: &str| {
+        let document = client.ask("GET", "openapi.json", "").body;
+        let content = &document["paths"][call]["post"]["requestBody"]["content"];
+        content["application/json"]["schema"]["required"].clone()
+    };
+    assert_eq!(arguments("/reserve"), json!(["show", "seat", "guest"]));
+
+    let named = [
+        "call reserve: the argument guest is gone",
+        "call announce: it is gone",
+        "live topic tickets: it is gone",
+        "table seats: its index on user, show is new",
+    ];
+    frontend.module(&["publish", modules::SEATS_2, "--limit", "0"]).expect(1, &named);
+    let refusal = root.error("ACTIVATE MODULE 'seats@2.0.0'", "BREAKING");
+    assert!(named.iter().all(|it| refusal.contains(it)) && !refusal.contains("taken"), "{refusal}");
+    publish(frontend, modules::SEATS_2, "2.0.0");
+    assert_eq!(arguments("/reserve"), json!(["show", "seat", "cents"]));
+}
+
+#[test]
+fn only_an_allowed_page_calls_a_secured_module_from_a_browser() {
+    let mut cluster = Cluster::start_with(1, Some(modules::SEATS));
+    cluster.close(ROOT_PASSWORD);
+    let (root, client) = (cluster.frontends[0].mariadb(), seats(&cluster.frontends[0]));
+    let login = user(&root, "ann");
+    root.error(r#"ADMIN SET FRONTEND CONFIG ("allowed_origins" = "*")"#, "without path or *");
+    root.ok(r#"ADMIN SET FRONTEND CONFIG ("allowed_origins" = "https://app.test")"#);
+    let preflight = |origin: &str| {
+        let page = client.with("Origin", origin).with("Access-Control-Request-Method", "POST");
+        page.with("Access-Control-Request-Headers", "authorization").ask("OPTIONS", "reserve", "")
+    };
+    let allowed = eventually("the setting is in force", || {
+        Some(preflight("https://app.test")).filter(|answer| answer.status == 204)
+    });
+    assert_eq!(allowed.header("access-control-allow-headers"), Some("authorization"));
+    let shared =
+        |answer: Answered| (answer.status, answer.header("access-control-allow-origin").is_some());
+    assert_eq!(shared(preflight("https://app.test.evil.test")), (403, false));
+    let call = |client: &Application, origin| {
+        shared(client.with("Origin", origin).call("reserve", &seat(1)))
+    };
+    let ann = client.with("Authorization", &login);
+    assert_eq!(call(&client, "https://app.test"), (401, true));
+    assert_eq!(call(&ann, "https://evil.test"), (403, false));
+    assert_eq!(call(&ann, "https://app.test"), (200, true));
+    assert_eq!(client.ask("GET", "openapi.json", "").error(), (401, "ACCESS_DENIED"));
+}
