@@ -74,6 +74,8 @@ def has_meaning(given: pa.DataType, kind: types.IcebergType) -> bool:
             return bool(is_a.is_time(given))
         case types.TimestampType() | types.TimestamptzType():
             return bool(is_a.is_timestamp(given))
+        case types.TimestampNanoType() | types.TimestamptzNanoType():
+            return bool(is_a.is_timestamp(given) and given.unit == "ns")
         case types.StringType() | types.BinaryType() | types.FixedType() | types.UUIDType():
             return any(is_one(given) for is_one in BYTES)
     return False

@@ -11,7 +11,7 @@ import pyarrow.compute as compute
 import pyarrow.parquet as parquet
 from pyiceberg import types
 from pyiceberg.io.pyarrow import schema_to_pyarrow
-from pyiceberg.schema import sanitize_column_names
+from pyiceberg.schema import Schema, sanitize_column_names
 from pyiceberg.table import Table
 from pyiceberg.table.name_mapping import MappedField
 from pyiceberg.transforms import IdentityTransform
@@ -62,10 +62,10 @@ def deleted_rows(old: list[Local], deletes: list[Local]) -> dict[str, list[pa.Ar
 
 
 class Reader:
-    """Reads the data files of one table."""
+    """Reads the data files of one table, in its current schema or in other `columns`."""
 
-    def __init__(self, table: Table) -> None:
-        self.specs, self.columns = table.specs(), table.schema()
+    def __init__(self, table: Table, columns: Schema | None = None) -> None:
+        self.specs, self.columns = table.specs(), table.schema() if columns is None else columns
         self.mapping = table.name_mapping()
         try:
             # Iceberg's writers spell names in files as Avro allows.
