@@ -1,10 +1,38 @@
-"""Runs a temporary Iceberg REST catalog from Python.
+"""Works with the branches and moments of a Quorate cluster, or runs a temporary catalog.
+
+with quorate.connect("http://127.0.0.1:8030").branch("nightly") as branch:
+    branch.duckdb.sql("DELETE FROM lake.shop.orders WHERE status = 'cancelled'")
+    print(branch.diff())
 
 with quorate.start(sample=True) as lake:
     lake.duckdb.sql("FROM lake.shop.orders").show()
 """
 
+from quorate.branch import Branch
+from quorate.connection import Connection, connect
+from quorate.diff import Change, Diff, DiffLimits, RowChange, TableDiff
+from quorate.errors import QuorateError
 from quorate.lake import Lake, start
-from quorate.program import QuorateError
+from quorate.results import MergePlan, Moment, Outcome, PlannedChange, Rows, Tag
+from quorate.warehouse import Warehouse
 
-__all__ = ["Lake", "QuorateError", "start"]
+__all__ = [
+    "Branch",
+    "Change",
+    "Connection",
+    "Diff",
+    "DiffLimits",
+    "Lake",
+    "MergePlan",
+    "Moment",
+    "Outcome",
+    "PlannedChange",
+    "QuorateError",
+    "RowChange",
+    "Rows",
+    "TableDiff",
+    "Tag",
+    "Warehouse",
+    "connect",
+    "start",
+]

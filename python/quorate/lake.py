@@ -1,64 +1,30 @@
-"""A temporary catalog, with its clients."""
+"""A temporary catalog."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from functools import cached_property
-from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from quorate import program
+from quorate.clients import Clients
+from quorate.connection import Connection
+from quorate.frontend import Frontend
+from quorate.login import Login
 
-if TYPE_CHECKING:
-    from duckdb import DuckDBPyConnection
-    from pyiceberg.catalog import Catalog
 
-
-class Lake:
-    """A running Iceberg REST catalog, which `start` returns."""
+class Lake(Connection):
+    """A connection to the temporary catalog that `start` runs."""
 
     def __init__(self, addresses: Mapping[str, Any], ending: ExitStack) -> None:
-        #: The name of the catalog, which query engines give as `warehouse`.
-        self.name: str = addresses["catalog"]
-        #: The address of Iceberg's REST protocol.
-        self.uri: str = addresses["iceberg"]
-        #: The address of the console.
-        self.console: str = addresses["console"]
+        clients = Clients(addresses["catalog"], addresses["iceberg"], Login())
+        super().__init__(Frontend(addresses["console"], clients.login), clients)
         self.mysql_port: int = addresses["mysql_port"]
         self.rpc_port: int = addresses["rpc_port"]
         #: The temporary folder with the tables and the log.
         self.folder = Path(addresses["folder"])
-        self._ending = ending
-
-    @cached_property
-    def catalog(self) -> Catalog:
-        """A PyIceberg catalog. The user's `.pyiceberg.yaml` has no effect on its address."""
-        _require("pyiceberg")
-        from pyiceberg.catalog.rest import RestCatalog
-
-        return RestCatalog(self.name, uri=self.uri, warehouse=self.name)
-
-    @cached_property
-    def duckdb(self) -> DuckDBPyConnection:
-        """A DuckDB connection with the catalog attached. DuckDB downloads its extension once."""
-        _require("duckdb")
-        import duckdb
-
-        connection = self._ending.enter_context(duckdb.connect())
-        return connection.execute(
-            f"INSTALL iceberg; LOAD iceberg; ATTACH '{self.name}' (TYPE iceberg, "
-            f"ENDPOINT '{self.uri}', AUTHORIZATION_TYPE 'none', REMOVE_FILES_ON_DELETE false)"
-        )
-
-    def sql(self, statement: str) -> list[dict[str, Any]]:
-        """Runs one statement of Quorate's SQL in this catalog, and returns the rows."""
-        command = ["sql", "--endpoints", f"127.0.0.1:{self.rpc_port}", "--format", "json"]
-        output = program.run([*command, "--", f"SET CATALOG {self.name}", statement])
-        rows: list[dict[str, Any]] = json.loads(output or "[]")
-        return rows
+        ending.callback(self.close)
 
 
 @contextmanager
@@ -72,9 +38,3 @@ def start(*, sample: bool = False, retention: str | None = None) -> Iterator[Lak
     flags += [] if retention is None else [f"--retention={retention}"]
     with program.serve(flags) as addresses, ExitStack() as ending:
         yield Lake(addresses, ending)
-
-
-def _require(package: str) -> None:
-    if find_spec(package) is None:
-        cure = "install the wheel of Quorate with its extra: pip install 'FILE.whl[clients]'"
-        raise ModuleNotFoundError(f"{package} is missing; {cure}", name=package)

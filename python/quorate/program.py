@@ -11,13 +11,11 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
+from quorate.errors import QuorateError
+
 # On a processor that the precompiled catalog does not fit, the first start compiles the catalog.
 START_SECONDS_MAX = 300
 STOP_SECONDS_MAX = 60
-
-
-class QuorateError(Exception):
-    """The catalog did not start, or refused a statement."""
 
 
 def find() -> Path:

@@ -1,0 +1,114 @@
+"""Opens PyIceberg and DuckDB on a catalog, a branch or a moment, with the user's login."""
+
+from __future__ import annotations
+
+import ssl
+import tempfile
+import weakref
+from collections.abc import Mapping
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from functools import partial
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from quorate.errors import QuorateError
+from quorate.login import Login
+from quorate.quoting import duckdb_name, duckdb_text
+
+if TYPE_CHECKING:
+    from duckdb import DuckDBPyConnection
+    from pyiceberg.catalog import Catalog
+    from requests import Session
+
+
+def require(*packages: str) -> None:
+    for package in packages:
+        if find_spec(package) is None:
+            cure = "install the wheel of Quorate with its extra: pip install 'FILE.whl[clients]'"
+            raise ModuleNotFoundError(f"{package} is missing; {cure}", name=package)
+
+
+@dataclass(frozen=True)
+class Clients:
+    """The settings that all clients of one catalog share."""
+
+    name: str
+    uri: str
+    login: Login
+    #: Further properties for PyIceberg, such as the keys of the store.
+    properties: Mapping[str, str] = field(default_factory=dict, repr=False)
+
+    def pyiceberg(self, warehouse: str) -> Catalog:
+        require("pyiceberg")
+        from pyiceberg.catalog.rest import RestCatalog
+
+        login = self.login
+        settings: dict[str, Any] = {**self.properties, "uri": self.uri, "warehouse": warehouse}
+        if login.token is not None:
+            settings["token"] = login.token
+        elif pair := login.user_and_password:
+            basic = {"username": pair[0], "password": pair[1]}
+            settings["auth"] = {"type": "basic", "basic": basic}
+        elif login.cert_file:
+            settings["auth"] = {"type": "noop"}
+        if login.cert_file:
+            settings["ssl"] = {"client": {"cert": str(login.cert_file), "key": str(login.key_file)}}
+        if not login.ca_file:
+            return RestCatalog(warehouse, **settings)
+
+        class WithOwnCa(RestCatalog):
+            """The variable REQUESTS_CA_BUNDLE would override the property `ssl.cabundle`."""
+
+            def _create_session(self) -> Session:
+                session = super()._create_session()
+                session.request = partial(session.request, verify=str(login.ca_file))  # type: ignore[method-assign]
+                return session
+
+        settings.setdefault("ssl", {})["cabundle"] = str(login.ca_file)
+        return WithOwnCa(warehouse, **settings)
+
+    def duckdb(self, warehouse: str, ending: ExitStack) -> DuckDBPyConnection:
+        """Attaches the warehouse under the name of the catalog, so queries fit any branch."""
+        require("duckdb")
+        import duckdb
+
+        connection = ending.enter_context(duckdb.connect())
+        connection.execute("INSTALL iceberg; LOAD iceberg")
+        if self.uri.startswith("https:"):
+            connection.execute("INSTALL httpfs; LOAD httpfs")
+            connection.execute("SET GLOBAL enable_server_cert_verification = true")
+        if self.login.ca_file:
+            trusted = _with_public_cas(self.login.ca_file, connection)
+            connection.execute(f"SET GLOBAL ca_cert_file = {duckdb_text(trusted)}")
+        return connection.execute(
+            f"ATTACH {duckdb_text(warehouse)} AS {duckdb_name(self.name)} (TYPE iceberg, "
+            f"ENDPOINT {duckdb_text(self.uri)}, {self._log_in(connection)}, "
+            "REMOVE_FILES_ON_DELETE false)"
+        )
+
+    def _log_in(self, connection: DuckDBPyConnection) -> str:
+        """Returns the option of ATTACH. Secrets are parameters, since errors quote statements."""
+        login = self.login
+        if login.token is not None:
+            options, values = "TOKEN ?", [login.token]
+        elif pair := login.user_and_password:
+            options = "CLIENT_ID ?, CLIENT_SECRET ?, OAUTH2_SERVER_URI ?"
+            values = [*pair, f"{self.uri}/v1/oauth/tokens"]
+        elif login.cert_file:
+            raise QuorateError("DuckDB cannot log in with a certificate; connect with a token")
+        else:
+            return "AUTHORIZATION_TYPE 'none'"
+        connection.execute(f"CREATE SECRET quorate (TYPE iceberg, {options})", values)
+        return "SECRET quorate"
+
+
+def _with_public_cas(ca_file: Path, connection: DuckDBPyConnection) -> str:
+    """DuckDB has one list of CAs for the catalog and the store, which a public CA may certify."""
+    public = ssl.get_default_verify_paths().cafile
+    file = tempfile.NamedTemporaryFile(suffix=".crt")
+    weakref.finalize(connection, file.close)
+    file.write(ca_file.read_bytes() + b"\n" + (Path(public).read_bytes() if public else b""))
+    file.flush()
+    return file.name

@@ -1,0 +1,196 @@
+"""A catalog of a running cluster, with its branches, tags and moments."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from os import PathLike
+from pathlib import Path
+from typing import TypeVar
+from weakref import WeakSet
+
+from quorate import quoting
+from quorate.branch import Branch
+from quorate.clients import Clients, require
+from quorate.diff import Diff, DiffLimits, Keys
+from quorate.errors import ALREADY_EXISTS, QuorateError
+from quorate.frontend import Frontend, parsed
+from quorate.login import Login
+from quorate.results import Moment, Outcome, Rows, Tag, moment_text
+from quorate.warehouse import Warehouse
+
+Opened = TypeVar("Opened", bound=Warehouse)
+
+
+class Connection(Warehouse):
+    """An Iceberg catalog of a cluster, which `connect` returns."""
+
+    def __init__(self, frontend: Frontend, clients: Clients) -> None:
+        super().__init__(frontend, clients, clients.name)
+        #: The name of the catalog, which query engines give as `warehouse`.
+        self.name = clients.name
+        #: The address of the console.
+        self.console = frontend.url
+        self._opened: WeakSet[Warehouse] = WeakSet()
+
+    def __enter__(self: Opened) -> Opened:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes the DuckDB connections, also those of branches and moments."""
+        for one in list(self._opened):
+            one.close()
+        super().close()
+
+    def branch(
+        self,
+        name: str,
+        *,
+        replace: bool = False,
+        at: Moment | None = None,
+        expire_after: str | None = None,
+        with_appends: bool = False,
+    ) -> Branch:
+        """Creates a branch. As a `with` block, it merges on success and stays on failure.
+
+        `replace` first discards a branch with this name, such as that of a failed run. The branch
+        begins now or `at` a moment, and is dropped `expire_after` its last write, such as "1d".
+        `with_appends` lets the merge replay appends over tables that have changed in the lake.
+        """
+        statement = f"CREATE BRANCH {self._on_catalog(name)}{_as_of(at)}"
+        if expire_after is not None:
+            statement += f" PROPERTIES ('expire-after' = {quoting.text(expire_after)})"
+        if replace:
+            drop = f"DROP BRANCH IF EXISTS {self._on_catalog(name)}"
+            self._frontend.run(self.name, drop, is_quiet=True)
+        try:
+            self.sql(statement)
+        except QuorateError as error:
+            if error.code != ALREADY_EXISTS or name not in self.branches():
+                raise
+            cure = "open_branch() opens it, and replace=True discards its changes"
+            raise QuorateError(f"{error.message}; {cure}", error.code) from None
+        return self._open(Branch(self._frontend, self._clients, name, with_appends))
+
+    def open_branch(self, name: str, *, with_appends: bool = False) -> Branch:
+        """Returns a branch that exists. Only a `with` block or `merge` merges it."""
+        branch = Branch(self._frontend, self._clients, name, with_appends)
+        branch.base()
+        return self._open(branch)
+
+    def branches(self) -> list[str]:
+        """Returns the names of the branches."""
+        return [row["Name"] for row in self.sql(f"SHOW BRANCHES FROM {quoting.name(self.name)}")]
+
+    def tag(self, name: str, *, at: Moment | None = None) -> Tag:
+        """Keeps the present state of all tables, or that `at` a moment, until `drop_tag`."""
+        self.sql(f"CREATE TAG {self._on_catalog(name)}{_as_of(at)}")
+        for tag in self.tags():
+            if tag.name == name:
+                return tag
+        raise QuorateError(f"another client has dropped the new tag {name}; create it again")
+
+    def tags(self) -> list[Tag]:
+        """Returns the tags of the catalog."""
+        return [
+            Tag(row["Tag"], row["Position"], datetime.fromisoformat(f"{row['Time']}+00:00"))
+            for row in self.sql(f"SHOW TAGS FROM {quoting.name(self.name)}")
+        ]
+
+    def drop_tag(self, name: str) -> None:
+        """Gives up a tag. Its readers fail at their next request."""
+        self.sql(f"DROP TAG {self._on_catalog(name)}")
+
+    def at(self, moment: Moment) -> Warehouse:
+        """Returns the catalog as it was at a moment, for reading."""
+        past = Warehouse(self._frontend, self._clients, f"{self.name}@{moment_text(moment)}")
+        # DuckDB would not show the reason why a moment is not kept.
+        past.sql("SELECT 1")
+        return self._open(past)
+
+    def diff(
+        self,
+        since: Moment,
+        until: Moment | None = None,
+        *,
+        keys: Keys | None = None,
+        limits: DiffLimits | None = None,
+    ) -> Diff:
+        """Returns the changes from one moment to another, by default to the present.
+
+        `keys` has the columns that pair the rows of a table, in place of its primary key.
+        """
+        require("pyiceberg", "pyarrow", "duckdb")
+        from quorate.diff_tables import compare
+
+        after = self if until is None else self.at(until)
+        return compare(self.at(since), after, keys or {}, limits or DiffLimits())
+
+    def restore(
+        self, moment: Moment, *, database: str | None = None, table: str | None = None
+    ) -> Outcome:
+        """Sets the whole catalog back to a moment, or one `database`, or one `table`.
+
+        The table is "shop.orders", or only its own name if the database is given too. The restore
+        drops tables that were created since.
+        """
+        return Outcome.of(self.sql(self._restore(moment, database, table)))
+
+    def plan_restore(
+        self, moment: Moment, *, database: str | None = None, table: str | None = None
+    ) -> Rows:
+        """Returns the rows of `EXPLAIN RESTORE`, and changes nothing."""
+        return self.sql(f"EXPLAIN {self._restore(moment, database, table)}")
+
+    def _restore(self, moment: Moment, database: str | None, table: str | None) -> str:
+        if table is not None and database is None:
+            database, dot, table = table.rpartition(".")
+            if not dot:
+                raise ValueError(f"the table {table!r} lacks its database; write 'shop.orders'")
+        parts = [part for part in (self.name, database, table) if part is not None]
+        kind = ("CATALOG", "DATABASE", "TABLE")[len(parts) - 1]
+        return f"RESTORE {kind} {quoting.name(*parts)} TO {quoting.text(moment_text(moment))}"
+
+    def _on_catalog(self, name: str) -> str:
+        return f"{quoting.name(name)} ON CATALOG {quoting.name(self.name)}"
+
+    def _open(self, warehouse: Opened) -> Opened:
+        self._opened.add(warehouse)
+        return warehouse
+
+
+def _as_of(moment: Moment | None) -> str:
+    return "" if moment is None else f" AS OF {quoting.text(moment_text(moment))}"
+
+
+def connect(
+    url: str,
+    catalog: str = "lake",
+    *,
+    user: str | None = None,
+    password: str | None = None,
+    token: str | None = None,
+    ca_file: str | PathLike[str] | None = None,
+    cert_file: str | PathLike[str] | None = None,
+    catalog_url: str | None = None,
+    properties: Mapping[str, str] | None = None,
+) -> Connection:
+    """Connects to a catalog. `url` is the address of the console, as in "https://fe1:8030".
+
+    Log in with a `token`, with `user` and `password`, or with the certificate in `cert_file`, whose
+    key lies beside it. `ca_file` has the CA of the cluster, unless this machine trusts it.
+
+    The cluster tells the address of its Iceberg REST protocol; `catalog_url` replaces that.
+    PyIceberg also gets the `properties`, such as "s3.access-key-id".
+    """
+    ca, cert = (None if file is None else Path(file).absolute() for file in (ca_file, cert_file))
+    login = Login(user, password, token, ca, cert)
+    frontend = Frontend(url, login)
+    uri = frontend.catalog_url() if catalog_url is None else parsed(catalog_url).geturl()
+    lake = Connection(frontend, Clients(catalog, uri.rstrip("/"), login, dict(properties or {})))
+    # A wrong login or name fails here, and not in the middle of a job.
+    lake.sql("SELECT 1")
+    return lake

@@ -1,0 +1,114 @@
+"""Finds the rows that only one of two snapshots has in its files, without reading these rows."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import zip_longest
+
+import pyarrow as pa
+from pyiceberg.manifest import ManifestContent, ManifestFile
+from pyiceberg.schema import Schema
+from pyroaring import BitMap64
+
+from quorate.diff_deletes import Deletes
+from quorate.diff_files import Entry, Files
+
+
+@dataclass(frozen=True)
+class Side:
+    files: Files
+    deletes: Deletes
+
+
+@dataclass(frozen=True)
+class Part:
+    """Some rows of a data file."""
+
+    files: Files
+    entry: Entry
+    positions: BitMap64
+
+    def batches(self, columns: Schema) -> Iterator[pa.RecordBatch]:
+        start, last = 0, self.positions.max()
+        for batch in self.files.batches(self.entry.file, columns):
+            end = start + len(batch)
+            if (count := self.positions.range_cardinality(start, end)) == len(batch):
+                yield batch
+            elif count:
+                window = BitMap64()
+                window.add_range(start, end)
+                yield batch.take([position - start for position in self.positions & window])
+            if (start := end) > last:
+                return
+
+
+@dataclass(frozen=True)
+class Split:
+    """The rows of two snapshots, by the side that has their places in the files."""
+
+    gone: list[Part]
+    come: list[Part]
+    #: The number of rows on both sides. None if only the delete files that both share would tell.
+    shared: int | None
+
+
+def split(old: Side | None, new: Side | None, is_same_table: bool) -> Split:
+    if old and new and is_same_table:
+        return differing(old, new)
+    return Split(all_of(old), all_of(new), 0)
+
+
+def all_of(side: Side | None) -> list[Part]:
+    if side is None:
+        return []
+    entries = side.files.entries(side.files.manifests(ManifestContent.DATA))
+    parts = (Part(side.files, one, side.deletes.live(one)) for one in entries)
+    return [part for part in parts if part.positions]
+
+
+def differing(old: Side, new: Side) -> Split:
+    had_manifests, has_manifests = (one.files.manifests(ManifestContent.DATA) for one in (old, new))
+    shared: list[int | None] = []
+    if marks(old.deletes.all) == marks(new.deletes.all):
+        own = without(had_manifests, has_manifests)
+        shared += [None if old.deletes.all else rows_in(one) for one in without(had_manifests, own)]
+        had_manifests, has_manifests = own, without(has_manifests, had_manifests)
+    # A snapshot can list a file twice, and then has its rows twice.
+    by_path: dict[str, tuple[list[Entry], list[Entry]]] = defaultdict(lambda: ([], []))
+    for at, (side, manifests) in enumerate([(old, had_manifests), (new, has_manifests)]):
+        for entry in side.files.entries(manifests):
+            by_path[entry.file.file_path][at].append(entry)
+    gone, come = [], []
+    for was, now in (pair for both in by_path.values() for pair in zip_longest(*both)):
+        if was and now:
+            deletes = marks(old.deletes.applying(was))
+            if deletes == marks(new.deletes.applying(now)):
+                shared.append(None if deletes else was.file.record_count)
+                continue
+        had = old.deletes.live(was) if was else BitMap64()
+        has = new.deletes.live(now) if now else BitMap64()
+        shared.append(len(had & has))
+        if was and (only := had - has):
+            gone.append(Part(old.files, was, only))
+        if now and (only := has - had):
+            come.append(Part(new.files, now, only))
+    return Split(gone, come, None if None in shared else sum(one or 0 for one in shared))
+
+
+def rows_in(manifest: ManifestFile) -> int | None:
+    """Format 1 need not state these numbers."""
+    added, existing = manifest.added_rows_count, manifest.existing_rows_count
+    return None if added is None or existing is None else added + existing
+
+
+def marks(deletes: list[Entry]) -> set[object]:
+    return {(one.file.file_path, one.span, one.sequence) for one in deletes}
+
+
+def without(own: list[ManifestFile], others: list[ManifestFile]) -> list[ManifestFile]:
+    shared, kept = Counter((one.manifest_path, one.sequence_number) for one in others), []
+    for one in own:
+        shared[one.manifest_path, one.sequence_number] -= 1
+        if shared[one.manifest_path, one.sequence_number] < 0:
+            kept.append(one)
+    return kept

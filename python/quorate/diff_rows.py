@@ -1,0 +1,217 @@
+"""Counts the rows that differ between two tables, and takes a sample of them, with DuckDB."""
+
+import tempfile
+from collections.abc import Iterator, Set
+from contextlib import contextmanager
+from dataclasses import replace
+from itertools import chain, islice, zip_longest
+from typing import Any
+
+import duckdb
+import pyarrow as pa
+from duckdb import DuckDBPyConnection
+from pyiceberg import types
+from pyiceberg.io.pyarrow import schema_to_pyarrow
+from pyiceberg.table import Table
+
+from quorate.compact_pipe import Refused
+from quorate.diff import DiffLimits, RowChange, TableDiff
+from quorate.diff_deletes import Deletes
+from quorate.diff_files import Budget, Files
+from quorate.diff_metadata import is_same_table
+from quorate.diff_parts import Part, Side, Split, split
+from quorate.diff_schemas import Shapes, shapes
+
+
+def with_rows(
+    found: TableDiff,
+    old: Table | None,
+    new: Table | None,
+    key: tuple[str, ...] | None,
+    limits: DiffLimits,
+) -> TableDiff:
+    """Adds the rows to a result. If they cannot be compared, the result has the reason instead."""
+    tables = [table for table in (old, new) if table is not None]
+    is_same = is_same_table(tables[0], tables[-1])
+    shaped = shapes(tables[0].schema(), tables[-1].schema(), is_same)
+    known = dict(key_columns(shaped.after.as_struct()))
+    if key is None:
+        key = primary_key(tables[-1:] if is_same else tables[::-1], known.keys())
+    elif unknown := [name for name in key if name not in known]:
+        raise ValueError(f"{found.name} has no column {unknown[0]!r}; correct it in keys")
+    notes = [f"column {name} is compared as {kind}" for name, kind in shaped.casts.items()]
+    found, budget = replace(found, key=key, notes=tuple(notes)), Budget(limits)
+    try:
+        with scratch(limits) as database:
+            sides = side(old, budget, database, "old"), side(new, budget, database, "new")
+            parts = split(*sides, is_same)
+            found = with_sizes(found, parts)
+            rows = Comparison(database, shaped, [known[name] for name in key], limits.sample)
+            if found.added is None:
+                for part in parts.gone + parts.come:
+                    budget.spend_on(part.entry.file)
+                rows.load(parts.gone, parts.come)
+                added, deleted, updated = rows.counts()
+                found = replace(found, added=added, deleted=deleted, updated=updated)
+            elif (found.added or found.deleted) and limits.sample:
+                rows.load(parts.gone, parts.come, limits.sample)
+            else:
+                return found
+            return replace(found, sample=rows.sample())
+    except Refused as refusal:
+        reason = str(refusal)
+    except duckdb.OutOfMemoryException:
+        reason = "DuckDB has no room for them; raise DiffLimits.memory_bytes or disk_bytes"
+    except Exception as error:
+        # The readers of stores, Avro and Parquet have no common error.
+        reason = f"{type(error).__name__}: {error}"
+    missing = "not compared" if found.added is None else "counted, but not shown"
+    return replace(found, problem=f"the rows are {missing}: {reason}")
+
+
+def primary_key(tables: list[Table], columns: Set[str]) -> tuple[str, ...]:
+    """Returns the first key that fits. A table of dbt has none, even if the replaced one has."""
+    keys = (table.schema().identifier_field_names() for table in tables)
+    return tuple(sorted(next((key for key in keys if key and key <= columns), ())))
+
+
+def with_sizes(found: TableDiff, parts: Split) -> TableDiff:
+    """Adds the numbers that need no look at the rows."""
+    gone, come = (sum(len(one.positions) for one in some) for some in (parts.gone, parts.come))
+    if parts.shared is not None:
+        found = replace(found, rows_before=parts.shared + gone, rows_after=parts.shared + come)
+    if gone and come:
+        # A row may only have moved into another file.
+        return found
+    return replace(found, added=come, deleted=gone, updated=0 if found.key else None)
+
+
+def side(
+    table: Table | None, budget: Budget, database: DuckDBPyConnection, name: str
+) -> Side | None:
+    if table is None:
+        return None
+    files = Files(table, budget)
+    return Side(files, Deletes(files, database, name))
+
+
+def key_columns(
+    struct: types.StructType, path: str = "", outer: str = ""
+) -> Iterator[tuple[str, str]]:
+    """Yields the name and DuckDB's expression of each column, and of each field in a struct."""
+    for at, field in enumerate(struct.fields):
+        expression = f"struct_extract_at({outer}, {at + 1})" if outer else f"c{at}"
+        if isinstance(field.field_type, types.StructType):
+            yield from key_columns(field.field_type, f"{path}{field.name}.", expression)
+        yield path + field.name, expression
+
+
+@contextmanager
+def scratch(limits: DiffLimits) -> Iterator[DuckDBPyConnection]:
+    """Opens a DuckDB that downloads nothing, and whose files only this user can read."""
+    with tempfile.TemporaryDirectory(prefix="quorate-diff-") as folder:
+        settings: dict[str, Any] = {
+            "autoinstall_known_extensions": False,
+            "memory_limit": f"{limits.memory_bytes}B",
+            "temp_directory": folder,
+            "max_temp_directory_size": f"{limits.disk_bytes}B",
+            "preserve_insertion_order": False,
+        }
+        with duckdb.connect(config=settings) as database:
+            yield database.execute("SET TimeZone = 'UTC'; SET enable_progress_bar = false")
+
+
+class Comparison:
+    """Subtracts rows from each other as EXCEPT ALL does: duplicates count, and NULL equals NULL.
+
+    DuckDB knows the columns only by number, since it ignores the case of names.
+    """
+
+    def __init__(
+        self, database: DuckDBPyConnection, shaped: Shapes, key: list[str], sample_rows: int
+    ) -> None:
+        self._database, self._shaped, self._sample_rows = database, shaped, sample_rows
+        self._names = [field.name for field in shaped.after.fields]
+        self._numbered = [f"c{at}" for at in range(len(self._names))]
+        self._all, self._key = ", ".join(self._numbered), ", ".join(key)
+
+    def load(self, gone: list[Part], come: list[Part], rows_max: int | None = None) -> None:
+        """Makes the table `net` with the surplus `n` of each row, and `pairs` with the updates."""
+        run, shaped = self._database.execute, self._shaped
+        empty = schema_to_pyarrow(shaped.after, include_field_ids=False)
+        run(f"CREATE TABLE signed AS {self._select(pa.Table.from_batches([], empty), 0)}")
+        for sign, parts, columns in (-1, gone, shaped.before), (1, come, shaped.after):
+            batches = chain.from_iterable(part.batches(columns) for part in parts)
+            for batch in batches if rows_max is None else first(batches, rows_max):
+                run(f"INSERT INTO signed {self._select(pa.table(batch), sign)}")
+        run(
+            f"CREATE TABLE net AS SELECT {self._all}, sum(sign)::BIGINT AS n FROM signed "
+            f"GROUP BY {self._all} HAVING sum(sign) <> 0; DROP TABLE signed"
+        )
+        ends = "arg_min(rowid, n) AS was, arg_max(rowid, n) AS now"
+        is_pair = "count(*) = 2 AND min(n) = -1 AND max(n) = 1"
+        rule = f"GROUP BY {self._key} HAVING {is_pair}" if self._key else "LIMIT 0"
+        run(f"CREATE TABLE pairs AS SELECT {ends} FROM net {rule}")
+
+    def counts(self) -> tuple[int, int, int | None]:
+        """Returns the numbers of added, deleted and updated rows."""
+        ((added, deleted, updated),) = self._database.execute(
+            "SELECT sum(n) FILTER (n > 0), -sum(n) FILTER (n < 0), (SELECT count(*) FROM pairs) "
+            "FROM net"
+        ).fetchall()
+        return added or 0, deleted or 0, updated if self._key else None
+
+    def sample(self) -> tuple[RowChange, ...]:
+        """Returns updated, deleted and added rows, with an equal share for each kind."""
+        most = self._sample_rows
+        first_ones = f"ORDER BY {self._key or self._all} LIMIT {most}"
+        ends = self._database.execute(
+            f"SELECT was, now FROM pairs JOIN net ON net.rowid = now {first_ones}"
+        ).fetchall()
+        wanted = ", ".join(str(end) for pair in ends for end in pair) or "NULL"
+        by_id = {id: row for id, _, row in self._rows(f"rowid IN ({wanted})")}
+        kinds = [[RowChange(by_id[was], by_id[now]) for was, now in ends]]
+        for test, end in ("n < 0", "was"), ("n > 0", "now"):
+            single = self._rows(f"{test} AND rowid NOT IN (SELECT {end} FROM pairs) {first_ones}")
+            repeated = (
+                RowChange(row, None) if n < 0 else RowChange(None, row)
+                for _, n, row in single
+                for _ in range(abs(n))
+            )
+            kinds.append(list(islice(repeated, most)))
+        turns = zip_longest(*([at] * len(kind) for at, kind in enumerate(kinds)))
+        chosen = [at for turn in turns for at in turn if at is not None][:most]
+        return tuple(row for at, kind in enumerate(kinds) for row in kind[: chosen.count(at)])
+
+    def _select(self, rows: pa.Table, sign: int) -> str:
+        self._database.register("batch", rows.rename_columns(self._numbered))
+        casts = self._shaped.casts
+        values = (
+            f"{own}::{casts[name]} AS {own}" if name in casts else own
+            for name, own in zip(self._names, self._numbered, strict=True)
+        )
+        return f"SELECT {', '.join(values)}, {sign} AS sign FROM batch"
+
+    def _rows(self, condition: str) -> Iterator[tuple[int, int, dict[str, Any]]]:
+        # Python has no dates after the year 9999, and no nanoseconds, so each value has its text.
+        texts = ", ".join(f"{own}::VARCHAR AS text_{own}" for own in self._numbered)
+        chosen = f"SELECT rowid AS id, * FROM net WHERE {condition}"
+        rows = self._database.execute(f"SELECT *, {texts} FROM ({chosen})").to_arrow_table()
+        for at in range(len(rows)):
+            values = (value(rows[own][at], rows[f"text_{own}"][at]) for own in self._numbered)
+            row = dict(zip(self._names, values, strict=True))
+            yield rows["id"][at].as_py(), rows["n"][at].as_py(), row
+
+
+def value(own: pa.Scalar, text: pa.Scalar) -> object:
+    try:
+        return own.as_py()
+    except (OverflowError, ValueError):
+        return text.as_py()
+
+
+def first(batches: Iterator[pa.RecordBatch], rows: int) -> Iterator[pa.RecordBatch]:
+    for batch in batches:
+        yield batch.slice(0, rows)
+        if (rows := rows - len(batch)) <= 0:
+            return

@@ -1,0 +1,158 @@
+"""Finds the tables and views that differ between two states of a catalog, and compares each."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Literal
+
+from pyiceberg import exceptions
+from pyiceberg.catalog import Catalog
+from pyiceberg.typedef import Identifier
+
+from quorate import diff_metadata, quoting
+from quorate.diff import Diff, DiffLimits, Keys, TableDiff
+from quorate.diff_rows import with_rows
+from quorate.warehouse import Warehouse
+
+GONE = (exceptions.NoSuchTableError, exceptions.NoSuchViewError, exceptions.NoSuchNamespaceError)
+
+
+@dataclass(frozen=True)
+class Listed:
+    """A row of `information_schema.iceberg_tables`."""
+
+    database: str
+    table: str
+    kind: Literal["table", "view"]
+    #: Stays through a rename.
+    id: int
+    change_lsn: int
+
+    @property
+    def name(self) -> str:
+        return f"{self.database}.{self.table}"
+
+    @property
+    def place(self) -> tuple[str, str, str]:
+        return self.database, self.table, self.kind
+
+
+Pair = tuple[TableDiff, Listed | None, Listed | None]
+
+
+def compare(
+    before: Warehouse,
+    after: Warehouse,
+    keys: Keys,
+    limits: DiffLimits,
+    lake: Warehouse | None = None,
+) -> Diff:
+    """Compares two states. If `after` is a branch, `lake` is the catalog that has moved on."""
+    old, new = listed(before), listed(after)
+    names = {one.name for one in (*old.values(), *new.values())}
+    if unknown := sorted(set(keys) - names):
+        raise ValueError(f"keys names {unknown[0]!r}, which is no table; write 'database.table'")
+    in_lake = old if lake is None else listed(lake)
+    tables = []
+    pairs = sorted(paired(old, new), key=lambda pair: pair[0].name)
+    for number, (found, was, now) in enumerate(pairs):
+        if was is not None and in_lake.get(was.id) != was:
+            found = replace(found, changed_in_lake=True)
+        if number >= limits.tables:
+            problem = f"not compared: over {limits.tables:,} tables differ; raise DiffLimits.tables"
+            found = replace(found, problem=problem)
+        else:
+            key = keys.get(found.name)
+            columns = None if key is None else (key,) if isinstance(key, str) else tuple(key)
+            found = compared(found, (before, was), (after, now), columns, limits)
+        if is_worth_showing(found):
+            tables.append(found)
+    had, has = databases(before), databases(after)
+    created, dropped = tuple(sorted(has - had)), tuple(sorted(had - has))
+    return Diff(before.warehouse, after.warehouse, tuple(tables), created, dropped)
+
+
+def listed(state: Warehouse) -> dict[int, Listed]:
+    relation = quoting.name(state.warehouse, "information_schema", "iceberg_tables")
+    columns = "TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, TABLE_ID, CHANGE_LSN"
+    return {
+        row["TABLE_ID"]: Listed(
+            row["TABLE_SCHEMA"],
+            row["TABLE_NAME"],
+            "view" if row["TABLE_TYPE"] == "VIEW" else "table",
+            row["TABLE_ID"],
+            row["CHANGE_LSN"],
+        )
+        for row in state.sql(f"SELECT {columns} FROM {relation}")
+    }
+
+
+def databases(state: Warehouse) -> set[str]:
+    return {row["Database"] for row in state.sql("SHOW DATABASES")}
+
+
+def paired(old: dict[int, Listed], new: dict[int, Listed]) -> Iterator[Pair]:
+    """Matches objects by their ids, and a new one with the earlier holder of its name."""
+    holders = {one.place: one for one in old.values()}
+    replaced = set()
+    for now in new.values():
+        if (was := old.get(now.id)) is None:
+            if (was := holders.get(now.place)) is not None:
+                replaced.add(was.id)
+            yield TableDiff(now.name, now.kind, "replaced" if was else "created"), was, now
+        elif was.place != now.place:
+            yield TableDiff(now.name, now.kind, "renamed", was.name), was, now
+        elif was != now:
+            yield TableDiff(now.name, now.kind, "changed"), was, now
+    for was in old.values():
+        if was.id not in new and was.id not in replaced:
+            yield TableDiff(was.name, was.kind, "dropped"), was, None
+
+
+def compared(
+    found: TableDiff,
+    before: tuple[Warehouse, Listed | None],
+    after: tuple[Warehouse, Listed | None],
+    key: tuple[str, ...] | None,
+    limits: DiffLimits,
+) -> TableDiff:
+    """Loads both sides with the user's login, so the catalog decides who sees rows."""
+    sides = [(state.catalog, one) for state, one in (before, after)]
+    try:
+        if found.kind == "view":
+            views = [side.load_view(identifier(side, one)) if one else None for side, one in sides]
+            return diff_metadata.of_views(found, *views)
+        old, new = (side.load_table(identifier(side, one)) if one else None for side, one in sides)
+    except exceptions.ForbiddenError as error:
+        return replace(found, problem=f"not compared: {error}")
+    except GONE:
+        return replace(found, problem="not compared: it is gone meanwhile; repeat the diff")
+    except (ValueError, exceptions.ValidationError) as error:
+        return replace(found, problem=f"not compared, because it cannot be loaded: {error}")
+    return with_rows(diff_metadata.of_tables(found, old, new), old, new, key, limits)
+
+
+def identifier(catalog: Catalog, one: Listed) -> Identifier:
+    """Returns Iceberg's name. In SQL, the namespaces ["a.b"] and ["a", "b"] have the same one."""
+
+    def below(parent: Identifier) -> Iterator[Identifier]:
+        for child in catalog.list_namespaces(parent):
+            if (name := ".".join(child)) == one.database:
+                yield (*child, one.table)
+            elif one.database.startswith(f"{name}."):
+                yield from below(child)
+
+    if "." not in one.database:
+        return one.database, one.table
+    found = list(below(()))
+    if len(found) > 1:
+        names = catalog.list_views if one.kind == "view" else catalog.list_tables
+        found = [name for name in found if name in names(name[:-1])]
+    if len(found) != 1:
+        raise ValueError(f"{len(found)} namespaces have it under the name {one.database}")
+    return found[0]
+
+
+def is_worth_showing(found: TableDiff) -> bool:
+    """Leaves out a table whose new commits have changed nothing, as those of a compaction."""
+    parts = (found.columns, found.properties, found.definition, found.added, found.deleted)
+    return found.change != "changed" or found.problem is not None or any(parts)

@@ -1,0 +1,15 @@
+"""The error of this package, and the codes by which the package itself decides."""
+
+ALREADY_EXISTS = 1007
+ACCESS_DENIED = 1045
+
+
+class QuorateError(Exception):
+    """The catalog did not start, cannot be reached, or refused a statement."""
+
+    def __init__(self, message: str = "", code: int | None = None) -> None:
+        super().__init__(message if code is None else f"ERROR {code}: {message}")
+        #: The reason, for people.
+        self.message = message
+        #: The number in the manual's list of errors. None if the cluster has given none.
+        self.code = code

@@ -1,0 +1,147 @@
+"""Sends statements to a frontend, by the calls that its console makes."""
+
+from __future__ import annotations
+
+import json
+import logging
+import ssl
+from collections.abc import Sequence
+from http import HTTPStatus
+from http.client import HTTPException
+from ipaddress import ip_address
+from typing import Any
+from urllib import request
+from urllib.error import URLError
+from urllib.parse import SplitResult, urlsplit
+
+from quorate import quoting
+from quorate.errors import ACCESS_DENIED, QuorateError
+from quorate.login import Login
+from quorate.results import Rows
+
+# A frontend ends a statement after 300 seconds, and gets some more to say so.
+STATEMENT_SECONDS_MAX = 310
+GREETING_SECONDS_MAX = 30
+ANSWER_BYTES_MAX = 256 << 20
+INTEGERS = range(-(1 << 63), 1 << 64)
+EXAMPLE = "https://fe1.example:8030"
+
+log = logging.getLogger("quorate")
+
+
+def parsed(url: str) -> SplitResult:
+    """Checks an address. No error quotes it, because it may have a password."""
+    try:
+        parts = urlsplit(url)
+        is_valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
+    except ValueError:
+        is_valid = False
+    if not is_valid or parts.query or parts.fragment:
+        raise ValueError(f"the address is no plain URL of HTTP or HTTPS; write it as {EXAMPLE}")
+    if "@" in parts.netloc:
+        raise ValueError("the address has a login; give that as user and password instead")
+    return parts
+
+
+class Frontend:
+    """The HTTP port of a frontend, or a load balancer before several. Threads can share it."""
+
+    def __init__(self, url: str, login: Login) -> None:
+        self.url, self.login, self._parts = url.rstrip("/"), login, parsed(url)
+        # Without a handler for redirections, the login goes to no other address.
+        self._opener = request.OpenerDirector()
+        if self._parts.scheme == "https":
+            self._opener.add_handler(request.HTTPSHandler(context=login.tls()))
+        elif login.ca_file or login.cert_file:
+            raise ValueError("ca_file and cert_file need TLS; begin the address with https://")
+        self._opener.add_handler(request.HTTPHandler())
+        if not _is_loopback(self._parts.hostname or ""):
+            self._opener.add_handler(request.ProxyHandler())
+
+    def catalog_url(self) -> str:
+        """Asks for the address of Iceberg's REST protocol."""
+        facts, parts = self._call("/api/v1/console", None), self._parts
+        if not (facts["catalog_url"] or facts["rest_port"]):
+            raise QuorateError(f"{self.url} serves no Iceberg catalog; set rest_port in fe.conf")
+        host = parts.netloc.removesuffix(f":{parts.port}")
+        is_secure = parts.scheme == "https"
+        scheme = "https" if is_secure and facts["rest_tls"] else "http"
+        url: str = facts["catalog_url"] or f"{scheme}://{host}:{facts['rest_port']}"
+        if is_secure and urlsplit(url).scheme != "https":
+            raise QuorateError(
+                f"the cluster serves its catalog without TLS, at {url}; to send your login there "
+                "all the same, give that address as catalog_url"
+            )
+        return url
+
+    def run(self, catalog: str, statement: str, *, is_quiet: bool = False) -> Rows:
+        """Runs a statement in a new session, once. Its warnings also go to the log."""
+        # An engine may have committed through another frontend just before.
+        settings = ["SET read_consistency = 'linearizable'", f"SET CATALOG {quoting.name(catalog)}"]
+        asked = {"statement": statement, "settings": settings}
+        answer = self._call("/api/v1/console/statement", json.dumps(asked).encode())
+        for warning in () if is_quiet else answer["warnings"]:
+            log.warning("%s", warning)
+        names = _distinct([column["name"] for column in answer["columns"]])
+        columns = [
+            _typed([row[at] for row in answer["rows"]], column["numeric"])
+            for at, column in enumerate(answer["columns"])
+        ]
+        rows = (dict(zip(names, row, strict=True)) for row in zip(*columns, strict=True))
+        return Rows(rows, names, answer["warnings"])
+
+    def _call(self, path: str, body: bytes | None) -> dict[str, Any]:
+        headers = {"Content-Type": "application/json", **self.login.headers()} if body else {}
+        seconds = STATEMENT_SECONDS_MAX if body else GREETING_SECONDS_MAX
+        doubt = "; the statement may have run, so look before you repeat it" if body else ""
+        try:
+            asked = request.Request(self.url + path, body, headers)
+            with self._opener.open(asked, timeout=seconds) as response:
+                status, content = response.status, response.read(ANSWER_BYTES_MAX + 1)
+        except URLError as error:
+            is_doubted = isinstance(error.reason, ssl.SSLCertVerificationError)
+            cure = "give the cluster's CA as ca_file" if is_doubted else "check the address"
+            raise QuorateError(f"cannot reach {self.url}: {error.reason}; {cure}") from None
+        except (OSError, HTTPException) as error:
+            raise QuorateError(f"{self.url} has not answered: {error!r}{doubt}") from None
+        if len(content) > ANSWER_BYTES_MAX:
+            raise QuorateError(f"the answer has over {ANSWER_BYTES_MAX >> 20} MiB; add a LIMIT")
+        try:
+            answer = json.loads(content)
+        except ValueError:
+            answer = None
+        if isinstance(answer, dict) and isinstance(reason := answer.get("error"), str):
+            if status == HTTPStatus.UNAUTHORIZED:
+                cure = "give connect() a valid token, or user and password"
+                raise QuorateError(f"{reason}; {cure}", ACCESS_DENIED)
+            raise QuorateError(reason, answer.get("code"))
+        if isinstance(answer, dict) and ("rows" if body else "rest_port") in answer:
+            return answer
+        cure = f"; give the address of the console (http_port), such as {EXAMPLE}"
+        raise QuorateError(f"{self.url} has answered with status {status}{doubt or cure}")
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
+
+
+def _distinct(names: Sequence[str]) -> list[str]:
+    """Gives a repeated name `_2`, `_3` and so on, as `quorate sql --format json` does."""
+    found: list[str] = []
+    for name in names:
+        numbered = (f"{name}_{number}" for number in range(2, 2 * len(names) + 2))
+        free = (one for one in numbered if one not in found and one not in names)
+        found.append(next(free) if name in found else name)
+    return found
+
+
+def _typed(cells: list[str | None], is_numeric: bool) -> Sequence[str | float | None]:
+    """Returns the values of a column. Numbers travel as text, so that they keep all digits."""
+    if not is_numeric:
+        return cells
+    given = (cell for cell in cells if cell is not None)
+    is_whole = all(cell.removeprefix("-").isdigit() and int(cell) in INTEGERS for cell in given)
+    return [None if cell is None else int(cell) if is_whole else float(cell) for cell in cells]

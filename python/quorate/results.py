@@ -1,0 +1,105 @@
+"""The answers to statements."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+
+class Rows(list[dict[str, Any]]):
+    """The rows of a statement: a list of dictionaries that also has the warnings."""
+
+    def __init__(
+        self,
+        rows: Iterable[dict[str, Any]] = (),
+        columns: Sequence[str] = (),
+        warnings: Sequence[str] = (),
+    ) -> None:
+        super().__init__(rows)
+        self.columns = tuple(columns)
+        self.warnings = tuple(warnings)
+
+
+@dataclass(frozen=True)
+class Tag:
+    """A name that keeps a moment of the whole catalog."""
+
+    name: str
+    #: The moment as generation and LSN, such as "1:4711".
+    position: str
+    time: datetime
+
+
+#: A point in time: a tag, its name, a position such as "1:4711", or a time.
+Moment = str | datetime | Tag
+
+
+def moment_text(moment: Moment) -> str:
+    """Returns a moment as the cluster spells it."""
+    if isinstance(moment, datetime):
+        if moment.utcoffset() is None:
+            raise ValueError(f"the time {moment} has no time zone; call its astimezone()")
+        return moment.isoformat()
+    return moment.position if isinstance(moment, Tag) else moment
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The result of a merge or a restore."""
+
+    #: The number of changed tables, views and databases.
+    changed: int
+    #: The moment before. None if nothing has changed.
+    before: str | None
+    #: The tag that keeps this moment, unless the catalog's retention does.
+    tag: str | None
+    #: The SQL that takes the change back, together with all later commits in its databases.
+    undo: str | None
+    warnings: tuple[str, ...]
+
+    @classmethod
+    def of(cls, rows: Rows) -> Outcome:
+        (row,) = rows
+        return cls(row["Changed"], row["Before"], row["Tag"], row["Undo"], rows.warnings)
+
+
+@dataclass(frozen=True)
+class PlannedChange:
+    """A row of `EXPLAIN MERGE BRANCH`."""
+
+    database: str
+    #: The table or view.
+    name: str | None
+    kind: str
+    #: "create", "replace", "change", "rename", "drop", or "none" if only the lake has changed it.
+    change: str
+    rows_in_lake: int | None
+    rows_on_branch: int | None
+    conflict: str | None
+    #: The verdict of rules and privileges. None if the change was not judged.
+    rules: str | None
+    details: str | None
+
+
+@dataclass(frozen=True)
+class MergePlan:
+    """The result of the dry run of a merge."""
+
+    changes: tuple[PlannedChange, ...]
+    #: If the merge would fail, the first warning has the reason.
+    warnings: tuple[str, ...]
+
+    @property
+    def is_clean(self) -> bool:
+        """Tells whether each change was judged and has passed, without any warning."""
+        own = (one for one in self.changes if one.change != "none")
+        return not self.warnings and all(not one.conflict and one.rules == "passed" for one in own)
+
+    @classmethod
+    def of(cls, rows: Rows) -> MergePlan:
+        columns = ("Database", "Name", "Kind", "Change", "RowsInLake", "RowsOnBranch")
+        columns_of_verdict = ("Conflict", "Rules", "Details")
+        values = ([row[name] for name in columns + columns_of_verdict] for row in rows)
+        return cls(tuple(PlannedChange(*one) for one in values), rows.warnings)

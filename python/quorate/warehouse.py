@@ -1,0 +1,51 @@
+"""A catalog, a branch or a moment, with its clients."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from quorate.clients import Clients
+from quorate.frontend import Frontend
+from quorate.results import Rows
+
+if TYPE_CHECKING:
+    from duckdb import DuckDBPyConnection
+    from pyiceberg.catalog import Catalog
+
+
+class Warehouse:
+    """The tables that a query engine sees under one name, such as `lake` or `lake@nightly`."""
+
+    def __init__(self, frontend: Frontend, clients: Clients, warehouse: str) -> None:
+        #: The name that query engines give as `warehouse`.
+        self.warehouse = warehouse
+        #: The address of Iceberg's REST protocol.
+        self.uri = clients.uri
+        self._frontend, self._clients, self._ending = frontend, clients, ExitStack()
+
+    def __repr__(self) -> str:
+        return f"<quorate.{type(self).__name__} {self.warehouse} at {self.uri}>"
+
+    @cached_property
+    def catalog(self) -> Catalog:
+        """A PyIceberg catalog. The user's `.pyiceberg.yaml` has no effect on its address."""
+        return self._clients.pyiceberg(self.warehouse)
+
+    @cached_property
+    def duckdb(self) -> DuckDBPyConnection:
+        """A DuckDB connection with the tables attached under the name of the catalog.
+
+        DuckDB downloads its extension once.
+        """
+        return self._clients.duckdb(self.warehouse, self._ending)
+
+    def sql(self, statement: str) -> Rows:
+        """Runs one statement of Quorate's SQL here, and returns the rows with the warnings."""
+        return self._frontend.run(self.warehouse, statement)
+
+    def close(self) -> None:
+        """Closes the DuckDB connection. Changes nothing in the cluster."""
+        self.__dict__.pop("duckdb", None)
+        self._ending.close()
