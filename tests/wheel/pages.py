@@ -26,7 +26,7 @@ class Reader:
     """Types the blocks of a page in an empty folder."""
 
     def __init__(self, folder, ending):
-        self.folder, self.ending, self.uri = folder, ending, None
+        self.folder, self.ending, self.uri, self.console = folder, ending, None, None
         self.variables = {k: v for k, v in os.environ.items() if not k.startswith("QUORATE_")}
         self.variables["PIP_NO_INDEX"] = "1"
 
@@ -36,6 +36,7 @@ class Reader:
         server = subprocess.Popen(words, cwd=self.folder, env=self.variables, **pipes)
         addresses = json.loads(self.ending.enter_context(server).stdout.readline())
         self.join(addresses["iceberg"], f"127.0.0.1:{addresses['rpc_port']}")
+        self.console = addresses["console"]
 
     def make_run(self):
         """Starts the cluster of `make run`. Later blocks find only the programs of target/env."""
@@ -57,6 +58,7 @@ class Reader:
         """Returns the exit code and the output of a block."""
         assert self.uri or code.startswith("pip "), "the page has started no cluster"
         code = code.replace("http://127.0.0.1:8181", self.uri or "")
+        code = code.replace('connect("http://127.0.0.1:8030"', f'connect("{self.console}"')
         if name := FILE.match(code):
             (self.folder / name[1]).parent.mkdir(exist_ok=True)
             (self.folder / name[1]).write_text(code)

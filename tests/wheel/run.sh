@@ -12,12 +12,12 @@ cd "$work"
 
 python=$("$root/xtask/setup.sh" python)
 clients=$("$root/xtask/setup.sh" lake)
-# The script of `make run` needs these, and the tests let it download nothing.
-"$root/xtask/setup.sh" lake-tools >/dev/null
+# The script of `make run` needs these too, and the tests let it download nothing.
+QUORATE_DBT=$("$root/xtask/setup.sh" lake-tools)/bin/dbt
 QUORATE_NODE=$("$root/xtask/setup.sh" console chromium node)
 echo 'making the wheel'
 QUORATE_WHEEL=$("$root/xtask/wheel.sh" --draft "$program" "$work")
-export QUORATE_NODE QUORATE_WHEEL QUORATE_CACHE=${clients%/*}
+export QUORATE_DBT QUORATE_NODE QUORATE_WHEEL QUORATE_CACHE=${clients%/*}
 
 "$python" -m venv environment
 SECONDS=0

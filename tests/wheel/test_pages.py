@@ -22,6 +22,7 @@ GUIDES = [
     "use/events",
     "use/compaction",
     "use/maintenance",
+    "use/pipelines",
     "use/rule-expressions",
     "use/testing",
     "use/time-travel",

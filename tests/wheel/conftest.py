@@ -1,0 +1,23 @@
+"""Tests that look only at their own tables share one catalog, which saves its start."""
+
+import itertools
+
+import pytest
+import quorate
+
+NUMBERS = itertools.count()
+
+
+@pytest.fixture(scope="module")
+def lake():
+    """It has no retention, so only tags and branches keep moments."""
+    with quorate.start(retention="off") as started:
+        yield started
+
+
+@pytest.fixture
+def db(lake):
+    """The name of a new database, which also serves for the test's branch or tag."""
+    name = f"db{next(NUMBERS)}"
+    lake.sql(f"CREATE DATABASE {name}")
+    return name

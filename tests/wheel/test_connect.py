@@ -1,0 +1,145 @@
+"""`quorate.connect` with a cluster that demands a login and TLS, and the answers to statements."""
+
+import json
+import socket
+import subprocess
+import threading
+from types import SimpleNamespace
+
+import duckdb
+import pytest
+import quorate
+from quorate import QuorateError, program, quoting
+
+PASSWORD = 'it\'s a \\ "secret": é&%'
+
+
+@pytest.fixture(scope="module")
+def secure(tmp_path_factory):
+    """A closed cluster with TLS. Ada reads shop.open, and only writes shop.closed."""
+    certs = tmp_path_factory.mktemp("certs")
+    for command in ["create-ca"], ["create-node", "127.0.0.1"], ["create-client", "ada"]:
+        program.run(["cert", *command, "--dir", str(certs)])
+    words = "dev --frontends 1 --temporary --json --stop-with-stdin".split()
+    variables = program.environment() | {"QUORATE_TLS_DIR": str(certs / "127.0.0.1")}
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([program.find(), *words], env=variables, **pipes) as server:
+        url = json.loads(server.stdout.readline())["console"].replace("http:", "https:")
+
+        def connect(**login):
+            return quorate.connect(url, ca_file=certs / "ca.crt", **login)
+
+        connect().sql(f"SET PASSWORD = PASSWORD({quoting.text(PASSWORD)})")
+        with connect(password=PASSWORD) as root:
+            root.sql("CREATE DATABASE shop")
+            root.tag("empty")
+            root.duckdb.sql("CREATE TABLE lake.shop.open AS SELECT 'for all' AS word")
+            root.duckdb.sql("CREATE TABLE lake.shop.closed AS SELECT 'hidden' AS word")
+            root.sql(f"CREATE USER ada IDENTIFIED BY {quoting.text(PASSWORD)}")
+            root.sql("GRANT SELECT ON TABLE lake.shop.open TO USER ada")
+            root.sql("GRANT INSERT ON TABLE lake.shop.closed TO USER ada")
+            token = root.sql("CREATE TOKEN FOR ada")[0]["Token"]
+        logins = {
+            "password": {"user": "ada", "password": PASSWORD},
+            "token": {"token": token},
+            "certificate": {"cert_file": certs / "ada.crt"},
+        }
+        yield SimpleNamespace(url=url, connect=connect, logins=logins)
+
+
+@pytest.mark.parametrize("kind", ["password", "token", "certificate"])
+def test_each_client_logs_in_over_tls(secure, kind, monkeypatch):
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", "/a/bundle/for/other/servers")
+    with secure.connect(**secure.logins[kind]) as lake:
+        assert lake.uri.startswith("https://127.0.0.1:")
+        assert lake.sql("SELECT current_user() AS me") == [{"me": "'ada'@'%'"}]
+        assert (
+            lake.catalog.load_table("shop.open").scan().to_arrow()["word"][0].as_py() == "for all"
+        )
+        if kind == "certificate":
+            with pytest.raises(QuorateError, match="connect with a token"):
+                _ = lake.duckdb
+        else:
+            assert lake.duckdb.sql("FROM lake.shop.open").fetchall() == [("for all",)]
+            with pytest.raises(duckdb.Error):
+                lake.duckdb.sql("FROM lake.shop.closed").fetchall()
+
+
+def test_a_diff_has_only_the_rows_that_the_user_may_read(secure):
+    diff = secure.connect(**secure.logins["token"]).diff("empty")
+    assert diff["shop.open"].sample == (quorate.RowChange(None, {"word": "for all"}),)
+    closed = diff["shop.closed"]
+    assert (closed.added, closed.rows_after, closed.sample) == (None, None, ())
+    assert "SELECT" in closed.problem and not diff.is_complete
+    assert "hidden" not in f"{diff}{diff.to_json()}"
+
+
+@pytest.mark.parametrize("login", [{}, {"user": "ada", "password": "n0t-it"}, {"token": "n0t-it"}])
+def test_a_wrong_login_fails_at_once_and_is_not_printed(secure, login):
+    with pytest.raises(QuorateError) as refusal:
+        secure.connect(**login)
+    assert refusal.value.code == 1045 and "n0t-it" not in str(refusal.value)
+
+
+def test_a_certificate_of_an_unknown_ca_is_refused(secure):
+    with pytest.raises(QuorateError, match="as ca_file"):
+        quorate.connect(secure.url, **secure.logins["token"])
+
+
+@pytest.mark.parametrize(
+    ("url", "more", "cure"),
+    [
+        ("127.0.0.1:1", {}, "write it as https://"),
+        ("http://ada:s3cret@127.0.0.1:1", {}, "as user and password"),
+        ("http://127.0.0.1:1", {"token": "s3cret\n"}, "copy it again"),
+        ("http://127.0.0.1:1", {"token": "s3cret", "user": "ada"}, "either token"),
+        ("http://127.0.0.1:1", {"ca_file": "ca.crt"}, "with https://"),
+        ("https://127.0.0.1:1", {"ca_file": "missing.crt"}, "missing.crt.*PEM"),
+    ],
+)
+def test_wrong_arguments_get_a_cure_without_the_secret(url, more, cure):
+    with pytest.raises(ValueError, match=cure) as refusal:
+        quorate.connect(url, **more)
+    assert "s3cret" not in str(refusal.value)
+
+
+def test_the_address_of_iceberg_or_an_unknown_catalog_is_explained(lake):
+    with pytest.raises(QuorateError, match="address of the console"):
+        quorate.connect(lake.uri)
+    with pytest.raises(QuorateError, match="pond"):
+        quorate.connect(lake.console, "pond")
+
+
+def test_a_lost_answer_says_that_the_statement_may_have_run():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+
+        def hang_up():
+            with server.accept()[0] as client, client.makefile("rb") as request:
+                while request.read(1) not in (b"}", b""):
+                    pass
+
+        threading.Thread(target=hang_up, daemon=True).start()
+        url = f"http://127.0.0.1:{server.getsockname()[1]}"
+        with pytest.raises(QuorateError, match="may have run") as failure:
+            quorate.connect(url, catalog_url=url)
+    assert failure.value.code is None
+
+
+def test_values_have_their_types_and_all_their_digits(lake):
+    text = "a'b\\'c`\n%_"
+    values = f"9007199254740993 AS n, 1.5 AS x, '7' AS t, NULL AS z, {quoting.text(text)} AS t"
+    wanted = [{"n": 9007199254740993, "x": 1.5, "t": "7", "z": None, "t_2": text}]
+    assert lake.sql(f"SELECT {values}") == wanted
+    assert lake.sql("SELECT 1 AS one WHERE 0").columns == ("one",)
+
+
+def test_an_error_has_its_code_and_only_its_own_text(lake):
+    with pytest.raises(QuorateError) as refusal:
+        lake.sql("DROP DATABASE missing")
+    assert refusal.value.code == 1008
+    assert str(refusal.value) == f"ERROR 1008: {refusal.value.message}"
+
+
+def test_a_warning_is_returned_and_logged(lake, caplog):
+    (warning,) = lake.sql("ALTER CATALOG lake SET ('colour' = 'blue')").warnings
+    assert "colour" in warning and caplog.messages == [warning]
