@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import TracebackType
 
 from quorate import quoting
-from quorate.clients import Clients, require
+from quorate.clients import Clients, has_open_transaction, require
 from quorate.diff import Diff, DiffLimits, Keys
 from quorate.errors import QuorateError
 from quorate.frontend import Frontend, log
@@ -76,6 +76,11 @@ class Branch(Warehouse):
 
     def merge(self) -> Outcome:
         """Gives the lake all changes or none. The branch then begins again at the lake's state."""
+        if "duckdb" in vars(self) and has_open_transaction(self.duckdb):
+            raise QuorateError(
+                f"{self.warehouse} is not merged, because DuckDB has an open transaction whose "
+                "writes would be lost; run COMMIT or ROLLBACK first"
+            )
         outcome = Outcome.of(self._in_lake(self._merge))
         if outcome.changed or self.merged is None:
             self.merged = outcome

@@ -104,6 +104,19 @@ class Clients:
         return "SECRET quorate"
 
 
+def has_open_transaction(connection: DuckDBPyConnection) -> bool:
+    """Outside of a transaction, each statement gets a new number."""
+    import duckdb
+
+    try:
+        first, second = (connection.execute("SELECT txid_current()").fetchall() for _ in range(2))
+    except duckdb.ConnectionException:
+        return False
+    except duckdb.TransactionException:
+        return True
+    return first == second
+
+
 def _with_public_cas(ca_file: Path, connection: DuckDBPyConnection) -> str:
     """DuckDB has one list of CAs for the catalog and the store, which a public CA may certify."""
     public = ssl.get_default_verify_paths().cafile

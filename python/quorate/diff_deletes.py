@@ -4,10 +4,12 @@ import zlib
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import chain
 
 import pyarrow as pa
 from duckdb import DuckDBPyConnection
 from pyiceberg import types
+from pyiceberg.io.pyarrow import schema_to_pyarrow
 from pyiceberg.manifest import DataFileContent, FileFormat, ManifestContent
 from pyiceberg.schema import Schema
 from pyiceberg.transforms import VoidTransform
@@ -126,8 +128,9 @@ class Deletes:
 
     def _load(self, name: str, entry: Entry, columns: Schema, number: int) -> None:
         self._files.budget.spend_on(entry.file)
-        start = 0
-        for batch in self._files.batches(entry.file, columns):
+        # The empty batch creates the table, also for a file without rows.
+        start, empty = 0, pa.RecordBatch.from_pylist([], schema_to_pyarrow(columns))
+        for batch in chain([empty], self._files.batches(entry.file, columns)):
             values = list(leaves(batch.to_struct_array()))
             rows = pa.table({f"k{at}": one for at, one in enumerate(values)})
             rows = rows.append_column("place", pa.arange(start, start + len(batch)))

@@ -65,6 +65,13 @@ def test_a_block_that_drops_its_branch_merges_nothing(lake, db, table):
         lake.open_branch(db)
 
 
+def test_an_open_transaction_stops_the_merge(lake, db, table):
+    with pytest.raises(QuorateError, match="COMMIT"), lake.branch(db) as b:
+        b.duckdb.execute(f"BEGIN; INSERT INTO lake.{table} VALUES (2)")
+    b.duckdb.execute("COMMIT")
+    assert (b.merge().changed, numbers(lake, table)) == (1, [1, 2])
+
+
 def test_a_conflict_has_its_code_and_keeps_the_branch(lake, db, table):
     with pytest.raises(QuorateError) as refusal, lake.branch(db) as b:
         append(b, table, 2)

@@ -200,6 +200,7 @@ def test_equality_deletes_hit_only_earlier_rows_of_their_partition(lake, db):
     table.update_spec().add_identity("part").commit()
     table.append(rows)
     tag = lake.tag(db)
+    delete_equal(table, [], columns=["part"], partition=["b"])
     delete_equal(table, [{"s": {"id": 1}}, {"s": None}], columns=["s.id"], partition=["a"])
     assert [row.before["s"] for row in lake.diff(tag)[f"{db}.t"].sample] == [{"id": 1}, None]
     table.append(rows.slice(0, 1))
