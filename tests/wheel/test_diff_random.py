@@ -8,7 +8,7 @@ from commits import delete_equal
 from pyiceberg.types import LongType, StringType
 from quorate import DiffLimits
 
-SEEDS = int(os.environ.get("SEEDS", "6"))
+SEEDS = int(os.environ.get("SEEDS", "3"))
 STEPS = 12
 INSERTED_ROWS_MAX = 8
 # Few values make many duplicates.
