@@ -23,7 +23,6 @@ from quorate.results import Rows
 STATEMENT_SECONDS_MAX = 310
 GREETING_SECONDS_MAX = 30
 ANSWER_BYTES_MAX = 256 << 20
-INTEGERS = range(-(1 << 63), 1 << 64)
 EXAMPLE = "https://fe1.example:8030"
 
 log = logging.getLogger("quorate")
@@ -78,17 +77,13 @@ class Frontend:
         """Runs a statement in a new session, once. Its warnings also go to the log."""
         # An engine may have committed through another frontend just before.
         settings = ["SET read_consistency = 'linearizable'", f"SET CATALOG {quoting.name(catalog)}"]
-        asked = {"statement": statement, "settings": settings}
+        asked = {"statement": statement, "settings": settings, "typed": True}
         answer = self._call("/api/v1/console/statement", json.dumps(asked).encode())
         for warning in () if is_quiet else answer["warnings"]:
             log.warning("%s", warning)
         names = _distinct([column["name"] for column in answer["columns"]])
-        columns = [
-            _typed([row[at] for row in answer["rows"]], column["numeric"])
-            for at, column in enumerate(answer["columns"])
-        ]
-        rows = (dict(zip(names, row, strict=True)) for row in zip(*columns, strict=True))
-        return Rows(rows, names, answer["warnings"])
+        rows = (dict(zip(names, map(_value, row), strict=True)) for row in answer["rows"])
+        return Rows(rows, names, answer["warnings"], answer["warning_codes"])
 
     def _call(self, path: str, body: bytes | None) -> dict[str, Any]:
         headers = {"Content-Type": "application/json", **self.login.headers()} if body else {}
@@ -138,10 +133,6 @@ def _distinct(names: Sequence[str]) -> list[str]:
     return found
 
 
-def _typed(cells: list[str | None], is_numeric: bool) -> Sequence[str | float | None]:
-    """Returns the values of a column. Numbers travel as text, so that they keep all digits."""
-    if not is_numeric:
-        return cells
-    given = (cell for cell in cells if cell is not None)
-    is_whole = all(cell.removeprefix("-").isdigit() and int(cell) in INTEGERS for cell in given)
-    return [None if cell is None else int(cell) if is_whole else float(cell) for cell in cells]
+def _value(cell: object) -> object:
+    """Returns a value as `quorate sql --format json` prints it."""
+    return json.loads(cell["decimal"]) if isinstance(cell, dict) and "decimal" in cell else cell

@@ -16,10 +16,13 @@ class Rows(list[dict[str, Any]]):
         rows: Iterable[dict[str, Any]] = (),
         columns: Sequence[str] = (),
         warnings: Sequence[str] = (),
+        warning_codes: Sequence[int] = (),
     ) -> None:
         super().__init__(rows)
         self.columns = tuple(columns)
         self.warnings = tuple(warnings)
+        #: The number of each warning, as in the manual's list of errors.
+        self.warning_codes = tuple(warning_codes)
 
 
 @dataclass(frozen=True)

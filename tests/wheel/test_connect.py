@@ -133,6 +133,12 @@ def test_values_have_their_types_and_all_their_digits(lake):
     assert lake.sql("SELECT 1 AS one WHERE 0").columns == ("one",)
 
 
+def test_values_are_those_that_the_command_line_prints(lake):
+    select = "SELECT 2.0 AS x, x'ff' AS b, CAST(1.50 AS DECIMAL(5, 2)) AS d, CURDATE() > 0 AS t"
+    words = ["sql", "--endpoints", f"127.0.0.1:{lake.rpc_port}", "--format", "json", select]
+    assert json.dumps(lake.sql(select)) == json.dumps(json.loads(program.run(words)))
+
+
 def test_an_error_has_its_code_and_only_its_own_text(lake):
     with pytest.raises(QuorateError) as refusal:
         lake.sql("DROP DATABASE missing")
@@ -141,5 +147,6 @@ def test_an_error_has_its_code_and_only_its_own_text(lake):
 
 
 def test_a_warning_is_returned_and_logged(lake, caplog):
-    (warning,) = lake.sql("ALTER CATALOG lake SET ('colour' = 'blue')").warnings
-    assert "colour" in warning and caplog.messages == [warning]
+    rows = lake.sql("ALTER CATALOG lake SET ('colour' = 'blue')")
+    assert "colour" in rows.warnings[0] and caplog.messages == [*rows.warnings]
+    assert rows.warning_codes == (1105,)
