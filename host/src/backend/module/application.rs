@@ -51,7 +51,7 @@ impl Services {
         let request = HttpRequest::unpack(packed)
             .map_err(|error| Failure::of(errors::MALFORMED, error.to_string()))?;
         match request.path.strip_prefix('/').and_then(|name| api.call(name)) {
-            Some(call) if !call.is_command => Ok(None),
+            Some(call) if !call.is_command || request.method != "POST" => Ok(None),
             _ => key_of(&request),
         }
     }
