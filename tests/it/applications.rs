@@ -28,6 +28,10 @@ pub fn user(root: &Mariadb, name: &str) -> String {
         "CREATE USER {name} IDENTIFIED BY '{ROOT_PASSWORD}'; \
          GRANT USE MODULE ON MODULE seats TO {name}"
     ));
+    login(root, name)
+}
+
+fn login(root: &Mariadb, name: &str) -> String {
     format!("Bearer {}", root.ok(&format!("CREATE TOKEN FOR {name}")).column("Token")[0])
 }
 
@@ -110,7 +114,9 @@ fn a_key_belongs_to_one_user_survives_a_backup_and_goes_with_the_rows_of_its_mod
     let mut restored = Frontend::new(&dir.path().join("restored"), None, None);
     crate::backup::restore(&file, &restored, &[]);
     restored.start_and_wait();
-    assert_eq!(reserve(&restored, &logins[0], 1).body, ann.body);
+    // A restore keeps users, and drops their tokens.
+    let again = login(&restored.mariadb(), "ann");
+    assert_eq!(reserve(&restored, &again, 1).body, ann.body);
     (4..20).for_each(|number| drop(seats(&restored).call("reserve", &seat(number))));
     let after =
         |answer: &Answered| seats(&restored).follow(&format!("after={}", answer.position()));
@@ -120,7 +126,7 @@ fn a_key_belongs_to_one_user_survives_a_backup_and_goes_with_the_rows_of_its_mod
     root.ok("DEACTIVATE MODULE 'seats'; RETIRE MODULE 'seats@1.0.0'; PURGE MODULE 'seats'");
     publish(&restored, modules::SEATS, "1.0.0");
     root.ok("GRANT USE MODULE ON MODULE seats TO ann");
-    assert_eq!(reserve(&restored, &logins[0], 5).status, 200);
+    assert_eq!(reserve(&restored, &again, 5).status, 200);
 }
 
 #[test]

@@ -234,7 +234,9 @@ fn use_the_page_in_two_windows(cluster: &mut Cluster, folder: &Path, next_versio
     };
     cluster.frontends[order[0]].kill();
     both_go_on();
-    let swap = ["publish", next_version, "--stamp", "--quorum"];
+    let password = folder.join("password").display().to_string();
+    std::fs::write(&password, ROOT_PASSWORD).expect("a test may write files");
+    let swap = ["publish", next_version, "--stamp", "--quorum", "--password-file", &password];
     cluster.frontends[order[1]].module(&swap).expect(0, &["activated"]);
     both_go_on();
     drop(windows.stdin.take());
