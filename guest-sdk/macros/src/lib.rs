@@ -10,8 +10,8 @@ mod tables;
 use proc_macro::TokenStream;
 use syn::{Error, parse_macro_input};
 
-/// Makes a module of the functions and constants in a `mod`. The `mod` gets the type `Module`, which
-/// implements `Machine`.
+/// Makes a module of the functions and constants in a `mod`. The `mod` gets the type `Module`,
+/// which implements `Machine`.
 ///
 /// ```text
 /// #[service]
@@ -34,21 +34,20 @@ use syn::{Error, parse_macro_input};
 ///
 /// Clients send `CALL count('ann')`, or `POST /count` with `{"name": "ann"}`.
 ///
-/// | attribute | on | effect |
-/// |---|---|---|
-/// | `#[command]` | a function | runs on every frontend, and may take `&mut dyn WriteStore` |
-/// | `#[query]` | a function | runs on the client's frontend, and may take `&dyn ReadStore` |
-/// | `#[table(a, b)]` | a `Table` or `IndexedTable` | shows the table to SELECT, with these names for the parts of its key. `visible = function` hides rows |
-/// | `#[index(a, b)]` | `Index::new(tag)` | indexes these columns; the attribute adds the function |
-/// | none | a `LiveTopic` | lets users follow the topic |
-/// | `#[migrate]`, `#[run_job]`, `#[check]` | a function | is the method of `Machine` with that name |
+/// - A function with `#[command]` runs on every frontend, and may take `&mut dyn WriteStore`.
+/// - A function with `#[query]` runs on the client's frontend, and may take `&dyn ReadStore`.
+/// - `#[table(a, b)]` shows a `Table` or `IndexedTable` to SELECT, with these names for the parts
+///   of its key. The option `visible = function` hides rows.
+/// - `#[index(a, b)]` on `Index::new(tag)` indexes these columns.
+/// - A `LiveTopic` needs no attribute. Users can follow it.
+/// - A function with `#[migrate]`, `#[run_job]` or `#[check]` is that method of `Machine`.
 ///
 /// A command or query may also take `&Context`. Its other parameters are its arguments. It returns
 /// a type that implements `Data`, or a `Result` of such a type and `Failure`.
 ///
 /// The options `name`, `version`, `schema`, `migrates_from`, `serves`, `guarded` and `limits` set
-/// the fields of the `Description`, as in `#[service(schema = 2, migrates_from = [1])]`. By default,
-/// name and version are those of the crate, and the schema is 1.
+/// the fields of the `Description`, as in `#[service(schema = 2, migrates_from = [1])]`. By
+/// default, name and version are those of the crate, and the schema is 1.
 #[proc_macro_attribute]
 pub fn service(options: TokenStream, item: TokenStream) -> TokenStream {
     let expanded = service::expand(options.into(), parse_macro_input!(item));
@@ -64,8 +63,8 @@ pub fn derive_data(item: TokenStream) -> TokenStream {
 /// Lets a struct or an enum be stored and logged.
 ///
 /// Fields and variants are stored with their names, so their order does not matter. In a value that
-/// was stored before a field was added, that field is zero, `false`, `None` or empty. A stored field
-/// that the type no longer has is skipped. To rename a field or to change its type, migrate.
+/// was stored before a field was added, that field is zero, `false`, `None` or empty. A stored
+/// field that the type no longer has is skipped. To rename a field or to change its type, migrate.
 #[proc_macro_derive(Codec)]
 pub fn derive_codec(item: TokenStream) -> TokenStream {
     codec::expand(&parse_macro_input!(item)).unwrap_or_else(Error::into_compile_error).into()

@@ -31,8 +31,8 @@ struct Found {
     checks: TokenStream,
 }
 
-/// Returns the `mod` with its machine. After a mistake the other items still get their part, so that
-/// the compiler reports each mistake once and at its place.
+/// Returns the `mod` with its machine. After a mistake the other items still get their part, so
+/// that the compiler reports each mistake once and at its place.
 pub fn expand(options: TokenStream, item: Item) -> Result<TokenStream> {
     let Item::Mod(mut module @ ItemMod { content: Some(_), .. }) = item else {
         let message = "put `#[service]` on a `mod name { .. }` with the functions and tables";

@@ -216,7 +216,7 @@ impl Service {
         &self,
         store: &dyn ReadStore,
         cursor: Option<&[u8]>,
-        own: fn(&dyn ReadStore, Option<&[u8]>) -> Result<CheckPage, Failure>,
+        own: impl FnOnce(&dyn ReadStore, Option<&[u8]>) -> Result<CheckPage, Failure>,
     ) -> Result<CheckPage, Failure> {
         let cursor = cursor.map(<(u32, Option<Vec<u8>>)>::unpack).transpose();
         let (part, at) = cursor.map_err(undecodable)?.unwrap_or_default();

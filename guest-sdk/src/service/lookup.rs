@@ -1,8 +1,8 @@
 //! Finds the stored keys that the conditions of a SELECT allow.
 //!
 //! SQL compares text without regard to ASCII case, and the store orders bytes. So a text stands for
-//! all its spellings. The search jumps from a stored key to the next spelling after it, and so passes
-//! only spellings that begin like a stored key.
+//! all its spellings. The search jumps from a stored key to the next spelling after it, and so
+//! passes only spellings that begin like a stored key.
 
 use quorate_wire::{ColumnType, Constraint, Operator, Value};
 

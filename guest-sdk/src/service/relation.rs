@@ -72,7 +72,8 @@ impl<K: KeyColumns, V: Codec> AnyTable<K, V> for IndexedTable<K, V> {
 }
 
 impl<K: KeyColumns, V: Codec + Data> KeyedRelation<K, V> {
-    /// Creates the relation of a [`Table`] or an [`IndexedTable`]. `key` names the parts of the key.
+    /// Creates the relation of a [`Table`] or an [`IndexedTable`]. `key` names the parts of the
+    /// key.
     ///
     /// # Panics
     /// If the key has another number of parts.

@@ -1,8 +1,9 @@
 //! The derived encoding of fields and arguments.
 //!
-//! It is a count, and then name and bytes of each field, ordered by name. So the order in the source
-//! does not matter. A field whose encoding is the byte 0 is left out: a zero, `false`, `None`, or an
-//! empty text or list. So a new field has that value in all rows that were stored before.
+//! It is a count, and then name and bytes of each field, ordered by name. So the order in the
+//! source does not matter. A field whose encoding is the byte 0 is left out: a zero, `false`,
+//! `None`, or an empty text or list. So a new field has that value in all rows that were stored
+//! before.
 
 use quorate_wire::{Codec, DecodeError, Reader, Writer};
 

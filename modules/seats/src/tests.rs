@@ -231,9 +231,10 @@ proptest! {
         }
         let texts = [(0, show), (2, guest)].into_iter();
         let texts = texts.filter_map(|(column, text)| Some(condition(column, Eq, text?)));
-        let numbers = seats.into_iter().map(|(at, seat)| condition(1, [Eq, Ge, Gt, Le, Lt][at], seat));
+        let numbers =
+            seats.into_iter().map(|(at, seat)| condition(1, [Eq, Ge, Gt, Le, Lt][at], seat));
         let conditions: Vec<_> = texts.chain(numbers).collect();
-        let holds = |row: &Vec<Value>, it: &Constraint| match (&row[it.column as usize], &it.value) {
+        let holds = |row: &[Value], it: &Constraint| match (&row[it.column as usize], &it.value) {
             (Value::Text(own), Value::Text(wanted)) => own.eq_ignore_ascii_case(wanted),
             (Value::UInt(own), Value::UInt(wanted)) => match it.operator {
                 Eq => own == wanted,

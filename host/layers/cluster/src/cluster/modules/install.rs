@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, Failure, errors};
+use quorate_wire::{Failure, errors};
 use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep};
 
