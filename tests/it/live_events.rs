@@ -1,5 +1,7 @@
 //! The live events of a module for applications, over Server-Sent Events.
 
+use std::thread;
+
 use quorate_tests::application::{Application, Event, Events};
 use quorate_tests::{Cluster, eventually, modules};
 use serde_json::{Value, json};
@@ -28,6 +30,9 @@ fn a_stream_begins_at_a_query_and_resumes_elsewhere_without_a_gap_or_a_repetitio
     cluster.add_observer();
     publish(&cluster.frontends[0], modules::SEATS_BY_HAND, "0.2.0");
     let [leader, observer] = [0, 1].map(|at| seats(&cluster.frontends[at]));
+    let history =
+        cluster.frontends[0].mariadb().ok("SELECT max(Lsn) AS n FROM quorate.module_history");
+    let activated = history.column("n")[0];
     leader.call("reserve", &seat(1));
     publish(&cluster.frontends[0], modules::SEATS, "1.0.0");
     let query = observer.call("taken", &json!({"show": "aida"}));
@@ -46,7 +51,8 @@ fn a_stream_begins_at_a_query_and_resumes_elsewhere_without_a_gap_or_a_repetitio
     assert_eq!(resumed.take(3).collect::<Vec<_>>(), events[1..]);
     // The first version had a topic of this name, whose events stay private.
     let (history, _) = query.position().rsplit_once('-').expect("a position has parts");
-    let mut all = leader.follow(&format!("topics=changes&after={history}-2")).expect("it is kept");
+    let all = leader.follow(&format!("topics=changes&after={history}-{activated}"));
+    let mut all = all.expect("it is kept");
     assert_eq!(all.next().as_ref(), events.first());
 
     publish(&cluster.frontends[0], modules::SEATS_2, "2.0.0");
@@ -144,4 +150,46 @@ fn a_gap_a_wrong_request_and_too_many_streams_are_refused_in_one_form() {
     notify(&client, "unrecorded");
     let last = own.swap_remove(0).last().expect("the stream ends with an error");
     assert_eq!((&*last.name, &last.data["error"]), ("quorate.error", &json!("UNSUPPORTED")));
+}
+
+#[test]
+fn a_stream_shows_life_while_all_events_are_for_others() {
+    let cluster = Cluster::start_with(1, Some(modules::SEATS));
+    let client = seats(&cluster.frontends[0]);
+    let [mut quiet, mut busy] =
+        ["topics=changes", ""].map(|query| client.follow(query).expect("it is allowed"));
+    let begun = quiet.position.clone();
+    thread::scope(|scope| {
+        let heard = scope.spawn(|| quiet.next_of_any_kind());
+        while !heard.is_finished() {
+            notify(&client, "for others");
+            assert_eq!(data(&mut busy, 1), ["for others"]);
+        }
+        let heard = heard.join().expect("it is in time").expect("the stream goes on");
+        assert!(heard.name == "quorate.position" && heard.id != begun, "{heard:?}");
+    });
+}
+
+#[test]
+fn the_events_of_a_purged_module_do_not_reach_the_next_one_with_its_name() {
+    let cluster = Cluster::start(1);
+    let (frontend, root) = (&cluster.frontends[0], cluster.frontends[0].mariadb());
+    let client = seats(frontend);
+    publish(frontend, modules::SEATS, "1.0.0");
+    let after = format!("after={}", notify(&client, "first"));
+    notify(&client, "second");
+    root.ok("DEACTIVATE MODULE 'seats'");
+    publish(frontend, modules::SEATS, "1.0.0");
+    assert_eq!(data(&mut client.follow(&after).expect("the rows have stayed"), 1), ["second"]);
+
+    let mut stalled = client.follow("").expect("it is allowed");
+    // More than the buffers of the connection hold.
+    (0..200).for_each(|_| drop(notify(&client, &"x".repeat(50_000))));
+    root.ok("DEACTIVATE MODULE 'seats'; RETIRE MODULE 'seats@1.0.0'; PURGE MODULE 'seats'");
+    publish(frontend, modules::SEATS, "1.0.0");
+    let position = notify(&client, "new");
+    assert_eq!(client.follow(&after).expect_err("it is purged").error(), (410, "CHANGES_GONE"));
+    let last = stalled.find(|event| event.name != "notices" || event.data == "new");
+    assert_eq!(last.expect("the stream tells why it ends").name, "quorate.error");
+    client.follow(&format!("after={position}")).expect("it is of the new module");
 }

@@ -83,7 +83,10 @@ impl Application {
             return Err(answered.with_body(reader));
         }
         let mut events = Events { reader, position: String::new() };
-        assert_eq!(events.any().map(|first| first.name).as_deref(), Some("quorate.position"));
+        assert_eq!(
+            events.next_of_any_kind().map(|first| first.name).as_deref(),
+            Some("quorate.position")
+        );
         Ok(events)
     }
 
@@ -134,7 +137,7 @@ impl Answered {
 
 impl Events {
     /// Returns the next event, which may be a heartbeat.
-    fn any(&mut self) -> Option<Event> {
+    pub fn next_of_any_kind(&mut self) -> Option<Event> {
         let mut event = Event::default();
         for line in (&mut self.reader).lines() {
             match line.expect("the stream goes on or ends").split_once(": ") {
@@ -157,7 +160,7 @@ impl Iterator for Events {
         /// The heartbeats in a row after which no event is expected any more.
         const HEARTBEATS_MAX: usize = 9;
         for _ in 0..HEARTBEATS_MAX {
-            let event = self.any()?;
+            let event = self.next_of_any_kind()?;
             if event.name != "quorate.position" {
                 return Some(event);
             }

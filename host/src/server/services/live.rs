@@ -77,8 +77,8 @@ impl LiveEvents {
         let shared = &self.0;
         shared.machine.usable()?;
         let place = Place::take(shared, user, streams_max)?;
-        let view = shared.machine.view();
-        let position = shared.in_turn(move || start(&view, after)).await?;
+        let (view, name) = (shared.machine.view(), module.clone());
+        let position = shared.in_turn(move || start(&view, &name, after)).await?;
         let mut window = Windows::watch(shared, &module);
         window.mark_changed();
         let beats = window.borrow().beats;
@@ -121,7 +121,11 @@ impl Shared {
 }
 
 /// Returns the position at which a stream begins, if this frontend has all events after it.
-fn start(view: &MachineView, after: Option<EventPosition>) -> Result<EventPosition, Failure> {
+fn start(
+    view: &MachineView,
+    module: &str,
+    after: Option<EventPosition>,
+) -> Result<EventPosition, Failure> {
     if !view.records_changes() {
         return Err(unread(ChangesError::Off));
     }
@@ -135,10 +139,19 @@ fn start(view: &MachineView, after: Option<EventPosition>) -> Result<EventPositi
     if after.lsn > view.lsn() || recoveries.iter().any(|recovery| recovery.has_removed(&entry)) {
         return Err(gap("the position is not in the history of this cluster, as after a restore"));
     }
+    check_same_rows(view, module, after)?;
     let (wanted, first) = (after.next_lsn(), view.first_changes());
     match first.map_err(|error| unread(error.into()))? {
         first if wanted < first => Err(unread(ChangesError::Gone { wanted, first })),
         _ => Ok(after.in_generation(generation)),
+    }
+}
+
+/// Refuses a position that an earlier module with this name has given out.
+fn check_same_rows(view: &MachineView, module: &str, at: EventPosition) -> Result<(), Failure> {
+    match view.rows_since(module).map_err(|error| unread(error.into()))? {
+        Some(since) if at.lsn < since => Err(gap("the position is older than the module's rows")),
+        _ => Ok(()),
     }
 }
 
@@ -229,11 +242,8 @@ impl Subscriber {
             self.window.mark_changed();
         }
         self.position = self.position.max(reached);
-        // Events show life too, and a large one is sent without a copy only if it is alone.
-        let heartbeat = (beats != self.beats && events.len() != 1).then_some(self.position);
-        if heartbeat.is_some() {
-            self.beats = beats;
-        }
+        let is_beat = std::mem::replace(&mut self.beats, beats) != beats;
+        let heartbeat = is_beat.then_some(self.position);
         Ok(LiveBatch { events, heartbeat, memory: Arc::clone(&self.place.shared.memory) })
     }
 

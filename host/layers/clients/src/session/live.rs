@@ -119,10 +119,11 @@ impl Follower {
             let seen = events.iter().filter(|event| {
                 is_wanted(&event.topic) && event.audience.includes(caller.id, &caller.roles)
             });
-            let heartbeat =
-                heartbeat.map(|at| format!("id: {at}\nevent: {POSITION_EVENT}\ndata: {{}}\n\n"));
             let mut parts: Vec<_> = seen.map(|event| event.lines.clone()).collect();
-            parts.extend(heartbeat.map(Bytes::from));
+            // Events show life too, and a large one is sent without a copy only if it is alone.
+            if let Some(at) = heartbeat.filter(|_| parts.len() != 1) {
+                parts.push(format!("id: {at}\nevent: {POSITION_EVENT}\ndata: {{}}\n\n").into());
+            }
             if parts.len() > 1 {
                 let joined = parts.concat();
                 let held = Held::existing(&memory, joined.len());

@@ -9,7 +9,7 @@ use quorate_wire::{Failure, errors};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Shared, blocking};
+use super::{Shared, blocking, check_same_rows};
 use crate::session::LiveEvent;
 use crate::state_machine::ChangeCursor;
 use crate::types::EventPosition;
@@ -116,7 +116,7 @@ impl Windows {
         let (shared, module) = (Arc::clone(shared), module.to_owned());
         tokio::spawn(async move {
             let ended = tokio::select! {
-                ended = fill(&shared, &module, &window, ChangeCursor::at(now.next_lsn())) => ended,
+                ended = fill(&shared, &module, &window, now) => ended,
                 () = shared.stop.cancelled() => {
                     let message = "this frontend is stopping; continue with another one";
                     Err(Failure::of(errors::SHUTTING_DOWN, message))
@@ -143,8 +143,9 @@ async fn fill(
     shared: &Shared,
     module: &str,
     window: &watch::Sender<Window>,
-    mut cursor: ChangeCursor,
+    begun: EventPosition,
 ) -> Result<(), Failure> {
+    let mut cursor = ChangeCursor::at(begun.next_lsn());
     let (machine, mut next_beat) = (&shared.machine, Instant::now() + HEARTBEAT);
     let (mut applied, mut checked) = (machine.subscribe(), None);
     while !shared.windows.close_unused(module) {
@@ -157,12 +158,17 @@ async fn fill(
             return Err(Failure::of(errors::NO_LEADER, message));
         }
         // After a change of the accounts or of the module, subscribers check their privileges.
-        let (accounts, digest) = {
-            let view = machine.view();
-            (Arc::clone(view.accounts()), view.module(Some(module)).map(|active| active.digest))
-        };
-        let before = checked.replace((Arc::clone(&accounts), digest));
-        let is_same = before.is_some_and(|it| Arc::ptr_eq(&it.0, &accounts) && it.1 == digest);
+        let view = machine.view();
+        let accounts = Arc::clone(view.accounts());
+        let since = view.module(Some(module)).map(|active| active.since);
+        let before = checked.replace((Arc::clone(&accounts), since));
+        let is_same = before.is_some_and(|it| Arc::ptr_eq(&it.0, &accounts) && it.1 == since);
+        if is_same {
+            drop(view);
+        } else {
+            let module = module.to_owned();
+            blocking(move || check_same_rows(&view, &module, begun)).await?;
+        }
         let is_beat = Instant::now() >= next_beat;
         if is_beat {
             next_beat = Instant::now() + HEARTBEAT;

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use quorate_wire::api::Audience;
 
 use super::{ChangeBody, ChangeCursor, ChangesError};
-use crate::state_machine::MachineView;
-use crate::types::EventPosition;
+use crate::state_machine::{Activation, MachineView};
+use crate::types::{EventPosition, Lsn, ViewError};
 
 /// An event for applications.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +22,19 @@ pub struct RecordedEvent {
 }
 
 impl MachineView {
+    /// Returns the LSN since which an active module has its rows, or a later one if the history is
+    /// cut. Earlier events may be those of a purged module with the same name. Blocks.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    #[doc(hidden)]
+    pub fn rows_since(&self, module: &str) -> Result<Option<Lsn>, ViewError> {
+        let Some(active) = self.module(Some(module)) else { return Ok(None) };
+        let attempts = Activation::load_all(self.store(), active.place())?;
+        let new = attempts.iter().rfind(|it| it.has_switched() && it.schema_from.is_none());
+        Ok(new.or(attempts.first()).map(|attempt| attempt.lsn.min(active.since)))
+    }
+
     /// Works as [`changes`](Self::changes), and returns only the live events of a module.
     ///
     /// # Errors
