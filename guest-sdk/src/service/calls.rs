@@ -7,7 +7,7 @@ use quorate_wire::{
 };
 
 use super::data::{Data, Types, field};
-use super::json::{Json, Members, Mismatch, shown};
+use super::json::{Json, Members, Mismatch, parse, shown};
 use super::relation::AnyRelation;
 use super::{StoredFields, statement};
 use crate::machine::{CheckPage, Context, Evaluation, RelationPage, Request, undecodable};
@@ -258,8 +258,7 @@ fn body(request: &HttpRequest) -> Result<Members, Failure> {
     if text.is_empty() {
         return Ok(Members::default());
     }
-    let json = serde_json::from_slice(text).map_err(|error| {
-        Failure::of(errors::INVALID_ARGUMENT, format!("the body is no JSON: {error}"))
-    })?;
+    let json = parse(text)
+        .map_err(|problem| Failure::of(errors::INVALID_ARGUMENT, format!("the body {problem}")))?;
     Ok(Members::of(json)?)
 }

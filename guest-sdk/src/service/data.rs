@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use quorate_wire::api::{Field, NamedType, Shape, TypeKind, write_json_text};
 use quorate_wire::{Column, ColumnType, Reply, Value};
 
-use super::json::{Json, Members, Mismatch, Object};
+use super::json::{Json, Members, Mismatch, Object, parse};
 
 /// The name of the column of a value that is no struct.
 pub(super) const VALUE: &str = "value";
@@ -55,7 +55,7 @@ pub trait Data: Sized {
     fn json_of_literal(literal: Json) -> Json {
         match &literal {
             Json::String(text) if Self::COLUMN != ColumnType::Text => {
-                serde_json::from_str(text).unwrap_or(literal)
+                parse(text.as_bytes()).unwrap_or(literal)
             }
             _ => literal,
         }
@@ -122,7 +122,8 @@ pub fn field(name: &str, doc: &str, shape: Shape) -> Field {
 
 /// Returns the whole number in JSON. Some clients write 7 as `7.0`.
 fn whole(json: &Json) -> Option<i128> {
-    const EXACT_MAX: f64 = (1u64 << 53) as f64;
+    // A larger number with a point or an exponent may have lost its fraction in the parser.
+    const EXACT_MAX: f64 = 1e13;
     let number = json.as_number()?;
     let float = || number.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < EXACT_MAX);
     number.as_i128().or_else(|| float().map(|it| it as i128))
@@ -143,7 +144,8 @@ macro_rules! integers {
 
             fn read_json(json: Json) -> Result<Self, Mismatch> {
                 whole(&json).and_then(|number| number.try_into().ok()).ok_or_else(|| {
-                    let range = format!("a whole number from {} to {}", Self::MIN, Self::MAX);
+                    let (min, max) = (Self::MIN, Self::MAX);
+                    let range = format!("a whole number in plain digits, from {min} to {max}");
                     Mismatch::expected(&range, &json)
                 })
             }

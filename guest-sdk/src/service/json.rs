@@ -47,6 +47,34 @@ impl From<Mismatch> for Failure {
     }
 }
 
+/// Parses JSON. Refuses a name that is twice in an object, because the first would have no effect.
+pub(super) fn parse(text: &[u8]) -> Result<Json, String> {
+    let json = serde_json::from_slice(text).map_err(|error| format!("is no JSON: {error}"))?;
+    // Outside of strings, each member has one colon.
+    let (mut bytes, mut is_in_string, mut colons) = (text.iter(), false, 0);
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'\\' => _ = bytes.next(),
+            b'"' => is_in_string = !is_in_string,
+            b':' if !is_in_string => colons += 1,
+            _ => {}
+        }
+    }
+    if colons != count_members(&json) {
+        return Err("has a name twice in one object; give each name once".to_owned());
+    }
+    Ok(json)
+}
+
+/// Counts the members of all objects. The parser limits the depth.
+fn count_members(json: &Json) -> usize {
+    match json {
+        Json::Object(members) => members.values().map(|value| 1 + count_members(value)).sum(),
+        Json::Array(items) => items.iter().map(count_members).sum(),
+        _ => 0,
+    }
+}
+
 /// Returns the start of a client's text, for an error.
 pub(super) fn shown(text: &str) -> String {
     match text.char_indices().nth(SHOWN_CHARS_MAX) {

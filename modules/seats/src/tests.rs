@@ -57,6 +57,7 @@ fn bad_input_names_its_mistake_and_changes_nothing() {
     let mut seats = Seats::new();
     let nested =
         r#"{"name":"a","show":{"genre":"Play","cents":{},"is_open":true,"parts":[{"genre":1}]}}"#;
+    let rounded = r#"{"name":"a:","show":{"genre":"Play","cents":{"a":4503599627370497.5}}}"#;
     for (path, body, status, words) in [
         ("/taken", "{", 400, "the body is no JSON"),
         ("/taken", "[]", 400, "the body must be an object, not a list"),
@@ -69,6 +70,8 @@ fn bad_input_names_its_mistake_and_changes_nothing() {
         ),
         ("/fill", r#"{"show":"a","first":-1}"#, 400, "from 0 to 4294967295, not -1"),
         ("/fill", r#"{"show":"a","first":1.5}"#, 400, "not 1.5"),
+        ("/taken", r#"{"show":"\":\\","show":"b"}"#, 400, "has a name twice"),
+        ("/announce", rounded, 400, "'show.cents.a' must be a whole number in plain digits"),
         ("/announce", nested, 400, "'show.parts[0].genre' must be one of Opera, Play, not 1"),
         ("/Taken", "{}", 404, "there is no call 'Taken'; there are: announce, clear,"),
     ] {
