@@ -56,6 +56,7 @@ mod lake_guide;
 mod lake_import;
 mod lake_moments;
 mod lake_tools;
+mod lake_versions;
 mod lake_workers;
 mod lake_writers;
 mod lifecycle;

@@ -11,8 +11,9 @@ pub const EXAMPLE: &str = "Example:
   quorate help dev                          # the options of a command";
 
 /// The commands in the order of the help. clap has no groups of commands.
-const GROUPS: [(&str, &[&str]); 5] = [
+const GROUPS: [(&str, &[&str]); 6] = [
     ("Try and use", &["dev", "sql", "lake", "token", "subscribe"]),
+    ("Branch and undo", &["branch", "merge", "tag", "restore"]),
     ("Operate", &["start", "stop", "status", "doctor", "cert", "upgrade", "bench"]),
     ("Back up and repair", &["snapshot", "recover", "cluster", "verify", "replay", "convert"]),
     ("Extend", &["module"]),
@@ -61,7 +62,7 @@ fn with_hints(mut error: clap::Error) -> clap::Error {
             "to run one server of a cluster: quorate start",
         ],
         Some("restore" | "rollback" | "undo") => &[
-            "to undo changes of a table: quorate sql \"RESTORE TABLE lake.shop.orders TO 'TIME'\"",
+            "to undo changes of a table: quorate restore TIME --table shop.orders",
             "to restore a cluster from a backup: quorate backup restore",
         ],
         _ => return error,

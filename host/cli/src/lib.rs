@@ -41,6 +41,7 @@ mod table;
 mod token;
 mod upgrade;
 mod verify;
+mod versions;
 mod waiting;
 
 use std::num::NonZero;
@@ -84,6 +85,8 @@ enum Command {
     Dev(dev::Arguments),
     /// Measure a cluster with many clients at once
     Bench(bench::Arguments),
+    /// Create, list and drop branches: writable copies of a catalog
+    Branch(versions::Branch),
     /// Make certificates and keys for TLS
     Cert(cert::Arguments),
     /// Repair a stopped frontend
@@ -97,6 +100,8 @@ enum Command {
     /// Write the manual pages and the completions for shells
     #[command(hide = true)]
     Manual(manual::Arguments),
+    /// Merge a branch into the main catalog, or test that in a dry run
+    Merge(versions::Merge),
     /// Create, check, install and activate modules
     Module(module::Arguments),
     /// Write a copy of this program that starts without compiling its catalog
@@ -106,6 +111,8 @@ enum Command {
     Recover(recover::Arguments),
     /// Replay one log entry of a stopped frontend and show what it did
     Replay(replay::Arguments),
+    /// Set tables back to a point in time
+    Restore(versions::Restore),
     /// Save, verify and restore backups; take Raft snapshots
     #[command(visible_alias = "backup")]
     Snapshot(snapshot::Arguments),
@@ -115,6 +122,8 @@ enum Command {
     Status(status::Arguments),
     /// Print committed changes as JSON, one object per line
     Subscribe(subscribe::Arguments),
+    /// Create, list and drop tags: named points in time of a catalog
+    Tag(versions::Tag),
     /// Create, list and revoke tokens with which programs log in
     Token(token::Arguments),
     /// Finish an upgrade: raise the level and activate the catalog of this program
@@ -185,20 +194,24 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Stop(arguments) => stop::run(arguments).boxed_local(),
         Command::Dev(arguments) => dev::run(arguments).boxed_local(),
         Command::Bench(arguments) => bench::run(arguments).boxed_local(),
+        Command::Branch(arguments) => versions::branch(arguments).boxed_local(),
         Command::Cert(arguments) => async move { cert::run(&arguments) }.boxed_local(),
         Command::Cluster(arguments) => repair::run(arguments).boxed_local(),
         Command::Convert(arguments) => convert::run(arguments).boxed_local(),
         Command::Doctor(arguments) => doctor::run(arguments).boxed_local(),
         Command::Lake(arguments) => lake::run(arguments).boxed_local(),
         Command::Manual(arguments) => async move { manual::run(&arguments) }.boxed_local(),
+        Command::Merge(arguments) => versions::merge(arguments).boxed_local(),
         Command::Module(arguments) => module::run(arguments).boxed_local(),
         Command::Precompile(arguments) => async move { precompile::run(&arguments) }.boxed_local(),
         Command::Recover(arguments) => recover::run(arguments).boxed_local(),
         Command::Replay(arguments) => replay::run(arguments).boxed_local(),
+        Command::Restore(arguments) => versions::restore(arguments).boxed_local(),
         Command::Snapshot(arguments) => snapshot::run(arguments).boxed_local(),
         Command::Sql(arguments) => sql::run(arguments).boxed_local(),
         Command::Status(arguments) => status::run(arguments).boxed_local(),
         Command::Subscribe(arguments) => subscribe::run(arguments).boxed_local(),
+        Command::Tag(arguments) => versions::tag(arguments).boxed_local(),
         Command::Token(arguments) => token::run(arguments).boxed_local(),
         Command::Upgrade(arguments) => upgrade::run(arguments).boxed_local(),
         Command::Verify(arguments) => verify::run(arguments).boxed_local(),

@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::Args;
-use quorate::proto::client::{ExecuteRequest, execute_request};
+use quorate::proto::client::{ExecuteRequest, ExecuteResponse, execute_request};
 
-use self::format::Format;
+pub use self::format::Format;
 use self::input::{Input, Line};
 use self::plan::Plan;
 use self::script::{Place, Statement};
@@ -170,21 +170,13 @@ impl Session {
             module: if chosen.is_some() { String::new() } else { self.module.clone() },
             request: Some(execute_request::Request::Statement(statement.text.clone())),
             database: self.place.database(),
-            timeout_ms: u32::try_from(self.timeout.as_millis()).unwrap_or(u32::MAX),
             ..ExecuteRequest::default()
         };
-        let answer = tokio::time::timeout(self.timeout + REPORT_TIME, self.client.execute(request));
-        let silent = "the frontend does not answer; the statement may have been executed";
-        let answer = answer.await.map_err(|_| anyhow!(silent))?;
-        let response = answer.map_err(|status| call_error(&status))?.into_inner();
         let format = match self.format {
             Format::Table if statement.is_vertical => Format::Vertical,
             format => format,
         };
-        format.print(&response)?;
-        for warning in response.warnings {
-            table::print_error(&format!("warning {}: {}", warning.code, warning.message));
-        }
+        send(&mut self.client, request, self.timeout, format).await?;
         self.place.follow(&statement.text);
         if let Some(module) = chosen {
             self.module = module;
@@ -197,4 +189,24 @@ impl Session {
         }
         Ok(())
     }
+}
+
+/// Sends a request with a time limit, and prints the answer with its warnings.
+pub async fn send(
+    client: &mut Client,
+    request: ExecuteRequest,
+    timeout: Duration,
+    format: Format,
+) -> anyhow::Result<ExecuteResponse> {
+    let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
+    let answer = client.execute(ExecuteRequest { timeout_ms, ..request });
+    let silent = "the frontend does not answer; the statement may have been executed";
+    let answer = tokio::time::timeout(timeout + REPORT_TIME, answer).await;
+    let answer = answer.map_err(|_| anyhow!(silent))?;
+    let response = answer.map_err(|status| call_error(&status))?.into_inner();
+    format.print(&response)?;
+    for warning in &response.warnings {
+        table::print_error(&format!("warning {}: {}", warning.code, warning.message));
+    }
+    Ok(response)
 }

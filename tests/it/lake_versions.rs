@@ -1,0 +1,85 @@
+//! The commands for branches, tags, merges and restores, as a script uses them.
+
+use quorate_tests::{Cluster, Ended, lake, run_program};
+use serde_json::Value;
+
+struct Lake {
+    cluster: Cluster,
+    _warehouse: tempfile::TempDir,
+}
+
+impl Lake {
+    /// Starts a lake with the table `shop.orders`.
+    fn start() -> Self {
+        let (warehouse, cluster) = (crate::folder(), Cluster::start(1));
+        lake::create(&cluster, warehouse.path());
+        let lake = Self { cluster, _warehouse: warehouse };
+        lake.sql("CREATE DATABASE lake.shop; CREATE TABLE lake.shop.orders (id INT)");
+        lake
+    }
+
+    fn sql(&self, statements: &str) {
+        self.cluster.frontends[0].mariadb().ok(statements);
+    }
+
+    fn run(&self, words: &str) -> Ended {
+        run_program(words.split(' ').chain(["--endpoints", &self.cluster.frontends[0].rpc()]))
+    }
+
+    /// Returns one column of the JSON that a command prints.
+    fn column(&self, words: &str, column: &str) -> Vec<Value> {
+        let printed = self.run(&format!("{words} --json")).expect(0, &[]);
+        let rows: Vec<Value> = serde_json::from_str(&printed).expect("it is an array");
+        rows.iter().map(|row| row[column].clone()).collect()
+    }
+
+    fn tables(&self) -> Vec<String> {
+        let shown = self.cluster.frontends[0].mariadb().ok("SHOW TABLES FROM lake.shop");
+        shown.column("Tables_in_shop").into_iter().map(str::to_owned).collect()
+    }
+}
+
+#[test]
+fn the_dry_run_of_a_merge_changes_nothing_and_its_exit_code_tells_of_a_conflict() {
+    let lake = Lake::start();
+    lake.run("branch create dev --expire-after 12h").expect(0, &[]);
+    assert_eq!(lake.column("branch list", "ExpireAfter"), ["12h"]);
+    lake.sql("CREATE TABLE `lake@dev`.shop.new (id INT); CREATE TABLE lake.shop.other (id INT)");
+    assert_eq!(lake.column("merge dev --dry-run", "Change"), ["create", "none"]);
+    assert_eq!(lake.tables(), ["orders", "other"]);
+    assert_eq!(lake.column("merge dev", "Changed"), [1]);
+    assert_eq!(lake.tables(), ["new", "orders", "other"]);
+
+    lake.sql("CREATE TABLE `lake@dev`.shop.both (id INT); CREATE TABLE lake.shop.both (id INT)");
+    lake.run("merge dev --dry-run").expect(4, &["MERGE would fail"]);
+    lake.run("merge dev").expect(1, &["1020"]);
+    lake.run("merge other --dry-run").expect(1, &["other"]);
+    lake.run("branch drop dev").expect(0, &[]);
+    lake.run("branch drop dev").expect(1, &["dev"]);
+    lake.run("branch drop dev --if-exists").expect(0, &[]);
+}
+
+#[test]
+fn a_restore_changes_only_what_the_command_names() {
+    let lake = Lake::start();
+    lake.sql("CREATE TABLE lake.shop.`it's` (id INT)");
+    lake.run("tag create before").expect(0, &[]);
+    lake.sql("DROP TABLE lake.shop.`it's`; CREATE TABLE lake.shop.later (id INT)");
+    lake.run("tag create same --at before").expect(0, &[]);
+    let positions = lake.column("tag list", "Position");
+    assert!(positions.len() == 2 && positions[0] == positions[1], "{positions:?}");
+
+    lake.run("restore before").expect(2, &["--all", "quorate backup restore"]);
+    lake.run("restore before --all --table shop.orders").expect(2, &["--table"]);
+    lake.run("restore before --table orders").expect(2, &["DATABASE.orders"]);
+    lake.run("restore before --all --catalog other").expect(1, &["other"]);
+    assert_eq!(lake.column("restore before --all --dry-run", "Change").len(), 2);
+    assert_eq!(lake.tables(), ["later", "orders"]);
+    lake.run("restore before --table shop.it's").expect(0, &[]);
+    assert_eq!(lake.tables(), ["it's", "later", "orders"]);
+    lake.run("restore same --database shop").expect(0, &[]);
+    assert_eq!(lake.tables(), ["it's", "orders"]);
+    lake.run("tag drop same").expect(0, &[]);
+    let tags = lake.column("tag list", "Tag");
+    assert!(tags.contains(&"before".into()) && !tags.contains(&"same".into()), "{tags:?}");
+}
