@@ -149,4 +149,4 @@ def test_an_error_has_its_code_and_only_its_own_text(lake):
 def test_a_warning_is_returned_and_logged(lake, caplog):
     rows = lake.sql("ALTER CATALOG lake SET ('colour' = 'blue')")
     assert "colour" in rows.warnings[0] and caplog.messages == [*rows.warnings]
-    assert rows.warning_codes == (1105,)
+    assert rows.warning_codes == (1235,)
