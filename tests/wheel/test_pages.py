@@ -1,6 +1,6 @@
 """Runs the code blocks of the manual against the sample, and compares their output.
 
-Only the ports differ from the pages: each page gets a temporary cluster on free ports.
+Only the ports differ from the pages: each test gets a temporary cluster on free ports.
 """
 
 import os
@@ -49,7 +49,20 @@ def test_pip_installs_a_wheel_that_serves_the_sample(reader):
     reader.follow("\n".join([install, *tasks]))
 
 
+def first_task(guide):
+    return (ROOT / f"docs/{guide}.md").read_text("utf-8").split("\n## ")[1]
+
+
+def test_the_guides_work_in_the_order_of_the_manual_on_one_cluster(reader):
+    _, _, *tasks, _ = (ROOT / "docs/start/quickstart.md").read_text("utf-8").split("\n## ")
+    contents = (ROOT / "docs/README.md").read_text("utf-8")
+    reader.start(START)
+    reader.follow("\n".join(tasks))
+    for guide in sorted(GUIDES, key=lambda guide: contents.index(f"({guide}.md)")):
+        reader.follow(first_task(guide))
+
+
 @pytest.mark.parametrize("guide", GUIDES)
 def test_the_first_task_of_a_guide_works_on_the_sample(reader, guide):
     reader.start(START)
-    reader.follow((ROOT / f"docs/{guide}.md").read_text("utf-8").split("\n## ")[1])
+    reader.follow(first_task(guide))
