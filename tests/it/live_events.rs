@@ -28,6 +28,7 @@ fn end(events: Events) -> Value {
 fn a_stream_begins_at_a_query_and_resumes_elsewhere_without_a_gap_or_a_repetition() {
     let mut cluster = Cluster::start(1);
     cluster.add_observer();
+    cluster.wait_whole();
     publish(&cluster.frontends[0], modules::SEATS_BY_HAND, "0.2.0");
     let [leader, observer] = [0, 1].map(|at| seats(&cluster.frontends[at]));
     let history =

@@ -119,6 +119,7 @@ fn subscribers() -> Result<()> {
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit })?;
     let mut cluster = Cluster::start_with(1, Some(modules::SEATS));
     cluster.add_observer();
+    cluster.wait_whole();
     let observer = cluster.frontends[1].process().context("the observer runs")?;
     let memory = || resident_bytes(observer).map(|bytes| bytes >> 20);
     let (idle, client) = (memory()?, seats(&cluster, 1));
