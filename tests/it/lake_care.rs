@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use quorate::faults::{CLOCK_OFFSET_FILE, CLOCK_OFFSET_US};
 use quorate_tests::lake::{self, CATALOG, Python, S3};
-use quorate_tests::{Cluster, Ended, Frontend, binary, run_program};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, run_program};
 use tempfile::TempDir;
 
 const WEEK: Duration = Duration::from_secs(7 * 24 * 60 * 60);
@@ -321,8 +321,12 @@ for name, keys in [('a', ['data/dir/']), ('odd', ['data/x//y']), ('z', [])]:
     let mut clean = Command::new(binary());
     clean.env_clear().envs(server.environment());
     clean.args(["lake", "clean", CATALOG, "--older-than", "0s", "--endpoints"]);
-    let told = ["these 2 files", "data/x//", "Rename or delete"];
-    let listed = Ended::of(clean.arg(cluster.frontends[0].rpc())).expect(1, &told);
+    clean.arg(cluster.frontends[0].rpc());
+    // The frontend tells its time in whole seconds, so a file of this second is too young.
+    let ended = eventually("both orphans are old enough", || {
+        Some(Ended::of(&mut clean)).filter(|ended| ended.out.lines().count() >= 2)
+    });
+    let listed = ended.expect(1, &["these 2 files", "data/x//", "Rename or delete"]);
     assert!(
         listed.lines().all(|line| line.ends_with("/orphan") && !line.contains("/odd")),
         "{listed}"
