@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use quorate_tests::files::{copy, files, flip, remove, state_in};
+use quorate_tests::files::{copy, files, flip, remove, snapshots, state_in};
 use quorate_tests::{Cluster, Frontend, eventually, modules, run_program};
 
 /// Exit code of a frontend whose files are damaged.
@@ -237,7 +237,7 @@ fn a_state_that_neither_snapshot_nor_log_can_make_anew_is_taken_from_a_backup() 
     prepared.frontend.stop();
     let remove_state = |meta: &Path| {
         remove(&state_in(meta));
-        for snapshot in files(&meta.join("snapshots"), "").iter().filter(|path| path.is_dir()) {
+        for snapshot in &snapshots(meta) {
             flip(&files(snapshot, ".sst")[0], 1, 2);
         }
     };

@@ -6,7 +6,7 @@ use std::process::Command;
 use bytes::Bytes;
 use quorate::storage::{RocksStateOptions, StateDirectories, StateStore};
 use quorate::types::{Range, StateDigest};
-use quorate_tests::files::{copy, files, flip, remove};
+use quorate_tests::files::{copy, files, flip, remove, snapshots};
 use quorate_tests::{Cluster, Ended, Frontend, eventually, modules, run_program};
 use serde_json::Value;
 
@@ -196,7 +196,7 @@ fn the_first_digest_that_differs_is_named_with_both_outcomes() {
 fn what_is_damaged_is_told_and_the_next_base_is_used() {
     let mut prepared = Prepared::stopped();
     let meta_dir = prepared.spoilt("snapshot");
-    let snapshot = files(&meta_dir.join("snapshots"), "")[0].clone();
+    let snapshot = snapshots(&meta_dir)[0].clone();
     let table = &files(&snapshot, ".sst")[0];
     // The state has a link to the same file, and must stay sound.
     let own = table.with_extension("copy");
@@ -239,16 +239,18 @@ fn entries_before_the_base_are_not_called_equal() {
 #[test]
 fn damage_is_found_in_each_snapshot_even_if_no_replay_needs_it() {
     let mut prepared = Prepared::new(&[]);
-    let older = files(&prepared.meta_dir().join("snapshots"), "").remove(0);
+    let older = snapshots(&prepared.meta_dir()).remove(0);
     let aside = prepared.dir.path().join("aside");
     copy(&older, &aside);
     prepared.frontend.mariadb().ok("ALTER SYSTEM CREATE IMAGE; PUT after 1");
     prepared.frontend.stop();
     // A crash can leave the older snapshot beside the new one.
-    copy(&aside, &older);
+    if !older.exists() {
+        copy(&aside, &older);
+    }
     for at in 0..2 {
         let meta_dir = prepared.spoilt(&format!("snapshot-{at}"));
-        let table = &files(&files(&meta_dir.join("snapshots"), "")[at], ".sst")[0];
+        let table = &files(&snapshots(&meta_dir)[at], ".sst")[0];
         let own = table.with_extension("copy");
         std::fs::copy(table, &own)
             .and_then(|_| std::fs::rename(&own, table))

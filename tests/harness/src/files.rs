@@ -27,6 +27,21 @@ pub fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
     found.into_iter().rev().map(|(_, path)| path).collect()
 }
 
+/// Returns the snapshots of a data directory, the newest first. The remains of a snapshot that the
+/// frontend was still removing are not among them.
+///
+/// # Panics
+/// If the folder cannot be listed.
+pub fn snapshots(meta_dir: &Path) -> Vec<PathBuf> {
+    let lsn = |path: &PathBuf| -> Option<u64> {
+        path.file_name()?.to_str()?.strip_prefix("snap-")?.split('-').next()?.parse().ok()
+    };
+    let mut found = files(&meta_dir.join("snapshots"), "");
+    found.retain(|path| lsn(path).is_some());
+    found.sort_by_key(|path| std::cmp::Reverse(lsn(path)));
+    found
+}
+
 /// Flips one bit of a file, at the fraction `part / of` of its length.
 ///
 /// # Panics
