@@ -29,6 +29,7 @@ mod check;
 mod choice;
 pub mod command;
 pub mod grants;
+mod guesses;
 mod hints;
 mod names;
 pub mod parsers;

@@ -9,6 +9,7 @@
 mod checker;
 mod evaluator;
 mod functions;
+mod grounds;
 mod lexer;
 mod parser;
 mod pattern;
@@ -48,6 +49,12 @@ impl Condition {
     pub fn holds(&self, document: &Document, steps: &mut Steps) -> Result<bool> {
         evaluator::holds(&self.0, document, steps)
     }
+
+    /// Returns the values that decide [`holds`](Self::holds), such as `lost_rows = 4200`. The text
+    /// is empty if none can be shown.
+    pub fn grounds(&self, document: &Document, steps: &mut Steps) -> String {
+        evaluator::grounds(&self.0, document, steps).unwrap_or_default()
+    }
 }
 
 /// The work that an evaluation may still do.
@@ -83,6 +90,8 @@ pub enum ErrorKind {
     Steps,
     /// The expression reads a member of null.
     Null,
+    /// The expression has an unknown variable or member.
+    Name,
     Other,
 }
 

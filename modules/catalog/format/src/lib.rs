@@ -21,3 +21,4 @@ pub mod rows;
 pub mod rules;
 pub mod signing;
 pub mod sql;
+pub mod versions;

@@ -17,8 +17,10 @@ pub enum Verdict {
     Unknown(String),
     /// A row breaks the condition.
     Broken(String),
+    /// Works as `Broken`. The second text has values from the rows, which only readers may learn.
+    BrokenBy(String, String),
 }
-codec!(enum Verdict { 0 = Holds, 1 = Unknown(why), 2 = Broken(why) });
+codec!(enum Verdict { 0 = Holds, 1 = Unknown(why), 2 = Broken(why), 3 = BrokenBy(why, values) });
 
 impl Verdict {
     /// Returns the verdict on a table that loses a column which its condition names.
@@ -29,9 +31,13 @@ impl Verdict {
         ))
     }
 
+    pub fn is_broken(&self) -> bool {
+        matches!(self, Self::Broken(_) | Self::BrokenBy(..))
+    }
+
     /// Takes in the verdict on further rows or conditions. The first of the worst verdicts stays.
     pub fn add(&mut self, other: Self) {
-        if matches!((&*self, &other), (Self::Holds, _) | (Self::Unknown(_), Self::Broken(_))) {
+        if *self == Self::Holds || !self.is_broken() && other.is_broken() {
             *self = other;
         }
     }

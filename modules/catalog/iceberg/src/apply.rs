@@ -30,7 +30,7 @@ use crate::state::lifecycle::Upkeep;
 use crate::state::model::{DroppedPlace, Kind, Namespace, Object, Place, Warehouse};
 use crate::state::moments::Recorder;
 use crate::state::outcome::{self, Outcome};
-use crate::state::rules::counts::Refused;
+use crate::state::rules::refusals::Refused;
 
 mod authors;
 #[doc(hidden)]

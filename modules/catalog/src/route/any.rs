@@ -5,7 +5,8 @@ use catalog_iceberg::state::branches::command::BranchCommand;
 use catalog_iceberg::state::holds::Care;
 use catalog_iceberg::state::merge::SmallMerge;
 use catalog_iceberg::state::restore::large::LargeStep;
-use catalog_iceberg::state::rules::counts::Refused;
+use catalog_iceberg::state::rules::counts::RefusalCount;
+use catalog_iceberg::state::rules::refusals::Refused;
 use catalog_iceberg::state::webhooks::WebhookCommand;
 use quorate_guest::{
     Codec, Context, DecodeError, Failure, Reader, Reply, WriteStore, Writer, codec, errors,
@@ -39,8 +40,10 @@ pub(crate) enum Family {
     Merge(Box<SmallMerge>),
     Branch(BranchCommand),
     Batch(Batch),
-    /// The count of a refusal by a commit rule.
-    Refused(Refused),
+    /// The count of a refusal by a commit rule, as release 0.3.0 has logged it.
+    Counted(RefusalCount),
+    /// The record of a refusal by a commit rule.
+    Refused(Box<Refused>),
     /// A step of `MEND TIMES`.
     Mending(Mending),
     Webhook(Box<WebhookCommand>),
@@ -51,7 +54,8 @@ codec!(enum Family {
     141 = Merge(merge),
     150 = Branch(command),
     170 = Batch(batch),
-    180 = Refused(refused),
+    180 = Counted(count),
+    181 = Refused(refused),
     190 = Mending(step),
     230 = Webhook(command),
 });
@@ -104,6 +108,10 @@ pub fn apply(
         Family::Webhook(command) => iceberg::apply::webhooks::apply(context, store, *command),
         Family::Mending(step) => times::apply(context, store, step),
         Family::Batch(batch) => batch::apply(context, store, batch),
+        Family::Counted(count) => {
+            count.apply(context, store);
+            Ok(Reply::done())
+        }
         Family::Refused(refused) => {
             refused.apply(context, store);
             Ok(Reply::done())

@@ -24,7 +24,8 @@ const GRANTED_MAX: usize = 64;
 /// The number of Iceberg catalogs that are searched for a hint.
 const CATALOGS_MAX: usize = 16;
 
-fn lakes(access: &Access<'_>) -> impl Iterator<Item = Warehouse> {
+/// Returns the first Iceberg catalogs that the caller sees.
+pub fn lakes(access: &Access<'_>) -> impl Iterator<Item = Warehouse> {
     let all = WAREHOUSES.iter(access.store).take(CATALOGS_MAX);
     all.filter(|(id, _)| access.sees(Securable::catalog(*id))).map(|(_, lake)| lake)
 }

@@ -8,7 +8,7 @@ use catalog_iceberg::front::sql::rollback;
 use catalog_iceberg::front::{branches, holds, merge, webhooks};
 use catalog_iceberg::state::holds::Care;
 use catalog_iceberg::state::restore::large::LargeStep;
-use catalog_iceberg::state::rules::counts::Refused;
+use catalog_iceberg::state::rules::refusals::Refused;
 use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, Writing};
 
 use super::any::{AnyCommand, Family};
@@ -47,7 +47,13 @@ const PARSERS: [Parser; 13] = [
         evaluate: merge_branch,
     },
     Parser {
-        keywords: &["CREATE BRANCH", "ALTER BRANCH", "DROP BRANCH", "SHOW BRANCHES"],
+        keywords: &[
+            "CREATE BRANCH",
+            "CREATE OR REPLACE BRANCH",
+            "ALTER BRANCH",
+            "DROP BRANCH",
+            "SHOW BRANCHES",
+        ],
         forms: || branches::statements::FORMS.map(StatementKind::writes).into(),
         evaluate: |scope, text| {
             of_family(branches::statements::evaluate(scope, text).transpose()?, Family::Branch)
@@ -103,10 +109,9 @@ const PARSERS: [Parser; 13] = [
         keywords: &["COUNT REFUSAL BY"],
         forms: Vec::new,
         evaluate: |scope, text| {
-            of_family(
-                Refused::parse(scope.context, text)?.map(Evaluation::Command),
-                Family::Refused,
-            )
+            of_family(Refused::parse(scope.context, text)?.map(Evaluation::Command), |refused| {
+                Family::Refused(Box::new(refused))
+            })
         },
     },
 ];

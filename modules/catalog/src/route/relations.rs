@@ -36,6 +36,7 @@ pub fn fixed() -> Vec<Relation> {
     let mut all: Vec<_> = system.chain(own).chain(lake).collect();
     all.push(branches::describe());
     all.push(webhooks::describe());
+    all.push(rules::refused::describe());
     all.sort_by(|one, other| one.name.cmp(&other.name));
     all
 }
@@ -89,6 +90,7 @@ pub fn scan(
         (DATABASE, grants::relation::NAME) => grants::relation::scan(access, constraints, cursor),
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),
         (DATABASE, rules::relation::NAME) => rules::relation::filtered(access, constraints, cursor),
+        (DATABASE, rules::refused::NAME) => Ok(rules::refused::scan(access, cursor)),
         (DATABASE, branches::NAME) => branches::scan(access, constraints, cursor),
         (DATABASE, restores::NAME) => Ok(restores::scan(access, cursor)),
         (DATABASE, history::NAME) => history::filtered(access, constraints, cursor),

@@ -10,7 +10,7 @@ use quorate_guest::{Evaluation, Failure, Request, Then, Writing};
 use super::any::{AnyCommand, Family};
 use super::batch::Batch;
 use super::command::{Command, converted};
-use super::{hints, parsers};
+use super::{guesses, hints, parsers};
 use crate::shared::sql::Scope;
 
 /// Evaluates any request.
@@ -21,6 +21,13 @@ pub fn evaluate(
     scope: &Scope<'_>,
     request: Request<'_>,
 ) -> Result<Evaluation<AnyCommand>, Failure> {
+    routed(scope, request).map_err(|failure| match request {
+        Request::Text(text) => guesses::corrected(scope, text, failure),
+        Request::Http(_) | Request::Bytes(_) => failure,
+    })
+}
+
+fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyCommand>, Failure> {
     // The name of the catalog, and no keyword, says that a request may change a branch.
     let on_branch = match request {
         Request::Text(text) => sql::branches::evaluate(scope, text)?,

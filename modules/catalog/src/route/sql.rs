@@ -266,7 +266,8 @@ fn create_table_like(scope: &Scope<'_>, like: Box<CreateTableLike>) -> Evaluated
 fn use_database(scope: &Scope<'_>, name: &DatabaseName) -> Result<Reply, Failure> {
     let catalog = choose(scope, name.catalog.as_deref())?;
     let database = catalog.use_database(&name.name)?;
-    let place = Place { catalog: external_name(&catalog), database: Some(&database) };
+    let name = session_name(&catalog);
+    let place = Place { catalog: name.as_deref(), database: Some(&database) };
     Ok(Reply::done().with_session(SessionChange::Database(place.text())))
 }
 
@@ -275,11 +276,17 @@ fn set_catalog(scope: &Scope<'_>, name: &str) -> Result<Reply, Failure> {
     let catalog = choose(scope, Some(name))?;
     let (id, name) = catalog.identity();
     scope.access().check_seen(Securable::catalog(id), name)?;
-    let place = Place { catalog: external_name(&catalog), database: None };
+    let name = session_name(&catalog);
+    let place = Place { catalog: name.as_deref(), database: None };
     Ok(match scope.current().catalog == place.catalog {
         true => Reply::done(),
         false => Reply::done().with_session(SessionChange::Database(place.text())),
     })
+}
+
+/// Works as [`external_name`] for a [`Place`], in which a dot would end the name of the catalog.
+fn session_name(catalog: &Chosen<'_>) -> Option<String> {
+    external_name(catalog).map(|name| name.replace('.', ","))
 }
 
 /// Returns the name of a catalog, or `None` for the internal one.

@@ -139,7 +139,8 @@ fn resolve(members: Members, name: &mut Text) -> Result<Type> {
     let Some((key, shape)) = members.iter().find(|(key, _)| is_named(key)) else {
         let known: Vec<_> = members.iter().map(|(key, _)| key.replace('-', "_")).collect();
         let known = known.join(", ");
-        return Err(Error::new(format!("unknown name '{}'; here are {known}", shown(name))));
+        let error = Error::new(format!("unknown name '{}'; here are {known}", shown(name)));
+        return Err(Error { kind: super::ErrorKind::Name, ..error });
     };
     if !name.is(key) {
         *name = Text::from(*key);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::grounds::Grounds;
 use super::tree::{Access, Fold, Kind, Node};
 use super::value::{self, Lazy, Value};
 use super::{Error, ErrorKind, ITEM_STEPS, Result, Steps, functions, shown};
@@ -10,7 +11,16 @@ use super::{Error, ErrorKind, ITEM_STEPS, Result, Steps, functions, shown};
 const ERROR_STEPS: usize = 40;
 
 pub(super) fn holds(root: &Node, document: &Lazy, steps: &mut Steps) -> Result<bool> {
-    Evaluator { document: document.get(steps)?, steps, locals: Vec::new() }.flag(root)
+    let document = document.get(steps)?;
+    Evaluator { document, steps, locals: Vec::new(), grounds: None }.flag(root)
+}
+
+/// Returns the values that have decided the result of an expression.
+pub(super) fn grounds(root: &Node, document: &Lazy, steps: &mut Steps) -> Result<String> {
+    let (document, grounds) = (document.get(steps)?, Some(Grounds::default()));
+    let mut evaluator = Evaluator { document, steps, locals: Vec::new(), grounds };
+    evaluator.flag(root)?;
+    evaluator.grounds.unwrap_or_default().text(steps)
 }
 
 struct Evaluator<'a> {
@@ -18,6 +28,8 @@ struct Evaluator<'a> {
     steps: &'a mut Steps,
     /// The variables of the open loops, the outermost first.
     locals: Vec<Value>,
+    /// The values that matter so far, if the caller wants to know them.
+    grounds: Option<Grounds>,
 }
 
 impl Evaluator<'_> {
@@ -29,7 +41,20 @@ impl Evaluator<'_> {
     }
 
     fn of(&mut self, node: &Node) -> Result<Value> {
-        self.of_kind(&node.kind).map_err(|error| error.at(node.at))
+        let first = self.mark();
+        let value = self.of_kind(&node.kind).map_err(|error| error.at(node.at))?;
+        self.grounds.iter_mut().for_each(|grounds| grounds.note(node, &value, first));
+        Ok(value)
+    }
+
+    /// Returns the number of grounds so far.
+    fn mark(&self) -> usize {
+        self.grounds.as_ref().map_or(0, |grounds| grounds.values.len())
+    }
+
+    /// Forgets the grounds between two marks.
+    fn forget(&mut self, from: usize, to: usize) {
+        self.grounds.iter_mut().for_each(|grounds| drop(grounds.values.drain(from..to)));
     }
 
     fn of_kind(&mut self, kind: &Kind) -> Result<Value> {
@@ -66,9 +91,22 @@ impl Evaluator<'_> {
                 let chosen = if self.flag(&parts[0])? { &parts[1] } else { &parts[2] };
                 self.of(chosen)
             }
-            Kind::Loop { fold, over, body, .. } => {
+            Kind::Loop { fold, over, variable, body } => {
                 let items = self.range(over)?;
-                self.fold(*fold, &items, body)
+                let first = self.mark();
+                self.grounds
+                    .iter_mut()
+                    .for_each(|grounds| grounds.variables.push(variable.clone()));
+                let result = self.fold(*fold, &items, body);
+                self.grounds.iter_mut().for_each(|grounds| drop(grounds.variables.pop()));
+                // The items matter only if a single one has decided.
+                if !matches!(
+                    (fold, &result),
+                    (Fold::All, Ok(Value::Bool(false))) | (Fold::Exists, Ok(Value::Bool(true)))
+                ) {
+                    self.forget(first, self.mark());
+                }
+                result
             }
         }
     }
@@ -100,10 +138,14 @@ impl Evaluator<'_> {
         items: &[T],
         test: impl Fn(&mut Self, &T) -> Result<bool>,
     ) -> Result<Value> {
-        let mut first_error = None;
+        let (mut first_error, first) = (None, self.mark());
         for item in items {
+            let own = self.mark();
             match test(self, item) {
-                Ok(flag) if flag == decisive => return Ok(Value::Bool(decisive)),
+                Ok(flag) if flag == decisive => {
+                    self.forget(first, own);
+                    return Ok(Value::Bool(decisive));
+                }
                 Ok(_) => {}
                 Err(error) if error.kind == ErrorKind::Steps => return Err(error),
                 Err(error) => {

@@ -89,3 +89,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_grounds_of_a_result_are_the_values_that_have_decided_it() {
+    for (text, grounds) in [
+        ("row_count <= 1000", "row_count = 9007199254740993"),
+        ("kind == 'table' && ratio > 1", "ratio = 0.5"),
+        ("kind == 'view' || ratio > 1 || ratio < 0", "kind = 'table', ratio = 0.5"),
+        ("items.all(it, it.id < 2)", "it.id = 2"),
+        ("items.exists(it, it.id > 2)", ""),
+        ("!items.exists(a, items.exists(b, a.id > b.id))", "a.id = 2, b.id = 1"),
+        ("has(tags.team) || tags['a-b'] != ''", "has(tags.team) = false, tags['a-b'] = ''"),
+        ("gone.id == 1 && tags.owner == 'bob'", "tags.owner = 'ann'"),
+    ] {
+        let condition = Condition::new(text, MEMBERS, Scrutiny::Full).unwrap();
+        let found = condition.grounds(&Document::of_json(DOCUMENT), &mut Steps(STEPS));
+        assert_eq!(found, grounds, "{text}");
+    }
+}

@@ -1,7 +1,7 @@
 //! The list of columns that SQL shows. A command and a stored value have at most 1 MiB, so a long
 //! list is compressed, and one that is still too long is shortened: see [`Extent`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Write as _};
 
 use flate2::Compression;
@@ -105,6 +105,18 @@ pub fn of(schema: &Schema) -> Vec<Column> {
         }
     };
     schema.fields.iter().map(column).collect()
+}
+
+/// Returns the names of the columns that only `new` has, of those that only `old` has, and of those
+/// whose definitions differ.
+#[doc(hidden)]
+pub fn differences<'c>(old: &'c [Column], new: &'c [Column]) -> [Vec<&'c str>; 3] {
+    let [old, new] =
+        [old, new].map(|all| BTreeMap::from_iter(all.iter().map(|it| (&*it.name, it))));
+    let added = new.keys().filter(|name| !old.contains_key(*name));
+    let dropped = old.keys().filter(|name| !new.contains_key(*name));
+    let other = new.keys().filter(|name| old.get(*name).is_some_and(|it| *it != new[*name]));
+    [added.copied().collect(), dropped.copied().collect(), other.copied().collect()]
 }
 
 /// Returns the most bytes that a list takes before it is compressed.

@@ -152,6 +152,17 @@ impl Test {
         }
     }
 
+    /// Returns the statistic that breaks the test, such as `min(amount) = -5`.
+    pub fn breach(&self, rows: &Spread) -> Option<String> {
+        let Leaf { name, kind, .. } = &self.leaf;
+        let (what, bound) = match self.sides(rows) {
+            _ if self.limit.is_none() => return Some(format!("nulls({name}) = {}", rows.nulls?)),
+            [Some(false), _] => ("min", rows.min),
+            _ => ("max", rows.max),
+        };
+        Some(format!("{what}({name}) = {}", bound?.json(kind)?))
+    }
+
     /// Returns whether the lowest and the highest value pass.
     fn sides(&self, rows: &Spread) -> [Option<bool>; 2] {
         let Some((comparison, limit, _)) = self.limit else {

@@ -5,10 +5,10 @@ use quorate_guest::{Context, Job, Key, ReadStore, Reply, WriteStore};
 use quorate_sql::ObjectPrivilege::{Alter, Usage};
 
 use super::Change;
-use super::moments::check_name;
 use crate::format::branches::{life, root};
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::check_name;
 use crate::shared::draft::Draft;
 use crate::shared::grants::{self, Grant, Securable};
 use crate::shared::keys::{GRANTS, tag};
@@ -45,7 +45,10 @@ pub fn apply(
     let mut change = Change::new(context, store, &seen);
     match command {
         BranchCommand::Create { warehouse, name, at, expiry_us } => {
-            change.create_branch(warehouse, name, at, expiry_us)?;
+            change.create_branch((warehouse, name), at, expiry_us, false)?;
+        }
+        BranchCommand::Replace { warehouse, name, at, expiry_us } => {
+            change.create_branch((warehouse, name), at, expiry_us, true)?;
         }
         BranchCommand::Alter { id, expiry_us } => {
             let branch = Branch { expiry_us, used_us: context.time_us, ..change.own_branch(id)? };
@@ -54,10 +57,7 @@ pub fn apply(
             change.tell_of_branch(&branch, "alter branch");
         }
         BranchCommand::Drop { id } => {
-            let branch = change.own_branch(id)?;
-            branch.check_unfrozen(change.store, context.time_us)?;
-            change.end_branch(&branch);
-            change.tell_of_branch(&branch, "drop branch");
+            change.drop_branch(&change.own_branch(id)?)?;
         }
         BranchCommand::Run { id, number, command } => {
             let branch = in_life(store, id, number)?;
@@ -127,16 +127,20 @@ pub(super) fn plan_expiry(store: &mut dyn WriteStore, branch: &Branch) {
 impl Change<'_> {
     fn create_branch(
         &mut self,
-        warehouse: u64,
-        name: String,
+        (warehouse, name): (u64, String),
         at: Option<Stamp>,
         expiry_us: Option<u64>,
+        replaces: bool,
     ) -> Result<(), Refusal> {
         let lake = self.warehouse(warehouse)?;
         self.access().check(Alter, Securable::catalog(warehouse), &lake.name)?;
         check_name("branch", &name)?;
-        self.check_untagged(warehouse, &name)?;
+        // The old branch may be all that keeps the moment. Only a later job would remove its rows.
         at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
+        if replaces && let Some(old) = branches::find(self.store, warehouse, &name) {
+            self.drop_branch(&old)?;
+        }
+        self.check_untagged(warehouse, &name)?;
         self.check_branchable(&lake)?;
         let (caller, now) = (&self.context.caller, self.stamp);
         let branch = self.begin_life(Branch {
@@ -164,6 +168,13 @@ impl Change<'_> {
         }
         plan_expiry(self.store, &branch);
         self.tell_of_branch(&branch, "create branch");
+        Ok(())
+    }
+
+    fn drop_branch(&mut self, branch: &Branch) -> Result<(), Refusal> {
+        branch.check_unfrozen(self.store, self.context.time_us)?;
+        self.end_branch(branch);
+        self.tell_of_branch(branch, "drop branch");
         Ok(())
     }
 

@@ -25,7 +25,7 @@ use crate::state::owners::{Folder, Role};
 use crate::state::publication::Edit;
 use crate::state::restore;
 use crate::state::restore::model::{Reach, Restore};
-use crate::state::rules::counts::Refused;
+use crate::state::rules::refusals::Refused;
 use crate::state::rules::{bindings, inherited_bindings};
 
 /// Runs a small merge. Also returns the commit rule that has refused the merge.

@@ -6,6 +6,7 @@ use quorate_guest::store::prefix_end;
 use super::{Change, Event};
 use crate::format::metadata::properties::may_delete_files;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::check_name;
 use crate::shared::duration;
 use crate::shared::grants::Securable;
 use crate::shared::model::Stamp;
@@ -26,8 +27,6 @@ use crate::state::{lifecycle, removal};
 
 /// The number of tags of a catalog, without those of restores: one for each day of 27 years.
 pub(super) const TAGS_MAX: u64 = 10_000;
-/// The length of the name of a tag, in bytes.
-const TAG_BYTES_MAX: usize = 128;
 /// The number of held documents that an erasure releases for a table at once. Jobs do the rest.
 const RELEASED_MAX: usize = 8;
 
@@ -258,6 +257,7 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let warehouse = self.warehouse(warehouse)?;
         let has_history = JOURNALS.contains(self.store, &warehouse.id);
+        crate::state::rules::refusals::erase(self.store, tables);
         for id in tables {
             self.hear_of_erasure(&warehouse, *id)?;
             self.erase_forks(&warehouse, *id);
@@ -292,18 +292,4 @@ impl Change<'_> {
         self.tell(on, &warehouse, levels, Some(name), &event);
         Ok(())
     }
-}
-
-/// Checks the name of a tag or branch: a part of URLs that must differ from times and positions.
-pub(super) fn check_name(kind: &str, name: &str) -> Result<(), Refusal> {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
-    let begins = name.starts_with(|c: char| c.is_ascii_alphabetic());
-    if begins && name.len() <= TAG_BYTES_MAX && name.chars().all(is_plain) {
-        return Ok(());
-    }
-    let message = format!(
-        "Incorrect {kind} name '{name}': it has up to {TAG_BYTES_MAX} letters, digits, _ and -, \
-         and begins with a letter"
-    );
-    Err(Refusal::new(Reason::Invalid, message))
 }

@@ -8,14 +8,18 @@ use crate::format::metadata::columns;
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::Findings;
-use crate::shared::grants::Securable;
+use crate::shared::grants::{ALL, Securable};
 use crate::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS};
 use crate::state::model::{Namespace, Object, Warehouse};
 use crate::state::publication::Warning;
 use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
-use crate::state::rules::counts::{self, Counted, Refused};
+use crate::state::rules::counts::{self, Counted, RefusalCount};
 use crate::state::rules::json::Further;
-use crate::state::rules::{FullCase, Judge, Operation, Side, Switches, expression, guards};
+use crate::state::rules::judge::plain;
+use crate::state::rules::refusals::Refused;
+use crate::state::rules::{
+    FullCase, Judge, Objection, Operation, Side, Switches, expression, guards,
+};
 use crate::state::{changes, removal};
 
 /// The number of warnings of one command.
@@ -94,9 +98,7 @@ impl Change<'_> {
                 {
                     return Err(Refusal::new(Reason::TooLarge, message));
                 }
-                let (rule, has_failed) = (objection.rule, objection.has_failed);
-                verdicts.refused = Some(Refused { rule, has_failed });
-                return Err(Refusal::new(Reason::Forbidden, message));
+                return Err(self.refuse(case, objection, verdicts));
             }
             // A replacement may meet the objection again that its last step has met.
             let is_repeated = case.before.is_some()
@@ -110,6 +112,35 @@ impl Change<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Notes the objection that ends a command, and returns the error. Only a reader of the table,
+    /// or the user who describes a new one, gets the values that break the rule.
+    fn refuse(
+        &self,
+        case: &FullCase<'_>,
+        objection: Objection,
+        verdicts: &mut RuleVerdicts,
+    ) -> Refusal {
+        let (side, is_new) = (case.named(), case.operation == Operation::Create);
+        let own = case.object.securable(case.warehouse.id);
+        // A later object may get the id of a refused one.
+        let is_known = !is_new && bindings::locate(self.store, own.catalog, own.object).is_some();
+        let on = if is_known { own } else { Securable { object: ALL, ..own } };
+        let values = verdicts.judge.values.get(&objection.rule).filter(|it| !it.is_empty());
+        let values = values.map_or(String::new(), |it| format!(". Values: {}", plain(it)));
+        let may_read =
+            is_new && !verdicts.is_merge || self.access().may(ObjectPrivilege::Select, on);
+        let message = objection.message_on(case) + if may_read { &values } else { "" };
+        let Objection { rule, reason, has_failed, .. } = objection;
+        verdicts.refused = Some(Refused {
+            by: RefusalCount { rule, has_failed },
+            on,
+            object: format!("{}.{}", case.warehouse.name, dotted(side.levels, Some(side.name))),
+            user: self.context.caller.name.clone(),
+            reason: reason + &values,
+        });
+        Refusal::new(Reason::Forbidden, message)
     }
 
     /// Judges a change that has one side. Returns the size of the columns.

@@ -58,7 +58,7 @@ pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, F
     if !explains && !tokens.accept("MERGE BRANCH") {
         return Ok(None);
     }
-    let name = tokens.name()?;
+    let name = tokens.text()?;
     tokens.expect("INTO")?;
     let (catalog, with_appends) = (tokens.name()?, tokens.accept("WITH APPENDS"));
     tokens.end()?;

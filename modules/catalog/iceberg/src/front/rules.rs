@@ -4,6 +4,8 @@
 pub mod admission;
 #[doc(hidden)]
 pub mod doubts;
+#[doc(hidden)]
+pub mod refused;
 pub mod relation;
 pub mod statements;
 pub mod trial;

@@ -20,6 +20,7 @@ use super::publication::Lock;
 use crate::format::branches as folders;
 use crate::format::folders::{is_in, resolve};
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::escaped;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
 use crate::state::records::branches::INFIX;
@@ -104,7 +105,7 @@ pub fn all(store: &dyn ReadStore, warehouse: u64) -> impl Iterator<Item = Branch
 /// Returns the prefix of `catalog@branch`, in which no client encodes a character. An engine keeps
 /// its prefix while the branch is dropped and created again, so the prefix has only names.
 pub fn prefix(name: &str) -> String {
-    name.replace('@', INFIX)
+    escaped(name).replace('@', INFIX)
 }
 
 /// Returns the branch that a store shows, if the store is a [`Branched`] or a draft on one.

@@ -39,6 +39,8 @@ mod no_drop;
 mod once;
 pub(crate) mod portrait;
 pub(crate) mod provenance;
+#[doc(hidden)]
+pub mod refusals;
 mod required;
 pub(crate) mod rows;
 #[doc(hidden)]

@@ -24,6 +24,7 @@ use super::publication::{Lock, Publication, lease};
 use super::restore::model::{Restore, Stored};
 use super::rules::bindings::Binding;
 use super::rules::counts::Objections;
+use super::rules::refusals::Kept;
 use super::webhooks::Webhook;
 use crate::format::metadata::Heads;
 use crate::shared::keys::tag;
@@ -48,6 +49,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::DOCUMENT_PARTS if key.last() == Some(&HEADS) => Redating::row::<Heads>,
         tag::BINDINGS => Redating::row::<Binding>,
         tag::OBJECTIONS => Redating::row::<Objections>,
+        tag::REFUSALS => Redating::row::<Kept>,
         tag::RESTORES => Redating::row::<Restore>,
         tag::RESTORE_DRAFTS => Redating::row::<Stored>,
         tag::LOCKS => Redating::row::<Vec<Lock>>,
@@ -100,6 +102,7 @@ dated! {
     Held: object;
     Binding: changed;
     Objections: last_us;
+    Kept: time_us;
     Restore: at;
     Lock: visible;
     lease::Lease: stepped_us;

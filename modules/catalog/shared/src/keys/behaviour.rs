@@ -93,7 +93,7 @@ impl RowKind {
             | Merges | RevokedBranches | LockLeases | LakeBranches | BranchIds | CurrentBranch
             | RestoreTags | Maintenance | Plans | Tasks | TaskQueue | EndedTasks | Tallies
             | TaskOrders | Offers | Reach | Littered | Rounds | Webhooks | ChangeParts
-            | ChangeWholes | Backups | WarehouseHolds | EndedLives | SavedLives
+            | ChangeWholes | Backups | WarehouseHolds | EndedLives | SavedLives | Refusals
             => Behaviour { has_undo: false, is_published: false, on_branch: Absent },
         }
     }

@@ -101,6 +101,7 @@ kinds! {
     66 = Provenance, PROVENANCE;
     67 = Departures, DEPARTURES;
     68 = Structures, STRUCTURES;
+    120 = Refusals, REFUSALS;
 
     // The table in `iceberg/state/steering.rs`.
     69 = Checked, CHECKED;

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::client::{Client, DAY_US, ORDERS, TABLES, append, cell_texts, request};
 
 mod fence;
+mod names;
 mod random;
 mod rights;
 mod size;

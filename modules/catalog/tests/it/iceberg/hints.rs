@@ -48,3 +48,26 @@ fn an_error_names_the_object_of_the_lake_only_to_those_who_see_it() {
     let failure = client.harness.rows("shop.orders", &[]).unwrap_err();
     assert!(failure.message.contains("Write `lake`.`shop`.`orders`"), "{failure}");
 }
+
+#[test]
+fn a_guessed_statement_is_answered_with_the_right_form() {
+    let mut client = Client::with_table();
+    client.run_as_root(&["CREATE BRANCH dev ON CATALOG lake"]);
+    for (statement, advice) in [
+        ("SHOW BRANCHES", "SHOW BRANCHES FROM `lake`"),
+        ("show tags", "SHOW TAGS FROM `lake`"),
+        ("USE lake@dev", "SET CATALOG `lake@dev`"),
+        ("USE `lake@dev`", "SET CATALOG `lake@dev`"),
+        ("SHOW TABLES FROM lake@dev.shop", "SET CATALOG `lake@dev`"),
+        ("MERGE BRANCH dev INTO main", "INTO `lake`"),
+        ("CREATE BRANCH feature/abc-1 ON CATALOG lake", "in backticks"),
+        ("CREATE TAG v1.2.0 ON CATALOG lake", "in backticks"),
+        ("ALTER TABLE lake.shop.orders ADD CONSTRAINT c CHECK (id >= 0)", "'rule.rows'"),
+        ("CREATE COMMIT RULE r ON TABLE lake.shop.orders CHECK (id >= 0)", "'rule.rows'"),
+        ("OPTIMIZE lake.shop.orders", "EXECUTE rewrite_data_files()"),
+        ("VACUUM lake.shop.orders", "EXECUTE expire_snapshots()"),
+    ] {
+        let message = client.sql_refused(statement);
+        assert!(message.contains(advice), "{statement}: {message}");
+    }
+}

@@ -252,11 +252,19 @@ fn explain_lists_the_changes_and_makes_none() {
     assert_eq!(
         texts(&explained),
         [
-            ["new", "database", "drop", "NULL", "NULL", ""],
-            ["shop.orders", "table", "change", "200", "100", "rows, columns; brings back name"],
-            ["shop.gone", "table", "bring back", "NULL", "0", ""],
-            ["shop.moved", "table", "rename", "0", "0", "is shop.other now"],
-            ["shop.young", "table", "drop", "0", "NULL", ""],
+            ["new", "database", "drop", "NULL", "NULL", "", "passed"],
+            [
+                "shop.orders",
+                "table",
+                "change",
+                "200",
+                "100",
+                "rows, columns; brings back name",
+                "passed"
+            ],
+            ["shop.gone", "table", "bring back", "NULL", "0", "", "passed"],
+            ["shop.moved", "table", "rename", "0", "0", "is shop.other now", "passed"],
+            ["shop.young", "table", "drop", "0", "NULL", "", "passed"],
         ]
     );
     assert!(warnings(&explained).is_empty());

@@ -3,6 +3,7 @@
 mod counts;
 mod doubts;
 mod once;
+mod refusals;
 mod trial;
 
 use quorate_guest::errors;

@@ -16,7 +16,8 @@ use crate::state::model::Warehouse;
 use crate::state::{branches, moments};
 
 /// The forms, for the description of the module.
-pub const FORMS: [&str; 3] = ["CREATE BRANCH ..", "ALTER BRANCH ..", "DROP BRANCH .."];
+pub const FORMS: [&str; 4] =
+    ["CREATE BRANCH ..", "CREATE OR REPLACE BRANCH ..", "ALTER BRANCH ..", "DROP BRANCH .."];
 /// The only property of a branch, its value for a branch that stays, and its default: a week.
 const EXPIRE_AFTER: &str = "expire-after";
 pub(super) const NEVER: &str = "never";
@@ -28,7 +29,9 @@ type Evaluated = Result<Evaluation<BranchCommand>, Failure>;
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
     let tokens = &mut Tokens::new(text);
     if tokens.accept("CREATE BRANCH") {
-        Some(create(scope, tokens))
+        Some(create(scope, tokens, false))
+    } else if tokens.accept("CREATE OR REPLACE BRANCH") {
+        Some(create(scope, tokens, true))
     } else if tokens.accept("ALTER BRANCH") {
         Some(alter(scope, tokens))
     } else if tokens.accept("DROP BRANCH") {
@@ -38,8 +41,8 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
     }
 }
 
-fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
-    let may_exist = tokens.accept("IF NOT EXISTS");
+fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> Evaluated {
+    let may_exist = !replaces && tokens.accept("IF NOT EXISTS");
     let (name, lake) = names(scope, tokens)?;
     let as_of = tokens.accept("AS OF").then(|| tokens.string()).transpose()?;
     let expiry_us =
@@ -51,7 +54,12 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
     }
     let find = |text: String| moments::resolve(scope.context, scope.store, &lake, &text);
     let at = as_of.map(find).transpose()?.map(|moment| moment.at);
-    propose(scope, BranchCommand::Create { warehouse: lake.id, name, at, expiry_us })
+    let warehouse = lake.id;
+    let command = match replaces {
+        true => BranchCommand::Replace { warehouse, name, at, expiry_us },
+        false => BranchCommand::Create { warehouse, name, at, expiry_us },
+    };
+    propose(scope, command)
 }
 
 fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
@@ -86,7 +94,7 @@ fn show(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
 
 /// Reads `name ON CATALOG catalog`.
 fn names(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<(String, Warehouse), Failure> {
-    let name = tokens.name()?;
+    let name = tokens.text()?;
     tokens.expect("ON CATALOG")?;
     Ok((name, lake(scope, &tokens.name()?)?))
 }

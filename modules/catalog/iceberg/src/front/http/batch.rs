@@ -9,7 +9,7 @@ use crate::format::metadata::Commit;
 use crate::prepare::appends::{Company, Waiting};
 use crate::state::appends::Further;
 use crate::state::command::Client;
-use crate::state::rules::counts::Refused;
+use crate::state::rules::refusals::Refused;
 
 /// The maximum size of a request that is parsed in each round of an evaluation, in bytes.
 pub(super) const SHORT_BYTES_MAX: usize = 64 << 10;

@@ -7,7 +7,7 @@ use quorate_guest::{
 };
 use quorate_sql::ObjectPrivilege;
 
-use crate::format::metadata::Column;
+use crate::format::metadata::columns::differences;
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::Scope;
@@ -29,7 +29,7 @@ use crate::state::restore::answer::with_warnings;
 use crate::state::restore::model::{End, Reach, Restore, Step};
 use crate::state::restore::plan::parts::{Cursor, Pass};
 use crate::state::restore::plan::{Database, Item, Plan};
-use crate::state::rules::counts::Refused;
+use crate::state::rules::refusals::Refused;
 
 /// The number of columns that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
@@ -52,7 +52,8 @@ pub fn evaluate(
     if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
         return Err(lock.refusal());
     }
-    let columns = Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details"]);
+    let columns =
+        Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details", "Rules"]);
     let columns = columns.integers(&["RowsNow", "RowsThen"]).0;
     let mut plan = match Plan::of(scope.store, &restore) {
         Err(why) if why.reason == Reason::TooLarge => {
@@ -71,7 +72,7 @@ pub fn evaluate(
         Batch::Made(made) => made,
     };
     let made: BTreeMap<_, _> = pending.iter().map(|item| item.id()).zip(made).collect();
-    let rows = rows(scope, &plan, restore.at.lsn, &made);
+    let mut rows = rows(scope, &plan, restore.at.lsn, &made);
 
     let (is_whole, mut drafts) = (made.len() == pending.len(), BTreeMap::new());
     for (item, ready) in pending.iter().zip(pending.iter().map_while(|one| made.get(&one.id()))) {
@@ -94,6 +95,8 @@ pub fn evaluate(
         Refused::withdraw(scope.store);
         if refusal.take_if(|why| can_grow && why.reason == Reason::TooLarge).is_some() {
             warnings.insert(0, "The restore is large. Not all rules were checked".to_owned());
+        } else if refusal.is_none() {
+            rows.iter_mut().filter_map(|row| row.last_mut()).for_each(|it| *it = "passed".into());
         }
     }
     warnings.splice(0..0, refusal.map(|why| format!("RESTORE would fail. {}", why.message)));
@@ -139,7 +142,8 @@ fn rows(
     let databases = plan.databases.iter().filter(|database| database.differs()).map(database_row);
     let objects =
         plan.items.iter().filter_map(|item| row(scope, &past, item, made.get(&item.id())));
-    databases.chain(objects).collect()
+    // Only the dry run of a whole restore fills the column `Rules`.
+    databases.chain(objects).map(|row| [row, vec![Value::Null]].concat()).collect()
 }
 
 fn database_row(Database { levels, now, wanted, .. }: &Database) -> Vec<Value> {
@@ -194,22 +198,12 @@ fn row(
 
 /// Names the columns that come back, that go, and that get another definition.
 fn columns(past: &Past<'_>, [now, then]: [u64; 2]) -> Vec<String> {
-    let [now, then] = [(past.present, now), (past as &dyn ReadStore, then)].map(|(store, id)| {
-        let columns = DEFINITIONS.get(store, &id).unwrap_or_default().columns.into_iter();
-        columns.map(|column| (column.name.clone(), column)).collect::<BTreeMap<String, Column>>()
-    });
-    let back = then.keys().filter(|name| !now.contains_key(*name));
-    let gone = now.keys().filter(|name| !then.contains_key(*name));
-    let other = then.keys().filter(|name| now.get(*name).is_some_and(|it| *it != then[*name]));
-    let text = |what: &str, names: &mut dyn Iterator<Item = &String>| {
-        let mut shown: Vec<_> = names.take(NAMES_MAX).map(String::as_str).collect();
-        shown.extend(names.next().map(|_| ".."));
-        (!shown.is_empty()).then(|| format!("{what} {}", shown.join(", ")))
+    let [now, then] = [(past.present, now), (past as &dyn ReadStore, then)]
+        .map(|(store, id)| DEFINITIONS.get(store, &id).unwrap_or_default().columns);
+    let text = |(what, mut names): (&str, Vec<&str>)| {
+        names.splice(NAMES_MAX.min(names.len()).., (names.len() > NAMES_MAX).then_some(".."));
+        (!names.is_empty()).then(|| format!("{what} {}", names.join(", ")))
     };
-    let texts = [
-        text("brings back", &mut { back }),
-        text("drops", &mut { gone }),
-        text("redefines", &mut { other }),
-    ];
-    texts.into_iter().flatten().collect()
+    let kinds = ["brings back", "drops", "redefines"];
+    kinds.into_iter().zip(differences(&now, &then)).filter_map(text).collect()
 }

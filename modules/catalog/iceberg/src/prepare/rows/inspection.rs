@@ -120,7 +120,7 @@ impl Inspection {
         let Difference { data, deletes, gone } = &difference;
         shelf.fetch(sized(data))?;
         self.read(shelf, data, &Excuses::default(), &mut report);
-        let is_broken = report.verdicts.iter().any(|one| matches!(one, Verdict::Broken(_)));
+        let is_broken = report.verdicts.iter().any(Verdict::is_broken);
         // Without the steps, only the old manifests tell which files in a folded one are old.
         let is_folded = self.steps.is_none() && data.iter().any(|one| one.files[1] != Some(0));
         if is_broken && !deletes.is_empty() || (is_broken || is_folded) && !gone.is_empty() {
@@ -250,12 +250,13 @@ impl Excuses {
             || self.deletes.get(&None).is_some_and(|later| *later > file.sequence.unwrap_or(0))
     }
 
-    /// Adds the result of a test on a file to a verdict. No reason shows a value of a row.
+    /// Adds the result of a test on a file to a verdict.
     fn judge(&self, test: &Test, file: &File, may_be_copy: bool, verdict: &mut Verdict) {
         let rows = Spread::of(file, &test.leaf);
         let passes = test.passes(&rows);
-        if let (Some(true), _) | (None, Verdict::Unknown(_)) | (_, Verdict::Broken(_)) =
-            (passes, &*verdict)
+        if passes == Some(true)
+            || verdict.is_broken()
+            || passes.is_none() && *verdict != Verdict::Holds
         {
             return;
         }
@@ -272,7 +273,7 @@ impl Excuses {
         } else if self.may_be_deleted(file) {
             Verdict::Unknown(format!("{breach}, but they may be deleted. Compact the file first"))
         } else {
-            Verdict::Broken(breach)
+            Verdict::BrokenBy(breach, test.breach(&rows).unwrap_or_default())
         });
     }
 }

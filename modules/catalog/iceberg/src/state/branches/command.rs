@@ -12,6 +12,8 @@ use crate::state::command::Ways;
 pub enum BranchCommand {
     /// Creates a branch at a kept moment, or at the moment of this command.
     Create { warehouse: u64, name: String, at: Option<Stamp>, expiry_us: Option<u64> },
+    /// Works as `Create`, and first drops the branch that has this name.
+    Replace { warehouse: u64, name: String, at: Option<Stamp>, expiry_us: Option<u64> },
     /// Sets the expiry.
     Alter { id: u64, expiry_us: Option<u64> },
     /// Drops a branch with all its changes.
@@ -27,4 +29,5 @@ codec!(enum BranchCommand {
     2 = Drop { id },
     3 = Run { id, number, command },
     8 = RunSigned { id, number, command, asked },
+    9 = Replace { warehouse, name, at, expiry_us },
 });

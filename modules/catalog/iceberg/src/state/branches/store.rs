@@ -127,7 +127,8 @@ impl<'a> Branched<'a> {
     }
 
     fn is_own_name(&self, key: &[u8]) -> bool {
-        let names = [self.warehouse.name.clone(), super::prefix(&self.warehouse.name)];
+        let own = &self.warehouse.name;
+        let names = [own.clone(), super::prefix(own), own.replace('.', ",")];
         names.into_iter().any(|name| WAREHOUSE_NAMES.stored_key(&(fold(&name), name)) == key)
     }
 }

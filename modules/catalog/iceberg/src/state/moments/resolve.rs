@@ -7,7 +7,8 @@ use super::undo::{decoded, has_tag};
 use super::{JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, UNDO_ORDER};
 use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
-use crate::shared::calendar::{parse_datetime, timestamp_text};
+use crate::format::versions::{meant, position, time};
+use crate::shared::calendar::timestamp_text;
 use crate::shared::model::Stamp;
 use crate::state::model::Warehouse;
 use crate::state::records::branches;
@@ -57,17 +58,23 @@ pub(super) fn resolve_by(
     let missing = |why: String| {
         Refusal::new(Reason::NoWarehouse, format!("Moment {name}@{text} does not exist: {why}"))
     };
-    if text.starts_with(|c: char| !c.is_ascii_digit()) {
+    if position(text).is_none() && time(text).is_none() {
+        let text = &meant(text);
         if branches::find(store, *id, text).is_some() {
             return Err(missing(format!(
                 "{text} is a branch. SHOW BRANCHES FROM {name} has the position of its beginning"
             )));
         }
-        let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.to_owned())));
-        let tag = tag.flatten().map(|tag| Moment { at: tag.at, tag: Some(text.to_owned()) });
-        return tag.ok_or_else(|| {
-            missing(format!("there is no such tag or branch. See SHOW TAGS FROM {name}"))
-        });
+        let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.clone())));
+        if let Some(tag) = tag.flatten() {
+            return Ok(Moment { at: tag.at, tag: Some(text.clone()) });
+        }
+        // A text that begins with a digit may as well be a mistyped time.
+        if !text.starts_with(|c: char| c.is_ascii_digit()) {
+            return Err(missing(format!(
+                "there is no such tag or branch. See SHOW TAGS FROM {name}"
+            )));
+        }
     }
     let (now, retained) = (Stamp::of(context), retained(store, *id));
     let age_us = clock::age_us(store, now.time_us);
@@ -96,7 +103,7 @@ pub(super) fn resolve_by(
     }
     let Some(time_us) = time(text) else {
         let message = format!(
-            "Invalid moment '{text}': write a tag, a time such as 2026-12-01T00:00:00Z, or a \
+            "Invalid moment '{text}': write an existing tag, a time such as 2026-12-01T00:00:00Z, or a \
              position such as 1:4711"
         );
         return Err(Refusal::new(Reason::Invalid, message));
@@ -171,56 +178,4 @@ pub fn lsn_at(
         }
     }
     low
-}
-
-/// Reads `generation:lsn`.
-fn position(text: &str) -> Option<(u64, u64)> {
-    let (generation, lsn) = text.split_once(':')?;
-    Some((generation.parse().ok()?, lsn.parse().ok()?))
-}
-
-/// Reads a date or a time of RFC 3339 as microseconds since 1970. Without an offset, it is in UTC.
-/// A query turns the `+` of an offset into a blank.
-fn time(text: &str) -> Option<u64> {
-    const DATE_BYTES: usize = "2026-12-01T".len();
-    let text = text.strip_suffix(['Z', 'z']).unwrap_or(text);
-    let sign = text.get(DATE_BYTES..).and_then(|clock| clock.find(['+', '-', ' ']));
-    let (local, offset) = text.split_at(sign.map_or(text.len(), |at| DATE_BYTES + at));
-    let (whole, fraction) = local.split_once(['.', ',']).unwrap_or((local, ""));
-    let offset = match offset.split_at_checked(1) {
-        None => 0,
-        Some((sign, size)) => {
-            let seconds = parse_datetime(&format!("1970-01-01 {size}:00"))?;
-            if sign == "-" { -seconds } else { seconds }
-        }
-    };
-    let is_valid = whole.contains('-') && fraction.bytes().all(|byte| byte.is_ascii_digit());
-    let seconds = parse_datetime(whole).filter(|_| is_valid)? - offset;
-    let micros: u64 = format!("{fraction:0<6.6}").parse().ok()?;
-    Some(u64::try_from(seconds).unwrap_or(0) * 1_000_000 + micros)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_time_has_an_offset_or_is_in_utc() {
-        const NOON_US: u64 = 1_767_268_800_000_000;
-        for text in [
-            "2026-01-01T12:00:00Z",
-            "2026-01-01 12:00:00",
-            "2026-01-01T13:30:00+01:30",
-            "2026-01-01T13:00:00 01:00",
-            "2026-01-01T07:00:00.000-05:00",
-        ] {
-            assert_eq!(time(text), Some(NOON_US), "{text}");
-        }
-        assert_eq!(time("2026-01-01T12:00:00,0000019Z"), Some(NOON_US + 1));
-        assert_eq!(time("2026-01-02"), Some(NOON_US + 43_200_000_000));
-        for text in ["", "20260101", "2026-13-01", "2026-01-01T12:00:00+1", "2026-01-01é", "4711"]
-        {
-            assert_eq!(time(text), None, "{text}");
-        }
-    }
 }

@@ -10,6 +10,7 @@ use crate::format::branches::check_outside;
 use crate::format::metadata::Table;
 use crate::format::metadata::properties::{GC, PATHS};
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::{escaped, unescaped};
 use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::host_of;
 use crate::shared::keys::{GRANTS, tag};
@@ -64,7 +65,8 @@ impl<'a> Shown<'a> {
         let Some((mut warehouse, text, tag)) = split(store, name) else { return Ok(None) };
         let on = Securable::catalog(warehouse.id);
         access_of(context, store).check_seen(on, &warehouse.name)?;
-        let tagged = tag.map(|tag| resolve(context, store, &warehouse, tag)).transpose()?;
+        let tagged =
+            tag.map(|tag| resolve(context, store, &warehouse, &unescaped(tag))).transpose()?;
         let moment = resolve_by(clock, context, store, &warehouse, &text);
         if let Some(Moment { at, tag: Some(tag) }) = tagged
             && !moment.as_ref().is_ok_and(|moment| moment.at.lsn == at.lsn)
@@ -73,8 +75,7 @@ impl<'a> Shown<'a> {
             return Err(Refusal::new(Reason::NoWarehouse, message));
         }
         let moment = moment?;
-        // In the name of a session's database, a dot ends the catalog.
-        let catalog = std::mem::replace(&mut warehouse.name, name.replace('.', ","));
+        let catalog = std::mem::replace(&mut warehouse.name, name.to_owned());
         let past = Past::new(store, warehouse.id, moment.at.lsn);
         Ok(Some(Self { past, warehouse, moment, catalog, context }))
     }
@@ -82,7 +83,8 @@ impl<'a> Shown<'a> {
     /// Returns the name that stays with this moment. No client encodes any of its characters.
     pub fn prefix(&self) -> String {
         let generation = requests::generation(self.past.present);
-        let tag = self.moment.tag.as_ref().map_or(String::new(), |tag| format!("-{tag}"));
+        let tag =
+            self.moment.tag.as_ref().map_or(String::new(), |tag| format!("-{}", escaped(tag)));
         format!("{}{AT}{generation}-{}{tag}", self.catalog, self.past.lsn)
     }
 

@@ -4,6 +4,7 @@ use quorate_guest::{Index, IndexedTable, ReadStore, versioned};
 
 use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::{meant, unescaped};
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 use crate::state::keys::{self, WAREHOUSES};
@@ -77,7 +78,8 @@ pub fn split(name: &str) -> Option<(&str, &str)> {
 /// Returns the branch that `catalog@branch` or a [`prefix`] names.
 pub fn named(store: &dyn ReadStore, name: &str) -> Option<Branch> {
     let (catalog, branch) = split(name)?;
-    let found = find(store, keys::warehouse_id(store, catalog)?, branch);
+    let branch = if name.contains('@') { meant(branch) } else { unescaped(branch) };
+    let found = find(store, keys::warehouse_id(store, catalog)?, &branch);
     found.filter(|_| keys::warehouse_id(store, name).is_none())
 }
 

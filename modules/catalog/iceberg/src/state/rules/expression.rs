@@ -7,13 +7,19 @@ use quorate_guest::rules::Verdict;
 use quorate_sql::RuleUse;
 
 use crate::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
+use crate::format::rows::condition;
 use crate::format::rules::shape;
 use crate::state::model::Properties;
 
 /// The name of the rule in a binding. The name of an installed rule has an `@`.
 pub(crate) const RULE: &str = RuleUse::CEL;
+/// The advice for a user who means a condition on rows.
+pub const ROW_CHECK: &str = "To check the rows of an Iceberg table, write ALTER TABLE t SET \
+                             ('rule.rows' = 'amount >= 0')";
 /// The steps of one evaluation.
 const STEPS_MAX: usize = 1_000_000;
+/// The steps for finding the values that explain a refusal.
+const GROUNDS_STEPS_MAX: usize = STEPS_MAX / 10;
 /// The steps for reading one byte of an expression.
 const PARSING_STEPS: usize = 4;
 /// The size of an expression, in bytes.
@@ -41,8 +47,11 @@ pub(crate) fn check(settings: &Properties) -> Result<(), String> {
     if text.len() > BYTES_MAX {
         return Err(format!("An expression has at most {BYTES_MAX} bytes. Split the rule"));
     }
-    let condition = Condition::new(text, shape::CHANGE, Scrutiny::Full)
-        .map_err(|error| format!("Wrong expression at {}", error.describe(text)))?;
+    let condition = Condition::new(text, shape::CHANGE, Scrutiny::Full).map_err(|error| {
+        let is_about_rows = error.kind == ErrorKind::Name && condition::parse(text).is_ok();
+        let advice = if is_about_rows { format!("{ROW_CHECK}. ") } else { String::new() };
+        format!("{advice}Wrong expression at {}", error.describe(text))
+    })?;
     // A trial on the present tables meets no drop.
     for operation in ["drop", "erase"] {
         let change = Document::of_json(&format!(r#"{{"operation": "{operation}", {REMOVAL}}}"#));
@@ -95,5 +104,11 @@ impl Expressions {
             Err(mistake) => Verdict::Failed(mistake.clone()),
         };
         (verdict, parsing + STEPS_MAX - steps.0)
+    }
+
+    /// Returns the values for which a binding has just refused a change.
+    pub fn grounds(&self, change: &Document, settings: &Properties) -> Option<String> {
+        let condition = self.0.get(settings.get(RuleUse::CHECK)?)?.as_ref().ok()?;
+        Some(condition.grounds(change, &mut Steps(GROUNDS_STEPS_MAX)))
     }
 }

@@ -84,6 +84,8 @@ pub struct Judge {
     pub(crate) further: json::Further,
     /// The consent of the bindings to the last change, if `apply` may rely on that consent.
     pub(crate) accepted: Option<Accepted>,
+    /// The values for which each rule has refused the last change. Only readers may learn them.
+    pub(crate) values: BTreeMap<String, String>,
 }
 
 impl Judge {
@@ -107,7 +109,13 @@ impl Judge {
             firm.or(Some(Objection { warns: true, ..objection }))
         };
         let mut found: Vec<_> = super::all().filter_map(built_in).collect();
-        found.extend(super::rows::objections(case, (switches, left), &self.further));
+        self.values.clear();
+        found.extend(super::rows::objections(
+            case,
+            (switches, left),
+            &self.further,
+            &mut self.values,
+        ));
         let unknown = switches.unknown(&case.named().definition.properties);
         found.extend(unknown.into_iter().map(|(name, value)| {
             Objection {
@@ -188,7 +196,16 @@ impl Judge {
             };
             let (reason, has_failed) = match verdict {
                 Verdict::Accepted => continue,
-                Verdict::Refused(reason) => (plain(&reason), false),
+                Verdict::Refused(reason) => {
+                    if binding.rule == expression::RULE && !binding.warns {
+                        let values = self
+                            .document
+                            .as_ref()
+                            .and_then(|it| self.expressions.grounds(it, &binding.settings));
+                        self.values.extend(values.map(|values| (name.clone(), values)));
+                    }
+                    (plain(&reason), false)
+                }
                 Verdict::Failed(why) => {
                     let reason = format!(
                         "{} failed: {}{}. ALTER or DROP COMMIT RULE {name} ends this",

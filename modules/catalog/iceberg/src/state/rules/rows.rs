@@ -1,6 +1,8 @@
 //! The rules about rows. `apply` reads no files, so these rules judge the [`Findings`] of the
 //! evaluation.
 
+use std::collections::BTreeMap;
+
 use quorate_guest::codec;
 
 use super::json::Further;
@@ -114,10 +116,12 @@ pub(super) fn check_syntax(name: &str, value: &str) -> Result<(), Refusal> {
 }
 
 /// Returns the objections to a change. `left` has the switches of a place that the table leaves.
+/// `values` gets the statistics that break each rule.
 pub(super) fn objections(
     case: &FullCase<'_>,
     (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
     further: &Further,
+    values: &mut BTreeMap<String, String>,
 ) -> Vec<Objection> {
     let own = &case.ruling().definition.properties;
     let found = further.findings(case);
@@ -129,7 +133,7 @@ pub(super) fn objections(
             let (rule, reason) = (rule.property.to_owned(), plain(reason));
             all.push(Objection { rule, reason, warns, has_failed: false });
         };
-        if let Verdict::Unknown(why) | Verdict::Broken(why) = present {
+        if let Verdict::Unknown(why) | Verdict::Broken(why) | Verdict::BrokenBy(why, _) = present {
             object(
                 &format!("the rule holds for new rows only. Among the present ones, {why}"),
                 true,
@@ -143,7 +147,10 @@ pub(super) fn objections(
         }
         let setting = || rule.setting(value);
         let unknown = || UNKNOWN.setting(switches.value(own, UNKNOWN.property).or(Some(WARN)));
-        if let Verdict::Broken(why) = &verdict
+        if let Verdict::BrokenBy(_, found) = &verdict {
+            values.insert(rule.property.to_owned(), found.clone());
+        }
+        if let Verdict::Broken(why) | Verdict::BrokenBy(why, _) = &verdict
             && let Some(setting) = setting()
         {
             object(why, setting.warns);

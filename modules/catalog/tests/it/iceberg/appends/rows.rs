@@ -123,14 +123,14 @@ fn each_comparison_ends_at_its_limit_and_lets_null_pass() {
 }
 
 #[test]
-fn a_breach_outweighs_a_doubt_and_shows_no_value() {
+fn a_breach_outweighs_a_doubt_and_shows_the_value_to_a_reader() {
     let mut lake = Lake::checked(false);
     let draft = lake.draft(3);
     let commit = lake.filled(&draft, &[without_statistics(), file(&[-5, 12], 0)]);
     assert_eq!(
         lake.client.refused("POST", ORDERS, &commit).2,
         "Commit rule rule.rows forbids this change of shop.orders: rows break id >= 0 in the file \
-         7.parquet"
+         7.parquet. Values: min(id) = -5"
     );
 }
 

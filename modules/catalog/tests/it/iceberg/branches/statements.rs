@@ -52,7 +52,7 @@ fn a_wrong_statement_says_why_and_changes_nothing() {
         (CREATE, "Branch 'dev' already exists"),
         ("CREATE TAG IF NOT EXISTS dev ON CATALOG lake", "Branch 'dev' already exists"),
         ("CREATE BRANCH IF NOT EXISTS t ON CATALOG lake", "Tag 't' already exists"),
-        ("CREATE BRANCH `a/b` ON CATALOG lake", "Incorrect branch name"),
+        ("CREATE BRANCH `a b` ON CATALOG lake", "Incorrect branch name"),
         ("CREATE BRANCH b ON CATALOG default_catalog", "name an Iceberg catalog"),
         ("CREATE BRANCH b ON CATALOG lake AS OF '2020-01-01'", "does not exist"),
         ("CREATE BRANCH b ON CATALOG lake PROPERTIES ('a' = 'b')", "only 'expire-after'"),

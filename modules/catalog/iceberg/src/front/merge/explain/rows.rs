@@ -3,6 +3,7 @@
 use quorate_guest::{Column, ReadStore, Value};
 use quorate_sql::ObjectPrivilege;
 
+use crate::format::metadata::columns::differences;
 use crate::format::metadata::properties::{is_guard, may_delete_files};
 use crate::format::names::dotted;
 use crate::format::rows::short;
@@ -22,7 +23,7 @@ use crate::state::restore::model::{Reach, Restore};
 use crate::state::restore::plan::parts::{Cursor, Pass};
 use crate::state::restore::plan::{self, Placed};
 
-/// The number of properties that a row names for each kind of change.
+/// The number of columns or properties that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
 
 /// The results of trying the steps of one object.
@@ -136,7 +137,7 @@ impl<'a> Rows<'a> {
             details.extend(self.in_lake(base, lake));
         }
         let lake = item.lake.as_ref().or(item.predecessor.as_ref().filter(|_| item.replaces));
-        details.extend(self.properties(item, lake, found));
+        details.extend(self.definition(item, lake, found));
         let dropped = lake.filter(|_| item.fork.is_none() || item.replaces);
         details.extend(
             dropped.filter(|it| self.is_purged(it.object.id)).map(|_| {
@@ -146,17 +147,28 @@ impl<'a> Rows<'a> {
         self.row((item.placed(), change), [lake, item.fork.as_ref()], found, details)
     }
 
-    /// Names the properties that the branch has changed. The guarding ones stay as they are.
-    fn properties(&self, item: &Item, lake: Option<&Placed>, found: &Findings) -> Vec<String> {
-        let is_changed = item.replaces || found.parts.contains(&"properties") || !found.is_judged;
+    /// Names the columns and properties that the branch has changed. The guarding properties stay
+    /// as they are.
+    fn definition(&self, item: &Item, lake: Option<&Placed>, found: &Findings) -> Vec<String> {
+        let is_changed = item.replaces || !found.parts.is_empty() || !found.is_judged;
         let sides = lake.zip(item.fork.as_ref()).filter(|_| is_changed);
         let Some((old, new)) = sides else { return Vec::new() };
         let of = |store: &dyn ReadStore, at: &Placed| {
-            let mut all = DEFINITIONS.get(store, &at.object.id).unwrap_or_default().properties;
-            all.retain(|name, _| !is_guard(name));
-            all
+            let mut definition = DEFINITIONS.get(store, &at.object.id).unwrap_or_default();
+            definition.properties.retain(|name, _| !is_guard(name));
+            definition
         };
-        changes(&of(&self.fork.past, old), &of(&self.fork, new))
+        let (old, new) = (of(&self.fork.past, old), of(&self.fork, new));
+        let kinds = ["adds", "drops", "redefines"].into_iter();
+        let columns =
+            kinds.zip(differences(&old.columns, &new.columns)).filter_map(|(what, names)| {
+                let noun = if names.len() == 1 { "column" } else { "columns" };
+                Some(format!("{what} {noun} {}", listed(names.into_iter())?))
+            });
+        let has_properties =
+            item.replaces || found.parts.contains(&"properties") || !found.is_judged;
+        let properties = has_properties.then(|| changes(&old.properties, &new.properties));
+        columns.chain(properties.into_iter().flatten()).collect()
     }
 
     fn is_purged(&self, id: u64) -> bool {

@@ -1,0 +1,116 @@
+//! Keeps the latest refusals by rules.
+//!
+//! A refused request has no command, so its evaluation names an
+//! [epilogue](quorate_guest::requests::end_with), which becomes the command [`Refused`].
+
+use quorate_guest::requests::end_with;
+use quorate_guest::{
+    Caller, Context, Failure, ReadStore, Table, Tokens, WriteStore, codec, versioned,
+};
+use quorate_sql::quote_string;
+
+use super::counts::RefusalCount;
+use crate::shared::grants::{ObjectType, Securable};
+use crate::shared::keys::tag;
+
+/// The refusals by a number that counts down, so that the latest one is the first.
+pub const REFUSALS: Table<u64, Kept> = Table::new(tag::REFUSALS);
+/// The number of refusals that a cluster keeps.
+const KEPT_MAX: u64 = 1000;
+/// The number of latest refusals among which a repetition is sought. A job that tries again and
+/// again thus pushes no other refusal out.
+const REPEATED_MAX: u32 = 32;
+/// The sizes of a name and of the reason, in bytes. Quoting at most doubles a text, and an epilogue
+/// has at most 4 KiB.
+const NAME_BYTES_MAX: usize = 300;
+const REASON_BYTES_MAX: usize = 1000;
+/// The first words of the epilogue.
+const STATEMENT: &str = "COUNT REFUSAL BY";
+
+/// The refusal of a change by a rule.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refused {
+    pub by: RefusalCount,
+    /// The table or view. For one that was to be created, all of its database.
+    pub on: Securable,
+    /// Its name, with that of the catalog.
+    pub object: String,
+    pub user: String,
+    /// The reason with its values, which only readers of the table may learn.
+    pub reason: String,
+}
+codec!(struct Refused { by, on, object, user, reason });
+
+/// The last of some refusals with the same rule, object and user.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Kept {
+    pub refused: Refused,
+    pub count: u64,
+    pub time_us: u64,
+}
+versioned!(struct Kept { 1 = { refused, count, time_us } });
+
+impl Refused {
+    /// Names the epilogue that records the refusal. The audit log gets this statement, and hides
+    /// the text after `SECRET =`.
+    pub fn announce(&self, store: &dyn ReadStore) {
+        let cut = |text: &str, max| quote_string(&text[..text.floor_char_boundary(max)]);
+        let [rule, object, user] =
+            [&self.by.rule, &self.object, &self.user].map(|it| cut(it, NAME_BYTES_MAX));
+        let Securable { catalog, database, object: id, object_type } = self.on;
+        let (kind, reason) = (object_type.keyword(), cut(&self.reason, REASON_BYTES_MAX));
+        let failed = if self.by.has_failed { " FAILED" } else { "" };
+        let statement = format!(
+            "{STATEMENT} {rule}{failed} ON {kind} {object} FOR {user} IDS {catalog} {database} {id} \
+             SECRET = {reason}"
+        );
+        end_with(store, &statement);
+    }
+
+    /// Withdraws the epilogue, because the client will not get the refusal.
+    pub fn withdraw(store: &dyn ReadStore) {
+        end_with(store, "");
+    }
+
+    /// Reads the epilogue. Returns `None` for another statement, or another caller than the host.
+    pub fn parse(context: &Context, text: &str) -> Result<Option<Self>, Failure> {
+        let tokens = &mut Tokens::new(text);
+        if context.caller.id != Caller::HOST.id || !tokens.accept(STATEMENT) {
+            return Ok(None);
+        }
+        let by = RefusalCount { rule: tokens.string()?, has_failed: tokens.accept("FAILED") };
+        let kind = match tokens.accept("ON VIEW") {
+            true => ObjectType::View,
+            false => tokens.expect("ON TABLE").map(|()| ObjectType::Table)?,
+        };
+        let object = tokens.string()?;
+        let user = tokens.expect("FOR").and_then(|()| tokens.string())?;
+        tokens.expect("IDS")?;
+        let on = Securable::object(tokens.number()?, tokens.number()?, kind, tokens.number()?);
+        let reason = tokens.expect("SECRET =").and_then(|()| tokens.string())?;
+        tokens.end().map(|()| Some(Self { by, on, object, user, reason }))
+    }
+
+    /// Counts and keeps the refusal.
+    pub fn apply(self, context: &Context, store: &mut dyn WriteStore) {
+        self.by.apply(context, store);
+        let latest = REFUSALS.page(store, None, REPEATED_MAX).entries;
+        let is_same = |Kept { refused: it, .. }: &Kept| {
+            (&it.by.rule, it.on, &it.object, &it.user)
+                == (&self.by.rule, self.on, &self.object, &self.user)
+        };
+        let (key, count) = match latest.iter().find(|(_, kept)| is_same(kept)) {
+            Some((key, kept)) => (*key, kept.count + 1),
+            None => (latest.first().map_or(u64::MAX - KEPT_MAX, |(key, _)| key - 1), 1),
+        };
+        REFUSALS.put(store, &key, &Kept { refused: self, count, time_us: context.time_us });
+        REFUSALS.delete(store, &(key + KEPT_MAX));
+    }
+}
+
+/// Removes the refusals of tables that are erased, because their reasons have values from rows.
+pub fn erase(store: &mut dyn WriteStore, tables: &[u64]) {
+    let all = REFUSALS.iter(store).filter(|(_, kept)| tables.contains(&kept.refused.on.object));
+    let keys: Vec<_> = all.map(|(key, _)| key).collect();
+    keys.iter().for_each(|key| REFUSALS.delete(store, key));
+}
