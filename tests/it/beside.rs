@@ -41,6 +41,7 @@ fn a_module_beside_is_checked_replaced_migrated_and_removed_while_the_catalog_st
     assert_eq!(cell(&client, ("Kind", "beside"), "Name").as_deref(), Some("kv"));
     client.error("ROLLBACK MODULE 'kv'", "DEACTIVATE MODULE 'kv' ends its service");
     kv(&client, "PUT a 1; PUT b 2; PUT c 3");
+    client.error("PUT a 1", "run SET module = 'kv' first");
     client.ok("CREATE DATABASE shop");
     subscribers_get_the_module_that_they_ask_for(&cluster, at);
     its_use_is_granted_alone(&client);

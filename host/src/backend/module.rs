@@ -12,11 +12,12 @@ mod turns;
 
 use std::future::{pending, poll_fn};
 use std::pin::pin;
+use std::sync::Weak;
 use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_sql::begins_with_any;
+use quorate_sql::{begins_with_any, quote_string, redacted};
 use quorate_wire::{Codec, Failure, HttpRequest, Reply, errors};
 use tokio::time::{Instant, timeout_at};
 
@@ -27,7 +28,8 @@ use self::turns::Progress;
 use super::Services;
 use crate::cluster::Cluster;
 use crate::raft::{ProposeError, Room};
-use crate::session::{Answer, Request, StatementContext, Step};
+use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext, Step};
+use crate::state_machine::Active;
 use crate::types::{AnyAction, Caller, Lsn, Outcome, Rejection};
 
 /// Maximum time by which an epilogue delays the answer to its request.
@@ -97,7 +99,11 @@ impl Services {
         request: Request,
     ) -> Result<Step, Failure> {
         let mut epilogue = None;
+        let text = if let Request::Text(text) = &request { Some(text.clone()) } else { None };
         let mut answer = self.run_stages(&context, request, &mut epilogue).await;
+        if let Some(text) = text {
+            answer = answer.map_err(|failure| self.with_other_module(&context, &text, failure));
+        }
         if let Ok(step) = &mut answer {
             self.add_position(&context, &mut step.answer);
         }
@@ -110,6 +116,7 @@ impl Services {
     /// Sends the module the statement that it has named for the end of a request. The client waits
     /// meanwhile, so there are never more epilogues than requests.
     async fn run_epilogue(&self, of: &StatementContext, statement: String) {
+        self.audit_epilogue(of, &statement);
         let deadline = of.deadline.min(Instant::now() + EPILOGUE_TIME);
         let context = StatementContext {
             caller: Caller::HOST,
@@ -122,6 +129,41 @@ impl Services {
         if let Ok(Err(failure)) = timeout_at(deadline, stages).await {
             tracing::debug!("an epilogue has failed: {failure}");
         }
+    }
+
+    /// Writes an epilogue to the audit log, under the user and session of its request.
+    fn audit_epilogue(&self, of: &StatementContext, statement: &str) {
+        let Some(sessions) = self.sessions.get().and_then(Weak::upgrade) else { return };
+        sessions.audit().record(AuditEvent {
+            user: of.caller.name.clone(),
+            module: of.module.clone().unwrap_or_default(),
+            session: of.session_id,
+            statement: redacted(statement).into_owned(),
+            ..AuditEvent::new(AuditKind::Statement)
+        });
+    }
+
+    /// Adds a hint to the syntax error of a statement that begins like those of another module.
+    fn with_other_module(
+        &self,
+        of: &StatementContext,
+        text: &str,
+        mut failure: Failure,
+    ) -> Failure {
+        let view = self.cluster.machine().view();
+        let knows = |active: &&Active| {
+            let all = active.module.description().statements.iter();
+            begins_with_any(text, &Vec::from_iter(all.filter_map(|it| it.syntax.split(' ').next())))
+        };
+        if errors::SYNTAX.is(&failure)
+            && view.module(of.module.as_deref()).filter(knows).is_none()
+            && let Some(other) = view.active_modules().find(knows)
+        {
+            let name = quote_string(other.name());
+            failure.message +=
+                &format!(". Module {name} has such statements: run SET module = {name} first");
+        }
+        failure
     }
 
     async fn run_stages(
