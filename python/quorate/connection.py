@@ -60,12 +60,10 @@ class Connection(Warehouse):
         begins now or `at` a moment, and is dropped `expire_after` its last write, such as "1d".
         `with_appends` lets the merge replay appends over tables that have changed in the lake.
         """
-        statement = f"CREATE BRANCH {self._on_catalog(name)}{_as_of(at)}"
+        verb = "CREATE OR REPLACE" if replace else "CREATE"
+        statement = f"{verb} BRANCH {self._on_catalog(name)}{_as_of(at)}"
         if expire_after is not None:
             statement += f" PROPERTIES ('expire-after' = {quoting.text(expire_after)})"
-        if replace:
-            drop = f"DROP BRANCH IF EXISTS {self._on_catalog(name)}"
-            self._frontend.run(self.name, drop, is_quiet=True)
         try:
             self.sql(statement)
         except QuorateError as error:

@@ -73,13 +73,13 @@ class Frontend:
             )
         return url
 
-    def run(self, catalog: str, statement: str, *, is_quiet: bool = False) -> Rows:
+    def run(self, catalog: str, statement: str) -> Rows:
         """Runs a statement in a new session, once. Its warnings also go to the log."""
         # An engine may have committed through another frontend just before.
         settings = ["SET read_consistency = 'linearizable'", f"SET CATALOG {quoting.name(catalog)}"]
         asked = {"statement": statement, "settings": settings, "typed": True}
         answer = self._call("/api/v1/console/statement", json.dumps(asked).encode())
-        for warning in () if is_quiet else answer["warnings"]:
+        for warning in answer["warnings"]:
             log.warning("%s", warning)
         names = _distinct([column["name"] for column in answer["columns"]])
         rows = (dict(zip(names, map(_value, row), strict=True)) for row in answer["rows"])

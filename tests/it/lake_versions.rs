@@ -1,19 +1,22 @@
 //! The commands for branches, tags, merges and restores, as a script uses them.
 
-use quorate_tests::{Cluster, Ended, lake, run_program};
+use quorate_tests::{Cluster, Ended, eventually, lake, run_program};
 use serde_json::Value;
 
 struct Lake {
     cluster: Cluster,
-    _warehouse: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 impl Lake {
     /// Starts a lake with the table `shop.orders`.
     fn start() -> Self {
-        let (warehouse, cluster) = (crate::folder(), Cluster::start(1));
-        lake::create(&cluster, warehouse.path());
-        let lake = Self { cluster, _warehouse: warehouse };
+        let dir = crate::folder();
+        let cluster = Cluster::start_prepared(dir.path(), 1, None, |_, frontend| {
+            frontend.configure("sys_log_dir", dir.path().join("logs").display());
+        });
+        lake::create(&cluster, &dir.path().join("lake"));
+        let lake = Self { cluster, dir };
         lake.sql("CREATE DATABASE lake.shop; CREATE TABLE lake.shop.orders (id INT)");
         lake
     }
@@ -54,6 +57,8 @@ fn the_dry_run_of_a_merge_changes_nothing_and_its_exit_code_tells_of_a_conflict(
     lake.run("merge dev --dry-run").expect(4, &["MERGE would fail"]);
     lake.run("merge dev").expect(1, &["1020"]);
     lake.run("merge other --dry-run").expect(1, &["other"]);
+    lake.run("branch create dev --replace").expect(0, &[]);
+    lake.run("merge dev --dry-run --with-appends").expect(0, &[]);
     lake.run("branch drop dev").expect(0, &[]);
     lake.run("branch drop dev").expect(1, &["dev"]);
     lake.run("branch drop dev --if-exists").expect(0, &[]);
@@ -82,4 +87,35 @@ fn a_restore_changes_only_what_the_command_names() {
     lake.run("tag drop same").expect(0, &[]);
     let tags = lake.column("tag list", "Tag");
     assert!(tags.contains(&"before".into()) && !tags.contains(&"same".into()), "{tags:?}");
+}
+
+#[test]
+fn the_dry_run_of_a_change_that_is_too_large_to_check_does_not_pass() {
+    let lake = Lake::start();
+    lake.run("tag create v1.2.0").expect(0, &[]);
+    let create = |number| format!("CREATE DATABASE d{number};");
+    let databases: String = (0..2001).map(create).collect();
+    lake.sql(&format!("SET CATALOG lake; {databases}"));
+    lake.run("restore v1.2.0 --all --dry-run").expect(4, &["2001 of the changes", "not checked"]);
+}
+
+#[test]
+fn a_refusal_is_in_a_system_table_and_without_its_values_in_the_audit_log() {
+    let lake = Lake::start();
+    let frontend = &lake.cluster.frontends[0];
+    lake.sql("CREATE COMMIT RULE short ON CATALOG lake CHECK (after == null || after.columns.size() < 2 || user == 'x')");
+    frontend
+        .mariadb()
+        .error("ALTER TABLE lake.shop.orders ADD COLUMN b INT", "Values: user = 'root'");
+    let kept = frontend.mariadb().ok("SELECT * FROM quorate.rule_refusals");
+    assert_eq!(kept.column("Object"), ["lake.shop.orders"]);
+    let line = eventually("the audit log has the refusal", || {
+        let log = std::fs::read_to_string(lake.dir.path().join("logs/fe.audit.log")).ok()?;
+        log.lines().find(|line| line.contains("REFUSAL")).map(str::to_owned)
+    });
+    assert!(
+        line.contains("|User=root|") && line.contains("'short' ON TABLE 'lake.shop.orders'"),
+        "{line}"
+    );
+    assert!(!line.contains("Values"), "{line}");
 }

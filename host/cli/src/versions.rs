@@ -52,8 +52,12 @@ impl Target {
         Ok(send(&mut client, request, Duration::from_secs(self.timeout.into()), format).await?)
     }
 
-    /// Prints the plan of a statement, and fails if the plan has warnings.
-    async fn dry_run(&self, statement: &str) -> Result<ExecuteResponse, Exit> {
+    /// Runs a merge or a restore. A dry run only prints the plan, and fails unless each change has
+    /// passed without a warning.
+    async fn change(&self, statement: &str, is_dry_run: bool) -> Result<(), Exit> {
+        if !is_dry_run {
+            return self.run(statement).await.map(drop);
+        }
         // Other commands succeed if their output is closed early. A gate must not.
         let plain = |exit: Exit| Exit::new(exit.code, anyhow!("{:#}", exit.error));
         let plan = self.run(&format!("EXPLAIN {statement}")).await.map_err(plain)?;
@@ -61,7 +65,20 @@ impl Target {
             let error = anyhow!("the dry run has warnings: read them above. Nothing was changed");
             return Err(Exit::new(exit::NOT_CLEAN, error));
         }
-        Ok(plan)
+        // The plan of a large change has no warning, and no verdict in its rows.
+        let rows = result_set(plan, statement)?;
+        let has = |row, column, value| table::cell(&rows, row, column).as_deref() == Some(value);
+        let is_open = |row: &_| !has(*row, "Change", "none") && !has(*row, "Rules", "passed");
+        match rows.rows.iter().filter(is_open).count() {
+            0 => Ok(()),
+            open => {
+                let error = anyhow!(
+                    "{open} of the changes have a conflict or a warning, or were not checked: the \
+                     column Rules does not say passed. Nothing was changed"
+                );
+                Err(Exit::new(exit::NOT_CLEAN, error))
+            }
+        }
     }
 }
 
@@ -82,6 +99,9 @@ enum BranchVerb {
         /// Drop the branch so long after its last write, such as 12h or never (default: 7d)
         #[arg(long, value_name = "TIME")]
         expire_after: Option<String>,
+        /// First drop the branch that has this name, and discard its unmerged changes
+        #[arg(long)]
+        replace: bool,
     },
     /// List the branches
     List,
@@ -141,10 +161,11 @@ impl Old {
 
 pub async fn branch(Branch { target, verb }: Branch) -> Result<(), Exit> {
     let statement = match verb {
-        BranchVerb::Create { new, expire_after } => {
+        BranchVerb::Create { new, expire_after, replace } => {
             let property = |time| format!(" PROPERTIES ('expire-after' = {})", quote_string(time));
             let properties = expire_after.as_deref().map(property).unwrap_or_default();
-            new.statement("BRANCH", &target) + &properties
+            new.statement(if replace { "OR REPLACE BRANCH" } else { "BRANCH" }, &target)
+                + &properties
         }
         BranchVerb::List => format!("SHOW BRANCHES FROM {}", target.catalog()),
         BranchVerb::Drop(old) => old.statement("BRANCH", &target),
@@ -178,23 +199,7 @@ pub struct Merge {
 pub async fn merge(Merge { branch, with_appends, dry_run, target }: Merge) -> Result<(), Exit> {
     let (branch, appends) = (quote_ident(&branch), if with_appends { " WITH APPENDS" } else { "" });
     let statement = format!("MERGE BRANCH {branch} INTO {}{appends}", target.catalog());
-    if !dry_run {
-        return target.run(&statement).await.map(drop);
-    }
-    // The dry run of a large merge has no warning, and no verdict in its rows.
-    let rows = result_set(target.dry_run(&statement).await?, &statement)?;
-    let has = |row, column, value| table::cell(&rows, row, column).as_deref() == Some(value);
-    let is_open = |row: &_| !has(*row, "Change", "none") && !has(*row, "Rules", "passed");
-    match rows.rows.iter().filter(is_open).count() {
-        0 => Ok(()),
-        open => {
-            let error = anyhow!(
-                "{open} of the changes have a conflict, a warning or no verdict: see the columns \
-                 Conflict and Rules. Nothing was changed"
-            );
-            Err(Exit::new(exit::NOT_CLEAN, error))
-        }
-    }
+    target.change(&statement, dry_run).await
 }
 
 #[derive(Args)]
@@ -211,7 +216,7 @@ pub struct Restore {
     /// Restore the whole catalog, and drop the tables that were created since
     #[arg(long, group = "reach", conflicts_with_all = ["table", "database"])]
     all: bool,
-    /// Only list the changes; exit with 4 after a warning
+    /// Only list the changes; exit with 4 unless each change passes without a warning
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -236,8 +241,5 @@ pub async fn restore(arguments: Restore) -> Result<(), Exit> {
     let parts: String = parts.iter().map(|part| format!(".{}", quote_ident(part))).collect();
     let statement =
         format!("RESTORE {kind} {}{parts} TO {}", target.catalog(), quote_string(point));
-    match dry_run {
-        true => target.dry_run(&statement).await.map(drop),
-        false => target.run(&statement).await.map(drop),
-    }
+    target.change(&statement, *dry_run).await
 }
