@@ -14,7 +14,7 @@ from tools import sql
 
 PAGE = Path(__file__).parents[2] / "docs/engines/clients.md"
 # The warehouse for the last words of a task.
-PLACES = {"lake": "lake", "branch": "lake@dev", "tag": "lake@old", "snapshots": "lake"}
+PLACES = {"main": "lake", "branch": "lake@dev", "tag": "lake@old", "snapshots": "lake"}
 
 Rows = list[tuple[int, float]]
 
@@ -145,7 +145,7 @@ class Clients(unittest.TestCase):
         table = pyiceberg(0).create_table(f"{space}.t", COLUMNS)
         table.append(rows(1))
         table.append(rows(2))
-        if task == "expire in the lake":
+        if task == "expire in main":
             return {"lake": of(1, 2)}
         sql("CREATE TAG old ON CATALOG lake", "CREATE BRANCH dev ON CATALOG lake")
         table.overwrite(rows(3))
