@@ -15,9 +15,11 @@ if clients=$("$root/xtask/setup.sh" lake-tools); then
     folders+=:$clients/bin
     printf '#!/usr/bin/env bash\nPYTHONPATH=%q exec %q "$@"\n' "$root/python" \
         "$clients/bin/quorate-compact" >target/bin/quorate-compact
-    chmod +x target/bin/quorate-compact
+    printf '#!/usr/bin/env bash\nPYTHONPATH=%q exec %q -BP -m quorate.diff_command "$@"\n' \
+        "$root/python" "$clients/bin/python" >target/bin/quorate-diff
+    chmod +x target/bin/quorate-{compact,diff}
 else
-    echo 'The cluster starts without the compactor, and target/env has no Python clients.' >&2
+    echo 'The cluster starts without the compactor, and target/env has no Python clients and no diff.' >&2
 fi
 printf 'export PATH=%q:"$PATH"\n' "$folders" >target/env
 . target/env

@@ -39,7 +39,7 @@ class Budget:
             self._spent[name] = self._spent.get(name, 0) + amount
             if self._spent[name] > (limit := getattr(self.limits, name)):
                 what = name.replace("_", " ")
-                raise Refused(f"that takes over {limit:,} {what}; raise DiffLimits.{name}")
+                raise Refused(f"that takes over {limit:,} {what}; raise the limit {name}")
 
     def spend_on(self, file: DataFile) -> None:
         self.spend(files=1, bytes=file.file_size_in_bytes, rows=file.record_count)

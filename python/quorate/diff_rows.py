@@ -61,7 +61,7 @@ def with_rows(
     except Refused as refusal:
         reason = str(refusal)
     except duckdb.OutOfMemoryException:
-        reason = "DuckDB has no room for them; raise DiffLimits.memory_bytes or disk_bytes"
+        reason = "DuckDB has no room for them; raise the limit memory_bytes or disk_bytes"
     except Exception as error:
         # The readers of stores, Avro and Parquet have no common error.
         reason = f"{type(error).__name__}: {error}"

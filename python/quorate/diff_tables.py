@@ -1,6 +1,6 @@
 """Finds the tables and views that differ between two states of a catalog, and compares each."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from dataclasses import dataclass, replace
 from typing import Literal
 
@@ -45,20 +45,26 @@ def compare(
     keys: Keys,
     limits: DiffLimits,
     lake: Warehouse | None = None,
+    only: Set[str] = frozenset(),
 ) -> Diff:
-    """Compares two states. If `after` is a branch, `lake` is the catalog that has moved on."""
+    """Compares two states. If `after` is a branch, `lake` is the catalog that has moved on.
+
+    If `only` has names, the result has just the tables that have or had one of these names.
+    """
     old, new = listed(before), listed(after)
     names = {one.name for one in (*old.values(), *new.values())}
-    if unknown := sorted(set(keys) - names):
-        raise ValueError(f"keys names {unknown[0]!r}, which is no table; write 'database.table'")
+    if unknown := sorted({*keys, *only} - names):
+        raise ValueError(f"{unknown[0]!r} is no table on either side; write 'database.table'")
     in_lake = old if lake is None else listed(lake)
     tables = []
     pairs = sorted(paired(old, new), key=lambda pair: pair[0].name)
+    if only:
+        pairs = [pair for pair in pairs if {pair[0].name, pair[0].renamed_from} & only]
     for number, (found, was, now) in enumerate(pairs):
         if was is not None and in_lake.get(was.id) != was:
             found = replace(found, changed_in_lake=True)
         if number >= limits.tables:
-            problem = f"not compared: over {limits.tables:,} tables differ; raise DiffLimits.tables"
+            problem = f"not compared: over {limits.tables:,} tables differ; raise the limit tables"
             found = replace(found, problem=problem)
         else:
             key = keys.get(found.name)
@@ -66,7 +72,7 @@ def compare(
             found = compared(found, (before, was), (after, now), columns, limits)
         if is_worth_showing(found):
             tables.append(found)
-    had, has = databases(before), databases(after)
+    had, has = (set(), set()) if only else (databases(before), databases(after))
     created, dropped = tuple(sorted(has - had)), tuple(sorted(had - has))
     return Diff(before.warehouse, after.warehouse, tuple(tables), created, dropped)
 

@@ -50,7 +50,7 @@ def _details(table: TableDiff) -> Iterator[str]:
         yield f"... {table.rows_not_shown:,} more not shown"
     yield from (f"note: {note}" for note in table.notes)
     if table.changed_in_lake:
-        yield "note: the lake has changed it too since the branch began"
+        yield "note: main has changed it too since the branch began"
     if table.problem:
         yield f"! {table.problem}"
 

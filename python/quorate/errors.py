@@ -1,4 +1,4 @@
-"""The error of this package, and the codes by which the package itself decides."""
+"""The errors of this package, and the codes by which the package itself decides."""
 
 ALREADY_EXISTS = 1007
 ACCESS_DENIED = 1045
@@ -13,3 +13,7 @@ class QuorateError(Exception):
         self.message = message
         #: The number in the manual's list of errors. None if the cluster has given none.
         self.code = code
+
+
+class Unreachable(QuorateError):
+    """The request could not be sent to the frontend."""

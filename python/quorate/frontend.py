@@ -15,7 +15,7 @@ from urllib.error import URLError
 from urllib.parse import SplitResult, urlsplit
 
 from quorate import quoting
-from quorate.errors import ACCESS_DENIED, QuorateError
+from quorate.errors import ACCESS_DENIED, QuorateError, Unreachable
 from quorate.login import Login
 from quorate.results import Rows
 
@@ -96,7 +96,7 @@ class Frontend:
         except URLError as error:
             is_doubted = isinstance(error.reason, ssl.SSLCertVerificationError)
             cure = "give the cluster's CA as ca_file" if is_doubted else "check the address"
-            raise QuorateError(f"cannot reach {self.url}: {error.reason}; {cure}") from None
+            raise Unreachable(f"cannot reach {self.url}: {error.reason}; {cure}") from None
         except (OSError, HTTPException) as error:
             raise QuorateError(f"{self.url} has not answered: {error!r}{doubt}") from None
         if len(content) > ANSWER_BYTES_MAX:

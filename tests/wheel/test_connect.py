@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import duckdb
 import pytest
 import quorate
+from commands import SCRIPT, VERB, run
 from quorate import QuorateError, program, quoting
 
 PASSWORD = 'it\'s a \\ "secret": é&%'
@@ -24,7 +25,8 @@ def secure(tmp_path_factory):
     variables = program.environment() | {"QUORATE_TLS_DIR": str(certs / "127.0.0.1")}
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen([program.find(), *words], env=variables, **pipes) as server:
-        url = json.loads(server.stdout.readline())["console"].replace("http:", "https:")
+        addresses = json.loads(server.stdout.readline())
+        url = addresses["console"].replace("http:", "https:")
 
         def connect(**login):
             return quorate.connect(url, ca_file=certs / "ca.crt", **login)
@@ -44,7 +46,8 @@ def secure(tmp_path_factory):
             "token": {"token": token},
             "certificate": {"cert_file": certs / "ada.crt"},
         }
-        yield SimpleNamespace(url=url, connect=connect, logins=logins)
+        rpc = f"127.0.0.1:{addresses['rpc_port']}"
+        yield SimpleNamespace(url=url, rpc=rpc, certs=certs, connect=connect, logins=logins)
 
 
 @pytest.mark.parametrize("kind", ["password", "token", "certificate"])
@@ -72,6 +75,37 @@ def test_a_diff_has_only_the_rows_that_the_user_may_read(secure):
     assert (closed.added, closed.rows_after, closed.sample) == (None, None, ())
     assert "SELECT" in closed.problem and not diff.is_complete
     assert "hidden" not in f"{diff}{diff.to_json()}"
+
+
+@pytest.mark.parametrize("kind", ["password", "token", "certificate"])
+@pytest.mark.parametrize("command", [SCRIPT, VERB], ids=["script", "verb"])
+def test_the_command_diff_logs_in_and_fails_at_a_table_that_is_closed(secure, command, kind):
+    options, variables = {
+        "password": (["--user=ada"], {"QUORATE_PASSWORD": PASSWORD, "QUORATE_TOKEN": "unused"}),
+        "token": ([], {"QUORATE_TOKEN": secure.logins["token"]["token"]}),
+        "certificate": ([f"--cert-file={secure.certs}/ada.crt"], {}),
+    }[kind]
+    there = [f"--console={secure.url}", f"--ca-file={secure.certs}/ca.crt"]
+    code, shown, errors = run(command, *there, *options, "empty", **variables)
+    assert code == 1 and "+ word='for all'" in shown and "incomplete at shop.closed" in errors
+    assert not any(secret in shown + errors for secret in ["hidden", *variables.values()])
+
+
+def test_the_script_of_diff_names_the_options_of_a_login(secure):
+    there, ca = [*SCRIPT, f"--console={secure.url}", "empty"], f"--ca-file={secure.certs}/ca.crt"
+    code, _, errors = run(there, ca, QUORATE_TOKEN="n0t-it")
+    assert code == 1 and "--token-file" in errors and "n0t-it" not in errors
+    assert "as --ca-file" in run(there)[2]
+
+
+def test_the_verb_diff_asks_for_the_console_only_as_an_operator(secure):
+    there = {"QUORATE_ENDPOINTS": secure.rpc, "QUORATE_CA_FILE": f"{secure.certs}/ca.crt"}
+    code, shown, _ = run(VERB, "empty", QUORATE_PASSWORD=PASSWORD, **there)
+    assert code == 0 and "+ word='hidden'" in shown
+    there["QUORATE_TOKEN"] = secure.logins["token"]["token"]
+    code, _, errors = run(VERB, "empty", **there)
+    assert code == 2 and "QUORATE_CONSOLE" in errors
+    assert run(VERB, "empty", "--table=shop.open", QUORATE_CONSOLE=secure.url, **there)[0] == 0
 
 
 @pytest.mark.parametrize("login", [{}, {"user": "ada", "password": "n0t-it"}, {"token": "n0t-it"}])

@@ -128,7 +128,7 @@ def test_the_primary_key_pairs_rows_and_the_sample_has_each_kind(lake, db):
     ]
     with pytest.raises(ValueError, match="no column 'id'"):
         lake.diff(tag, keys={f"{db}.t": "id"})
-    with pytest.raises(ValueError, match="'t', which is no table"):
+    with pytest.raises(ValueError, match="'t' is no table"):
         lake.diff(tag, keys={"t": "word"})
 
 
@@ -175,7 +175,7 @@ def test_beyond_a_limit_there_is_a_reason_and_no_number(lake, db, limit):
     lake.catalog.load_table(f"{db}.t").overwrite(pa.table({"n": pa.array([2], pa.int32())}))
     diff = lake.diff(tag, limits=DiffLimits(**{limit: 0}))
     assert numbers(diff[f"{db}.t"]) == (None, None, None)
-    assert f"raise DiffLimits.{limit}" in diff[f"{db}.t"].problem
+    assert f"raise the limit {limit}" in diff[f"{db}.t"].problem
     assert "incomplete" in str(diff) and not diff.is_empty
 
 
