@@ -111,6 +111,11 @@ impl LoginArguments {
 }
 
 impl Connector {
+    /// Returns the login, for a script that works in the user's name.
+    pub fn credentials(&self) -> &Credentials {
+        &self.credentials
+    }
+
     /// Returns whether the login has a password or a token.
     pub fn has_secret(&self) -> bool {
         match &self.credentials {

@@ -6,7 +6,7 @@
 //! | 1 | failed | start it again |
 //! | 2 | wrong usage, configuration, port or data directory | leave it: it needs an operator |
 //! | 3 | no frontend reachable | try again |
-//! | 4 | `status`: the cluster serves, but has a problem. `doctor`, `verify`: something was left out. A dry run has a finding | tell an operator |
+//! | 4 | `status`: the cluster serves, but has a problem. `doctor`, `verify`: something was left out. A dry run has a finding. `diff --exit-code`: there are differences | tell an operator |
 //! | 5 | `status`: no leader with a majority | tell an operator |
 //! | 6 | `status --can-stop`: the frontends may not be stopped now | try again |
 //! | 65 | data on disk is damaged or incomplete, or the state is quarantined | leave it: it needs an operator |

@@ -13,7 +13,7 @@ pub const EXAMPLE: &str = "Example:
 /// The commands in the order of the help. clap has no groups of commands.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Try and use", &["dev", "sql", "lake", "token", "subscribe"]),
-    ("Branch and undo", &["branch", "merge", "tag", "restore"]),
+    ("Branch and undo", &["branch", "diff", "merge", "tag", "restore"]),
     ("Operate", &["start", "stop", "status", "doctor", "cert", "upgrade", "bench"]),
     ("Back up and repair", &["snapshot", "recover", "cluster", "verify", "replay", "convert"]),
     ("Extend", &["module"]),

@@ -13,6 +13,7 @@ mod client;
 mod convert;
 mod daemon;
 mod dev;
+mod diff;
 mod doctor;
 mod exit;
 mod help;
@@ -28,6 +29,7 @@ mod prompt;
 mod recover;
 mod repair;
 mod replay;
+mod script;
 mod settings;
 mod signals;
 mod snapshot;
@@ -93,6 +95,8 @@ enum Command {
     Cluster(repair::Arguments),
     /// Convert a data directory or a backup from before release 0.1.0 into a new data directory
     Convert(convert::Arguments),
+    /// Show the changed tables, columns and rows of a branch, or between two points in time
+    Diff(diff::Arguments),
     /// Check configuration, files, ports, clock, disk and warehouses; takes the options of start
     Doctor(doctor::Arguments),
     /// Import Iceberg tables, check and clean their files, run a maintenance worker
@@ -198,6 +202,7 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Cert(arguments) => async move { cert::run(&arguments) }.boxed_local(),
         Command::Cluster(arguments) => repair::run(arguments).boxed_local(),
         Command::Convert(arguments) => convert::run(arguments).boxed_local(),
+        Command::Diff(arguments) => diff::run(arguments).boxed_local(),
         Command::Doctor(arguments) => doctor::run(arguments).boxed_local(),
         Command::Lake(arguments) => lake::run(arguments).boxed_local(),
         Command::Manual(arguments) => async move { manual::run(&arguments) }.boxed_local(),

@@ -20,8 +20,8 @@ use super::{Exit, prompt};
 /// The user of commands that name none.
 const ROOT: &str = "root";
 /// The environment variables with a password and with a token.
-const PASSWORD: &str = "QUORATE_PASSWORD";
-const TOKEN: &str = "QUORATE_TOKEN";
+pub const PASSWORD: &str = "QUORATE_PASSWORD";
+pub const TOKEN: &str = "QUORATE_TOKEN";
 
 /// The arguments that name the user, and the place of the password or token.
 #[derive(Args, Clone, Default)]

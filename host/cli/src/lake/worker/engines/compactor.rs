@@ -22,6 +22,7 @@ use tokio::process::{ChildStdin, ChildStdout, Command};
 
 use super::command::{end_with_worker, tail};
 use crate::lake::files::Files;
+use crate::script::candidates;
 
 const SCRIPT: &str = "quorate-compact";
 /// The version of the requests. A script of another release refuses one that it does not know.
@@ -66,14 +67,9 @@ pub struct Compactor {
 }
 
 impl Compactor {
-    /// Looks for the script beside this program, and then in the folders of `PATH`.
+    /// Looks for the first script that can work.
     pub fn find(files: Files) -> Option<Self> {
-        let beside = env::current_exe().ok().map(|program| program.with_file_name(SCRIPT));
-        let path = env::var_os("PATH").unwrap_or_default();
-        let others = env::split_paths(&path).map(|folder| folder.join(SCRIPT));
-        let mut all =
-            beside.into_iter().chain(others).filter(|it| it.is_absolute() && it.is_file());
-        let script = all.find(|script| {
+        let script = candidates(SCRIPT).into_iter().find(|script| {
             let checked = check(script);
             checked.inspect_err(|why| tracing::info!(?script, "no compactor: {why:#}")).is_ok()
         })?;

@@ -1,0 +1,147 @@
+//! `quorate diff`: the changes on a branch, or between two points in time.
+//!
+//! This program links no query engine. It reads the login, finds the console's address, and then
+//! replaces itself with the wheel's script `quorate-diff`, which `python/quorate/diff_command.py`
+//! implements. So the output, the signals and the exit code are those of the script.
+
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, anyhow};
+use clap::{ArgGroup, Args};
+use quorate_lake::statements::is_error;
+use quorate_wire::errors;
+
+use super::client::{Connector, Endpoints, port};
+use super::login::{Credentials, PASSWORD, TOKEN};
+use super::{Exit, script};
+
+const SCRIPT: &str = "quorate-diff";
+/// Time limit for the question about the console's port.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+const EXAMPLES: &str = "Examples:
+  quorate diff --branch nightly --key shop.products=product_id
+  quorate diff last_week --table shop.orders --json
+
+The exit code is 1 if a table could not be compared in full.";
+
+#[derive(Args)]
+#[command(group(ArgGroup::new("compared").required(true)), after_help = EXAMPLES)]
+pub struct Arguments {
+    /// Earlier point in time: a tag, a time, or a catalog version such as 1:4711
+    #[arg(group = "compared")]
+    since: Option<String>,
+    /// Later point in time (default: now)
+    until: Option<String>,
+    /// Show the changes on this branch since it left main
+    #[arg(long, group = "compared", value_name = "NAME")]
+    branch: Option<String>,
+    /// Compare only this table or view, given as DATABASE.TABLE; can be repeated
+    #[arg(long, value_name = "NAME")]
+    table: Vec<String>,
+    /// Pair the old and new rows of a table by these columns, separated by commas; can be repeated
+    /// (default: the table's primary key)
+    #[arg(long, value_name = "TABLE=COLUMNS")]
+    key: Vec<String>,
+    /// Change a limit, as in sample=50 or bytes=10GiB; can be repeated. The limits are tables,
+    /// sample, files, bytes, rows, listed_files, memory_bytes and disk_bytes
+    #[arg(long, value_name = "NAME=NUMBER")]
+    limit: Vec<String>,
+    /// Exit with 4 if there are differences
+    #[arg(long)]
+    exit_code: bool,
+    /// Name of the Iceberg catalog
+    #[arg(long, default_value = "lake", value_name = "NAME")]
+    catalog: String,
+    /// Print the diff as one line of JSON
+    #[arg(long)]
+    json: bool,
+    /// Address of the console, such as https://fe1:8030, to use instead of --endpoints (default:
+    /// ask a frontend for it, which needs the privilege OPERATE)
+    #[arg(long, env = "QUORATE_CONSOLE", hide_env_values = true, value_name = "URL")]
+    console: Option<String>,
+    #[command(flatten)]
+    endpoints: Endpoints,
+}
+
+pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+    let Some(script) = script::candidates(SCRIPT).into_iter().next() else {
+        return Err(Exit::usage(anyhow!(
+            "a diff needs the script {SCRIPT}, beside this program or in PATH; install the wheel \
+             of Quorate with its extra: pip install 'FILE.whl[clients]'"
+        )));
+    };
+    let connector = arguments.endpoints.login.connector().await?;
+    let console = match arguments.console.clone().filter(|url| !url.is_empty()) {
+        // Other users of the machine could read it among the arguments of the script.
+        Some(url) if url.contains('@') => {
+            let error = anyhow!("the console's address has a login; use --user or --token-file");
+            return Err(Exit::usage(error));
+        }
+        Some(url) => url,
+        None => ask_for_console(&arguments.endpoints, &connector).await?,
+    };
+    let mut command = Command::new(&script);
+    command.arg(format!("--console={console}")).stdin(Stdio::null());
+    pass_login(&mut command, connector.credentials());
+    arguments.pass(&mut command);
+    let error = command.exec();
+    Err(Exit::usage(anyhow!("cannot start {}: {error}; install the wheel again", script.display())))
+}
+
+/// Returns the address of the console of the first frontend that answers.
+async fn ask_for_console(endpoints: &Endpoints, connector: &Connector) -> Result<String, Exit> {
+    let (mut client, address) = endpoints.reach(connector).await?;
+    let found = match port(&mut client, "http_port", TIMEOUT).await {
+        Err(error) if is_error(&error, errors::DENIED) => {
+            return Err(Exit::usage(anyhow!(
+                "only a user with the privilege OPERATE may ask for the console's address; give it \
+                 as --console or QUORATE_CONSOLE, such as https://fe1:8030"
+            )));
+        }
+        found => found?.with_context(|| format!("{address} names no http_port; use --console"))?,
+    };
+    let (url, _) = connector.http(address, found)?;
+    Ok(url)
+}
+
+/// Gives the script the chosen login and no other. The secret goes into the environment, which
+/// other users cannot read.
+fn pass_login(command: &mut Command, credentials: &Credentials) {
+    command.env_remove(PASSWORD).env_remove(TOKEN);
+    match credentials {
+        Credentials::None => {}
+        Credentials::Password { user, password } => {
+            command.arg(format!("--user={user}")).env(PASSWORD, password);
+        }
+        Credentials::Token(token) => {
+            command.env(TOKEN, token);
+        }
+    }
+}
+
+impl Arguments {
+    /// Adds the remaining arguments, in a form in which no value can be taken for an option.
+    fn pass(&self, command: &mut Command) {
+        command.arg(format!("--catalog={}", self.catalog));
+        command.args(self.branch.iter().map(|branch| format!("--branch={branch}")));
+        for (name, values) in [("table", &self.table), ("key", &self.key), ("limit", &self.limit)] {
+            command.args(values.iter().map(|value| format!("--{name}={value}")));
+        }
+        let login = &self.endpoints.login;
+        for (option, file) in [("--ca-file=", &login.ca_file), ("--cert-file=", &login.cert_file)] {
+            if let Some(file) = file {
+                let mut argument = OsString::from(option);
+                argument.push(file);
+                command.arg(argument);
+            }
+        }
+        command.args(self.json.then_some("--json")).args(self.exit_code.then_some("--exit-code"));
+        if let Some(since) = &self.since {
+            command.arg("--").arg(since).args(&self.until);
+        }
+    }
+}
