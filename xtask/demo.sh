@@ -257,15 +257,18 @@ on "$third" "CHECK COMMIT RULE owner" | awk 'NR <= 7; END { print "… and " NR 
 say "11. dbt builds three models on a branch, and a check of rows stops the merge"
 project=$work/dbt
 mkdir -p "$project/models"
-# The project is that of the guide, where the first line of a block names its file.
-sed "s/:8181/:$(port "$second" 4)/" "$(dirname "$0")/../docs/use/branches.md" | awk -v to="$project" '
+# The project is that of the guide, where the first line of a block names its file. The page on dbt
+# has the settings, and a model that is no part of the guide.
+sed "s/:8181/:$(port "$second" 4)/" "$(dirname "$0")"/../docs/{engines/dbt,use/branches}.md |
+    awk -v to="$project" '
     /^```/ { file = "" }
     file { print > file }
     /^(#|--) [a-z_\/]+\.(sql|yml)$/ { file = to "/" $2 }'
+rm "$project/models/revenue.sql"
 dbt() {
-    printf '$ dbt %s\n' "$*"
-    (cd "$project" && HOME="$clients/home" no_proxy='*' DO_NOT_TRACK=1 "$tools/bin/dbt" "$@") \
-        >"$work/dbt.out" || die "dbt failed: $(cat "$work/dbt.out")"
+    printf '$ WAREHOUSE=lake@nightly dbt %s\n' "$*"
+    (cd "$project" && HOME="$clients/home" no_proxy='*' DO_NOT_TRACK=1 WAREHOUSE=lake@nightly \
+        "$tools/bin/dbt" "$@") >"$work/dbt.out" || die "dbt failed: $(cat "$work/dbt.out")"
     grep 'OK created' "$work/dbt.out"
 }
 on "$second" "CREATE DATABASE lake.raw"
@@ -283,7 +286,7 @@ rows = pa.table({
 lake.create_table("raw.orders", rows.schema).append(rows)
 END
 on "$second" "CREATE BRANCH nightly ON CATALOG lake"
-(cd "$project" && grep 'path:' profiles.yml -H && grep SELECT models/*)
+(cd "$project" && grep SELECT models/*)
 dbt build
 refused=$(on "$second" "MERGE BRANCH nightly INTO lake" 2>&1) && die "the wrong rows were merged"
 sed -n '1p;$p' <<<"$refused"

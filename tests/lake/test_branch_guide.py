@@ -50,7 +50,8 @@ def follow_guide() -> None:
         (folder / "quorate").symlink_to(os.environ["QUORATE_PROGRAM"])
         reader = Reader(folder, ending=None)
         reader.join(URIS[0], os.environ["QUORATE_ENDPOINTS"])
-        reader.variables |= {"PATH": f"{folder}:{os.environ['PATH']}", "DO_NOT_TRACK": "1"}
+        reader.variables["PATH"] = f"{folder}:{os.environ['PATH']}"
+        reader.copy_for_dbt_guide()
         reader.follow((ROOT / "docs/use/branches.md").read_text("utf-8"))
 
 

@@ -8,9 +8,10 @@ import shutil
 import subprocess
 from pathlib import Path
 
+DOCS = Path(__file__).resolve().parents[2] / "docs"
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 # The first line of a block that the reader saves.
-FILE = re.compile(r"(?:#|--) ((?:\w+/)?\w+\.(?:py|sql|yml))\n")
+FILE = re.compile(r"(?:#|--) ((?:\w+/)?\w+\.(?:py|sql|ya?ml))\n")
 START = "quorate dev --sample --frontends 1"
 # `make test-wheel` has built the wheel and entered a new environment.
 PREPARED = "make wheel\npython3 -m venv target/venv && . target/venv/bin/activate\n"
@@ -75,6 +76,19 @@ class Reader:
         )
         return ended.returncode, ended.stdout
 
+    def copy(self, page, *names):
+        """Saves the files with these names from another page."""
+        blocks = BLOCK.findall((DOCS / page).read_text("utf-8"))
+        files = {name[1]: (kind, code) for kind, code in blocks if (name := FILE.match(code))}
+        for name in names:
+            self.type(*files[name])
+
+    def copy_for_dbt_guide(self):
+        """Saves the files that the guide to branches takes from other pages."""
+        self.copy("engines/dbt.md", "profiles.yml", "dbt_project.yml")
+        self.copy("start/quickstart.md", "duck.py")
+        self.variables["DO_NOT_TRACK"] = "1"
+
     def follow(self, page):
         blocks = BLOCK.findall(page)
         assert any(kind == "text" for kind, _ in blocks), "the page shows no output"
@@ -92,6 +106,13 @@ class Reader:
             assert_shown(wanted, shown)
             if start:
                 self.start(start + rest)
+
+
+def section(page, title):
+    """Returns the text under a heading of the second level."""
+    sections = (DOCS / page).read_text("utf-8").split("\n## ")
+    (found,) = (one for one in sections if one.startswith(f"{title}\n"))
+    return found
 
 
 def assert_shown(wanted, shown):
