@@ -162,6 +162,10 @@ test-console: test-build  ## the console in Chromium, on three frontends and beh
 test-wheel: $(if $(PROGRAM),,test-build)  ## the wheel in a new environment: sample, compaction, pytest fixtures, the README's commands
 	@tests/wheel/run.sh $(or $(PROGRAM),$(quorate)) $(args)
 
+test-dagster: $(if $(PROGRAM),,test-build)  ## the guide to Dagster, with the wheel, real Dagster and real dbt
+	@dagster=$$(xtask/setup.sh dagster) && QUORATE_DAGSTER=$$dagster/bin/dagster \
+		tests/wheel/run.sh $(or $(PROGRAM),$(quorate)) -k test_dagster $(args)
+
 test-chart:       ## the Helm chart on a real API server of Kubernetes, and the Compose file
 ifeq ($(shell command -v micromamba),)
 	@echo 'test-chart did not run: it needs micromamba, which installs Helm and Kubernetes'

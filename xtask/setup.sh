@@ -34,6 +34,7 @@
 #   lake-tools the same with the compactor, dbt and Polars; needs Python 3.11. Prints their folder
 #   lake-clients  the same with Polars' own planner, Sail and dlt; needs Python 3.11. Prints their
 #              folder
+#   dagster    the same with Dagster; needs Python 3.11. Prints their folder
 #   generators Schemathesis, and the generators of clients in Python and TypeScript. Prints their
 #              folder
 #   iceberg-go the program of tests/go. Needs Go, or else micromamba. Prints its path
@@ -768,6 +769,7 @@ for part in "${parts[@]}"; do
     s3fs) setup_s3fs ;;
     lake-tools) setup_beside_lake tools "Zamboni, dbt and Polars" ;;
     lake-clients) setup_beside_lake clients "Polars, Sail and dlt" ;;
+    dagster) setup_beside_lake dagster "Dagster and its libraries" ;;
     generators) setup_generators ;;
     iceberg-go) setup_iceberg_go ;;
     azurite) setup_azurite ;;

@@ -1,18 +1,11 @@
 """Branches, tags and restores as methods."""
 
-import os
-import subprocess
 from datetime import UTC, datetime
-from pathlib import Path
 
 import pyarrow as pa
 import pytest
-import quorate
-from pages import BLOCK, FILE
 from quorate import QuorateError
 from waiting import SECONDS_MAX
-
-GUIDE = Path(__file__).resolve().parents[2] / "docs/use/branches.md"
 
 
 @pytest.fixture
@@ -136,40 +129,19 @@ def test_quotes_in_names_stay_in_the_names(lake, db):
     assert tag in lake.tags()
 
 
-def test_the_diff_of_a_dbt_run_shows_changed_prices_and_an_emptied_table(quorate_lake, tmp_path):
-    (tmp_path / "models").mkdir()
-    for _, code in BLOCK.findall(GUIDE.read_text("utf-8")):
-        if name := FILE.match(code):
-            (tmp_path / name[1]).write_text(code.replace("http://127.0.0.1:8181", quorate_lake.uri))
-    quorate_lake.duckdb.sql("""CREATE SCHEMA lake.raw; CREATE TABLE lake.raw.orders AS
-        FROM (VALUES (1, 'Mon', 'asia', 50, 5), (2, 'Mon', 'europe', 30, 0))
-        AS orders (id, day, region, price, discount)""")
-    # These are the models of the night before. A second run of dbt would double the test's time.
-    quorate_lake.duckdb.sql("""CREATE SCHEMA lake.marts; USE lake.marts;
-        CREATE TABLE sales AS SELECT id, day, region, price - discount AS revenue FROM raw.orders;
-        CREATE TABLE by_day AS SELECT day, sum(revenue) AS revenue FROM sales GROUP BY day;
-        CREATE TABLE by_region AS SELECT region, sum(revenue) AS revenue FROM sales GROUP BY 1""")
-    (tmp_path / "models/by_region.sql").write_text("FROM lake.marts.by_region WHERE false")
-    dbt = [os.environ["QUORATE_DBT"], "build"]
-    there = {"cwd": tmp_path, "env": os.environ | {"DO_NOT_TRACK": "1"}, "timeout": SECONDS_MAX}
-
-    lake = quorate.connect(quorate_lake.console)
-    with pytest.raises(SystemExit), lake.branch("nightly") as b:
-        b.duckdb.sql("UPDATE lake.raw.orders SET price = price * 100 WHERE id = 2")
-        subprocess.run(dbt, check=True, **there)
-        diff = b.diff(keys={"raw.orders": "id", "marts.sales": "id", "marts.by_day": "day"})
-        if any(table.rows_after == 0 for table in diff.tables):
-            raise SystemExit(str(diff))
-
-    assert str(diff).splitlines()[1:] == [
-        "table marts.by_day: replaced, 1 -> 1 rows, +1 -1 (1 updated)",
-        "  ~ day='Mon': revenue 75 -> 3045",
-        "table marts.by_region: replaced, 2 -> 0 rows, +0 -2",
-        "  - region='asia', revenue=45",
-        "  - region='europe', revenue=30",
-        "table marts.sales: changed, 2 -> 2 rows, +1 -1 (1 updated)",
-        "  ~ id=2: revenue 30 -> 3000",
-        "table raw.orders: changed, 2 -> 2 rows, +1 -1 (1 updated)",
-        "  ~ id=2: price 30 -> 3000",
-    ]
-    assert lake.duckdb.sql("SELECT sum(revenue) FROM lake.marts.by_region").fetchall() == [(75,)]
+@pytest.mark.parametrize(
+    "name",
+    [
+        "feature/abc-1",
+        "v1.2.0",
+        "0b7e6f0c-3d1a-4c52-9f0e-5a1d2c3b4e5f",
+        "shop/scheduled__2026-12-30T00:00:00+00:00",
+    ],
+)
+def test_the_names_that_teams_use_work_in_each_client(lake, table, name):
+    with lake.branch(name) as b:
+        b.duckdb.sql(f"INSERT INTO lake.{table} VALUES (2)")
+        append(b, table, 3)
+        assert (numbers(b, table), numbers(lake, table)) == ([1, 2, 3], [1])
+        assert lake.open_branch(name).diff()[table].added == 2
+    assert numbers(lake, table) == [1, 2, 3] and name not in lake.branches()
