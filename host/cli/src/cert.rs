@@ -36,7 +36,7 @@ pub struct Arguments {
 /// The folder with the CA.
 #[derive(Args)]
 struct Folder {
-    /// Folder with the CA, to which files are written
+    /// Directory with the CA, to which files are written
     #[arg(long, default_value = "certs", value_name = "DIR")]
     dir: PathBuf,
 }
@@ -55,14 +55,14 @@ enum Verb {
         #[arg(long, default_value_t = 3650, value_parser = valid_days())]
         days: u32,
     },
-    /// Make a folder with the certificate and the key of a frontend: its tls_dir
+    /// Make a directory with the certificate and the key of a frontend: its tls_dir
     CreateNode {
         /// Names and IP addresses at which others reach the frontend; its frontend_address first
         #[arg(required = true)]
         hosts: Vec<String>,
         #[command(flatten)]
         folder: Folder,
-        /// Folder to create (default: named after the first host, in the folder of the CA)
+        /// Directory to create (default: named after the first host, in the directory of the CA)
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
         /// Number of days for which the certificate is valid

@@ -59,8 +59,8 @@ pub struct Arguments {
     /// Create a small shop with rows and four weeks of history, unless lake.shop exists
     #[arg(long, conflicts_with = "module")]
     sample: bool,
-    /// Time for which the catalog lake keeps all earlier states, or "off". No expiry removes their
-    /// snapshots (default: 7d for a new catalog)
+    /// Time for which the catalog lake keeps each point in time, or "off". No expiry removes the
+    /// snapshots of that time (default: 7d for a new catalog)
     #[arg(long, value_name = "DURATION", conflicts_with = "module")]
     retention: Option<String>,
     /// Number of frontends that vote

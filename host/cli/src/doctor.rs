@@ -31,7 +31,7 @@ const PROBES_AT_ONCE: usize = 8;
 pub struct Arguments {
     #[command(flatten)]
     start: start::Arguments,
-    /// Folder or bucket in which to write, read and delete a small object; may be repeated
+    /// Directory or bucket in which to write, read and delete a small object; may be repeated
     /// (default: the warehouses of the cluster)
     #[arg(long, value_name = "URL")]
     warehouse: Vec<String>,

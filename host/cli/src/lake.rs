@@ -35,7 +35,7 @@ pub struct Arguments {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// List the files in a warehouse that no table needs, and delete them
+    /// Clean up a warehouse: list the files that no table needs, and delete them
     Clean(clean::Arguments),
     /// List the tables whose files are missing, or newer than the catalog
     Check(check::Arguments),

@@ -99,12 +99,12 @@ enum Command {
     Diff(diff::Arguments),
     /// Check configuration, files, ports, clock, disk and warehouses; takes the options of start
     Doctor(doctor::Arguments),
-    /// Import Iceberg tables, check and clean their files, run a maintenance worker
+    /// Import Iceberg tables, check and clean up their files, run a maintenance worker
     Lake(lake::Arguments),
     /// Write the manual pages and the completions for shells
     #[command(hide = true)]
     Manual(manual::Arguments),
-    /// Merge a branch into the main catalog, or test that in a dry run
+    /// Merge a branch into main, or test that in a dry run
     Merge(versions::Merge),
     /// Create, check, install and activate modules
     Module(module::Arguments),

@@ -19,7 +19,7 @@ const COMPLETIONS: [(Shell, &str, &str); 3] = [
 
 #[derive(Args)]
 pub struct Arguments {
-    /// Folder to write into, with the structure of /usr/share
+    /// Directory to write into, with the structure of /usr/share
     folder: PathBuf,
 }
 

@@ -94,21 +94,21 @@ enum Verb {
     },
     /// Check a backup file, or the data directory of a stopped frontend
     Verify {
-        /// Backup (file, URL, or - for standard input), folder with backups, or data directory
+        /// Backup (file, URL, or - for standard input), directory with backups, or data directory
         path: PathBuf,
         #[command(flatten)]
         keys: Keys,
     },
     /// Check a backup file or data directory and print a summary
     Inspect {
-        /// Backup (file, URL, or - for standard input), folder with backups, or data directory
+        /// Backup (file, URL, or - for standard input), directory with backups, or data directory
         path: PathBuf,
         #[command(flatten)]
         keys: Keys,
     },
     /// Restore a backup into a new data directory, as a new generation of the cluster
     Restore {
-        /// Backup (file, URL, or - for standard input), or a folder for its newest backup
+        /// Backup (file, URL, or - for standard input), or a directory for its newest backup
         file: PathBuf,
         /// Data directory to create; it must be absent or empty
         #[arg(long)]

@@ -32,7 +32,7 @@ const BREAKS: [&str; 2] = ["statements", "relations"];
 pub struct Arguments {
     #[command(flatten)]
     endpoints: Endpoints,
-    /// Print the plan and change nothing
+    /// Dry run: print the plan and change nothing
     #[arg(long, visible_alias = "dry-run")]
     plan: bool,
     /// Do not ask on a terminal before the first change

@@ -23,7 +23,7 @@ const SHOWN_MAX: usize = 20;
 pub struct Arguments {
     #[command(flatten)]
     source: Source,
-    /// Delete the files; without this option, they are only listed
+    /// Delete the files; without this option, the command is a dry run that lists them
     #[arg(long)]
     delete: bool,
     /// Keep files that are younger, for example 36h or 7d; must be longer than any transaction

@@ -54,7 +54,7 @@ pub struct Arguments {
     /// Take only this database of the old catalog; can be repeated
     #[arg(long, value_name = "NAME")]
     database: Vec<String>,
-    /// A further catalog here, which takes the tables in its folder; can be repeated
+    /// A further catalog here, which takes the tables in its location; can be repeated
     #[arg(long, value_name = "CATALOG")]
     also: Vec<String>,
     /// Bearer token for the old catalog
@@ -67,7 +67,7 @@ pub struct Arguments {
     /// Scope of the token that the old catalog issues for --credential
     #[arg(long, default_value = "catalog")]
     scope: String,
-    /// Take the tables over; without this option, the old catalog is only read
+    /// Take the tables over; without this option, the command is a dry run
     #[arg(long)]
     yes: bool,
 }

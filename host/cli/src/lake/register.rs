@@ -14,7 +14,7 @@ pub struct Arguments {
     namespace: String,
     /// Name of the table
     name: String,
-    /// URL of the metadata file, which must be in the folder of the catalog
+    /// URL of the metadata file, which must be in the location of the catalog
     file: String,
     /// Register a view
     #[arg(long)]

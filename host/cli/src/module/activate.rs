@@ -82,7 +82,7 @@ pub struct RollbackArguments {
 
 #[derive(Args)]
 pub struct ShowArguments {
-    /// Print the plan and change nothing
+    /// Dry run: print the plan and change nothing
     #[arg(long)]
     plan: bool,
 }

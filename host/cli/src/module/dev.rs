@@ -26,8 +26,8 @@ const REFUSALS_MAX: u32 = 10;
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Folder of the crate
-    #[arg(default_value = ".")]
+    /// Directory of the crate
+    #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
     /// Replace the default module, such as the catalog, instead of running beside it
     #[arg(long)]

@@ -19,8 +19,8 @@ const BREAKS: [&str; 6] = ["name", "statements", "relations", "calls", "topics",
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Folder of the crate, or a component file that is built already
-    #[arg(default_value = ".")]
+    /// Directory of the crate, or a component file that is built already
+    #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
     /// Minisign signature file (default: the component file's name followed by .minisig, if it
     /// exists)

@@ -24,8 +24,8 @@ const ADAPTER: [&str; 2] =
 
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Folder of a crate that `quorate module new` has created
-    #[arg(default_value = ".")]
+    /// Directory of a crate that `quorate module new` has created
+    #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
 }
 

@@ -49,7 +49,8 @@ pub struct Arguments {
     /// lake_engines_file
     #[arg(long, value_name = "FILE")]
     engines_file: Option<PathBuf>,
-    /// Kinds of tasks to run, separated by commas
+    /// Kinds of tasks to run, separated by commas: expire (expiry of snapshots), clean (cleanup of
+    /// unused files), merge (compaction)
     #[arg(long, value_delimiter = ',', default_value = "expire,clean,merge")]
     #[arg(value_parser = ["expire", "clean", "merge"])]
     kinds: Vec<String>,
