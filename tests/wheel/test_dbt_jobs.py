@@ -9,7 +9,7 @@ import quorate
 from pages import BLOCK, DOCS, FILE, Reader, section
 
 GUIDE = section("use/branches.md", "Publish a dbt project at once")
-# The tables at the end of the guide. `tests/lake/test_branch_guide.py` gets there with three builds.
+# The tables at the end of the guide, which `tests/lake/test_branch_guide.py` follows in full.
 TABLES = """CREATE SCHEMA lake.raw; CREATE SCHEMA lake.marts; USE lake.marts;
     CREATE TABLE raw.orders (id BIGINT, day TEXT, region TEXT, price DOUBLE, discount DOUBLE);
     INSERT INTO raw.orders VALUES (1, 'Mon', 'asia', 50, 5), (2, 'Mon', 'europe', 30, 0),
