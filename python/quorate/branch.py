@@ -55,7 +55,7 @@ class Branch(Warehouse):
         for row in self._in_lake(f"SHOW BRANCHES FROM {self._lake}"):
             if row["Name"] == self.name:
                 return str(row["Position"])
-        raise QuorateError(f"the branch {self.warehouse} does not exist; branch() creates one")
+        raise QuorateError(f"the branch {self.warehouse} does not exist; see SHOW BRANCHES")
 
     def diff(self, *, keys: Keys | None = None, limits: DiffLimits | None = None) -> Diff:
         """Returns the changes of the branch since its base, without those of the lake since then.

@@ -24,16 +24,6 @@ from quorate.frontend import parsed
 DONE, FAILED, USAGE, UNREACHABLE, DIFFERS = range(5)
 LIMITS = [limit.name for limit in fields(DiffLimits)]
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40}
-# The package's errors end with a cure for Python. These are the cures for the command line.
-CURES = {
-    "; give connect() a valid token, or user and password": "; log in with --user or --token-file",
-    "; give the cluster's CA as ca_file": "; give the cluster's CA as --ca-file",
-    "; branch() creates one": "; `quorate branch list` shows the branches",
-    "; correct it in keys": "; correct --key",
-    "; to send your login there all the same, give that address as catalog_url": (
-        "; turn on TLS for rest_port"
-    ),
-}
 
 
 def key(text: str) -> tuple[str, list[str]]:
@@ -149,9 +139,6 @@ def show(text: str) -> None:
 
 
 def fail(code: int, reason: str) -> int:
-    for for_python, for_shell in CURES.items():
-        if reason.endswith(for_python):
-            reason = reason.removesuffix(for_python) + for_shell
     inert = (one if one.isprintable() else repr(one)[1:-1] for one in reason)
     print("quorate:", "".join(inert), file=sys.stderr)
     return code

@@ -38,7 +38,7 @@ def with_rows(
     if key is None:
         key = primary_key(tables[-1:] if is_same else tables[::-1], known.keys())
     elif unknown := [name for name in key if name not in known]:
-        raise ValueError(f"{found.name} has no column {unknown[0]!r}; correct it in keys")
+        raise ValueError(f"{found.name} has no column {unknown[0]!r}; correct the key")
     notes = [f"column {name} is compared as {kind}" for name, kind in shaped.casts.items()]
     found, budget = replace(found, key=key, notes=tuple(notes)), Budget(limits)
     try:

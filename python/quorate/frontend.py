@@ -68,8 +68,8 @@ class Frontend:
         url: str = facts["catalog_url"] or f"{scheme}://{host}:{facts['rest_port']}"
         if is_secure and urlsplit(url).scheme != "https":
             raise QuorateError(
-                f"the cluster serves its catalog without TLS, at {url}; to send your login there "
-                "all the same, give that address as catalog_url"
+                f"the cluster serves its catalog without TLS, at {url}; turn on TLS for rest_port. To "
+                "send your login there all the same, give that address to connect() as catalog_url"
             )
         return url
 
@@ -95,7 +95,7 @@ class Frontend:
                 status, content = response.status, response.read(ANSWER_BYTES_MAX + 1)
         except URLError as error:
             is_doubted = isinstance(error.reason, ssl.SSLCertVerificationError)
-            cure = "give the cluster's CA as ca_file" if is_doubted else "check the address"
+            cure = "give the file of the cluster's CA" if is_doubted else "check the address"
             raise Unreachable(f"cannot reach {self.url}: {error.reason}; {cure}") from None
         except (OSError, HTTPException) as error:
             raise QuorateError(f"{self.url} has not answered: {error!r}{doubt}") from None
@@ -107,7 +107,7 @@ class Frontend:
             answer = None
         if isinstance(answer, dict) and isinstance(reason := answer.get("error"), str):
             if status == HTTPStatus.UNAUTHORIZED:
-                cure = "give connect() a valid token, or user and password"
+                cure = "log in with a valid token, or with user and password"
                 raise QuorateError(f"{reason}; {cure}", ACCESS_DENIED)
             raise QuorateError(reason, answer.get("code"))
         if isinstance(answer, dict) and ("rows" if body else "rest_port") in answer:
