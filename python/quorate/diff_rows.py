@@ -38,7 +38,7 @@ def with_rows(
     if key is None:
         key = primary_key(tables[-1:] if is_same else tables[::-1], known.keys())
     elif unknown := [name for name in key if name not in known]:
-        raise ValueError(f"{found.name} has no column {unknown[0]!r}; correct it in keys")
+        raise ValueError(f"{found.name} has no column {unknown[0]!r}; correct the key")
     notes = [f"column {name} is compared as {kind}" for name, kind in shaped.casts.items()]
     found, budget = replace(found, key=key, notes=tuple(notes)), Budget(limits)
     try:
@@ -61,7 +61,7 @@ def with_rows(
     except Refused as refusal:
         reason = str(refusal)
     except duckdb.OutOfMemoryException:
-        reason = "DuckDB has no room for them; raise DiffLimits.memory_bytes or disk_bytes"
+        reason = "DuckDB has no room for them; raise the limit memory_bytes or disk_bytes"
     except Exception as error:
         # The readers of stores, Avro and Parquet have no common error.
         reason = f"{type(error).__name__}: {error}"
