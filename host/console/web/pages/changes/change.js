@@ -11,7 +11,8 @@ import { lacksMoment } from "../../core/wording.js";
 import { anchor, button, card, empty, facts, head, loaded, muted } from "../../parts/basics.js";
 import { definition } from "../lake/definition.js";
 import { atMoment, databases, INTERNAL, lakeLink } from "../lake/names.js";
-import { actionBadge, details } from "./feed.js";
+import { actionBadge, useTags } from "./feed.js";
+import { actionOf, details, pointOf } from "./reading.js";
 import { restore } from "./restore.js";
 
 /** @import { Row } from "../../core/server.js" */
@@ -104,24 +105,35 @@ function Difference({ change }) {
   return card({ title, actions }, loaded(state, show));
 }
 
-/** @param {Row} change */
-function factsOf(change) {
+/** @type {Record<string, string>} The titles of the details whose keys do not explain them. */
+const TITLES = {
+  moment: "Point in time",
+  before: "Version before",
+  "held-snapshots": "Pinned snapshots",
+  "metadata-location": "Metadata file",
+};
+
+/**
+ * @param {Row} change
+ * @param {Row[]} tags
+ */
+function factsOf(change, tags) {
   const others = Object.entries(details(change)).filter(
     ([key]) => key !== "action" && key !== "user",
   );
   /** @type {[string, string][]} */
   const listed = others.map(([key, value]) => [
-    key[0].toUpperCase() + key.slice(1).replaceAll("-", " "),
-    [value]
+    TITLES[key] ?? key[0].toUpperCase() + key.slice(1).replaceAll("-", " "),
+    [key === "moment" ? pointOf(change, tags) : value]
       .flat()
       .map((one) => (typeof one === "object" ? JSON.stringify(one) : one))
       .join(", "),
   ]);
   return facts([
-    ["Action", actionBadge(change.Action)],
+    ["Action", actionBadge(actionOf(change))],
     ["User", change.User || muted("the cluster")],
     ["Time", change.Time],
-    ["Position", positionOf(Number(change.Lsn))],
+    ["Catalog version", positionOf(Number(change.Lsn))],
     ...listed,
   ]);
 }
@@ -131,7 +143,8 @@ export function Change({ lsn, object = "" }) {
   const state = useRows(
     `SELECT * FROM quorate.changes WHERE Lsn = ${lsn} AND Object = ${text(object)}`,
   );
-  // Moments have the databases, tables and views of Iceberg catalogs.
+  const tags = useTags(state.data ?? []);
+  // A point in time has the databases, tables and views of Iceberg catalogs.
   const hasMoments = /^\w+\./.test(object) && !object.startsWith(`${INTERNAL}.`);
   return [
     head({ title: object, path: [["Changes", link(["changes"])]] }),
@@ -141,7 +154,7 @@ export function Change({ lsn, object = "" }) {
         : [
             hasMoments &&
               html`<${Difference} change=${all.findLast((one) => details(one)["old-name"]) ?? all[0]} />`,
-            all.map((change) => card({ title: "The change" }, factsOf(change))),
+            all.map((change) => card({ title: "The change" }, factsOf(change, tags))),
           ],
     ),
   ];

@@ -1,44 +1,18 @@
 // The live list of changes.
 
-import { counted } from "../../core/format.js";
 import { LIVE_MS, useLoad } from "../../core/load.js";
 import { link } from "../../core/route.js";
-import { lsnOf, objects, read } from "../../core/server.js";
-import { containing, text } from "../../core/sql.js";
-import { html, useState } from "../../core/view.js";
+import { lsnOf, objects, read, rows } from "../../core/server.js";
+import { containing, name, text } from "../../core/sql.js";
+import { html, useRef, useState } from "../../core/view.js";
 import { anchor, badge, button, loaded, muted, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
+import { actionOf, catalogOf, details, summary } from "./reading.js";
 
 /** @import { Row } from "../../core/server.js" */
 
-/** The details that list names, with the words before the names. */
-const LISTS = {
-  "added-columns": "added",
-  "changed-columns": "changed",
-  "renamed-columns": "renamed a column to",
-  "dropped-columns": "dropped",
-  "created-branches": "new branch",
-  "created-tags": "new tag",
-  "moved-refs": "moved",
-  "dropped-refs": "dropped the branch or tag",
-  "held-snapshots": "a hold has kept the snapshot",
-};
-
-/**
- * Returns the details of a change. Ids of snapshots become texts, which keep all their digits.
- * @param {Row} change
- * @returns {Record<string, string | number | string[] | undefined>}
- */
-export function details(change) {
-  const exact = change.Details.replace(/"(?:[^"\\]|\\.)*"|-?\d{16,}/g, (found) =>
-    found.startsWith('"') ? found : `"${found}"`,
-  );
-  try {
-    return JSON.parse(exact) ?? {};
-  } catch {
-    return { details: change.Details };
-  }
-}
+/** The number of catalogs whose tags are looked up for one list of changes. */
+const CATALOGS_MAX = 20;
 
 /** @param {string} recorded */
 export function actionBadge(recorded) {
@@ -49,26 +23,24 @@ export function actionBadge(recorded) {
   return badge(action, action === "append" ? "info" : "");
 }
 
-/** @param {Row} change */
-function summary(change) {
-  const all = details(change);
-  const list = (/** @type {string} */ key) => [all[key]].flat().join(", ");
-  const parts = [
-    all["added-rows"] && `+${counted(list("added-rows"), "row")}`,
-    all["deleted-rows"] && `−${counted(list("deleted-rows"), "row")}`,
-    all["equality-deletes"] && counted(list("equality-deletes"), "equality delete"),
-    all["previous-id"] && all["total-rows"] && `now ${counted(list("total-rows"), "row")}`,
-    all["removed-snapshots"] && `removed ${counted(list("removed-snapshots"), "snapshot")}`,
-    ...Object.entries(LISTS).map(([key, words]) => all[key] && `${words} ${list(key)}`),
-    all["old-name"] && `was ${all["old-name"]}`,
-    all.moment && `${change.Action.endsWith(" branch") ? "begun at" : "to"} ${all.moment}`,
-    all["changed-properties"] &&
-      !change.Action.startsWith("create") &&
-      `set ${list("changed-properties")}`,
-    all.reason,
-    all.text,
-  ];
-  return parts.filter(Boolean).join(" · ");
+/**
+ * Returns the tags of the catalogs in which a change names a catalog version.
+ * @param {Row[]} changes
+ */
+export function useTags(changes) {
+  const naming = changes.filter((change) => details(change).moment);
+  const catalogs = [...new Set(naming.map(catalogOf))].slice(0, CATALOGS_MAX);
+  const known = useRef(/** @type {Row[]} */ ([]));
+  const state = useLoad(JSON.stringify([catalogs, naming[0]?.Lsn]), async (signal) => {
+    // Without its tags, a change still has the catalog version.
+    const tagsOf = async (/** @type {string} */ Catalog) => {
+      const tags = await rows(`SHOW TAGS FROM ${name(Catalog)}`, signal).catch(() => []);
+      return tags.map((tag) => ({ ...tag, Catalog }));
+    };
+    return (await Promise.all(catalogs.map(tagsOf))).flat();
+  });
+  known.current = state.data ?? known.current;
+  return known.current;
 }
 
 /**
@@ -100,15 +72,16 @@ export function Feed({ size, isFixed, exactly, object, user }) {
     },
     LIVE_MS,
   );
+  const tags = useTags(state.data?.changes ?? []);
   return loaded(state, ({ changes }) => [
     grid(
       changes,
       [
         ["Time", (row) => when(row.Time), "time"],
         ["User", (row) => row.User || muted("the cluster")],
-        ["Action", (row) => actionBadge(row.Action)],
+        ["Action", (row) => actionBadge(actionOf(row))],
         ["Object", (row) => anchor(row.Object, link(["changes", row.Lsn, row.Object])), "name"],
-        ["Details", (row) => muted(summary(row)), "wide"],
+        ["Details", (row) => muted(summary(row, tags)), "wide"],
       ],
       conditions.length > 0 ? "No change fits." : "Nothing that you may see has changed.",
     ),
