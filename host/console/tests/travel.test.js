@@ -91,7 +91,7 @@ test("a moment stays while the user browses and searches, and offers no change",
   const lines = await tab.lines("DuckDB");
   const count = "import duckdb, sys; print(len(duckdb.sql(sys.argv[1]).fetchall()))";
   assert.equal(await python("-c", count, lines.replace(" LIMIT 10", "")), "3150");
-  await tab.type("Search tables", "prod");
+  await tab.type("Search tables", "products");
   await shows(tab.page.getByRole("treeitem"), ["lake@last_week", "shop", "products"]);
   await follow("products");
   await shows(figure("Rows"), ["8"]);

@@ -5,9 +5,13 @@ import { html } from "../core/view.js";
 /** @param {number} x @param {number} y @param {number} r */
 const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0 1 0 ${-2 * r} 0`;
 
+const BRANCH = `${ring(7, 18, 2.5)}${ring(17, 7, 2.5)}M7 4v11.5M17 9.5c0 5-3 8-7.5 8.5`;
+
 const PATHS = {
   lake: "M3 7c3-3 6 3 9 0s6 3 9 0M3 12c3-3 6 3 9 0s6 3 9 0M3 17c3-3 6 3 9 0s6 3 9 0",
   changes: `${ring(12, 12, 9)}M12 7v5l3 2`,
+  branches: BRANCH,
+  rules: "M12 3l7.5 3v6c0 4.5-3 7.5-7.5 9c-4.5-1.5-7.5-4.5-7.5-9V6zM9 12l2.2 2.2L15 10",
   cluster: `${ring(12, 6, 3)}${ring(5, 18, 3)}${ring(19, 18, 3)}M10.5 8.6l-4 6.8M13.5 8.6l4 6.8M8 18h8`,
   maintenance: "M4 12a8 8 0 0 1 14-5.3L20 9M20 4v5h-5M20 12a8 8 0 0 1-14 5.3L4 15M4 20v-5h5",
   modules: "M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5l8-4.5M12 12v9",
@@ -17,7 +21,8 @@ const PATHS = {
   database: "M3 6a1 1 0 0 1 1-1h5l2 3h9a1 1 0 0 1 1 1v9a1 1 0 0 1-1 1H4a1 1 0 0 1-1-1z",
   table: "M5 5h14a1 1 0 0 1 1 1v12a1 1 0 0 1-1 1H5a1 1 0 0 1-1-1V6a1 1 0 0 1 1-1M4 10h16M10 10v9",
   view: `M2 12c5-9 15-9 20 0c-5 9-15 9-20 0${ring(12, 12, 2.5)}`,
-  branch: `${ring(7, 18, 2.5)}${ring(17, 7, 2.5)}M7 4v11.5M17 9.5c0 5-3 8-7.5 8.5`,
+  column: "M9 4h6a1 1 0 0 1 1 1v14a1 1 0 0 1-1 1H9a1 1 0 0 1-1-1V5a1 1 0 0 1 1-1M8 9h8",
+  branch: BRANCH,
   next: "M9 6l6 6l-6 6",
   search: `${ring(11, 11, 6.5)}M16 16l4.5 4.5`,
   copy: "M10 9h9a1 1 0 0 1 1 1v9a1 1 0 0 1-1 1h-9a1 1 0 0 1-1-1v-9a1 1 0 0 1 1-1M5 15H4V5a1 1 0 0 1 1-1h10v1",

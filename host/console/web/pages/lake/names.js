@@ -1,12 +1,12 @@
 // Lists the objects that the user may see.
 
 import { link } from "../../core/route.js";
-import { read, rows } from "../../core/server.js";
-import { name } from "../../core/sql.js";
+import { isUnknownTable, read, rows } from "../../core/server.js";
+import { name, text } from "../../core/sql.js";
 
 /** The catalog of StarRocks' own tables. All others are Iceberg's. */
 export const INTERNAL = "default_catalog";
-/** The condition that leaves out the relations of the catalog itself. */
+/** The condition that leaves out the system tables. */
 export const OF_USERS = "TABLE_SCHEMA <> 'information_schema'";
 
 /** @param {...string} names */
@@ -43,6 +43,37 @@ export async function icebergCatalogs(signal) {
 export async function databases(catalog, signal) {
   const found = await read(`SHOW DATABASES FROM ${name(catalog)}`, signal);
   return found.rows.map(([one]) => one ?? "").filter((one) => one !== "information_schema");
+}
+
+/**
+ * Returns the full names of the tables and views of a catalog.
+ * @param {string} catalog
+ * @param {AbortSignal} signal
+ * @param {"BASE TABLE"} [type] leaves out the views
+ */
+export async function tablesOf(catalog, signal, type) {
+  const from = name(catalog, "information_schema", "tables");
+  const where = type ? `${OF_USERS} AND TABLE_TYPE = ${text(type)}` : OF_USERS;
+  const found = await read(`SELECT TABLE_SCHEMA, TABLE_NAME FROM ${from} WHERE ${where}`, signal);
+  return found.rows.map((row) => [catalog, ...row.map((part) => part ?? "")]);
+}
+
+/**
+ * Works as {@link tablesOf}, for all catalogs of Iceberg.
+ * @param {AbortSignal} signal
+ * @param {"BASE TABLE"} [type]
+ */
+export async function lakeTables(signal, type) {
+  const all = "SELECT `Catalog`, `Database`, `Table` FROM quorate.table_names";
+  try {
+    const found = await read(type ? `${all} WHERE \`Type\` = ${text(type)}` : all, signal);
+    return found.rows.map((row) => row.map((part) => part ?? ""));
+  } catch (error) {
+    // Catalogs before release 0.3.0 lack the system table.
+    if (!isUnknownTable(error)) throw error;
+    const lists = (await icebergCatalogs(signal)).map((one) => tablesOf(one, signal, type));
+    return (await Promise.all(lists)).flat();
+  }
 }
 
 /**

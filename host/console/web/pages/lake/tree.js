@@ -1,10 +1,10 @@
 // The tree of catalogs, databases and tables. It loads a branch when that is opened, and draws only
 // the lines in view.
 
-import { counted } from "../../core/format.js";
-import { edits, useLoad } from "../../core/load.js";
+import { count, counted } from "../../core/format.js";
+import { useLoad } from "../../core/load.js";
 import { link, setQuery } from "../../core/route.js";
-import { isUnknownTable, read } from "../../core/server.js";
+import { read, reason } from "../../core/server.js";
 import { name } from "../../core/sql.js";
 import {
   html,
@@ -17,21 +17,31 @@ import {
 } from "../../core/view.js";
 import { empty, loaded } from "../../parts/basics.js";
 import { icon } from "../../parts/icons.js";
-import { catalogs, databases, INTERNAL, icebergCatalogs, OF_USERS } from "./names.js";
+import { catalogs, databases, INTERNAL } from "./names.js";
+import { COLUMNS_MAX, LOOKUP_MAX, useSearch } from "./search.js";
 
 /** The height of a line in pixels, as in the style sheet. */
 const LINE = 30;
 /** The number of lines that are drawn beyond each end of the view. */
 const SPARE_LINES = 8;
-/** Time after which the open branches and the index are loaded again, in milliseconds. */
+/** Time after which the open branches are loaded again, in milliseconds. */
 const REFRESH_MS = 60_000;
 
-/** @typedef {{names: string[], icon: import("../../parts/icons.js").Icon, isOpen?: boolean, around?: string[]}} Line */
-/** @typedef {{names: string[], text: string}} Entry a table with its full name in lower case */
+/**
+ * @typedef {object} Line
+ * @property {string[]} names
+ * @property {import("../../parts/icons.js").Icon} icon
+ * @property {string} [column] a column of the table, which a search has found
+ * @property {boolean} [isOpen]
+ * @property {string[]} [around] the databases that enclose this one
+ */
 /** @typedef {Map<string, Line[]>} Branches the children of each open line, by its key */
 
 /** @param {string[]} names */
 const keyOf = (names) => JSON.stringify(names);
+
+/** @param {Line} line */
+const depthOf = (line) => line.names.length + (line.column === undefined ? 0 : 1);
 
 /**
  * Returns the lines of databases. Each follows the databases `around` it, whose names begin its own.
@@ -90,71 +100,7 @@ async function branches(isOpen, known, signal) {
 }
 
 /**
- * Loads the names of all tables, so that each key of a search needs no statement.
- * @param {AbortSignal} signal
- * @param {string} past
- */
-async function index(signal, past) {
-  const list = async (/** @type {string} */ catalog) => {
-    const from = name(catalog, "information_schema", "tables");
-    const statement = `SELECT TABLE_SCHEMA, TABLE_NAME FROM ${from} WHERE ${OF_USERS}`;
-    return (await read(statement, signal)).rows.map((row) => [catalog, ...row]);
-  };
-  const lake = () =>
-    read("SELECT `Catalog`, `Database`, `Table` FROM quorate.table_names", signal).then(
-      (result) => result.rows,
-      async (error) => {
-        // Catalogs before release 0.3.0 lack the relation.
-        if (!isUnknownTable(error)) throw error;
-        return (await Promise.all((await icebergCatalogs(signal)).map(list))).flat();
-      },
-    );
-  return (await Promise.all(past ? [list(past)] : [lake(), list(INTERNAL)])).flat().map((row) => {
-    const names = row.map((part) => part ?? "");
-    return { names, text: names.join(".").toLowerCase() };
-  });
-}
-
-/**
- * Returns the index while it is wanted. The next search uses it again, unless it is old.
- * @param {boolean} isWanted
- * @param {string} past
- */
-function useIndex(isWanted, past) {
-  const last = useRef({ edit: -1, until: 0, tables: /** @type {Entry[]} */ ([]) });
-  return useLoad(String(isWanted), async (signal) => {
-    if (!isWanted) return undefined;
-    const edit = edits.value;
-    if (last.current.edit !== edit || Date.now() > last.current.until) {
-      last.current = { edit, tables: await index(signal, past), until: Date.now() + REFRESH_MS };
-    }
-    return last.current.tables;
-  });
-}
-
-/**
- * Returns the tables whose full names contain all words, each below its database and catalog.
- * @param {Entry[]} tables
- * @param {string} search
- */
-function matches(tables, search) {
-  const words = search.toLowerCase().split(/\s+/);
-  /** @type {Line[]} */
-  const lines = [];
-  let [last, total] = [/** @type {string[]} */ ([]), 0];
-  for (const { names, text } of tables) {
-    if (!words.every((word) => text.includes(word))) continue;
-    const isNew = names[0] !== last[0];
-    if (isNew) lines.push({ names: names.slice(0, 1), icon: "catalog" });
-    if (isNew || names[1] !== last[1]) lines.push({ names: names.slice(0, 2), icon: "database" });
-    lines.push({ names, icon: "table" });
-    [last, total] = [names, total + 1];
-  }
-  return { lines, total };
-}
-
-/**
- * With `past`, a catalog at a moment, the tree has only that catalog.
+ * With `past`, a catalog at a point in time, the tree has only that catalog.
  * @param {{chosen: string[], search: string, past: string}} props
  */
 export function Tree({ chosen, search, past }) {
@@ -196,19 +142,35 @@ export function Tree({ chosen, search, past }) {
   }, [shown, switched]);
 
   const words = search.trim();
-  const tables = useIndex(words !== "", past);
-  const found = useMemo(() => tables.data && matches(tables.data, words), [tables.data, words]);
+  const found = useSearch(words, past);
 
   const list = (/** @type {Line[]} */ some) =>
     html`<${Lines} key=${words} lines=${some} chosen=${chosen} open=${open} search=${search} />`;
-  const results = () => [
-    html`<p class="muted" role="status">${counted(found?.total, "table")}</p>`,
-    found?.total ? list(found.lines) : empty("No table has such a name."),
-  ];
   return html`<nav class="tree" aria-label="Tables">
     <${Search} text=${search} />
-    ${words ? loaded(tables, results) : loaded({ ...tree, data: shown.size ? lines : undefined }, list)}
+    ${words ? results(found, list) : loaded({ ...tree, data: shown.size ? lines : undefined }, list)}
   </nav>`;
+}
+
+/**
+ * @param {ReturnType<typeof useSearch>} found
+ * @param {(lines: Line[]) => import("../../core/view.js").View} list
+ */
+function results({ state, columnError, isSearching, isPart, isCut }, list) {
+  const remarks = [
+    isPart &&
+      `Only the first ${count(COLUMNS_MAX)} columns are searched for a part of a name. ` +
+        "Type the whole name to find the others.",
+    isCut && `Of the columns with this name, only the first ${count(LOOKUP_MAX)} were read.`,
+    columnError && `The search of columns has failed: ${reason(columnError)}`,
+  ].filter(Boolean);
+  return loaded(state, ({ lines, total }) => [
+    html`<p class="muted" role="status">
+      ${counted(total, "table")}${isSearching && ", searching columns…"}
+    </p>`,
+    remarks.length > 0 && html`<p class="muted">${remarks.join(" ")}</p>`,
+    total > 0 ? list(lines) : !isSearching && empty("No table or column has such a name."),
+  ]);
 }
 
 /** @param {{text: string}} props */
@@ -233,7 +195,7 @@ function Search({ text }) {
   return html`<label class="search">
     ${icon("search")}
     <input type="search" ref=${input} value=${text} onInput=${type} onKeyDown=${leave}
-      placeholder="Search tables" aria-label="Search tables" spellcheck=${false} />
+      placeholder="Search tables, columns" aria-label="Search tables" spellcheck=${false} />
     ${!text && html`<kbd>/</kbd>`}
   </label>`;
 }
@@ -273,7 +235,7 @@ function Lines({ lines, chosen, search, open }) {
     const [line, page] = [lines[cursor], Math.floor((box.current?.clientHeight ?? 0) / LINE)];
     if (!line) return;
     const parent = () =>
-      lines.findLastIndex((one, at) => at < cursor && one.names.length < line.names.length);
+      lines.findLastIndex((one, at) => at < cursor && depthOf(one) < depthOf(line));
     /** @type {Record<string, () => void>} */
     const keys = {
       ArrowDown: () => move(cursor + 1),
@@ -294,8 +256,11 @@ function Lines({ lines, chosen, search, open }) {
   const first = Math.max(0, Math.floor(top / LINE) - SPARE_LINES);
   const visible = lines.slice(first, first + Math.ceil(innerHeight / LINE) + 2 * SPARE_LINES);
   const drawn = visible.map((line, offset) => {
-    const [at, depth] = [first + offset, line.names.length];
-    const [full, outer] = [line.names[depth - 1], depth === 2 && line.around?.at(-1)];
+    const [at, depth] = [first + offset, depthOf(line)];
+    const [full, outer] = [
+      line.column ?? line.names[depth - 1],
+      depth === 2 && line.around?.at(-1),
+    ];
     const label = outer ? full.slice(outer.length + 1) : full;
     const style = { top: `${at * LINE}px`, marginLeft: `${line.around?.length ?? 0}em` };
     const toggle = () => {
