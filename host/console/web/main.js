@@ -11,6 +11,7 @@ import { strings } from "./core/sql.js";
 import { html, render, useEffect, useRef, useShared } from "./core/view.js";
 import { changePassword } from "./pages/access/actions.js";
 import { Access } from "./pages/access.js";
+import { Branches } from "./pages/branches.js";
 import { Changes } from "./pages/changes.js";
 import { Cluster } from "./pages/cluster.js";
 import { Editor } from "./pages/editor.js";
@@ -18,6 +19,7 @@ import { Lake } from "./pages/lake.js";
 import { Login } from "./pages/login.js";
 import { Maintenance } from "./pages/maintenance.js";
 import { Modules } from "./pages/modules.js";
+import { Rules } from "./pages/rules.js";
 import { Overlays } from "./parts/ask.js";
 import { anchor, button, empty, failure, head, notice } from "./parts/basics.js";
 import { icon } from "./parts/icons.js";
@@ -32,6 +34,8 @@ const [START_PAUSE_MS, CLOCK_PAUSE_MS] = [2000, 60_000];
 const PAGES = [
   ["lake", "Lake", Lake],
   ["changes", "Changes", Changes],
+  ["branches", "Branches", Branches],
+  ["rules", "Rules", Rules],
   ["cluster", "Cluster", Cluster],
   ["maintenance", "Maintenance", Maintenance],
   ["modules", "Modules", Modules],
@@ -40,7 +44,10 @@ const PAGES = [
 ];
 
 function Missing() {
-  const words = ["The address may be from another release. ", anchor("Go to the lake", "#/lake")];
+  const words = [
+    "The address may be from another release. ",
+    anchor("Go to the page Lake", "#/lake"),
+  ];
   return html`<div class="page">${head({ title: "There is no such page" })}${empty(words)}</div>`;
 }
 

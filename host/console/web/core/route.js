@@ -11,9 +11,19 @@ function decoded(part) {
   }
 }
 
+/** The addresses of earlier releases, with the pages that have taken their places. */
+const MOVED = new Map([
+  ["changes/branches", "branches"],
+  ["modules/rules", "rules"],
+]);
+
 function read() {
-  const [path, query] = location.hash.replace(/^#\/?/, "").split("?");
-  return { path: path.split("/").filter(Boolean).map(decoded), query: new URLSearchParams(query) };
+  const [parts, asked] = location.hash.replace(/^#\/?/, "").split("?");
+  const [path, query] = [parts.split("/").filter(Boolean).map(decoded), new URLSearchParams(asked)];
+  const page = MOVED.get(path.join("/"));
+  if (!page) return { path, query };
+  history.replaceState(null, "", link([page], Object.fromEntries(query)));
+  return { path: [page], query };
 }
 
 export const route = new Shared(read());

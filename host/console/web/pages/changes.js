@@ -1,10 +1,9 @@
-// The page Changes: who changed what, branches, tags, and the recycle bin.
+// The page Changes: who changed what, tags, and the recycle bin.
 
 import { useSettled } from "../core/load.js";
 import { link, setQuery } from "../core/route.js";
 import { html, onText } from "../core/view.js";
 import { card, head, tabs } from "../parts/basics.js";
-import { Branches } from "./changes/branches.js";
 import { Change } from "./changes/change.js";
 import { Compare } from "./changes/compare.js";
 import { Feed } from "./changes/feed.js";
@@ -35,7 +34,6 @@ function Activity({ query }) {
 const SECTIONS = [
   ["activity", "Activity", Activity],
   ["compare", "Compare", Compare],
-  ["branches", "Branches", Branches],
   ["tags", "Catalog tags", Tags],
   ["bin", "Recycle bin", Bin],
   ["webhooks", "Webhooks", Webhooks],

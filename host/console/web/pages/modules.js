@@ -1,4 +1,4 @@
-// The page Modules: what is installed and active, the activations so far, and commit rules.
+// The page Modules: what is installed and active, the activations so far, and the logs.
 
 import { bytes, count } from "../core/format.js";
 import { LIVE_MS, useRows } from "../core/load.js";
@@ -22,7 +22,7 @@ import {
   timeline,
 } from "../parts/basics.js";
 import { grid } from "../parts/grid.js";
-import { Bindings } from "./modules/rules.js";
+import { Logs } from "./modules/logs.js";
 
 /** The size of the largest module that a cluster takes. */
 const MODULE_BYTES_MAX = 16 << 20;
@@ -132,7 +132,7 @@ function activate(row, all) {
   const places = ["Beside the default module", "In the place of the default module"];
   ask({
     title: `Activate ${idOf(row)}`,
-    text: "All frontends change at one position of the log. Clients stay connected.",
+    text: "All frontends change at the same log entry. Clients stay connected.",
     verb: "Activate",
     fields: isKnown ? [] : [{ key: "place", label: "Place", choices: places }],
     statement: ({ place }) =>
@@ -256,16 +256,16 @@ function Versions() {
 }
 
 /** @param {import("../main.js").Place} place */
-export function Modules({ path }) {
-  const isRules = path[0] === "rules";
+export function Modules({ path, query }) {
+  const isLogs = path[0] === "logs";
   const note =
-    "The code that executes statements and judges commits. It can be replaced while clients work.";
+    "The code that executes statements and evaluates commit rules. It can be replaced while clients work.";
   return html`<div class="page">
     ${head({ title: "Modules", note, actions: may("PLUGIN") && button("Upload", upload, "primary") })}
     ${tabs([
-      { label: "Versions", href: link(["modules"]), isCurrent: !isRules },
-      { label: "Commit rules", href: link(["modules", "rules"]), isCurrent: isRules },
+      { label: "Versions", href: link(["modules"]), isCurrent: !isLogs },
+      { label: "Logs", href: link(["modules", "logs"]), isCurrent: isLogs },
     ])}
-    <${isRules ? Bindings : Versions} />
+    <${isLogs ? Logs : Versions} query=${query} />
   </div>`;
 }

@@ -1,4 +1,4 @@
-// The branches of each catalog, and the bar above a branch on the page Lake.
+// The branches of a catalog, and the bar above a branch on the page Lake.
 
 import { LIVE_MS, useLoad } from "../../core/load.js";
 import { may, momentOf } from "../../core/rights.js";
@@ -7,12 +7,12 @@ import { isUnknownTable, rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
 import { ask } from "../../parts/ask.js";
-import { anchor, button, card, empty, loaded, when } from "../../parts/basics.js";
+import { anchor, button, card, loaded, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { icon } from "../../parts/icons.js";
-import { atMoment, icebergCatalogs, lakeLink } from "../lake/names.js";
+import { atMoment, lakeLink } from "../lake/names.js";
 import { sameView } from "../lake/travel.js";
-import { BranchDifferences, merge } from "./merge.js";
+import { merge } from "./merge.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -24,7 +24,7 @@ import { BranchDifferences, merge } from "./merge.js";
 function branchesOf(catalog, signal) {
   const statement = `SELECT * FROM quorate.branches WHERE \`Catalog\` = ${text(catalog)}`;
   return rows(statement, signal).catch((error) => {
-    // Catalogs before release 0.3.0 lack the relation.
+    // Catalogs before release 0.3.0 lack the system table.
     if (isUnknownTable(error)) return [];
     throw error;
   });
@@ -55,7 +55,7 @@ function create(catalog) {
         key: "moment",
         label: "Begin at",
         optional: true,
-        hint: "A tag, a position such as 1:4711, or a time. The default is now.",
+        hint: "A tag, a catalog version such as 1:4711, or a time. The default is now.",
       },
       {
         key: "expiry",
@@ -78,7 +78,7 @@ function create(catalog) {
 function drop(catalog, branch) {
   ask({
     title: `Drop the branch ${branch}?`,
-    text: "Its unmerged changes are lost for good. Merged changes stay in the lake.",
+    text: "Its unmerged changes are lost for good. Merged changes stay in main.",
     verb: "Drop branch",
     destroys: true,
     statement: () => `DROP BRANCH ${name(branch)} ON CATALOG ${name(catalog)}`,
@@ -91,12 +91,12 @@ function drop(catalog, branch) {
  * @param {string} branch
  */
 const review = (catalog, branch) => [
-  html`<a class="button small" href=${link(["changes", "branches"], { catalog, branch })}>Compare</a>`,
+  html`<a class="button small" href=${link(["branches"], { catalog, branch })}>Compare</a>`,
   button("Merge…", () => merge(catalog, branch), "small"),
 ];
 
 /** @param {{catalog: string}} props */
-function BranchesOf({ catalog }) {
+export function BranchesOf({ catalog }) {
   const mayManage = may("ALTER", [catalog]);
   const acts = (/** @type {Row} */ { Name }) => [
     review(catalog, Name),
@@ -109,7 +109,7 @@ function BranchesOf({ catalog }) {
       [
         ["Branch", (row) => anchor(row.Name, lakeLink(atMoment(catalog, row.Name))), "name"],
         ["Created by", (row) => row.Creator, "wide minor"],
-        ["Lake as of", (row) => when(row.Time), "minor"],
+        ["Main as of", (row) => when(row.Time), "minor"],
         ["Last write", (row) => when(row.LastUsed), "titled"],
         ["Expires", (row) => (row.Expires ? when(row.Expires) : "never"), "titled"],
         ["", acts, "actions"],
@@ -120,18 +120,6 @@ function BranchesOf({ catalog }) {
   const actions = mayManage && button("New branch", () => create(catalog), "small");
   const note = `Engines write on a branch through the warehouse ${catalog}@NAME.`;
   return card({ title: catalog, note, actions }, list);
-}
-
-/** @param {{query: URLSearchParams}} props */
-export function Branches({ query }) {
-  const state = useLoad("catalogs", icebergCatalogs);
-  const [catalog, branch] = [query.get("catalog"), query.get("branch")];
-  if (catalog && branch) return html`<${BranchDifferences} catalog=${catalog} branch=${branch} />`;
-  return loaded(state, (all) =>
-    all.length === 0
-      ? empty("There is no Iceberg catalog.")
-      : all.map((one) => html`<${BranchesOf} key=${one} catalog=${one} />`),
-  );
 }
 
 /** @param {string} catalog such as `lake@dev` */

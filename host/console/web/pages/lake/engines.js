@@ -10,7 +10,7 @@ import { code } from "../../parts/code.js";
  * @typedef {object} Target
  * @property {string} uri
  * @property {string} catalog has only letters, digits and `_`
- * @property {string} warehouse the catalog, or one of its moments
+ * @property {string} warehouse the catalog, perhaps with a branch or a point in time
  * @property {string[]} table database and name, or nothing
  * @property {boolean} needsLogin
  */
@@ -92,7 +92,8 @@ function advice(problem, setting) {
 
 /** @param {{names: string[]}} props */
 export function Engines({ names: [warehouse, ...table] }) {
-  const catalog = warehouse.replace(/\W/g, "_");
+  // Engines such as Trino turn the names in a query into small letters.
+  const catalog = warehouse.replace(/@.*/s, (rest) => rest.replace(/\W/g, "_").toLowerCase());
   const [engine, setEngine] = useState("PyIceberg");
   const [cluster, { address }] = [useShared(about), useShared(frontend)];
   if (!cluster?.catalog_url && !cluster?.rest_port) {

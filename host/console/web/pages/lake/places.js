@@ -137,7 +137,6 @@ export function Catalog({ names, isBranch }) {
   const isIceberg = catalog !== INTERNAL;
   const state = useLoad(catalog, (signal) => databases(catalog, signal));
   const actions = [
-    isIceberg && html`<a class="button" href=${link(["changes", "branches"])}>Branches</a>`,
     !isBranch && pastActions(names),
     may("CREATE DATABASE", names) && button("New database", () => createDatabase(catalog)),
   ];

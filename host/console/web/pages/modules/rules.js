@@ -9,19 +9,12 @@ import { ask, report } from "../../parts/ask.js";
 import { badge, button, card, loaded, mono, muted, notice, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { kindOf } from "../lake/names.js";
+import { OF_METADATA, OF_ROWS } from "../rules/kinds.js";
 
 /** @import { Row } from "../../core/server.js" */
 /** @import { Field, Values } from "../../parts/ask.js" */
 
-/** The built-in rules: the value that switches each on, and its condition. */
-const BUILT_IN = new Map([
-  ["rule.columns", ["keep", "No column can be dropped or renamed."]],
-  ["rule.naming", ["snake_case", "New names have only small letters, digits and _."]],
-  ["rule.append-only", ["on", "A table loses no rows."]],
-  ["rule.no-drop", ["on", "No table or view is dropped."]],
-  ["rule.max-format-version", ["2", "No table gets a higher format version."]],
-  ["rule.required-properties", ["owner", "Each table has these properties."]],
-]);
+const BUILT_IN = new Map([...OF_METADATA, ...OF_ROWS]);
 /** The other choices of the form. */
 const [EXPRESSION, INSTALLED, WARNS] = ["An expression", "An installed rule", "gets a warning"];
 /** The rule of each binding with an expression. */
@@ -55,25 +48,28 @@ function findings(all) {
 const tally = (value, tone) => (Number(value) ? badge(count(Number(value)), tone) : muted(value));
 
 /**
- * Shows the trial of a statement that creates or changes a binding.
+ * Shows the dry run of a statement that creates or changes a binding.
  * @param {string} statement
  * @param {AbortSignal} signal
  */
-async function trial(statement, signal) {
+async function dryRun(statement, signal) {
   const { columns } = await read("SELECT * FROM quorate.commit_rules LIMIT 0", signal);
   if (!columns.some((column) => column.name === "Failures")) {
-    return { allows: true, view: notice("warn", "Rules are tried only after quorate upgrade.") };
+    return {
+      allows: true,
+      view: notice("warn", "Rules have a dry run only after quorate upgrade."),
+    };
   }
   const view = grid(
     await rows(`EXPLAIN ${statement}`, signal),
     [
-      ["Trial on", (row) => [row.Cases, " ", row.Extent === "SAMPLE" && badge("sample")]],
-      ["Tried", (row) => count(row.Tried), "number"],
+      ["Dry run on", (row) => [row.Cases, " ", row.Extent === "SAMPLE" && badge("sample")]],
+      ["Evaluated", (row) => count(row.Tried), "number"],
       ["Refused", (row) => tally(row.Refused, "warn"), "number"],
       ["Failed", (row) => tally(row.Failed, "bad"), "number"],
       ["For example", (row) => row.Object && `${row.Object}: ${row.Reason}`, "wide"],
     ],
-    "The same rule needs no trial to warn.",
+    "The same rule needs no dry run to warn.",
   );
   return { allows: true, view };
 }
@@ -197,7 +193,12 @@ export async function bindRule(names) {
       return `ALTER ${on(values)} SET ${properties({ [values.rule]: value })}`;
     },
     plan: async (statement, signal, values) => {
-      if (isBinding(values)) return trial(statement, signal);
+      if (isBinding(values)) return dryRun(statement, signal);
+      if (OF_ROWS.has(values.rule)) {
+        const words =
+          "A check of rows has no dry run. On a table, the statement warns if present rows break it.";
+        return { allows: true, view: notice("info", words) };
+      }
       const rule = text(`${values.rule}=${values[values.rule]}`);
       const check = `CHECK COMMIT RULE USING ${rule} ON ${on(values)}`;
       return { allows: true, view: html`<${FirstFindings} check=${check} />` };
@@ -228,7 +229,7 @@ async function change(row) {
       const { using, rest } = clauses(kind, values, row);
       return `ALTER COMMIT RULE ${name(row.Name)} ${using} ${rest}`;
     },
-    plan: trial,
+    plan: dryRun,
     done: "The rule was changed",
   });
 }
@@ -237,7 +238,7 @@ async function change(row) {
 function drop(row) {
   ask({
     title: `Drop the rule ${row.Name}?`,
-    text: `It no longer judges the changes of ${row.Object}.`,
+    text: `It will no longer apply to the changes of ${row.Object}.`,
     verb: "Drop rule",
     destroys: true,
     statement: () => `DROP COMMIT RULE ${name(row.Name)}`,
@@ -280,21 +281,5 @@ export function Bindings() {
       "No rule of your own is bound to an object.",
     ),
   );
-  const builtIn = grid(
-    [...BUILT_IN],
-    [
-      ["Property", ([key]) => mono(key)],
-      ["Condition", ([, [, condition]]) => condition, "wide"],
-      ["", ([key]) => button("Check", () => checkRule(text(key)), "small"), "actions"],
-    ],
-  );
-  const note =
-    "Properties switch them on. The page Lake shows those of each catalog, database and table.";
-  return [
-    card(
-      { title: "Rules of your own", actions: button("Add a rule", () => bindRule(), "small") },
-      list,
-    ),
-    card({ title: "Built-in rules", note }, builtIn),
-  ];
+  return card({ title: "Rules of your own" }, list);
 }
