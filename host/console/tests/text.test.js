@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytes, csv, difference } from "../web/core/format.js";
 import * as sql from "../web/core/sql.js";
+import { actionOf, summary } from "../web/pages/changes/reading.js";
 import { problems } from "../web/pages/cluster/problems.js";
 
 const HOSTILE = [
@@ -170,7 +171,7 @@ test("a folder that is not mounted has one cure, whatever its path says", () => 
     "a; disk nearly full",
   ]) {
     const message = `it does not see the folder of the documents in file:///${path}: mount it there`;
-    const wanted = "bad: All frontends need this folder at the same path.";
+    const wanted = "bad: All frontends need this location at the same path.";
     assert.deepEqual([advice(message, ["folder_unseen"]), advice(message)], [wanted, wanted], path);
   }
 });
@@ -185,4 +186,32 @@ test("a note hides no problem, not even one of a later release", () => {
   assert.match(advice("on the same machine as disk1:9010"), /^info: One failure/);
   assert.equal(advice("http_port is 1; its clock is 6.0 s behind; at most 5.0 s"), "warn: ");
   assert.match(advice("a; b", ["shared_machine", "too_hot"]), /^warn: Its fe.log/);
+});
+
+test("only the snapshot of a compaction reads as one, and no appended row is hidden", () => {
+  const read = (/** @type {object} */ details) => {
+    const change = { Action: "replace", Object: "lake.a.b", Details: JSON.stringify(details) };
+    return [actionOf(change), summary(change, [])];
+  };
+  const rows = { operation: "replace", "added-rows": 9, "added-files": 2 };
+  assert.deepEqual(read({ "current-id": 2 }), ["replace", ""]);
+  assert.deepEqual(read({ operation: "replace" }), ["compaction", "wrote no data file"]);
+  assert.deepEqual(read({ ...rows, "deleted-rows": 9 }), [
+    "compaction",
+    "rewrote 9 rows into 2 files",
+  ]);
+  assert.deepEqual(read({ ...rows, "deleted-rows": 4 }), ["compaction", "+9 rows · −4 rows"]);
+});
+
+test("a restore names only the tags that its catalog version had at its time", () => {
+  const Details = JSON.stringify({ moment: "1:9" });
+  const change = { Action: "restore table", Object: "lake.a.b", Time: "2030-01-02", Details };
+  const tag = { Catalog: "lake", Tag: "v1.2.0", Position: "1:9", CreateTime: "2030-01-01" };
+  const others = [
+    { ...tag, Catalog: "pond" },
+    { ...tag, Position: "1:90" },
+    { ...tag, CreateTime: "2030-01-03" },
+  ];
+  assert.equal(summary(change, [...others, tag]), "to tag v1.2.0 (1:9)");
+  assert.equal(summary(change, others), "to catalog version 1:9");
 });

@@ -28,7 +28,7 @@ export async function learnRights(roles, signal) {
 }
 
 /**
- * Splits a name such as `lake@month_end`. The present is the empty moment.
+ * Splits a name such as `lake@month_end`. For the present, `moment` is empty.
  * @param {string} [catalog]
  */
 export function momentOf(catalog = "") {

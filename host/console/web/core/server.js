@@ -6,7 +6,7 @@ import { recall, remember, Shared } from "./view.js";
 const PROBE_MS = 2000;
 /** The errors for a missing privilege, and for a position that a restore has removed. */
 const [DENIED, POSITION_GONE] = [5203, 1789];
-/** The error for a relation that does not exist. */
+/** The error for a table or system table that does not exist. */
 const UNKNOWN_TABLE = 5502;
 /** The errors for a column that does not exist, and for what the catalog does not do. */
 const [UNKNOWN_COLUMN, UNSUPPORTED] = [1054, 1235];

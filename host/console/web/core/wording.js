@@ -27,7 +27,7 @@ export function kindsIn(message) {
 }
 
 /**
- * Returns whether a moment is not kept. A dropped catalog has the same error number.
+ * Returns whether a point in time is not kept. A dropped catalog has the same error number.
  * @param {Error} refusal
  */
 export const lacksMoment = (refusal) => refusal.message.startsWith("Moment ");

@@ -34,7 +34,7 @@ const BACKUPS_MAX = 6;
 function transfer(row) {
   ask({
     title: `Make ${addressOf(row)} the leader?`,
-    text: "Writes pause for a moment. Clients stay connected.",
+    text: "Writes pause briefly. Clients stay connected.",
     verb: "Transfer leadership",
     statement: () => `ALTER SYSTEM TRANSFER LEADER TO ${text(addressOf(row))}`,
     done: "The leadership was transferred",
@@ -140,7 +140,7 @@ function schedule(settings) {
     fields: [
       {
         key: "place",
-        label: "Folder",
+        label: "Location",
         value: value("backup_location"),
         hint: "Such as s3://backups/quorate",
       },
@@ -181,7 +181,7 @@ function Backups({ state }) {
           "Age",
           (row) => html`<time title="${row.Time} UTC">${duration(Number(row.AgeSeconds))}</time>`,
         ],
-        ["Position", (row) => mono(row.Position)],
+        ["Catalog version", (row) => mono(row.Position)],
         ["Size", (row) => bytes(row.Bytes), "number"],
         [
           "File",
@@ -221,7 +221,7 @@ export function Cluster() {
       figures([
         ["Leader", leader ? addressOf(leader) : "none"],
         ["Frontends that answer", `${alive.length} of ${all.length}`],
-        ["Log position", count((leader ?? alive[0])?.AppliedLsn)],
+        ["Last log entry", count((leader ?? alive[0])?.AppliedLsn)],
         ["Module", (leader ?? alive[0])?.Module || "none"],
         ["Level of the data format", (leader ?? alive[0])?.Level],
       ]),

@@ -51,7 +51,7 @@ session.watch(() => session.value || running.value?.abort());
 /** Ends when the editor knows the catalog in which it begins. */
 let beginning = Promise.resolve();
 
-/** Begins in the user's only catalog, so that a short name means the lake. */
+/** Begins in the user's only catalog, so that a short name means one of its tables. */
 async function begin() {
   const [user, signal] = [owner, AbortSignal.timeout(BEGIN_MS)];
   const [only, ...others] = await catalogs(signal);
@@ -62,7 +62,7 @@ async function begin() {
 }
 
 /**
- * Returns the full name of the lake's table that a query reads, if it reads one.
+ * Returns the full name of the Iceberg table that a query reads, if it reads one.
  * @param {string} statement
  * @param {AbortSignal} signal
  */

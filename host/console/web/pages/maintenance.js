@@ -34,7 +34,7 @@ const TONES = { DONE: "good", RUNNING: "info", PAUSED: "warn", FAILED: "bad" };
 /** @type {Record<string, string>} */
 const KINDS = {
   expire: "Expire snapshots",
-  clean: "Delete unused files",
+  clean: "Clean up unused files",
   merge: "Compact small files",
 };
 
@@ -58,7 +58,7 @@ function runTask(names, suggested) {
   const expires = (/** @type {Record<string, string>} */ { task }) => task === KINDS.expire;
   ask({
     title: `Run a task for ${names.join(".")}`,
-    text: "Expired snapshots and deleted files do not come back. What a tag or another hold keeps stays.",
+    text: "Expired snapshots and deleted files do not come back. What a tag or another pin keeps stays.",
     verb: "Run task",
     destroys: true,
     fields: [

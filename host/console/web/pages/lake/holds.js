@@ -8,9 +8,9 @@ import { anchor, badge, card, loaded, muted, when } from "../../parts/basics.js"
 import { grid } from "../../parts/grid.js";
 import { lakeLink } from "./names.js";
 
-/** The number of holds that are listed. */
+/** The number of pins that are listed. */
 const HOLDS_MAX = 100;
-/** Pause between two looks at the holds, in milliseconds. */
+/** Pause between two looks at the pins, in milliseconds. */
 const REFRESH_MS = 30_000;
 
 /** @import { Row } from "../../core/server.js" */
@@ -25,7 +25,7 @@ export function target(row) {
 }
 
 /**
- * Returns the holds on a table and on its catalog, or all. Scheduled backups share one row.
+ * Returns the pins on a table and on its catalog, or all. Scheduled backups share one row.
  * @param {string[]} names
  * @param {AbortSignal} signal
  */
@@ -46,10 +46,10 @@ function holds(names, signal) {
   );
 }
 
-/** @param {{names?: string[]}} props the table; all holds without one */
+/** @param {{names?: string[]}} props the table; all pins without one */
 export function Holds({ names = [] }) {
   const state = useLoad(JSON.stringify(names), (signal) => holds(names, signal), REFRESH_MS);
-  // Catalogs before release 0.3.0 lack the relation.
+  // Catalogs before release 0.3.0 lack the system table.
   if (isUnknownTable(state.error) || isDenied(state.error)) return null;
   const label = (/** @type {Row} */ row) =>
     row.Kind === "BACKUP" && Number(row.Holds) > 1 ? counted(row.Holds, "backup") : row.Name;
@@ -57,14 +57,14 @@ export function Holds({ names = [] }) {
     grid(
       all.slice(0, HOLDS_MAX),
       [
-        ["Hold", (row) => badge(row.Kind.toLowerCase())],
+        ["Pin", (row) => badge(row.Kind.toLowerCase())],
         ["Name", label, "name"],
         ["For", target, "name"],
         ["Since", (row) => when(row.Since), "titled"],
         ["Until", (row) => when(row.Until), "titled"],
         ["Reason", (row) => muted(row.Reason), "wide"],
       ],
-      "Nothing holds snapshots or files beyond their age.",
+      "Nothing pins snapshots or files beyond their age.",
     );
   const isCut = (state.data?.length ?? 0) > HOLDS_MAX;
   const note = isCut ? `The first ${HOLDS_MAX}; quorate.holds has all.` : undefined;

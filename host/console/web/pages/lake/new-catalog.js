@@ -1,4 +1,4 @@
-// The dialog that creates a catalog in a folder or a bucket, and tests the access to it.
+// The dialog that creates a catalog in a file system or a bucket, and tests the access to it.
 
 import { call, reason } from "../../core/server.js";
 import { name, properties } from "../../core/sql.js";
@@ -74,11 +74,11 @@ function AccessTest({ location }) {
 export function newCatalog() {
   ask({
     title: "New catalog",
-    text: "A catalog keeps Iceberg tables in a part of a bucket, or in a folder that all frontends see.",
+    text: "A catalog keeps Iceberg tables at a location in a bucket, or in a file system that all frontends see.",
     verb: "Create catalog",
     fields: FIELDS,
     statement,
-    // The test waits for a click, or it would write to each folder that is half typed.
+    // The test waits for a click, or it would write to each location that is half typed.
     plan: async (_statement, _signal, { url, keys }) => ({
       view: [
         isS3({ url }) &&
