@@ -150,7 +150,7 @@ else
 endif
 
 test-console: test-build  ## the console in Chromium, on three frontends and behind nginx; pictures go to target/console
-	@$(modules) catalog needs-owner
+	@$(modules) catalog needs-owner faulty-rule
 	@xtask/setup.sh console chromium
 	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
 		nginx=$$(xtask/setup.sh nginx) && spark=$$(xtask/setup.sh spark) && QUORATE_NGINX=$$nginx SPARK_FOLDER=$$spark \

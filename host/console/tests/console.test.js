@@ -7,10 +7,13 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { launch, Tab } from "./browser.js";
+import { hasMenu, readsChanges } from "./changes.js";
 import { Cluster, eventually, python, setting } from "./cluster.js";
 import { showsHolds } from "./holds.js";
 import { fill, HOSTILE, HOSTILE_NAME, HOSTILE_TEXT } from "./lake.js";
-import { triesRules } from "./rules.js";
+import { showsLogs } from "./logs.js";
+import { listsRefusals, listsRowChecks, triesRules } from "./rules.js";
+import { findsColumns } from "./search.js";
 import { showsWebhooks } from "./webhooks.js";
 
 const cluster = new Cluster();
@@ -135,7 +138,7 @@ step("a table shows all about itself, and gives the picture of the README", asyn
     ["Privileges", "analysts"],
     ["Connect", `uri="http://127.0.0.1:${cluster.port + 4}"`],
   ]) {
-    await tab.page.getByRole("link", { name: section, exact: true }).click();
+    await tab.page.locator(".tabs").getByRole("link", { name: section, exact: true }).click();
     await tab.sees(text);
     if (section === "History" || section === "Connect")
       await tab.shoot(`table-${section.toLowerCase()}`);
@@ -226,6 +229,9 @@ step("a task runs, and Maintenance lists its result", async () => {
 
 step("Maintenance and a table say why files are kept", () => showsHolds(cluster, tab));
 step("Changes says why a webhook waits", () => showsWebhooks(cluster, tab));
+step("the menu has Branches and Rules, and old addresses lead there", () => hasMenu(tab));
+step("a compaction, a rule and a tag are named in Changes", () => readsChanges(cluster, tab));
+step("the search finds columns, and says when it reads a part", () => findsColumns(tab));
 
 step("a module is uploaded, checked, activated and rolled back", async () => {
   const active = async () =>
@@ -263,6 +269,9 @@ step("a module is uploaded, checked, activated and rolled back", async () => {
 });
 
 step("a rule is tried, bound, counted and changed", () => triesRules(cluster, tab));
+step("Rules lists, adds and changes checks of rows", () => listsRowChecks(cluster, tab));
+step("Modules shows why a rule has crashed, and on which frontend", () => showsLogs(cluster, tab));
+step("Rules lists refused commits with their reasons", () => listsRefusals(cluster, tab));
 
 step("hostile names stay text, and are quoted in each statement", async () => {
   const table = `lake.${HOSTILE_NAME}.${HOSTILE_NAME}`;
@@ -380,6 +389,8 @@ step(
     await grace.go("changes");
     await grace.sees("lake.books.invoices");
     assert.doesNotMatch((await grace.page.locator("main").textContent()) ?? "", /payments|orders/);
+    await grace.go("rules");
+    await grace.sees("No check of rows is set", grace.card("Checks of rows"));
     for (const page of ["modules", "cluster"]) {
       await grace.go(page);
       await grace.page.getByRole("heading", { name: page, level: 1 }).waitFor();

@@ -1,4 +1,4 @@
-// The step of the tests that tries and binds commit rules.
+// The steps of the tests on the page Rules.
 
 import assert from "node:assert/strict";
 import { eventually } from "./cluster.js";
@@ -20,7 +20,7 @@ export async function triesRules(cluster, tab) {
       assert.deepEqual(cells.slice(4, 7), wanted);
     });
 
-  await tab.go("modules", "rules");
+  await tab.go("rules");
   await tab.press("Add a rule");
   await type({ Catalog: "lake", Database: "books", "Name of the binding": "owner" });
   await type({ Condition: "after == null || after.properties['absent'] == 'x'" });
@@ -48,4 +48,100 @@ export async function triesRules(cluster, tab) {
   await tab.press("Check", tab.row("needs-owner"));
   await tab.sees("lake.books.invoices", tab.dialog);
   await tab.press("Close");
+}
+
+/**
+ * Waits until a table has these texts in the first cells of its rows.
+ * @param {import("playwright-core").Locator} place
+ * @param {string[][]} wanted
+ */
+function lists(place, wanted) {
+  return eventually(async () => {
+    const found = await place
+      .locator("tbody tr")
+      .evaluateAll((all) => all.map((row) => [...row.children].map((cell) => cell.textContent)));
+    assert.deepEqual(
+      found.map((cells) => cells.slice(0, wanted[0].length)),
+      wanted,
+    );
+  });
+}
+
+/**
+ * @param {import("./cluster.js").Cluster} cluster
+ * @param {import("./browser.js").Tab} tab
+ */
+export async function listsRowChecks(cluster, tab) {
+  const checks = tab.card("Checks of rows");
+  await tab.go("rules");
+  await tab.sees("No check of rows is set.", checks);
+  await tab.sees("lake.shop snake_case", tab.row("rule.naming"));
+  await cluster.sql(
+    "ALTER CATALOG lake SET ('rule.unknown-rows' = 'warn')",
+    "ALTER DATABASE lake.web SET ('rule.not-null' = 'warn:on')",
+  );
+  await tab.press("Add a rule");
+  const values = { Catalog: "lake", Database: "shop", Table: "orders", Rule: "rule.rows" };
+  await tab.answer({ ...values, Setting: "total >= 0" }, "Add rule", "The rule was added");
+  const orders = ["lake.shop.orders", "rule.rows", "total >= 0"];
+  await lists(checks, [
+    ["lake", "rule.unknown-rows", "Rows that the statistics cannot decide", "warn"],
+    [...orders, "refuse"],
+    ["lake.web", "rule.not-null", "No NULL in a required column", "warn"],
+  ]);
+  await checks.scrollIntoViewIfNeeded();
+  await tab.shoot("row-checks");
+  await tab.type("Filter by object", "shop.ORD");
+  await lists(checks, [[...orders, "refuse"]]);
+  await tab.press("Change", checks);
+  await tab.answer({ Value: "warn:total >= 0" }, "Set property", "The property was set");
+  await lists(checks, [[...orders, "warn"]]);
+
+  // The list of names gets more tables than the page reads, all before the one with the check.
+  await tab.page.route("**/statement", async (route) => {
+    if (!route.request().postData()?.includes("quorate.table_names")) return route.continue();
+    const json = await (await route.fetch()).json();
+    const others = Array.from({ length: 60 }, () => ["lake", "shop", "returns"]);
+    await route.fulfill({ json: { ...json, rows: [...others, ["lake", "shop", "orders"]] } });
+  });
+  await tab.type("Filter by object", "shop.");
+  await tab.sees("those of 50 of 61 objects");
+  await lists(checks, [[...orders, "warn"]]);
+  await tab.press("Read more");
+  await tab.page.getByText("of 61 objects").waitFor({ state: "detached" });
+  await lists(checks, [[...orders, "warn"]]);
+  await tab.page.unrouteAll({ behavior: "wait" });
+}
+
+/**
+ * @param {import("./cluster.js").Cluster} cluster
+ * @param {import("./browser.js").Tab} tab
+ */
+export async function listsRefusals(cluster, tab) {
+  const refusals = tab.card("Refused commits");
+  await cluster.sql("ALTER TABLE lake.web.sessions SET ('rule.columns' = 'keep')");
+  await tab.go("rules");
+  const line = refusals.getByRole("row").filter({ hasText: "lake.web.sessions" });
+  for (const count of ["1", "2"]) {
+    await assert.rejects(cluster.sql("ALTER TABLE lake.web.sessions DROP COLUMN name"), /stay/);
+    await eventually(async () => {
+      const [, user, table, rule, reason, times] = await line.getByRole("cell").allTextContents();
+      assert.deepEqual(
+        [user, table, rule, times],
+        ["root", "lake.web.sessions", "rule.columns=keep", count],
+      );
+      assert.match(reason, /column name must stay/);
+    });
+  }
+  await tab.sees("needs the property 'keeper'", refusals);
+  await tab.shoot("refusals");
+
+  // The frontend now answers as it does with a catalog that lacks the system table.
+  await tab.page.route("**/console/statement", (route) => {
+    const postData = route.request().postData()?.replace("rule_refusals", "absent");
+    return route.continue({ postData });
+  });
+  await refusals.waitFor({ state: "detached" });
+  assert.equal(await tab.page.getByRole("alert").count(), 0);
+  await tab.page.unrouteAll({ behavior: "wait" });
 }
