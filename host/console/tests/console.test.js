@@ -390,7 +390,9 @@ step(
     await grace.sees("lake.books.invoices");
     assert.doesNotMatch((await grace.page.locator("main").textContent()) ?? "", /payments|orders/);
     await grace.go("rules");
-    await grace.sees("No check of rows is set", grace.card("Checks of rows"));
+    await grace.sees("rule.unknown-rows", grace.card("Checks of rows"));
+    await grace.sees("needs-owner@1.0.0", grace.card("Rules of your own"));
+    assert.doesNotMatch(await grace.page.locator("main").innerText(), /orders|Change|Drop/);
     for (const page of ["modules", "cluster"]) {
       await grace.go(page);
       await grace.page.getByRole("heading", { name: page, level: 1 }).waitFor();

@@ -2,6 +2,7 @@
 
 import { count } from "../../core/format.js";
 import { LIVE_MS, useRows } from "../../core/load.js";
+import { may } from "../../core/rights.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, properties, text } from "../../core/sql.js";
 import { html, onText } from "../../core/view.js";
@@ -255,8 +256,10 @@ function described({ Rule, Properties }) {
 export function Bindings() {
   const acts = (/** @type {Row} */ row) => [
     button("Check", () => checkRule(name(row.Name)), "small"),
-    button("Change", () => change(row), "small"),
-    button("Drop", () => drop(row), "small danger"),
+    may("ALTER, PLUGIN", [row.Catalog]) && [
+      button("Change", () => change(row), "small"),
+      button("Drop", () => drop(row), "small danger"),
+    ],
   ];
   const list = loaded(useRows("SHOW COMMIT RULES", 2 * LIVE_MS), (all) =>
     grid(
