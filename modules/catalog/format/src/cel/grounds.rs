@@ -19,8 +19,8 @@ pub(super) struct Grounds {
 }
 
 impl Grounds {
-    /// Notes the value of a node that is a path. The path replaces its own beginning, which is among
-    /// the values from `first` on.
+    /// Notes the value of a node that is a path. The path replaces its own beginning, which is
+    /// among the values from `first` on.
     pub fn note(&mut self, node: &Node, value: &Value, first: usize) {
         if let Some(path) = self.path(node) {
             self.values.truncate(first);

@@ -259,7 +259,8 @@ fn one_table_costs_the_same_in_a_larger_lake_in_each_relation() {
                 }
                 for set in sets.iter().filter(|set| !set.is_empty()) {
                     let (rows, read) = select(client, &relation, set);
-                    let has_rows = name.starts_with("quorate") && name != "quorate.restores";
+                    let is_empty = ["quorate.restores", "quorate.rule_refusals"].contains(&&*name);
+                    let has_rows = name.starts_with("quorate") && !is_empty;
                     assert!(is_weak || !has_rows || !rows.is_empty(), "{name}");
                     costs.push((name.clone(), is_weak, rows.len(), read));
                 }

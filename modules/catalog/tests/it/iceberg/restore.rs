@@ -277,7 +277,10 @@ fn a_restore_needs_the_privileges_of_its_changes_and_shows_no_other_objects() {
     client.create("secret");
     client.run_for_jack(&["GRANT INSERT ON TABLE lake.shop.orders TO jack"]);
     let explained = client.sql(&format!("EXPLAIN {CATALOG}"));
-    assert_eq!(texts(&explained), [["shop.orders", "table", "change", "NULL", "NULL", "rows"]]);
+    assert_eq!(
+        texts(&explained),
+        [["shop.orders", "table", "change", "NULL", "NULL", "rows", "NULL"]]
+    );
     assert!(!format!("{explained:?}").contains("secret"));
     assert!(client.sql_refused(CATALOG).contains("objects on which you have no privilege"));
     assert!(client.sql_refused(TABLE).contains("the UPDATE privilege"));

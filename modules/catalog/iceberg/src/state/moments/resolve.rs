@@ -70,7 +70,7 @@ pub(super) fn resolve_by(
             return Ok(Moment { at: tag.at, tag: Some(text.clone()) });
         }
         // A text that begins with a digit may as well be a mistyped time.
-        if !text.starts_with(|c: char| c.is_ascii_digit()) {
+        if text.starts_with(|c: char| !c.is_ascii_digit()) {
             return Err(missing(format!(
                 "there is no such tag or branch. See SHOW TAGS FROM {name}"
             )));

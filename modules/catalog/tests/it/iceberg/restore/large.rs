@@ -320,7 +320,7 @@ fn more_objects_than_a_command_compares_are_explained_and_restored() {
     let mut client = many(1);
     (0..2001).for_each(|number| _ = client.sql(&format!("CREATE DATABASE lake.d{number}")));
     let explained = texts(&client.sql(&format!("EXPLAIN {CATALOG}")));
-    assert_eq!(explained[0], ["shop.t0", "table", "change", "10", "0", ""]);
+    assert_eq!(explained[0], ["shop.t0", "table", "change", "10", "0", "", "NULL"]);
     assert_eq!(
         (explained.len(), explained[2001][..3].join(" ")),
         (2002, "d0 database drop".into())

@@ -217,5 +217,8 @@ fn explain_names_a_purge_and_the_changed_properties() {
     );
     run(&mut client, &format!("{MERGE}; DROP TABLE @.shop.orders FORCE"));
     run(&mut client, "CREATE TABLE @.shop.orders (a INT) PROPERTIES ('b' = '2')");
-    assert_eq!(details(&mut client), ["sets b; removes owner; purges the earlier files"]);
+    assert_eq!(
+        details(&mut client),
+        ["adds column a; drops columns id, name; sets b; removes owner; purges the earlier files"]
+    );
 }
