@@ -28,8 +28,10 @@ export class Columns {
   /**
    * @param {Metadata} table
    * @param {Map<number, unknown>} constants the values that the file's partition gives to columns
+   * @param {typeof primitive} [write] makes the text of each primitive value
    */
-  constructor(table, constants) {
+  constructor(table, constants, write = primitive) {
+    this.write = write;
     this.constants = constants;
     this.mapping = flat(JSON.parse(table.properties?.["schema.name-mapping.default"] ?? "[]"));
   }
@@ -77,7 +79,7 @@ export class Columns {
     const node = this.find(struct, field);
     if (node) return this.#child(node, field.type);
     const constant = this.constants.has(field.id)
-      ? primitive(this.constants.get(field.id), `${field.type}`)
+      ? this.write(this.constants.get(field.id), `${field.type}`)
       : defaultValue(field["initial-default"], field.type);
     return () => constant;
   }
@@ -100,7 +102,7 @@ export class Columns {
    * @returns {Writer}
    */
   #value(node, type) {
-    if (typeof type === "string") return (value) => primitive(value, type, node.stored);
+    if (typeof type === "string") return (value) => this.write(value, type, node.stored);
     const [group] = node.children;
     if (group && type.type === "struct") {
       const members = type.fields.map((field) => {

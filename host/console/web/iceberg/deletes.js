@@ -12,6 +12,18 @@ import { deletionVector } from "./vectors.js";
 const [POSITIONS, EQUALITY] = [1, 2];
 const POSITION = { id: 2147483545, name: "pos", type: "long" };
 
+/**
+ * Tells whether a delete file may delete rows of a data file.
+ * @param {Entry} one
+ * @param {Entry} data
+ */
+export function applies(one, data) {
+  const isNear = one.partition === data.partition;
+  if (one.content === EQUALITY)
+    return one.sequence > data.sequence && (isNear || !one.isPartitioned);
+  return one.sequence >= data.sequence && (one.target ? one.target === data.path : isNear);
+}
+
 export class Deletes {
   /** @type {Map<Entry, Map<string | null, number[]>>} */
   #positions = new Map();
@@ -66,12 +78,7 @@ export class Deletes {
    * @returns {Promise<(position: number) => boolean>}
    */
   async byPosition(data) {
-    const own = this.all.filter(
-      (one) =>
-        one.content === POSITIONS &&
-        one.sequence >= data.sequence &&
-        (one.target ? one.target === data.path : one.partition === data.partition),
-    );
+    const own = this.all.filter((one) => one.content === POSITIONS && applies(one, data));
     const [vector, second] = own.filter((one) => one.format === "PUFFIN");
     if (second) throw new Error(`${data.path} has two deletion vectors`);
     // A vector contains all earlier position deletes.
@@ -105,14 +112,15 @@ export class Deletes {
   }
 
   /**
-   * Returns the equality deletes of a data file. A key has the texts of the fields, as JSON.
+   * Returns the columns that the equality deletes of a data file compare, and a function that
+   * makes the test whether a row of the opened file is deleted.
    * @param {Entry} data
    */
   async byEquality(data) {
+    /** @type {{fields: Field[], keys: Set<string>}[]} a key has the texts of the fields, as JSON */
     const found = [];
     for (const entry of this.all) {
-      if (entry.content !== EQUALITY || entry.sequence <= data.sequence) continue;
-      if (entry.isPartitioned && entry.partition !== data.partition) continue;
+      if (entry.content !== EQUALITY || !applies(entry, data)) continue;
       const fields = entry.equalityIds.map((id) => this.#field(id));
       const keys =
         this.#keys.get(entry) ??
@@ -120,6 +128,17 @@ export class Deletes {
       this.#keys.set(entry, keys);
       found.push({ fields, keys });
     }
-    return found;
+    const testIn = (/** @type {Parquet} */ file) => {
+      const columns = new Columns(this.table, data.constants);
+      const tests = found.map(({ fields, keys }) => {
+        const compared = columns.cells(file.root, fields);
+        return (/** @type {object} */ row) => {
+          this.files.spend("decoded values", fields.length);
+          return keys.has(JSON.stringify(compared(row)));
+        };
+      });
+      return (/** @type {object} */ row) => tests.some((test) => test(row));
+    };
+    return { fields: found.flatMap((one) => one.fields), testIn };
   }
 }

@@ -5,20 +5,12 @@ import { Gunzip, Inflate } from "../vendor/fflate.js";
 import { Decompress } from "../vendor/fzstd.js";
 import { snappyUncompress } from "../vendor/hyparquet/index.js";
 
+/** @import { Budget, Kind } from "./limits.js" */
+
 /** The largest range that a frontend sends, in bytes. */
 const RANGE_BYTES_MAX = 8 << 20;
 /** The compressed bytes between two checks of the limit. */
 const STEP_BYTES = 16 << 10;
-/** The limits of one view, by their words in a message. */
-const LIMITS = {
-  requests: 2000,
-  "bytes of files": 128 << 20,
-  "decompressed bytes": 512 << 20,
-  "values in manifests": 20_000_000,
-  "rows of delete files": 1_000_000,
-  "decoded values": 10_000_000,
-  "skipped rows": 20_000_000,
-};
 
 /** @param {Uint8Array} bytes */
 export const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -35,30 +27,25 @@ function joined(parts) {
 }
 
 export class Files {
-  #left = { ...LIMITS };
   /** @type {{location: string, start: number, bytes: Uint8Array<ArrayBuffer>}[]} */
   #kept = [];
 
   /**
    * @param {Record<string, string>} table the parameters that name the table
-   * @param {AbortSignal} signal
+   * @param {Budget} budget
    */
-  constructor(table, signal) {
+  constructor(table, budget) {
     this.table = table;
-    this.signal = signal;
+    this.budget = budget;
   }
 
   /**
    * Counts work towards a limit.
-   * @param {keyof typeof LIMITS} kind
+   * @param {Kind} kind
    * @param {number} amount
    */
   spend(kind, amount) {
-    if (!(amount >= 0)) throw new Error("a file is damaged: it has a negative size");
-    this.#left[kind] -= amount;
-    if (this.#left[kind] < 0) {
-      throw new Error(`the first rows need more than ${LIMITS[kind].toLocaleString("en")} ${kind}`);
-    }
+    this.budget.spend(kind, amount);
   }
 
   /**
@@ -69,7 +56,8 @@ export class Files {
   #fetch(location, offset, length) {
     this.spend("requests", 1);
     const asked = { ...this.table, location, offset: `${offset}`, length: `${length}` };
-    return callForBytes(`console/file?${new URLSearchParams(asked)}`, { signal: this.signal });
+    const { signal } = this.budget;
+    return callForBytes(`console/file?${new URLSearchParams(asked)}`, { signal });
   }
 
   /**

@@ -4,8 +4,9 @@ import { records } from "./avro.js";
 import { utf8 } from "./values.js";
 
 /** @import { Files } from "./files.js" */
-/** @import { Metadata, Snapshot } from "./table.js" */
+/** @import { Metadata, PartitionField, Snapshot } from "./table.js" */
 
+const FORMAT_VERSION_MAX = 3;
 /** The status of an entry whose file a snapshot has removed. */
 const REMOVED = 2;
 /** The column of a position delete with the path of the data file. */
@@ -24,6 +25,7 @@ const PATH_BOUNDS = [FILE_PATH.id, 2147483646];
  * @property {bigint} sequence
  * @property {string} partition equal for the files of one partition
  * @property {boolean} isPartitioned
+ * @property {{fields: PartitionField[], values: unknown[]}} place the partition, as it is stored
  * @property {Map<number, unknown>} constants the values of identity partitions, by column
  * @property {string | undefined} target the only data file that the deletes concern
  * @property {number[]} equalityIds
@@ -44,9 +46,11 @@ function targetOf(file) {
 /**
  * Returns the manifests of a snapshot.
  * @param {Files} files
+ * @param {Metadata} table
  * @param {Snapshot} snapshot
  */
-export async function manifests(files, { "manifest-list": list }) {
+export async function manifests(files, { "format-version": version }, { "manifest-list": list }) {
+  if (version > FORMAT_VERSION_MAX) throw new Error(`the table has the format version ${version}`);
   if (!list) throw new Error("the snapshot has no manifest list");
   const all = [];
   for await (const manifest of records(files, list)) all.push(manifest);
@@ -65,6 +69,7 @@ export async function* entries(files, table, listed) {
     const { manifest_path: path, partition_spec_id: id } = manifest;
     const spec = table["partition-specs"].find((one) => one["spec-id"] === id);
     for await (const entry of records(files, path, Number(manifest.manifest_length))) {
+      await files.budget.pause();
       if (entry.status === REMOVED) continue;
       const file = entry.data_file;
       if (file.key_metadata?.length) throw new Error(`${file.file_path} is encrypted`);
@@ -79,6 +84,9 @@ export async function* entries(files, table, listed) {
       for (const [at, field] of fields.entries()) {
         if (field.transform === "identity") constants.set(field["source-id"], values[at]);
       }
+      if (file.content && !manifest.content) {
+        throw new Error(`a manifest of data files lists the deletes ${file.file_path}`);
+      }
       yield {
         path: file.file_path,
         format: file.file_format.toUpperCase(),
@@ -88,6 +96,7 @@ export async function* entries(files, table, listed) {
         sequence: entry.sequence_number ?? manifest.sequence_number ?? 0n,
         partition: JSON.stringify([id, texts]),
         isPartitioned: fields.length > 0,
+        place: { fields, values },
         constants,
         target: targetOf(file),
         equalityIds: (file.equality_ids ?? []).map(Number),

@@ -4,16 +4,19 @@ import { callForText, Refusal } from "../core/server.js";
 
 /**
  * @typedef {{id: number, name: string, type: Type, required?: boolean, doc?: string,
- *   "initial-default"?: unknown}} Field
+ *   "initial-default"?: unknown, "write-default"?: unknown}} Field
  * @typedef {string | {type: "struct", fields: Field[]} | {type: "list", element: Type}
  *   | {type: "map", key: Type, value: Type}} Type
  * @typedef {number | string} Id
- * @typedef {{"snapshot-id": Id, "schema-id"?: number, "manifest-list"?: string}} Snapshot
+ * @typedef {{"snapshot-id": Id, "schema-id"?: number, "manifest-list"?: string,
+ *   "parent-snapshot-id"?: Id | null}} Snapshot
  * @typedef {{"schema-id": number, fields: Field[], "identifier-field-ids"?: number[]}} Schema
- * @typedef {{"source-id": number, transform: string, name?: string, direction?: string}} Source
+ * @typedef {{"source-id": number, transform: string, name?: string, direction?: string,
+ *   "null-order"?: string}} Source
  * @typedef {Source & {"field-id": number}} PartitionField
  * @typedef {{
- *   "format-version": number, properties?: Record<string, string>,
+ *   "format-version": number, "table-uuid"?: string, location: string,
+ *   properties?: Record<string, string>,
  *   schemas: Schema[], "current-schema-id": number,
  *   "partition-specs": {"spec-id": number, fields: PartitionField[]}[], "default-spec-id": number,
  *   "sort-orders": {"order-id": number, fields: Source[]}[], "default-sort-order-id": number,
@@ -57,7 +60,7 @@ export function loadTable([catalog, database, table], snapshots, signal) {
 }
 
 /**
- * Returns a snapshot, unless the table is new, and its columns. As in query engines, a branch has
+ * Returns a snapshot, unless the table is new, and its schema. As in query engines, a branch has
  * the present columns, and a tag or a snapshot has those of its time.
  * @param {Metadata} table
  * @param {Version} version
@@ -76,5 +79,38 @@ export function choose(table, version) {
   const wanted = past ?? table["current-schema-id"];
   const schema = table.schemas.find((one) => one["schema-id"] === wanted);
   if (!schema) throw new Error("the table no longer has the schema of the snapshot");
-  return { snapshot, fields: schema.fields };
+  return { snapshot, schema };
 }
+
+/**
+ * Returns the fields of a struct, the element of a list, or the key and the value of a map.
+ * @param {Type} type
+ * @returns {Field[]}
+ */
+export function inner(type) {
+  if (typeof type === "string") return [];
+  if (type.type === "struct") return type.fields;
+  const parts = /** @type {any} */ (type);
+  return (type.type === "list" ? ["element"] : ["key", "value"]).map((name) => ({
+    id: parts[`${name}-id`],
+    name,
+    type: parts[name],
+    required: parts[`${name}-required`] ?? true,
+  }));
+}
+
+/**
+ * Returns each field, also the nested ones, with the names that lead to it.
+ * @param {Field[]} fields
+ * @param {string[]} [around]
+ * @returns {(Field & {path: string[]})[]}
+ */
+export function allFields(fields, around = []) {
+  return fields.flatMap((field) => {
+    const path = [...around, field.name];
+    return [{ ...field, path }, ...allFields(inner(field.type), path)];
+  });
+}
+
+/** @param {Field} field */
+export const hasVariant = (field) => allFields([field]).some((one) => one.type === "variant");

@@ -1,4 +1,4 @@
-// The differences between a branch and its lake, and the merge that publishes them.
+// The differences between a branch and main, and the merge that publishes them.
 
 import { count, counted } from "../../core/format.js";
 import { useLoad } from "../../core/load.js";
@@ -9,15 +9,16 @@ import { ask, inform, undoable, warnings } from "../../parts/ask.js";
 import { anchor, badge, button, card, loaded, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { atMoment, lakeLink } from "../lake/names.js";
-import { Definitions } from "./compare.js";
+import { Definitions, Diffs } from "./diff.js";
 import { actionBadge } from "./feed.js";
+import { pairs, statesOfBranch } from "./pairs.js";
 
 /** @import { Result, Row } from "../../core/server.js" */
 /** @import { Column } from "../../parts/grid.js" */
 
 /** @type {Record<string, import("../../parts/basics.js").Tone>} */
 const TONES = { passed: "good", warning: "warn", refused: "bad", conflict: "bad" };
-const [IF_ALLOWED, ALWAYS] = ["Replay them if the table allows it", "Replay them in all tables"];
+const [IF_ALLOWED, ALWAYS] = ["Rebase them if the table allows it", "Rebase them in all tables"];
 
 /**
  * @param {string} catalog
@@ -42,7 +43,7 @@ const stops = (row) => TONES[verdictOf(row).kind] === "bad";
 
 /**
  * Returns the changes of the branch, beginning with those that stop the merge, and the changes
- * that only the lake has.
+ * that only main has.
  * @param {Result} plan
  */
 function sides(plan) {
@@ -62,20 +63,25 @@ function columns(catalog, branch) {
   const rowsIn =
     (/** @type {string} */ place, /** @type {string} */ key) => (/** @type {Row} */ row) => {
       if (!row[key]) return "–";
-      // In the lake, the new name of a table leads to no table, or to another one.
+      // In main, the new name of a table leads to no table, or to another one.
       if (place === catalog && row.Change === "rename") return count(row[key]);
       return anchor(count(row[key]), lakeLink(place, ...namesOf(row), "rows"));
     };
   const object = (/** @type {Row} */ row) =>
     html`<b>${namesOf(row).join(".")}</b> ${muted(row.Details)}<div>${verdictOf(row).reason}</div>`;
+  // The plan's numbers can be estimates. The diff has the exact ones.
+  const change = (/** @type {Row} */ row) => [
+    actionBadge(`${row.Change} ${row.Kind}`),
+    Number(row.RowsInLake) > 0 && row.RowsOnBranch === "0" && badge("seems emptied", "bad"),
+  ];
   const verdict = (/** @type {Row} */ row) => {
     const { kind } = verdictOf(row);
     return badge(kind || "not judged", TONES[kind]);
   };
   return {
     object: ["Object", object, "wide"],
-    change: ["Change", (row) => actionBadge(`${row.Change} ${row.Kind}`)],
-    inLake: ["Rows in lake", rowsIn(catalog, "RowsInLake"), "number"],
+    change: ["Change", change],
+    inLake: ["Rows in main", rowsIn(catalog, "RowsInLake"), "number"],
     onBranch: ["On branch", rowsIn(atMoment(catalog, branch), "RowsOnBranch"), "number"],
     verdict: ["Verdict", verdict],
   };
@@ -88,12 +94,12 @@ function columns(catalog, branch) {
 export function merge(catalog, branch) {
   ask({
     title: `Merge ${branch} into ${catalog}`,
-    text: "The lake gets all changes of the branch at once, including any made after this plan.",
+    text: "Main gets all changes of the branch at once, including any made after this plan.",
     verb: "Merge",
     fields: [
       {
         key: "appends",
-        label: "Appends to a table that the lake has changed too",
+        label: "Appends to a table that main has changed too",
         choices: [IF_ALLOWED, ALWAYS],
       },
     ],
@@ -102,7 +108,7 @@ export function merge(catalog, branch) {
     plan: async (statement, signal) => {
       const plan = await read(`EXPLAIN ${statement}`, signal);
       const { ofBranch, ofLake } = sides(plan);
-      const behind = `The lake has changed ${counted(ofLake.length, "other object")} since the branch began.`;
+      const behind = `Main has changed ${counted(ofLake.length, "other object")} since the branch began.`;
       const none = "The branch has no change that you may see. A merge brings it up to date.";
       const view = [
         warnings(plan),
@@ -124,7 +130,7 @@ export function merge(catalog, branch) {
 
 /**
  * Returns the button that compares the definitions of an object with one name on both sides.
- * @param {string[]} catalogs the lake and the branch
+ * @param {string[]} catalogs main and the branch
  * @param {Row} row
  */
 function definitionButton(catalogs, row) {
@@ -134,13 +140,25 @@ function definitionButton(catalogs, row) {
     row: { TABLE_TYPE: row.Kind.toUpperCase() },
   }));
   const both = [row.Change !== "create" && inLake, row.Change !== "drop" && onBranch];
-  const note = "The location and gc.enabled of a branch protect the lake, and are not merged.";
+  const note = "The location and gc.enabled of a branch protect main, and are not merged.";
   const open = () =>
     inform(
       namesOf(row).join("."),
       html`<p class="muted">${note}</p><${Definitions} sides=${both} />`,
     );
   return button("Definition", open, "small");
+}
+
+/** @param {{catalog: string, branch: string}} props */
+function BranchDiffs({ catalog, branch }) {
+  const state = useLoad(JSON.stringify([catalog, branch]), async (signal) =>
+    pairs(await statesOfBranch(catalog, branch, signal), signal),
+  );
+  const note = "Each diff compares the branch with main as it was when the branch began.";
+  return loaded(state, (all) => [
+    all.length > 0 && html`<p class="muted">${note}</p>`,
+    html`<${Diffs} pairs=${all} />`,
+  ]);
 }
 
 /** @param {{catalog: string, branch: string}} props */
@@ -170,11 +188,12 @@ export function BranchDifferences({ catalog, branch }) {
       ofLake.length > 0 &&
         card(
           {
-            title: `Changed only in ${catalog}`,
+            title: "Changed only in main",
             note: "The branch still reads the older state. A merge leaves these as they are.",
           },
           grid(ofLake, [all.object, all.inLake, all.onBranch]),
         ),
+      html`<${BranchDiffs} catalog=${catalog} branch=${branch} />`,
     ];
   });
 }

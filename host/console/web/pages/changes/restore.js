@@ -5,7 +5,7 @@ import { LIVE_MS, useLoad, useRows } from "../../core/load.js";
 import { may, TO_RESTORE } from "../../core/rights.js";
 import { objects, read, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
-import { html } from "../../core/view.js";
+import { html, useState } from "../../core/view.js";
 import { ask, undoable, warnings } from "../../parts/ask.js";
 import {
   anchor,
@@ -23,18 +23,32 @@ import {
 import { grid } from "../../parts/grid.js";
 import { setProperty } from "../lake/definition.js";
 import { atMoment, databases, icebergCatalogs, kindOf, lakeLink } from "../lake/names.js";
+import { Diffs } from "./diff.js";
 import { actionBadge } from "./feed.js";
+import { nameOf, pairs } from "./pairs.js";
 
 /** @import { Row } from "../../core/server.js" */
 
 /** Time for which the dialog waits for the names that it suggests, in milliseconds. */
 const SUGGESTIONS_MS = 3000;
 
+/** @param {{states: string[], planned: string[]}} props `planned` has the names in the plan */
+function RestoreDiffs({ states, planned }) {
+  const [isOpen, setOpen] = useState(false);
+  const state = useLoad(JSON.stringify([states, isOpen]), async (signal) => {
+    const [all, names] = [isOpen ? await pairs(states, signal) : [], new Set(planned)];
+    return all.filter(({ sides }) => sides.some((one) => names.has(nameOf(one))));
+  });
+  if (isOpen) return loaded(state, (all) => html`<${Diffs} pairs=${all} />`);
+  return html`<div class="more">${button("Show the diff", () => setOpen(true), "small")}</div>`;
+}
+
 /**
  * @param {string} statement
+ * @param {string[]} states the catalog now, and at the point in time of the restore
  * @param {AbortSignal} signal
  */
-async function plan(statement, signal) {
+async function plan(statement, states, signal) {
   const result = await read(`EXPLAIN ${statement}`, signal);
   const list = grid(
     objects(result),
@@ -47,7 +61,10 @@ async function plan(statement, signal) {
     ],
     "Nothing would change.",
   );
-  return { view: [list, warnings(result)], allows: result.rows.length > 0 };
+  const planned = objects(result).map((row) => row.Object);
+  const allows = planned.length > 0;
+  const diffs = allows && html`<${RestoreDiffs} states=${states} planned=${planned} />`;
+  return { view: [list, warnings(result), diffs], allows };
 }
 
 /**
@@ -59,12 +76,12 @@ export async function restore(names, moment) {
   const [catalog] = names;
   const signal = AbortSignal.timeout(SUGGESTIONS_MS);
   const tags = await rows(`SHOW TAGS FROM ${name(catalog)}`, signal).catch(() => []);
-  const hint = "A tag, a position such as 1:4711, or a time such as 2026-12-01T00:00:00Z";
+  const hint = "A tag, a catalog version such as 1:4711, or a time such as 2026-12-01T00:00:00Z";
   /** @type {import("../../parts/ask.js").Field[]} */
   const fields = [
     {
       key: "moment",
-      label: "Moment",
+      label: "Point in time",
       value: moment,
       hint,
       suggestions: tags.map((row) => row.Tag),
@@ -84,7 +101,8 @@ export async function restore(names, moment) {
       const all = values.database ? [catalog, values.database] : names;
       return `RESTORE ${kindOf(all)} ${name(...all)} TO ${text(values.moment)}`;
     },
-    plan,
+    plan: (statement, signal, values) =>
+      plan(statement, [catalog, atMoment(catalog, values.moment)], signal),
     done: "Restored",
     result: (result) => {
       const [row] = objects(result);
@@ -123,8 +141,8 @@ function dropTag(catalog, tag) {
 /** @param {Row} [history] a row of quorate.history */
 export function retention(history) {
   return history?.RetainedSince
-    ? `Each moment is kept for ${history.Retention}. The oldest is from ${history.RetainedSince}.`
-    : "Only the moments of tags are kept.";
+    ? `Each point in time is kept for ${history.Retention}. The oldest is from ${history.RetainedSince}.`
+    : "Only the points in time that have a tag are kept.";
 }
 
 /** @param {{catalog: string, history?: Row}} props */
@@ -139,7 +157,7 @@ function TagsOf({ catalog, history }) {
       [
         ["Tag", (row) => anchor(row.Tag, lakeLink(atMoment(catalog, row.Tag)))],
         ["Time", (row) => row.Time, "minor"],
-        ["Position", (row) => mono(row.Position)],
+        ["Catalog version", (row) => mono(row.Position)],
         ["Created by", (row) => row.User, "wide minor"],
         ["", acts, "actions"],
       ],
@@ -147,7 +165,7 @@ function TagsOf({ catalog, history }) {
     ),
   );
   const words =
-    "Keeps each moment for this time, such as 7d. A shorter time gives up older moments.";
+    "Keeps each point in time for this long, such as 7d. A shorter time gives up older ones.";
   const retain = () =>
     setProperty([catalog], "history.retention", history?.Retention || "7d", words);
   const actions = may("ALTER", [catalog]) && [

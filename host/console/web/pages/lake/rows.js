@@ -5,12 +5,12 @@ import { useLoad } from "../../core/load.js";
 import { link, route } from "../../core/route.js";
 import { Refusal, reason } from "../../core/server.js";
 import { html, onText, useShared, useState } from "../../core/view.js";
-import { choose, loadTable } from "../../iceberg/table.js";
+import { choose, hasVariant, loadTable } from "../../iceberg/table.js";
 import { isNumeric } from "../../iceberg/values.js";
 import { button, card, empty, loaded, mono, notice } from "../../parts/basics.js";
 import { resultGrid } from "../../parts/grid.js";
 
-/** @import { Metadata, Type, Version } from "../../iceberg/table.js" */
+/** @import { Metadata, Version } from "../../iceberg/table.js" */
 
 /** The number of rows that are shown. */
 const ROWS_MAX = 100;
@@ -18,24 +18,14 @@ const ROWS_MAX = 100;
 const CELL_CHARS_MAX = 1000;
 
 /**
- * @param {Type} type
- * @returns {boolean}
- */
-function hasVariant(type) {
-  if (typeof type === "string") return type === "variant";
-  if (type.type === "struct") return type.fields.some((field) => hasVariant(field.type));
-  return (type.type === "map" ? [type.key, type.value] : [type.element]).some(hasVariant);
-}
-
-/**
  * @param {Awaited<ReturnType<typeof loadTable>>} table
  * @param {Version} version
  * @param {AbortSignal} signal
  */
 async function read(table, version, signal) {
-  const { snapshot, fields: all } = choose(table.metadata, version);
-  const fields = all.filter((field) => !hasVariant(field.type));
-  const omitted = all.filter((field) => hasVariant(field.type)).map((field) => field.name);
+  const { snapshot, schema } = choose(table.metadata, version);
+  const fields = schema.fields.filter((field) => !hasVariant(field));
+  const omitted = schema.fields.filter(hasVariant).map((field) => field.name);
   if (!snapshot) return { fields, omitted, rows: [] };
   // Only this view needs the libraries for Parquet.
   const { firstRows } = await import("../../iceberg/scan.js");
@@ -86,7 +76,7 @@ function picker(table, { snapshot, ref }) {
   </select>`;
 }
 
-/** @param {{names: string[]}} props the catalog may be a moment */
+/** @param {{names: string[]}} props the catalog may be a point in time */
 export function Rows({ names }) {
   const { query } = useShared(route);
   const [round, setRound] = useState(0);

@@ -3,7 +3,7 @@
 import { useRows } from "../../core/load.js";
 import { name } from "../../core/sql.js";
 import { html } from "../../core/view.js";
-import { badge, card, empty, loaded, mono, muted, timeline } from "../../parts/basics.js";
+import { badge, beside, card, empty, loaded, mono, muted, timeline } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 
 /** @import { Field, Metadata, Schema, Source, Type } from "../../iceberg/table.js" */
@@ -134,8 +134,11 @@ export function columnHistory(table) {
   return timeline(events.reverse());
 }
 
-/** @param {Metadata} table */
-export function partitioning(table) {
+/**
+ * @param {Metadata} table
+ * @param {import("../../core/view.js").View} partitions shown unless the table was never partitioned
+ */
+export function partitioning(table, partitions) {
   const paths = new Map(
     [...table.schemas, current(table)].flatMap(fieldsOf).map((one) => [one.id, one.path]),
   );
@@ -147,7 +150,8 @@ export function partitioning(table) {
   const order = table["sort-orders"].find(
     (one) => one["order-id"] === table["default-sort-order-id"],
   );
-  const list = specs.some((spec) => spec.fields.length > 0)
+  const isPartitioned = specs.some((spec) => spec.fields.length > 0);
+  const list = isPartitioned
     ? grid(specs, [
         ["Spec", (spec) => spec["spec-id"]],
         [
@@ -164,7 +168,6 @@ export function partitioning(table) {
         ],
       ])
     : empty("The table is not partitioned.");
-  const note = "The single partitions are in the files of the table. An engine lists them.";
   const sorted = grid(
     order?.fields ?? [],
     [
@@ -173,5 +176,8 @@ export function partitioning(table) {
     ],
     "The table has no sort order.",
   );
-  return [card({ title: "Partitioning", note }, list), card({ title: "Sort order" }, sorted)];
+  return [
+    beside(card({ title: "Partitioning" }, list), card({ title: "Sort order" }, sorted)),
+    isPartitioned && partitions,
+  ];
 }

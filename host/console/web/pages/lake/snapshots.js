@@ -145,6 +145,8 @@ export function Snapshots({ names }) {
     mayRollBack &&
     row.is_current === "0" &&
     button("Roll back…", () => rollBack(names, row), "small");
+  const diff = (/** @type {Row} */ { snapshot_id: snapshot }) =>
+    html`<a class="button small" href=${link(["lake", ...names, "diff"], { snapshot })}>Changed rows</a>`;
   const open = (/** @type {Row} */ { snapshot_id: id, committed_at: time }) =>
     html`<a href=${rowsAt({ snapshot: id })}>${time}</a><small class="id">${id}</small>`;
   const list = (/** @type {Row[]} */ all) =>
@@ -158,7 +160,7 @@ export function Snapshots({ names }) {
         ["Rows", total, "number"],
         ["Files", (row) => count(row.total_files), "number"],
         ["User", (row) => row.user, "minor"],
-        ["", back, "actions"],
+        ["", (row) => [diff(row), back(row)], "actions"],
       ],
       "The table has no snapshot.",
     );

@@ -27,11 +27,13 @@ import { Feed } from "../changes/feed.js";
 import { adviceOf, taskButton } from "../maintenance.js";
 import { Privileges, Properties, Rules, setProperty, ViewQuery } from "./definition.js";
 import { Engines } from "./engines.js";
+import { IcebergPartitions, TableFiles } from "./files.js";
 import { Holds } from "./holds.js";
 import { INTERNAL, lakeLink } from "./names.js";
 import { Rows } from "./rows.js";
 import { columnHistory, columns, partitioning, SummaryColumns } from "./schemas.js";
 import { growth, REFRESH_MS, Snapshots, useSnapshots } from "./snapshots.js";
+import { TableDiff } from "./table-diff.js";
 import { pastActions } from "./travel.js";
 
 /** @import { Row } from "../../core/server.js" */
@@ -56,7 +58,7 @@ async function summary([catalog, database, table], signal) {
   return { row, isView, isIceberg, health: health.find((one) => one.Table === table) };
 }
 
-/** @param {{names: string[], row: Row, state?: Row}} props a moment has no `state` of health */
+/** @param {{names: string[], row: Row, state?: Row}} props a point in time has no `state` of health */
 function Content({ names, row, state }) {
   const main = useSnapshots(names, "WHERE is_current_ancestor = 1");
   const [current] = main.data ?? [];
@@ -109,8 +111,12 @@ function Partitions({ names }) {
   return card({ title: "Partitions" }, loaded(state, resultGrid));
 }
 
-/** @param {{names: string[], tab?: string, about: Awaited<ReturnType<typeof summary>>, row: Row}} props */
-function Sections({ names, tab = "overview", about: { isView, isIceberg, health: state }, row }) {
+/**
+ * @param {{names: string[], tab?: string, isBranch: boolean, row: Row,
+ *   about: Awaited<ReturnType<typeof summary>>}} props
+ */
+function Sections({ names, tab = "overview", isBranch, about, row }) {
+  const { isView, isIceberg, health: state } = about;
   const table = useLoad(
     "metadata",
     async (signal) => (isIceberg ? (await loadTable(names, "refs", signal)).metadata : null),
@@ -132,6 +138,7 @@ function Sections({ names, tab = "overview", about: { isView, isIceberg, health:
       isIceberg && isNow && html`<${Holds} names=${names} />`,
     ],
     Rows: isIceberg && (() => html`<${Rows} names=${names} />`),
+    Diff: isIceberg && (() => html`<${TableDiff} names=${names} isBranch=${isBranch} />`),
     History:
       (isNow || isIceberg) &&
       (() => [
@@ -148,8 +155,12 @@ function Sections({ names, tab = "overview", about: { isView, isIceberg, health:
       !isView &&
       (() =>
         isIceberg
-          ? loaded(table, (one) => one && partitioning(one))
+          ? loaded(
+              table,
+              (one) => one && partitioning(one, html`<${IcebergPartitions} names=${names} />`),
+            )
           : html`<${Partitions} names=${names} />`),
+    Files: isIceberg && (() => html`<${TableFiles} names=${names} />`),
     Properties: () => html`<${Properties} names=${names} isView=${isView} />`,
     Rules: isNow && isLake && (() => html`<${Rules} names=${names} isView=${isView} />`),
     Privileges: isNow && (() => html`<${Privileges} names=${names} isView=${isView} />`),
@@ -180,7 +191,7 @@ export function Table({ names, tab, isBranch }) {
   const note = row && [badge(kind), " ", row.TABLE_COMMENT];
   const actions = !isBranch && pastActions(names);
   const missing = momentOf(catalog).moment
-    ? `This ${isBranch ? "branch" : "moment"} has no such table, or you have no privilege on it.`
+    ? `This ${isBranch ? "branch" : "point in time"} has no such table, or you have no privilege on it.`
     : [
         "There is no such table, or you have no privilege on it. ",
         anchor("See the recycle bin", "#/changes/bin"),
@@ -189,7 +200,7 @@ export function Table({ names, tab, isBranch }) {
     head({ title: table, path, note, actions }),
     loaded(state, (about) =>
       about.row
-        ? html`<${Sections} names=${names} tab=${tab} about=${about} row=${about.row} />`
+        ? html`<${Sections} names=${names} tab=${tab} isBranch=${isBranch} about=${about} row=${about.row} />`
         : empty(missing),
     ),
   ];

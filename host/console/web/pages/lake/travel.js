@@ -1,4 +1,4 @@
-// Time travel: the picker of a moment, and the bar above a catalog that is shown at a moment.
+// Time travel: the picker of a point in time, and the bar above a catalog that is shown at one.
 
 import { counted, timeText } from "../../core/format.js";
 import { may, momentOf, TO_RESTORE } from "../../core/rights.js";
@@ -18,7 +18,7 @@ import { atMoment, databases, INTERNAL, lakeLink } from "./names.js";
 const SUGGESTED_AGE_MS = 60_000;
 /** Time for which the picker waits for the tags and the retention, in milliseconds. */
 const CHOICES_MS = 30_000;
-const [TAG, TIME, POSITION, NOW] = ["A catalog tag", "A time", "A position in the log", "Now"];
+const [TAG, TIME, POSITION, NOW] = ["A catalog tag", "A time", "A catalog version", "Now"];
 
 /** @param {Values} values */
 function chosen({ kind, tag, time, position }) {
@@ -28,7 +28,7 @@ function chosen({ kind, tag, time, position }) {
 }
 
 /**
- * Asks for a moment that the catalog keeps, and goes to its address.
+ * Asks for a point in time that the catalog keeps, and goes to its address.
  * @param {string} catalog
  * @param {(moment: string) => string} address
  */
@@ -61,7 +61,7 @@ export async function pickMoment(catalog, address) {
       },
       {
         key: "position",
-        label: "Position",
+        label: "Catalog version",
         hint: "Such as 1:4711. The page of each change has one.",
         shown: only(POSITION),
       },
@@ -70,7 +70,7 @@ export async function pickMoment(catalog, address) {
     plan: async (_, signal, values) => {
       const found = await databases(atMoment(catalog, chosen(values)), signal);
       return {
-        view: notice("good", `This moment has ${counted(found.length, "database")}.`),
+        view: notice("good", `This point in time has ${counted(found.length, "database")}.`),
         allows: true,
       };
     },
@@ -79,7 +79,7 @@ export async function pickMoment(catalog, address) {
 }
 
 /**
- * Returns the address of the open view of the page Lake at another moment.
+ * Returns the address of the open view of the page Lake at another point in time.
  * @param {string} catalog
  * @param {string} moment
  */
@@ -101,7 +101,7 @@ export function pastActions([catalog, ...inner]) {
   if (catalog === INTERNAL) return null;
   const { present, moment } = momentOf(catalog);
   const names = [present, ...inner];
-  const label = moment ? "Restore to this moment…" : "Restore…";
+  const label = moment ? "Restore to this point in time…" : "Restore…";
   return [
     travelButton(present),
     may(TO_RESTORE, names) && button(label, () => restore(names, moment)),

@@ -1,0 +1,153 @@
+// Subtracts rows from each other as EXCEPT ALL does, pairs them by a key, and takes a sample.
+
+/** @import { Budget } from "./limits.js" */
+/** @typedef {(string | null)[]} Cells */
+/** @typedef {{before?: Cells, after?: Cells}} RowChange an updated row has both */
+
+/** The rows between two chances for the page to draw. */
+const ROWS_PER_PAUSE = 4096;
+
+/**
+ * Orders two texts of a column, with NULL last.
+ * @param {string | null} a
+ * @param {string | null} b
+ * @param {boolean} numeric
+ */
+function ordered(a, b, numeric) {
+  if (a === b) return 0;
+  if (a === null || b === null) return a === null ? 1 : -1;
+  return (numeric && Number(a) - Number(b)) || (a < b ? -1 : 1);
+}
+
+/** Keeps the lowest of the changes that it is offered. */
+class Lowest {
+  kept = /** @type {RowChange[]} */ ([]);
+
+  /**
+   * @param {number} size
+   * @param {(a: RowChange, b: RowChange) => number} order
+   */
+  constructor(size, order) {
+    this.size = size;
+    this.order = order;
+  }
+
+  /** @param {RowChange} change */
+  offer(change, times = 1) {
+    for (let left = Math.min(times, this.size); left > 0; left--) {
+      let at = this.kept.length;
+      while (at > 0 && this.order(change, this.kept[at - 1]) < 0) at--;
+      if (at === this.size) return;
+      this.kept.splice(at, 0, change);
+      if (this.kept.length > this.size) this.kept.pop();
+    }
+  }
+}
+
+/**
+ * Returns some changes of each kind. The kinds have equal shares, as far as they can fill them.
+ * @param {RowChange[][]} kinds
+ * @param {number} size
+ */
+function shared(kinds, size) {
+  const turns = kinds.flatMap((all, kind) => all.map((change, turn) => ({ change, kind, turn })));
+  return turns
+    .sort((a, b) => a.turn - b.turn)
+    .slice(0, size)
+    .sort((a, b) => a.kind - b.kind)
+    .map((one) => one.change);
+}
+
+/** The rows that one side has more often than the other. Duplicates count, and NULL equals NULL. */
+export class Surplus {
+  /** @type {Map<string, number>} how much more often the later side has a row, by its JSON */
+  #net = new Map();
+
+  /** @param {Budget} budget */
+  constructor(budget) {
+    this.budget = budget;
+  }
+
+  /**
+   * @param {Cells} cells
+   * @param {number} sign -1 for the earlier side, 1 for the later one
+   */
+  add(cells, sign) {
+    const row = JSON.stringify(cells);
+    const had = this.#net.get(row) ?? 0;
+    if (had === 0) this.budget.spend("characters of compared rows", row.length);
+    if (had + sign === 0) this.#net.delete(row);
+    else this.#net.set(row, had + sign);
+  }
+
+  counts() {
+    let [added, deleted] = [0, 0];
+    for (const times of this.#net.values()) {
+      if (times > 0) added += times;
+      else deleted -= times;
+    }
+    return { added, deleted };
+  }
+
+  /** @param {(cells: Cells, times: number, row: string) => void} visit */
+  async #each(visit) {
+    let seen = 0;
+    for (const [row, times] of this.#net) {
+      if (++seen % ROWS_PER_PAUSE === 0) await this.budget.pause();
+      visit(JSON.parse(row), times, row);
+    }
+  }
+
+  /**
+   * Finds the keys with exactly one deleted and one added row. `isUnique` tells that no side has a
+   * key twice among the differing rows.
+   * @param {number[]} key the places of the key's columns
+   */
+  async pairs(key) {
+    /** @type {Map<string, string | null>[]} the row of each key on a side, or null for several */
+    const [gone, come] = [new Map(), new Map()];
+    let isUnique = true;
+    if (key.length > 0) {
+      await this.#each((cells, times, row) => {
+        const [side, value] = [times < 0 ? gone : come, JSON.stringify(key.map((at) => cells[at]))];
+        const isOnly = Math.abs(times) === 1 && !side.has(value);
+        side.set(value, isOnly ? row : null);
+        isUnique &&= isOnly;
+      });
+    }
+    /** @type {Map<string, string>} the other row of its pair, for each paired row */
+    const partners = new Map();
+    for (const [value, was] of gone) {
+      const now = come.get(value);
+      if (was && now) partners.set(was, now).set(now, was);
+    }
+    return { partners, isUnique };
+  }
+
+  /**
+   * Returns updated, deleted and added rows, and for each column the updated rows that differ in it.
+   * @param {Map<string, string>} partners
+   * @param {{key: number[], numeric: boolean[], size: number}} wanted
+   */
+  async sample(partners, { key, numeric, size }) {
+    const places = [...key, ...numeric.keys()];
+    const order = (/** @type {RowChange} */ a, /** @type {RowChange} */ b) => {
+      const [left, right] = [a.after ?? a.before ?? [], b.after ?? b.before ?? []];
+      const at = places.find((one) => left[one] !== right[one]);
+      return at === undefined ? 0 : ordered(left[at], right[at], numeric[at]);
+    };
+    const [updated, deleted, added] = [0, 1, 2].map(() => new Lowest(size, order));
+    const updates = numeric.map(() => 0);
+    await this.#each((cells, times, row) => {
+      const partner = partners.get(row);
+      if (!partner && times < 0) deleted.offer({ before: cells }, -times);
+      else if (!partner) added.offer({ after: cells }, times);
+      else if (times > 0) {
+        const before = JSON.parse(partner);
+        for (const at of updates.keys()) if (before[at] !== cells[at]) updates[at]++;
+        updated.offer({ before, after: cells });
+      }
+    });
+    return { updates, sample: shared([updated.kept, deleted.kept, added.kept], size) };
+  }
+}

@@ -1,0 +1,134 @@
+// Finds the databases, tables and views that differ between two states of a catalog.
+
+import { rows } from "../../core/server.js";
+import { name, text } from "../../core/sql.js";
+import { atMoment, databases } from "../lake/names.js";
+
+/** @import { Row } from "../../core/server.js" */
+
+/**
+ * An object in one state. A database has an empty row. `snapshot` replaces a table's current one.
+ * @typedef {{names: string[], row: Row, snapshot?: string}} Side
+ * @typedef {{kind: string, name: string, sides: (Side | undefined)[]}} Pair
+ */
+
+/** @type {Record<string, import("../../parts/basics.js").Tone>} */
+export const KINDS = {
+  Created: "good",
+  Dropped: "bad",
+  Replaced: "warn",
+  Renamed: "warn",
+  Changed: "info",
+};
+
+/** @param {Side} [side] */
+export const nameOf = (side) => side?.names.slice(1).join(".") ?? "";
+
+/**
+ * @param {string} catalog
+ * @param {string} where
+ * @param {AbortSignal} signal
+ * @returns {Promise<Side[]>}
+ */
+async function tablesAt(catalog, where, signal) {
+  const from = name(catalog, "information_schema", "iceberg_tables");
+  const found = await rows(`SELECT * FROM ${from} ${where}`, signal);
+  return found.map((row) => ({ names: [catalog, row.TABLE_SCHEMA, row.TABLE_NAME], row }));
+}
+
+/** @param {Side} side */
+const placeOf = ({ names, row }) => JSON.stringify([names.slice(1), row.TABLE_TYPE]);
+
+/**
+ * The id of a table outlasts a rename. A database has none.
+ * @param {Side} side
+ */
+const idOf = (side) => side.row.TABLE_ID ?? placeOf(side);
+
+/**
+ * @param {Side} [old]
+ * @param {Side} [fresh]
+ */
+function kindOf(old, fresh) {
+  if (!old || !fresh) return old ? "Dropped" : "Created";
+  if (idOf(old) !== idOf(fresh)) return "Replaced";
+  if (nameOf(old) !== nameOf(fresh)) return "Renamed";
+  return old.row.CHANGE_LSN === fresh.row.CHANGE_LSN ? "" : "Changed";
+}
+
+/**
+ * @param {Side} [old]
+ * @param {Side} [fresh]
+ * @returns {Pair}
+ */
+const pair = (old, fresh) => ({
+  kind: kindOf(old, fresh),
+  name: nameOf(fresh ?? old),
+  sides: [old, fresh],
+});
+
+/**
+ * Matches objects by their ids, and a new one with the earlier holder of its name.
+ * @param {string[]} catalogs the earlier state and the later one
+ * @param {AbortSignal} signal
+ */
+export async function pairs(catalogs, signal) {
+  const objectsAt = async (/** @type {string} */ catalog) => [
+    ...(await databases(catalog, signal)).map((one) => ({ names: [catalog, one], row: {} })),
+    ...(await tablesAt(catalog, "", signal)),
+  ];
+  const [old, fresh] = await Promise.all(catalogs.map(objectsAt));
+  const [byId, byPlace] = [idOf, placeOf].map((key) => new Map(old.map((it) => [key(it), it])));
+  const present = fresh.map((now) => pair(byId.get(idOf(now)) ?? byPlace.get(placeOf(now)), now));
+  const matched = new Set(present.map((one) => one.sides[0]));
+  return [...present, ...old.filter((was) => !matched.has(was)).map((was) => pair(was))]
+    .filter((one) => one.kind)
+    .sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/**
+ * Works as {@link pairs} for one table, which one of the two states has under these names.
+ * @param {string[]} catalogs
+ * @param {string[]} names
+ * @param {AbortSignal} signal
+ */
+export async function pairOf(catalogs, [own, database, table], signal) {
+  const named = async (/** @type {string} */ catalog) => {
+    const where = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
+    return (await tablesAt(catalog, where, signal)).find(
+      ({ row }) =>
+        row.TABLE_SCHEMA === database && row.TABLE_NAME === table && row.TABLE_TYPE !== "VIEW",
+    );
+  };
+  const known = await named(own);
+  if (!known) throw new Error(`There is no table ${database}.${table} in ${own}.`);
+  const find = async (/** @type {string} */ catalog) => {
+    if (catalog === own) return known;
+    const [same] = await tablesAt(catalog, `WHERE TABLE_ID = ${BigInt(idOf(known))}`, signal);
+    return same ?? named(catalog);
+  };
+  return pair(await find(catalogs[0]), await find(catalogs[1]));
+}
+
+/**
+ * Returns the states that the diff of a branch compares: main when the branch began or was last
+ * merged, and the branch.
+ * @param {string} catalog
+ * @param {string} branch
+ * @param {AbortSignal} signal
+ */
+export async function statesOfBranch(catalog, branch, signal) {
+  const all = await rows(`SHOW BRANCHES FROM ${name(catalog)}`, signal);
+  const base = all.find((row) => row.Name === branch)?.Position;
+  if (!base) throw new Error(`There is no branch ${branch} of ${catalog}.`);
+  return [atMoment(catalog, base), atMoment(catalog, branch)];
+}
+
+/**
+ * Tells whether a table has lost all rows by its metadata, whose numbers can be estimates.
+ * @param {Pair} pair
+ */
+export const seemsEmptied = ({ sides: [old, fresh] }) =>
+  Number(old?.row.TABLE_ROWS) > 0 &&
+  fresh !== undefined &&
+  (fresh.row.TABLE_ROWS === "0" || fresh.row.SNAPSHOT_ID === "");
