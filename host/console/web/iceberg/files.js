@@ -1,7 +1,7 @@
 // Fetches and decompresses the files of one table, within the limits of one view.
 
 import { callForBytes } from "../core/server.js";
-import { Gunzip, Inflate } from "../vendor/fflate.js";
+import { Gunzip, Inflate, inflateSync } from "../vendor/fflate.js";
 import { Decompress } from "../vendor/fzstd.js";
 import { snappyUncompress } from "../vendor/hyparquet/index.js";
 
@@ -103,6 +103,12 @@ export class Files {
    * @param {Uint8Array} bytes
    */
   decompress(codec, bytes) {
+    // PyIceberg compresses each entry of a manifest alone, and a stream has large buffers.
+    if (codec === "deflate" && bytes.length <= STEP_BYTES) {
+      const plain = inflateSync(bytes);
+      this.spend("decompressed bytes", plain.length);
+      return plain;
+    }
     const parts = /** @type {Uint8Array[]} */ ([]);
     const Stream = { gzip: Gunzip, deflate: Inflate, zstandard: Decompress }[codec];
     const stream = new Stream((/** @type {Uint8Array} */ part) => {

@@ -80,18 +80,18 @@ function order(a, b) {
 export async function listFiles({ address, metadata }, snapshot, signal) {
   const source = new Files(address, new Budget(signal));
   const schemas = metadata.schemas.toSorted((a, b) => a["schema-id"] - b["schema-id"]);
-  const types = new Map(
-    allFields(schemas.flatMap((it) => it.fields)).map((it) => [it.id, it.type]),
-  );
+  const columns = new Map(allFields(schemas.flatMap((it) => it.fields)).map((it) => [it.id, it]));
   /** @type {Map<string, Partition & {place: Entry["place"]}>} */
   const partitions = new Map();
   const partitionOf = (/** @type {Entry} */ { partition: id, place }) => {
     const known = partitions.get(id);
     if (known) return known;
-    const values = place.fields.map((field, at) => ({
-      name: field.name ?? "",
-      text: valueText(place.values[at], field.transform, types.get(field["source-id"])),
-    }));
+    const values = place.fields.map(({ transform, "source-id": source, name: own }, at) => {
+      const column = columns.get(source);
+      const name = column?.path.join(".") ?? own ?? "";
+      const text = valueText(place.values[at], transform, column?.type);
+      return { name: transform === "identity" ? name : `${transform}(${name})`, text };
+    });
     const made = { id, place, values, dataFiles: 0, deleteFiles: 0, rows: 0, bytes: 0 };
     partitions.set(id, made);
     return made;

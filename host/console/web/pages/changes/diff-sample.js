@@ -115,11 +115,10 @@ function KeyChoice({ found, chosen, choose }) {
 }
 
 /**
- * @param {RowDiff | undefined} found missing while the rows are read
- * @param {string[] | undefined} chosen
- * @param {(key: string[]) => void} choose
+ * `found` is missing while the rows are read.
+ * @param {{found?: RowDiff, chosen?: string[], choose: (key: string[]) => void}} props
  */
-export function rowChanges(found, chosen, choose) {
+export function RowChanges({ found, chosen, choose }) {
   const shown = found?.sample.length ? found : undefined;
   const words = shown && remarks(shown);
   return [

@@ -12,14 +12,14 @@ import { badge, button, card, empty, loaded, mono, muted, notice } from "../../p
 import { grid } from "../../parts/grid.js";
 import { definition } from "../lake/definition.js";
 import { definitionDifference } from "./change.js";
-import { rowChanges } from "./diff-sample.js";
+import { RowChanges } from "./diff-sample.js";
 import { KINDS, nameOf, seemsEmptied } from "./pairs.js";
 
 /** @import { RowDiff, State } from "../../iceberg/diff.js" */
 /** @import { Pair, Side } from "./pairs.js" */
 
 /** The number of differing rows that are shown for a table. */
-const SAMPLE_ROWS = 20;
+const SAMPLE_ROWS = 10;
 /** The number of diffs that a page computes at first, and after each click. */
 const DIFFS_PER_STEP = 10;
 const FORBIDDEN = 403;
@@ -116,8 +116,8 @@ function changeList(changes) {
   ];
   return grid(changes, [
     ["Change", verdict],
-    ["Of", (one) => one.what],
-    ["Definition", values, "wide"],
+    ["Part", (one) => one.what],
+    ["Value", values, "wide"],
   ]);
 }
 
@@ -133,13 +133,13 @@ function Content({ states, isRenamed }) {
       return empty(isAll ? "No row, column or property differs." : "No row differs.");
     }
     const isEmptied = states[1] && found.rowsAfter === 0 && Number(found.rowsBefore) > 0;
-    const lost = `This table is emptied: it had ${counted(found.rowsBefore, "row")}, and has none.`;
+    const lost = `The table is emptied: ${counted(found.rowsBefore, "row")} before, none after.`;
     return [isEmptied && notice("bad", lost), problemOf(found), numbers(found)];
   };
   return [
     loaded(state, summary),
     changes.length > 0 && html`<div class="changes">${changeList(changes)}</div>`,
-    rowChanges(state.data, key, setKey),
+    html`<${RowChanges} key="rows" found=${state.data} chosen=${key} choose=${setKey} />`,
   ];
 }
 

@@ -6,7 +6,7 @@ import { link, route } from "../../core/route.js";
 import { Refusal, reason } from "../../core/server.js";
 import { html, useShared } from "../../core/view.js";
 import { choose, loadTable } from "../../iceberg/table.js";
-import { anchor, badge, card, loaded, muted, notice } from "../../parts/basics.js";
+import { anchor, badge, card, facts, loaded, mono, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { lakeLink } from "./names.js";
 
@@ -85,15 +85,16 @@ export function TableFiles({ names }) {
     `${limit ? "At least " : ""}${counted(data, "data file")}`,
     ` and ${counted(files.length - data, "delete file")}`,
     only && [" with ", valuesOf(files[0].partition)],
-    `. The table's location is ${location}`,
+    ".",
   ];
   const prefix = location.replace(/\/?$/, "/");
   const path = (/** @type {ListedFile} */ { path }) =>
     html`<code title=${path}>${path.startsWith(prefix) ? path.slice(prefix.length) : path}</code>`;
   /** @type {import("../../parts/grid.js").Column<ListedFile>[]} */
-  const partition = partitions.some((one) => one.values.length > 0)
-    ? [["Partition", (one) => valuesOf(one.partition), "partition"]]
-    : [];
+  const partition =
+    !only && partitions.some((one) => one.values.length > 0)
+      ? [["Partition", (one) => valuesOf(one.partition), "partition"]]
+      : [];
   const list = loaded(state, (listed) => [
     partNotice(listed, "A query engine lists all files."),
     grid(
@@ -108,6 +109,7 @@ export function TableFiles({ names }) {
       ],
       only ? "No listed file is in this partition." : "The table has no files.",
     ),
+    files.length > 0 && facts([["Location of the table", mono(location)]]),
   ]);
   const actions =
     only && html`<a class="button small" href=${lakeLink(...names, "files")}>All partitions</a>`;
