@@ -11,6 +11,8 @@ import { snappyUncompress } from "../vendor/hyparquet/index.js";
 const RANGE_BYTES_MAX = 8 << 20;
 /** The compressed bytes between two checks of the limit. */
 const STEP_BYTES = 16 << 10;
+/** The largest block that is inflated at once, and the most by which deflate can shrink one. */
+const [SMALL_BYTES_MAX, DEFLATE_RATIO_MAX] = [4 << 10, 1032];
 
 /** @param {Uint8Array} bytes */
 export const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -29,6 +31,8 @@ function joined(parts) {
 export class Files {
   /** @type {{location: string, start: number, bytes: Uint8Array<ArrayBuffer>}[]} */
   #kept = [];
+  /** @type {Uint8Array<ArrayBuffer> | undefined} */
+  #scratch;
 
   /**
    * @param {Record<string, string>} table the parameters that name the table
@@ -103,9 +107,10 @@ export class Files {
    * @param {Uint8Array} bytes
    */
   decompress(codec, bytes) {
-    // PyIceberg compresses each entry of a manifest alone, and a stream has large buffers.
-    if (codec === "deflate" && bytes.length <= STEP_BYTES) {
-      const plain = inflateSync(bytes);
+    // PyIceberg compresses each entry of a manifest alone, and a new buffer for each is slow.
+    if (codec === "deflate" && bytes.length <= SMALL_BYTES_MAX) {
+      this.#scratch ??= new Uint8Array(SMALL_BYTES_MAX * DEFLATE_RATIO_MAX);
+      const plain = inflateSync(bytes, { out: this.#scratch }).slice();
       this.spend("decompressed bytes", plain.length);
       return plain;
     }

@@ -55,7 +55,10 @@ function Differences({ catalogs }) {
       ]),
     ),
     card(
-      { title: "Differences", note: "The properties of databases are not compared." },
+      {
+        title: "Differences",
+        note: "Objects that you may not see, and the properties of databases, are left out.",
+      },
       grid(
         all,
         [

@@ -146,7 +146,10 @@ function Content({ states, isRenamed }) {
 /** @param {{pair: Pair}} props */
 function OfTable({ pair: { kind, sides } }) {
   const key = JSON.stringify(sides.map((one) => [one?.names, one?.snapshot, one?.row.CHANGE_LSN]));
-  const state = useLoad(key, (signal) => Promise.all(sides.map((one) => stateOf(one, signal))));
+  const state = useLoad(key, async (signal) => [
+    await stateOf(sides[0], signal),
+    await stateOf(sides[1], signal),
+  ]);
   if (state.error instanceof Refusal && state.error.code === FORBIDDEN) {
     const needed = neededIn(state.error.message);
     return notice("info", [html`<b>You may not read this table, so it has no diff.</b> `, needed]);
@@ -160,13 +163,17 @@ export function Diff({ pair, note }) {
   const remarks = [
     pair.kind && badge(pair.kind.toLowerCase(), KINDS[pair.kind]),
     pair.kind === "Renamed" && `It was ${nameOf(old)}. `,
-    pair.kind === "Replaced" && "A new object has this name. Columns are matched by name. ",
+    pair.kind === "Replaced" &&
+      !pair.isHidden &&
+      "A new object has this name. Columns are matched by name. ",
     note,
   ];
-  const body =
-    (fresh ?? old)?.row.TABLE_TYPE === "VIEW"
-      ? html`<${Definitions} sides=${pair.sides} />`
-      : html`<${OfTable} pair=${pair} />`;
+  const isView = (fresh ?? old)?.row.TABLE_TYPE === "VIEW";
+  const content = isView
+    ? html`<${Definitions} sides=${pair.sides} />`
+    : html`<${OfTable} pair=${pair} />`;
+  const hidden = "You may not read the new object with this name, so it has no diff.";
+  const body = pair.isHidden ? notice("info", hidden) : content;
   return html`<div class="diff">${card({ title: pair.name, note: remarks }, body)}</div>`;
 }
 

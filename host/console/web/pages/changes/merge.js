@@ -149,15 +149,24 @@ function definitionButton(catalogs, row) {
   return button("Definition", open, "small");
 }
 
-/** @param {{catalog: string, branch: string}} props */
-function BranchDiffs({ catalog, branch }) {
+/** @param {{catalog: string, branch: string, planned: Row[]}} props */
+function BranchDiffs({ catalog, branch, planned }) {
   const state = useLoad(JSON.stringify([catalog, branch]), async (signal) =>
     pairs(await statesOfBranch(catalog, branch, signal), signal),
   );
+  // A new table gets the grants of its name only with the merge. Until then, a reader of the old
+  // table may not see it, and would take the old one for dropped.
+  const replaced = new Set(
+    planned.filter((row) => row.Change === "replace").map((row) => namesOf(row).join(".")),
+  );
+  const marked = (/** @type {import("./pairs.js").Pair} */ pair) =>
+    pair.kind === "Dropped" && replaced.has(pair.name)
+      ? { ...pair, kind: "Replaced", isHidden: true }
+      : pair;
   const note = "Each diff compares the branch with main as it was when the branch began.";
   return loaded(state, (all) => [
     all.length > 0 && html`<p class="muted">${note}</p>`,
-    html`<${Diffs} pairs=${all} />`,
+    html`<${Diffs} pairs=${all.map(marked)} />`,
   ]);
 }
 
@@ -193,7 +202,7 @@ export function BranchDifferences({ catalog, branch }) {
           },
           grid(ofLake, [all.object, all.inLake, all.onBranch]),
         ),
-      html`<${BranchDiffs} catalog=${catalog} branch=${branch} />`,
+      html`<${BranchDiffs} catalog=${catalog} branch=${branch} planned=${ofBranch} />`,
     ];
   });
 }

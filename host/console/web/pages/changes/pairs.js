@@ -9,7 +9,9 @@ import { atMoment, databases } from "../lake/names.js";
 /**
  * An object in one state. A database has an empty row. `snapshot` replaces a table's current one.
  * @typedef {{names: string[], row: Row, snapshot?: string}} Side
- * @typedef {{kind: string, name: string, sides: (Side | undefined)[]}} Pair
+ *
+ * Two states of an object. `isHidden` tells that the user may not see the later one.
+ * @typedef {{kind: string, name: string, sides: (Side | undefined)[], isHidden?: boolean}} Pair
  */
 
 /** @type {Record<string, import("../../parts/basics.js").Tone>} */
