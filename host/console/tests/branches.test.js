@@ -95,7 +95,7 @@ test("the comparison has the changes of both sides, and leads to their rows", as
   await tab.go("lake", "lake@dev");
   await follow("Compare");
   await tab.sees(HOSTILE, tab.card("Changed on lake@dev"));
-  await tab.sees("shop.customers", tab.card("Changed only in lake"));
+  await tab.sees("shop.customers", tab.card("Changed only in main"));
   assert.deepEqual(await tab.row("shop.products").getByRole("link").allTextContents(), ["8", "9"]);
   await tab.shoot("branch-differences");
   await tab.press("Definition", tab.row("shop.orders"));
@@ -114,13 +114,13 @@ test("the plan stops a merge that breaks a check of rows", async () => {
   await tab.press("Cancel");
 });
 
-test("a merge replays appends only if asked, and its answer undoes it", async () => {
+test("a merge rebases appends only if asked, and its answer undoes it", async () => {
   await duckdb("lake@dev", "DROP TABLE offers; CREATE TABLE offers AS FROM products LIMIT 2");
   await duckdb("lake", "INSERT INTO products VALUES (10, 'Spoon', 2)");
   await tab.press("Merge…");
   await tab.sees("conflict", tab.row("shop.products"));
   assert.equal(await canMerge(), false);
-  await tab.dialog.getByRole("combobox").selectOption("Replay them in all tables");
+  await tab.dialog.getByRole("combobox").selectOption("Rebase them in all tables");
   await tab.sees("passed", tab.row("shop.products"));
   await tab.shoot("merge");
   await tab.answer({}, "Merge", "4 objects changed");

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 import duckdb
 import pyarrow as pa
 import pyarrow.parquet as pq
+from cells import text
 from pyiceberg.catalog import load_catalog
 from pyiceberg.table import Table
 from pyiceberg.types import LongType, StringType
@@ -27,25 +28,6 @@ ENGINE, URI = sys.argv[1:]
 # The console shows so many rows.
 ROWS_MAX = 100
 CASES: list[dict[str, Any]] = []
-
-
-def text(value: object, is_nested: bool = False) -> str | None:
-    """Returns a value as the console should show it. Arrow has a map as a list of pairs."""
-    if value is None:
-        return "null" if is_nested else None
-    if isinstance(value, bool | int | float):
-        return json.dumps(value).removesuffix(".0")
-    if isinstance(value, Decimal):
-        return f"{value:f}"
-    if isinstance(value, dict):
-        return text(list(value.items()))
-    if isinstance(value, tuple):
-        return f"{text(value[0], True)}: {text(value[1], True)}"
-    if isinstance(value, list):
-        items = ", ".join(str(text(item, True)) for item in value)
-        return f"{{{items}}}" if value and isinstance(value[0], tuple) else f"[{items}]"
-    plain = f"0x{value.hex()}" if isinstance(value, bytes) else str(value)
-    return json.dumps(plain, ensure_ascii=False) if is_nested else plain
 
 
 def expect(table: str, rows: list[dict[str, Any]], query: str = "") -> None:

@@ -139,7 +139,7 @@ test("Spark's position deletes, deletion vectors and equality deletes apply", as
   assert.match((await shown("orc")).note, /has the format ORC, not Parquet/);
 });
 
-test("a moment has the rows of a table that was dropped since", async () => {
+test("a point in time has the rows of a table that was dropped since", async () => {
   const then = await shown("gzip");
   await cluster.sql(
     "CREATE TAG earlier ON CATALOG lake",

@@ -81,7 +81,7 @@ test("the chart follows main, and a branch opens its rows", async () => {
   await tab.sees(`The first 100 rows of snapshot ${id}`);
 });
 
-test("a moment stays while the user browses and searches, and offers no change", async () => {
+test("a point in time stays while the user browses and searches, and offers no change", async () => {
   await tab.go("lake", "lake", "shop", "orders");
   await tab.press("Time travel");
   await tab.answer({ Tag: "last_week" }, "Show", "The past is read-only");
@@ -123,7 +123,7 @@ test("the picker goes only to a time that is kept", async () => {
   await tab.sees("clicks", tab.card("Tables"));
 });
 
-test("two moments differ in created, renamed and changed tables", async () => {
+test("two points in time differ in created, renamed and changed tables", async () => {
   await tab.go("lake", "lake@last_week");
   await follow("Compare");
   await tab.sees("was shop.products", tab.row("shop.articles"));
@@ -135,7 +135,7 @@ test("two moments differ in created, renamed and changed tables", async () => {
   await tab.sees("`id`", tab.dialog.locator("ins"));
   await tab.press("Close");
   await tab.press("After: now");
-  await tab.answer({ Tag: "last_week" }, "Show", "Choose two moments");
+  await tab.answer({ Tag: "last_week" }, "Show", "Choose two points in time");
   await tab.press("Before: last_week");
   await tab.answer({ "Go to": "Now" }, "Show", "was shop.articles");
   await tab.sees("dropped", tab.row("web.clicks"));
