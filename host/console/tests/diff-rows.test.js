@@ -153,6 +153,24 @@ sql("CREATE TABLE model AS SELECT [0::DOUBLE] AS d, 0.500 AS c, '7' AS b, 1.5::D
   assert.deepEqual(numbers(found), { rowsBefore: 1, rowsAfter: 1, added: 0, deleted: 0 });
 });
 
+test("control characters in a text are neither NULL nor the end of a value", async () => {
+  const found = await changed(
+    "marks",
+    `sql("CREATE TABLE marks AS FROM (VALUES ('a' || chr(31), 'b'), (NULL, chr(1))) t(x, y)")`,
+    `sql("DELETE FROM marks; INSERT INTO marks VALUES ('a', chr(31) || 'b'), (chr(0), chr(1))")`,
+    { key: [] },
+  );
+  assert.deepEqual(
+    found.sample.map((row) => row.before ?? row.after),
+    [
+      ["a\x1f", "b"],
+      [null, "\x01"],
+      ["\x00", "\x01"],
+      ["a", "\x1fb"],
+    ],
+  );
+});
+
 test("beyond the limit, rows that only come are counted, and others are not compared", async () => {
   const grown = await changed(
     "large",

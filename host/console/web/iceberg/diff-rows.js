@@ -6,6 +6,36 @@
 
 /** The rows between two chances for the page to draw. */
 const ROWS_PER_PAUSE = 4096;
+/** The marks in a packed row. JSON escapes all three. */
+const [END, NULL, QUOTED] = ["\x1f", "\x00", "\x01"];
+
+/**
+ * Returns one text for a row. Each value has an end mark, because Chromium is ten times slower with
+ * many texts of only digits: as keys of a map, and as results of `split` or `JSON.parse`.
+ * @param {Cells} cells
+ */
+function packed(cells) {
+  const text = (/** @type {string | null} */ cell) => {
+    if (cell === null) return NULL;
+    const isPlain = cell !== NULL && cell[0] !== QUOTED && !cell.includes(END);
+    return isPlain ? cell : QUOTED + JSON.stringify(cell);
+  };
+  return [...cells.map(text), ""].join(END);
+}
+
+/**
+ * @param {string} row
+ * @returns {Cells}
+ */
+function unpacked(row) {
+  const cells = [];
+  for (let start = 0; start < row.length; ) {
+    const text = row.slice(start, row.indexOf(END, start));
+    cells.push(text === NULL ? null : text[0] === QUOTED ? JSON.parse(text.slice(1)) : text);
+    start += text.length + 1;
+  }
+  return cells;
+}
 
 /**
  * Orders two texts of a column, with NULL last.
@@ -60,7 +90,7 @@ function shared(kinds, size) {
 
 /** The rows that one side has more often than the other. Duplicates count, and NULL equals NULL. */
 export class Surplus {
-  /** @type {Map<string, number>} how much more often the later side has a row, by its JSON */
+  /** @type {Map<string, number>} how much more often the later side has a row, by its text */
   #net = new Map();
 
   /** @param {Budget} budget */
@@ -73,7 +103,7 @@ export class Surplus {
    * @param {number} sign -1 for the earlier side, 1 for the later one
    */
   add(cells, sign) {
-    const row = JSON.stringify(cells);
+    const row = packed(cells);
     const had = this.#net.get(row) ?? 0;
     if (had === 0) this.budget.spend("characters of compared rows", row.length);
     if (had + sign === 0) this.#net.delete(row);
@@ -94,7 +124,7 @@ export class Surplus {
     let seen = 0;
     for (const [row, times] of this.#net) {
       if (++seen % ROWS_PER_PAUSE === 0) await this.budget.pause();
-      visit(JSON.parse(row), times, row);
+      visit(unpacked(row), times, row);
     }
   }
 
@@ -109,7 +139,7 @@ export class Surplus {
     let isUnique = true;
     if (key.length > 0) {
       await this.#each((cells, times, row) => {
-        const [side, value] = [times < 0 ? gone : come, JSON.stringify(key.map((at) => cells[at]))];
+        const [side, value] = [times < 0 ? gone : come, packed(key.map((at) => cells[at]))];
         const isOnly = Math.abs(times) === 1 && !side.has(value);
         side.set(value, isOnly ? row : null);
         isUnique &&= isOnly;
@@ -125,7 +155,7 @@ export class Surplus {
   }
 
   /**
-   * Returns updated, deleted and added rows, and for each column the updated rows that differ in it.
+   * Returns updated, deleted and added rows, and the number of updates in each column.
    * @param {Map<string, string>} partners
    * @param {{key: number[], numeric: boolean[], size: number}} wanted
    */
@@ -143,7 +173,7 @@ export class Surplus {
       if (!partner && times < 0) deleted.offer({ before: cells }, -times);
       else if (!partner) added.offer({ after: cells }, times);
       else if (times > 0) {
-        const before = JSON.parse(partner);
+        const before = unpacked(partner);
         for (const at of updates.keys()) if (before[at] !== cells[at]) updates[at]++;
         updated.offer({ before, after: cells });
       }

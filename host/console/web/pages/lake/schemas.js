@@ -136,7 +136,7 @@ export function columnHistory(table) {
 
 /**
  * @param {Metadata} table
- * @param {import("../../core/view.js").View} partitions shown unless the table was never partitioned
+ * @param {import("../../core/view.js").View} partitions shown if the table was ever partitioned
  */
 export function partitioning(table, partitions) {
   const paths = new Map(

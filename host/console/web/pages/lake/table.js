@@ -58,7 +58,7 @@ async function summary([catalog, database, table], signal) {
   return { row, isView, isIceberg, health: health.find((one) => one.Table === table) };
 }
 
-/** @param {{names: string[], row: Row, state?: Row}} props a point in time has no `state` of health */
+/** @param {{names: string[], row: Row, state?: Row}} props the past has no `state` of health */
 function Content({ names, row, state }) {
   const main = useSnapshots(names, "WHERE is_current_ancestor = 1");
   const [current] = main.data ?? [];
