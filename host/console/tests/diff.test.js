@@ -50,7 +50,7 @@ after(async () => {
 /** @param {string} name */
 const follow = (name) => tab.page.getByRole("link", { name, exact: true }).click();
 
-const review = () => tab.page.goto(`${tab.url}#/changes/branches?catalog=lake&branch=dev`);
+const review = () => tab.page.goto(`${tab.url}#/branches?catalog=lake&branch=dev`);
 
 /**
  * Waits until some rows have these cells, which are joined by " | ".
