@@ -1,24 +1,18 @@
 // Fetches and decompresses the files of one table, within the limits of one view.
 
 import { callForBytes } from "../core/server.js";
-import { Gunzip, Inflate } from "../vendor/fflate.js";
+import { Gunzip, Inflate, inflateSync } from "../vendor/fflate.js";
 import { Decompress } from "../vendor/fzstd.js";
 import { snappyUncompress } from "../vendor/hyparquet/index.js";
+
+/** @import { Budget, Kind } from "./limits.js" */
 
 /** The largest range that a frontend sends, in bytes. */
 const RANGE_BYTES_MAX = 8 << 20;
 /** The compressed bytes between two checks of the limit. */
 const STEP_BYTES = 16 << 10;
-/** The limits of one view, by their words in a message. */
-const LIMITS = {
-  requests: 2000,
-  "bytes of files": 128 << 20,
-  "decompressed bytes": 512 << 20,
-  "values in manifests": 20_000_000,
-  "rows of delete files": 1_000_000,
-  "decoded values": 10_000_000,
-  "skipped rows": 20_000_000,
-};
+/** The largest block that is inflated at once, and the most by which deflate can shrink one. */
+const [SMALL_BYTES_MAX, DEFLATE_RATIO_MAX] = [4 << 10, 1032];
 
 /** @param {Uint8Array} bytes */
 export const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -35,30 +29,27 @@ function joined(parts) {
 }
 
 export class Files {
-  #left = { ...LIMITS };
   /** @type {{location: string, start: number, bytes: Uint8Array<ArrayBuffer>}[]} */
   #kept = [];
+  /** @type {Uint8Array<ArrayBuffer> | undefined} */
+  #scratch;
 
   /**
    * @param {Record<string, string>} table the parameters that name the table
-   * @param {AbortSignal} signal
+   * @param {Budget} budget
    */
-  constructor(table, signal) {
+  constructor(table, budget) {
     this.table = table;
-    this.signal = signal;
+    this.budget = budget;
   }
 
   /**
    * Counts work towards a limit.
-   * @param {keyof typeof LIMITS} kind
+   * @param {Kind} kind
    * @param {number} amount
    */
   spend(kind, amount) {
-    if (!(amount >= 0)) throw new Error("a file is damaged: it has a negative size");
-    this.#left[kind] -= amount;
-    if (this.#left[kind] < 0) {
-      throw new Error(`the first rows need more than ${LIMITS[kind].toLocaleString("en")} ${kind}`);
-    }
+    this.budget.spend(kind, amount);
   }
 
   /**
@@ -69,7 +60,8 @@ export class Files {
   #fetch(location, offset, length) {
     this.spend("requests", 1);
     const asked = { ...this.table, location, offset: `${offset}`, length: `${length}` };
-    return callForBytes(`console/file?${new URLSearchParams(asked)}`, { signal: this.signal });
+    const { signal } = this.budget;
+    return callForBytes(`console/file?${new URLSearchParams(asked)}`, { signal });
   }
 
   /**
@@ -115,6 +107,13 @@ export class Files {
    * @param {Uint8Array} bytes
    */
   decompress(codec, bytes) {
+    // PyIceberg compresses each entry of a manifest alone, and a new buffer for each is slow.
+    if (codec === "deflate" && bytes.length <= SMALL_BYTES_MAX) {
+      this.#scratch ??= new Uint8Array(SMALL_BYTES_MAX * DEFLATE_RATIO_MAX);
+      const plain = inflateSync(bytes, { out: this.#scratch }).slice();
+      this.spend("decompressed bytes", plain.length);
+      return plain;
+    }
     const parts = /** @type {Uint8Array[]} */ ([]);
     const Stream = { gzip: Gunzip, deflate: Inflate, zstandard: Decompress }[codec];
     const stream = new Stream((/** @type {Uint8Array} */ part) => {
