@@ -1,7 +1,7 @@
 //! Parses statements that manage databases, `USE` and `SET CATALOG`.
 
 use crate::ast::{AlterDatabase, CatalogStatement, CreateDatabase, DatabaseAction, DropDatabase};
-use crate::limits::IDENTIFIER_CHARS_MAX;
+use crate::limits::{IDENTIFIER_CHARS_MAX, OBJECT_CHARS_MAX};
 use crate::parser::{Parser, Result};
 use crate::token::TokenKind;
 
@@ -85,7 +85,7 @@ impl Parser<'_> {
             return Ok(CatalogStatement::SetCatalog(self.named(
                 name.to_owned(),
                 "a catalog name",
-                IDENTIFIER_CHARS_MAX,
+                if name.contains('@') { OBJECT_CHARS_MAX } else { IDENTIFIER_CHARS_MAX },
             )?));
         }
         if self.is_name(1) && self.accept_any(&["NAMESPACE", "CATALOG"]) == Some("CATALOG") {

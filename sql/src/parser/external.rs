@@ -57,6 +57,9 @@ impl Parser<'_> {
     }
 
     pub(super) fn catalog_name(&mut self) -> Result<String> {
-        self.identifier_or_string("a catalog name")
+        match self.peek(0).text.contains('@') {
+            true => self.version_name("a catalog name"),
+            false => self.identifier_or_string("a catalog name"),
+        }
     }
 }

@@ -15,14 +15,14 @@ impl Parser<'_> {
         let statement = if self.accept_words(&["CREATE", "TAG"]) {
             MomentStatement::CreateTag {
                 if_not_exists: self.if_not_exists()?,
-                name: self.identifier_or_string("a tag name")?,
+                name: self.version_name("a tag name")?,
                 catalog: self.on_catalog()?,
                 as_of: self.optional("AS", |p| p.expect("OF").and_then(|()| p.string(MOMENT)))?,
             }
         } else if self.accept_words(&["DROP", "TAG"]) {
             MomentStatement::DropTag {
                 if_exists: self.if_exists()?,
-                name: self.identifier_or_string("a tag name")?,
+                name: self.version_name("a tag name")?,
                 catalog: self.on_catalog()?,
             }
         } else if self.accept_words(&["SHOW", "TAGS"]) {

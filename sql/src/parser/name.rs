@@ -82,6 +82,14 @@ impl Parser<'_> {
         }
     }
 
+    /// Parses the name of a tag, or a catalog such as `lake@tag`. The catalog limits its length.
+    pub(super) fn version_name(&mut self, what: &str) -> Result<String> {
+        match self.peek(0).kind {
+            TokenKind::String => self.any_name(what, OBJECT_CHARS_MAX),
+            _ => self.identifier_of(what, OBJECT_CHARS_MAX),
+        }
+    }
+
     /// Parses `(name, ..)`.
     pub(super) fn identifiers(&mut self, what: &str) -> Result<Vec<String>> {
         self.parenthesised(|p| p.identifier(what))

@@ -71,7 +71,7 @@ impl Parser<'_> {
 
     fn show_databases(&mut self) -> Result<Show> {
         let named = self.accept_any(&["FROM", "IN"]).is_some();
-        let catalog = named.then(|| self.identifier("a catalog name")).transpose()?;
+        let catalog = named.then(|| self.catalog_name()).transpose()?;
         Ok(Show::Databases { catalog, filter: self.show_filter()? })
     }
 

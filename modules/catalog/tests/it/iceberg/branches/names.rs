@@ -6,7 +6,11 @@ use serde_json::Value;
 use super::{column, grow, on_dev, snapshots, with_branch};
 use crate::iceberg::client::{Client, DAY_US, ORDERS, request};
 
-const NAMES: [&str; 6] = [
+const NAMES: [&str; 7] = [
+    concat!(
+        "nightly_build_of_the_shop_with_its_marts_and_all_dashboards_for_finance_and_for_sales",
+        "/manual__2026-12-30T00:00:00.123456+00:00"
+    ),
     "feature/abc-1",
     "v1.2.0",
     "v1.2e3",
@@ -41,6 +45,10 @@ fn a_branch_with_a_name_that_teams_use_is_written_and_merged() {
         grow(&mut client, &orders, 1002);
         let catalog = session_name(&mut client, name);
         client.run_as_root(&[&format!("CREATE TABLE `{catalog}`.shop.t (a INT)")]);
+        client.run_as_root(&[
+            &format!("GRANT USAGE ON CATALOG `lake@{name}` TO jack"),
+            &format!("SHOW DATABASES FROM `lake@{name}`"),
+        ]);
         assert_eq!(snapshots(&mut client, ORDERS), [1]);
         let merge = format!("MERGE BRANCH `{name}` INTO lake");
         assert_eq!(column(&mut client, &merge, 0), ["2"], "{name}");
