@@ -75,7 +75,8 @@ impl Steps {
     }
 }
 
-/// The reason why an expression is wrong, or has no value.
+/// The reason why an expression is wrong, or has no value. It quotes nothing from the document,
+/// because it also reaches users who may not read the table.
 #[derive(Debug, Clone)]
 pub struct Error {
     pub kind: ErrorKind,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::grounds::Grounds;
 use super::tree::{Access, Fold, Kind, Node};
 use super::value::{self, Lazy, Value};
-use super::{Error, ErrorKind, ITEM_STEPS, Result, Steps, functions, shown};
+use super::{Error, ErrorKind, ITEM_STEPS, Result, Steps, functions};
 
 /// The steps for an error after which the evaluation goes on.
 const ERROR_STEPS: usize = 40;
@@ -217,8 +217,8 @@ fn member(whole: &Value, key: &Value, access: Access, steps: &mut Steps) -> Resu
         (found, Access::Tested, _) => Ok(Value::Bool(!matches!(found, None | Some(Value::Null)))),
         (Some(found), ..) => Ok(found.clone()),
         (None, Access::Optional, _) => Ok(Value::Null),
-        (None, _, Value::Text(key)) => {
-            Err(Error::new(format!("'{}' is absent; test with has() or in first", shown(key))))
+        (None, _, Value::Text(_)) => {
+            Err(Error::new("the key is absent; test with has() or in first"))
         }
         (None, ..) => Err(Error::new("the list has no such item; test its size() first")),
     }

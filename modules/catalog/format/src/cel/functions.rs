@@ -149,7 +149,7 @@ fn of_text(
     steps: &mut Steps,
 ) -> Result<Option<Value>> {
     use Value::{Bool, Double, Duration, Int, List, Text, Time};
-    let no = |wanted: &str| Error::new(format!("'{}' is no {wanted}", shown(text)));
+    let no = |wanted: &str| Error::new(format!("the text is no {wanted}"));
     Ok(Some(match (name, rest) {
         ("+", [Text(other)]) => Value::text(&[&**text, other].concat()),
         ("contains", [Text(part)]) => Bool(text.contains(&**part)),

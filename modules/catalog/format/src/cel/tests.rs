@@ -107,3 +107,17 @@ fn the_grounds_of_a_result_are_the_values_that_have_decided_it() {
         assert_eq!(found, grounds, "{text}");
     }
 }
+
+#[test]
+fn no_error_quotes_a_value_of_the_document() {
+    for text in [
+        "{'a': 1}[tags.owner] == 1",
+        "double(tags.owner) > 0",
+        "timestamp(tags.owner) > timestamp(0)",
+        "duration(tags.owner) > duration('1s')",
+        "timestamp(0).getHours(tags.owner) == 1",
+    ] {
+        let said = outcome(text);
+        assert!(said.starts_with("fails") && !said.contains("ann"), "{said}");
+    }
+}

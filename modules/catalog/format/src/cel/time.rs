@@ -1,6 +1,6 @@
 //! Timestamps and durations, in microseconds.
 
-use super::{Error, Result, shown};
+use super::{Error, Result};
 use crate::shared::calendar::{self, Date};
 use crate::shared::zone::Zone;
 
@@ -19,8 +19,8 @@ pub(super) const PARTS: &[&str] = &[
 ];
 
 pub(super) fn zone(name: &str) -> Result<Zone> {
-    let unknown = || format!("'{}' is no time zone like Europe/Berlin or +08:00", shown(name));
-    Zone::find(name).ok_or_else(|| Error::new(unknown()))
+    Zone::find(name)
+        .ok_or_else(|| Error::new("the text is no time zone like Europe/Berlin or +08:00"))
 }
 
 /// Returns a part of a timestamp. In CEL only `getDate` counts from 1, and Sunday is day 0.

@@ -123,7 +123,10 @@ impl Change<'_> {
         verdicts: &mut RuleVerdicts,
     ) -> Refusal {
         let (side, is_new) = (case.named(), case.operation == Operation::Create);
-        let own = case.object.securable(case.warehouse.id);
+        let mut own = case.object.securable(case.warehouse.id);
+        // A table that may not move has the readers of its old database.
+        let left = case.before.and_then(|it| keys::namespace(self.store, own.catalog, it.levels));
+        own.database = left.map_or(own.database, |namespace| namespace.id);
         // A later object may get the id of a refused one.
         let is_known = !is_new && bindings::locate(self.store, own.catalog, own.object).is_some();
         let on = if is_known { own } else { Securable { object: ALL, ..own } };

@@ -1,6 +1,6 @@
 //! The values in a refusal, and the record of the latest refusals.
 
-use crate::iceberg::client::{Client, cell_texts};
+use crate::iceberg::client::{Client, cell_texts, renaming};
 
 const RULE: &str = "CREATE COMMIT RULE r ON CATALOG lake CHECK (dropped_columns.size() == 0)";
 const DROP: &str = "ALTER TABLE lake.shop.orders DROP COLUMN name";
@@ -81,4 +81,19 @@ fn the_longest_texts_fit_into_an_epilogue() {
     )]);
     refuse(&mut client, &format!("CREATE TABLE lake.shop.`{name}` (a INT)"));
     assert!(kept(&client)[0].contains(&name));
+}
+
+#[test]
+fn a_refused_move_shows_no_values_to_a_reader_of_only_the_target() {
+    let mut client = Client::with_table();
+    client.run_for_jack(&[
+        "CREATE DATABASE lake.open",
+        "CREATE COMMIT RULE r ON DATABASE lake.open CHECK (name != 'orders')",
+        "GRANT ALTER, DROP ON TABLE lake.shop.orders TO jack",
+        "GRANT READER ON DATABASE lake.open TO jack",
+        "GRANT CREATE TABLE ON DATABASE lake.open TO jack",
+    ]);
+    let moved = renaming(["shop", "orders"], ["open", "orders"]);
+    let (.., message) = client.refused("POST", "/v1/lake/tables/rename", &moved);
+    assert!(message.ends_with("is false"), "{message}");
 }
