@@ -9,6 +9,7 @@ from pyiceberg.catalog import Catalog
 from pyiceberg.typedef import Identifier
 
 from quorate import diff_metadata, quoting
+from quorate.branch import Branch
 from quorate.diff import Diff, DiffLimits, Keys, TableDiff
 from quorate.diff_rows import with_rows
 from quorate.warehouse import Warehouse
@@ -60,10 +61,14 @@ def compare(
     pairs = sorted(paired(old, new), key=lambda pair: pair[0].name)
     if only:
         pairs = [pair for pair in pairs if {pair[0].name, pair[0].renamed_from} & only]
+    hidden = replaced_on(after) if any(now is None for _, _, now in pairs) else set()
     for number, (found, was, now) in enumerate(pairs):
         if was is not None and in_lake.get(was.id) != was:
             found = replace(found, changed_in_lake=True)
-        if number >= limits.tables:
+        if now is None and found.name in hidden:
+            problem = "not compared: you may not see the table that replaces it"
+            found = replace(found, change="replaced", problem=problem)
+        elif number >= limits.tables:
             problem = f"not compared: over {limits.tables:,} tables differ; raise the limit tables"
             found = replace(found, problem=problem)
         else:
@@ -90,6 +95,13 @@ def listed(state: Warehouse) -> dict[int, Listed]:
         )
         for row in state.sql(f"SELECT {columns} FROM {relation}")
     }
+
+
+def replaced_on(state: Warehouse) -> set[str]:
+    """Returns the names that a branch has given to new objects. These get the grants of their names
+    only at the merge, so a reader of the old object would take that for dropped."""
+    changes = state.plan_merge().changes if isinstance(state, Branch) else ()
+    return {f"{one.database}.{one.name}" for one in changes if one.change == "replace"}
 
 
 def databases(state: Warehouse) -> set[str]:

@@ -68,8 +68,8 @@ class Frontend:
         url: str = facts["catalog_url"] or f"{scheme}://{host}:{facts['rest_port']}"
         if is_secure and urlsplit(url).scheme != "https":
             raise QuorateError(
-                f"the cluster serves its catalog without TLS, at {url}; turn on TLS for rest_port. To "
-                "send your login there all the same, give that address to connect() as catalog_url"
+                f"the cluster serves its catalog without TLS, at {url}; turn on TLS for rest_port. "
+                "To send your login there anyway, give that address to connect() as catalog_url"
             )
         return url
 

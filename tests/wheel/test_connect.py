@@ -77,6 +77,16 @@ def test_a_diff_has_only_the_rows_that_the_user_may_read(secure):
     assert "hidden" not in f"{diff}{diff.to_json()}"
 
 
+def test_a_replacement_that_the_user_may_not_see_is_no_dropped_table(secure):
+    with secure.connect(password=PASSWORD) as root:
+        branch = root.branch("rebuilt")
+        branch.sql("DROP TABLE shop.open")
+        branch.sql("CREATE TABLE shop.open (word STRING)")
+    diff = secure.connect(**secure.logins["token"]).open_branch("rebuilt").diff()
+    found = diff["shop.open"]
+    assert (found.change, found.deleted, diff.is_complete) == ("replaced", None, False)
+
+
 @pytest.mark.parametrize("kind", ["password", "token", "certificate"])
 @pytest.mark.parametrize("command", [SCRIPT, VERB], ids=["script", "verb"])
 def test_the_command_diff_logs_in_and_fails_at_a_table_that_is_closed(secure, command, kind):
