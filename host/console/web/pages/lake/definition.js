@@ -11,6 +11,7 @@ import { sqlCode } from "../../parts/code.js";
 import { grid } from "../../parts/grid.js";
 import { grantOn } from "../access/actions.js";
 import { bindRule, checkRule } from "../modules/rules.js";
+import { rowCheck } from "../rules/kinds.js";
 import { INTERNAL, kindOf } from "./names.js";
 
 /**
@@ -129,7 +130,10 @@ export function Rules({ names, isView }) {
         ["Set on", (one) => muted(one.on), "wide"],
         [
           "",
-          (one) => one.value !== "off" && button("Check", () => checkRule(one.check), "small"),
+          (one) =>
+            one.value !== "off" &&
+            !rowCheck(one.rule, one.value) &&
+            button("Check", () => checkRule(one.check), "small"),
           "actions",
         ],
       ],
