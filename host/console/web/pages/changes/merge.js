@@ -83,7 +83,7 @@ function columns(catalog, branch) {
     change: ["Change", change],
     inLake: ["Rows in main", rowsIn(catalog, "RowsInLake"), "number"],
     onBranch: ["On branch", rowsIn(atMoment(catalog, branch), "RowsOnBranch"), "number"],
-    verdict: ["Verdict", verdict],
+    verdict: ["Result", verdict],
   };
 }
 

@@ -137,7 +137,7 @@ export function Rules({ names, isView }) {
           "actions",
         ],
       ],
-      "No rule judges the changes here.",
+      "No rule applies to the changes here.",
     ),
   );
   const hidden = state.data?.isWhole === false ? " Your privileges may hide some." : "";

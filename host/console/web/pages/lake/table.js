@@ -97,7 +97,7 @@ function health(names, row) {
       ["Mean size of a file", bytes(row.MeanFileBytes)],
       ["Delete files", count(row.DeleteFiles)],
       ["Size of the metadata", bytes(row.MetadataBytes)],
-      ["Merged appends", count(row.MergedAppends)],
+      ["Rebased appends", count(row.MergedAppends)],
       ["Sampled conflicts", count(row.SampledConflicts)],
     ]),
   );
