@@ -1,16 +1,13 @@
 // Tests of the life of a branch: it is created, written by DuckDB, compared, merged and dropped.
 
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
-import { after, afterEach, before, test } from "node:test";
-import { launch, Tab } from "./browser.js";
-import { Cluster, eventually, python, setting } from "./cluster.js";
+import { test } from "node:test";
+import { Cluster, eventually, python } from "./cluster.js";
 import { HOSTILE, HOSTILE_NAME } from "./lake.js";
+import { visit } from "./visit.js";
 
 const cluster = new Cluster();
-/** @type {import("playwright-core").Browser} */
-let browser;
-/** @type {Tab} */
+/** @type {import("./browser.js").Tab} */
 let tab;
 
 const DUCKDB = `
@@ -32,19 +29,13 @@ const follow = (name) => tab.page.getByRole("link", { name, exact: true }).click
 
 const canMerge = () => tab.dialog.getByRole("button", { name: "Merge", exact: true }).isEnabled();
 
-before(async () => {
-  mkdirSync(setting("PICTURES"), { recursive: true });
+async function prepare() {
   await cluster.start(1, undefined, ["--sample"]);
   await cluster.sql("ALTER DATABASE lake.shop SET ('rule.rows' = 'price >= 0')");
-  browser = await launch();
-  tab = await Tab.open(browser, cluster.urls[0]);
-});
+}
 
-afterEach(() => tab.assertQuiet());
-
-after(async () => {
-  await browser?.close();
-  await cluster.stop();
+visit(cluster, prepare, (opened) => {
+  tab = opened;
 });
 
 test("a form creates a branch, now or at a tag", async () => {

@@ -1,24 +1,20 @@
 // Tests of the pages with diffs, and of the partitions and files of a table.
 
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
-import { after, afterEach, before, test } from "node:test";
-import { launch, Tab } from "./browser.js";
-import { Cluster, eventually, setting } from "./cluster.js";
+import { test } from "node:test";
+import { Cluster, eventually } from "./cluster.js";
 import { engines } from "./engines.js";
 import { HOSTILE, HOSTILE_TEXT } from "./lake.js";
+import { visit } from "./visit.js";
 
 /** @import { Locator } from "playwright-core" */
 
 const cluster = new Cluster();
 const write = engines(cluster);
-/** @type {import("playwright-core").Browser} */
-let browser;
-/** @type {Tab} */
+/** @type {import("./browser.js").Tab} */
 let tab;
 
-before(async () => {
-  mkdirSync(setting("PICTURES"), { recursive: true });
+async function prepare() {
   await cluster.start(1, () => ["lake_worker = false"], ["--sample"]);
   await write(`sql("""CREATE TABLE stock AS
   FROM (VALUES ('north', 1, 5), ('north', 2, 7), ('south', 1, 9)) AS t(site, item, amount)""")`);
@@ -36,15 +32,10 @@ table("orders").overwrite(table("orders").scan().to_arrow())`,
     `ALTER TABLE \`lake@dev\`.shop.stock SET ('owner' = ${HOSTILE_TEXT})`,
   );
   await write(`sql("INSERT INTO products VALUES (9, 'Only in main', 1)")`);
-  browser = await launch();
-  tab = await Tab.open(browser, cluster.urls[0]);
-});
+}
 
-afterEach(() => tab.assertQuiet());
-
-after(async () => {
-  await browser?.close();
-  await cluster.stop();
+visit(cluster, prepare, (opened) => {
+  tab = opened;
 });
 
 /** @param {string} name */
@@ -226,6 +217,14 @@ test("without the setting console_rows, a diff has the columns and no row", asyn
   await shows(tally("shop.stock"), []);
   await allow(true);
   tab.assertQuiet(/status of 403/);
+});
+
+test("a branch whose name has signs is reviewed like any other", async () => {
+  const branch = "feature/v1.2+b:7";
+  await cluster.sql(`CREATE BRANCH '${branch}' ON CATALOG lake`);
+  await write(`sql("UPDATE products SET price = 4711 WHERE product_id = 1")`, `lake@${branch}`);
+  await tab.page.goto(`${tab.url}#/branches?catalog=lake&branch=${encodeURIComponent(branch)}`);
+  await tab.sees("4711.00");
 });
 
 test("a user gets the diffs only of the tables that the user may read", async () => {

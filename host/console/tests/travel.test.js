@@ -1,15 +1,12 @@
 // Tests of time travel, snapshots, forms and privileges, on the sample and on tables of DuckDB.
 
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
-import { after, afterEach, before, test } from "node:test";
-import { launch, Tab } from "./browser.js";
-import { Cluster, eventually, python, setting } from "./cluster.js";
+import { test } from "node:test";
+import { Cluster, eventually, python } from "./cluster.js";
+import { visit } from "./visit.js";
 
 const cluster = new Cluster();
-/** @type {import("playwright-core").Browser} */
-let browser;
-/** @type {Tab} */
+/** @type {import("./browser.js").Tab} */
 let tab;
 
 const WRITE = `
@@ -25,20 +22,14 @@ orders.manage_snapshots().create_branch(orders.current_snapshot().snapshot_id, "
 orders = lake.load_table("shop.orders")
 orders.append(orders.scan(limit=5).to_arrow(), branch="audit")`;
 
-before(async () => {
-  mkdirSync(setting("PICTURES"), { recursive: true });
+async function prepare() {
   await cluster.start(1, undefined, ["--sample"]);
   await cluster.sql("CREATE DATABASE lake.web", "ALTER TABLE lake.shop.products RENAME articles");
   await python("-c", WRITE, `http://127.0.0.1:${cluster.port + 4}`);
-  browser = await launch();
-  tab = await Tab.open(browser, cluster.urls[0]);
-});
+}
 
-afterEach(() => tab.assertQuiet());
-
-after(async () => {
-  await browser?.close();
-  await cluster.stop();
+visit(cluster, prepare, (opened) => {
+  tab = opened;
 });
 
 /** @param {string} name */
