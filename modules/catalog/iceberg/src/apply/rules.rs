@@ -114,8 +114,8 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Notes the objection that ends a command, and returns the error. Only a reader of the table,
-    /// or the user who describes a new one, gets the values that break the rule.
+    /// Notes the objection that ends a command, and returns the error. Only a reader of the table
+    /// gets the values that break the rule: even a new table may name the files of others.
     fn refuse(
         &self,
         case: &FullCase<'_>,
@@ -132,8 +132,7 @@ impl Change<'_> {
         let on = if is_known { own } else { Securable { object: ALL, ..own } };
         let values = verdicts.judge.values.get(&objection.rule).filter(|it| !it.is_empty());
         let values = values.map_or(String::new(), |it| format!(". Values: {}", plain(it)));
-        let may_read =
-            is_new && !verdicts.is_merge || self.access().may(ObjectPrivilege::Select, on);
+        let may_read = self.access().may(ObjectPrivilege::Select, on);
         let message = objection.message_on(case) + if may_read { &values } else { "" };
         let Objection { rule, reason, has_failed, .. } = objection;
         verdicts.refused = Some(Refused {

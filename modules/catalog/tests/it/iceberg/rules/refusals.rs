@@ -60,6 +60,19 @@ fn the_refusal_of_a_new_table_stays_hidden_from_the_readers_of_the_next_one() {
 }
 
 #[test]
+fn the_creator_of_a_table_learns_the_values_only_as_a_reader_of_its_database() {
+    const CREATE: &str = "CREATE TABLE lake.shop.t (a INT)";
+    let mut client = Client::with_table();
+    client.run_for_jack(&[
+        "CREATE COMMIT RULE r ON CATALOG lake CHECK (name != 't')",
+        "GRANT CREATE TABLE ON DATABASE lake.shop TO jack",
+    ]);
+    assert!(refuse(&mut client, CREATE).ends_with("is false"));
+    client.run_for_jack(&["GRANT READER ON DATABASE lake.shop TO jack"]);
+    assert!(refuse(&mut client, CREATE).ends_with("is false. Values: name = 't'"));
+}
+
+#[test]
 fn the_latest_thousand_refusals_stay_and_repetitions_push_none_out() {
     let mut client = Client::with_table();
     client.run_as_root(&["ALTER CATALOG lake SET ('rule.naming' = 'snake_case')"]);
