@@ -59,7 +59,7 @@ fn the_dry_run_of_a_merge_changes_nothing_and_its_exit_code_tells_of_a_conflict(
     lake.run("merge other --dry-run").expect(1, &["other"]);
     lake.run("branch create dev --replace").expect(0, &[]);
     lake.run("merge dev --dry-run --with-appends").expect(0, &[]);
-    lake.run("branch drop dev").expect(0, &[]);
+    assert!(lake.column("branch drop dev", "Name").is_empty());
     lake.run("branch drop dev").expect(1, &["dev"]);
     lake.run("branch drop dev --if-exists").expect(0, &[]);
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::{ArgGroup, Args, Subcommand};
+use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execute_request};
 use quorate_sql::{quote_ident, quote_string};
 
@@ -49,7 +50,13 @@ impl Target {
         };
         let format = if self.json { Format::Json } else { Format::Table };
         let mut client = self.endpoints.connect().await?;
-        Ok(send(&mut client, request, Duration::from_secs(self.timeout.into()), format).await?)
+        let timeout = Duration::from_secs(self.timeout.into());
+        let response = send(&mut client, request, timeout, format).await?;
+        // A script can parse the output of every command in the same way.
+        if self.json && matches!(response.body, Some(Body::Affected(_)) | None) {
+            table::print("[]").map_err(anyhow::Error::from)?;
+        }
+        Ok(response)
     }
 
     /// Runs a merge or a restore. A dry run only prints the plan, and fails unless each change has
