@@ -4,6 +4,7 @@ from collections.abc import Iterator, Set
 from dataclasses import dataclass, replace
 from typing import Literal
 
+import pydantic
 from pyiceberg import exceptions
 from pyiceberg.catalog import Catalog
 from pyiceberg.typedef import Identifier
@@ -144,6 +145,9 @@ def compared(
         return replace(found, problem=f"not compared: {error}")
     except GONE:
         return replace(found, problem="not compared: it is gone meanwhile; repeat the diff")
+    except pydantic.ValidationError as error:
+        why = error.errors()[0]["msg"]
+        return replace(found, problem=f"not compared, because PyIceberg cannot load it: {why}")
     except (ValueError, exceptions.ValidationError) as error:
         return replace(found, problem=f"not compared, because it cannot be loaded: {error}")
     return with_rows(diff_metadata.of_tables(found, old, new), old, new, key, limits)
