@@ -214,7 +214,7 @@ class History:
 
     def drop_branch(self, name: str) -> None:
         self.model.branches.pop(name, None)
-        insist(f"DROP BRANCH IF EXISTS {name} ON CATALOG lake")
+        insist(f"DROP BRANCH IF EXISTS `{name}` ON CATALOG lake")
 
     def forget_other_histories(self, uuid):
         """An engine knows only the present history of a table that was registered."""

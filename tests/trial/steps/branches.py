@@ -14,7 +14,7 @@ from tools import sql
 from steps import adoption, cluster, moments, rows, step, tables, upkeep
 
 # There are few names, so that new branches get those of dropped ones.
-NAMES = ("dev", "nightly")
+NAMES = ("dev", "feature/v1.2+b:7")
 # A merge may meet an election, or the end of a large merge that has failed.
 MERGE_ATTEMPTS = 5
 Step = Callable[[History], None]
@@ -61,7 +61,7 @@ def begin(history: History, name: str, base: dict) -> None:
 
 def begin_anew(history: History, name: str) -> None:
     history.drop_branch(name)
-    insist(f"CREATE BRANCH IF NOT EXISTS {name} ON CATALOG lake")
+    insist(f"CREATE BRANCH IF NOT EXISTS `{name}` ON CATALOG lake")
     begin(history, name, history.model.tables)
 
 
@@ -72,7 +72,7 @@ def create_branch(history: History) -> None:
     moment = history.choose([None, None, *(one for one in model.moments if one.tag)])
     since = f"AS OF '{history.choose(moment.names)}'" if moment else ""
     history.say(name, since)
-    insist(f"CREATE BRANCH IF NOT EXISTS {name} ON CATALOG lake {since}")
+    insist(f"CREATE BRANCH IF NOT EXISTS `{name}` ON CATALOG lake {since}")
     begin(history, name, (moment or model).tables)
     for others in model.registered.values():
         if moment and moment.names in others:
@@ -126,7 +126,7 @@ def merge(history: History, name: str, run: Callable = sql) -> bool:
     """Returns whether a merge took effect. Without an answer, the branch's new position tells."""
     model, answer = history.model, []
     before, after, began = model.tables, merged(model.tables, model.branches[name]), position(name)
-    statement = f"MERGE BRANCH {name} INTO lake WITH APPENDS"
+    statement = f"MERGE BRANCH `{name}` INTO lake WITH APPENDS"
     history.say(statement)
     if not history.succeeds(lambda: answer.extend(run(statement, frontend=history.frontend))):
         history.cluster.fence()
@@ -166,7 +166,7 @@ def publish(history: History) -> None:
             kind(history)
             checks.present(history)
     history.by, history.errors = None, []
-    for row in insist(f"EXPLAIN MERGE BRANCH {name} INTO lake WITH APPENDS"):
+    for row in insist(f"EXPLAIN MERGE BRANCH `{name}` INTO lake WITH APPENDS"):
         if row["Conflict"] not in ("", "NULL") and not history.model.ruined:
             raise Finding(f"a merge has a conflict without a cause: {row}")
     if history.chance(0.3):
