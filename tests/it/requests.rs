@@ -36,6 +36,7 @@ impl Client {
             ("OWN", frontend.address()),
             ("KV", modules::KV.to_owned()),
             ("KV_TWIN", modules::KV_TWIN.to_owned()),
+            ("SEATS", modules::SEATS.to_owned()),
             ("RULE", modules::NEEDS_OWNER.to_owned()),
         ];
         let values = values.map(|(name, value)| (name.to_owned(), value)).into();
