@@ -17,7 +17,7 @@ measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo 
 
 # `make test` runs each test of today's product that needs only this build. The tests below have
 # targets of their own, which `make test-all` runs.
-release_tests = ((test(/^(releases|format2|old_modules)::/) - test(/^releases::level_six::/)) & binary_id(quorate-tests::it))
+release_tests = ((test(/^(releases|format2|old_modules)::/) - test(/^releases::level_seven::/)) & binary_id(quorate-tests::it))
 package_tests = (test(/^package::the_(debian|service|start)/) or test(/^package::systemd/) or test(/^deploy_guide::frontends/))
 component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules::a_rule_is_installed_bound))
 author_tests = ((test(/^module_guide::/) or test(/^module_loop::(a_crate|a_wrong|the_bindings)/) or test(/^application_clients::/)) - $(component_tests))

@@ -3,6 +3,7 @@
 //! The README beside the fixtures describes them, and the format of `expected.txt`.
 
 mod level_five;
+mod level_seven;
 mod level_six;
 
 use std::collections::BTreeSet;
@@ -27,8 +28,8 @@ struct Fixture {
     fields: &'static str,
 }
 
-/// The cluster of release 0.1.0. The archives of 0.2.0 to 0.2.3 continue it. That of 0.3.0 only
-/// has the same folder and port.
+/// The cluster of release 0.1.0. The archives of 0.2.0 to 0.2.3 continue it. Those of 0.3.0 and
+/// 0.4.0 only have the same folder and port.
 const FIRST: Fixture = Fixture {
     commit: "49c0d13",
     home: "/tmp/quorate-release-49c0d13",

@@ -6,7 +6,7 @@ use quorate::cluster::VERSION;
 use super::{FIRST, Release, password};
 
 /// Returns the tables of a catalog that have rows, with their numbers.
-fn rows(release: &Release, catalog: &str) -> Vec<String> {
+pub(super) fn rows(release: &Release, catalog: &str) -> Vec<String> {
     let query = format!(
         "SELECT TABLE_NAME, TABLE_ROWS FROM `{catalog}`.information_schema.tables \
          WHERE TABLE_SCHEMA = 'shop' AND TABLE_ROWS > 0 ORDER BY 1"
@@ -16,18 +16,28 @@ fn rows(release: &Release, catalog: &str) -> Vec<String> {
 
 #[test]
 fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
-    let mut release = Release::with_archive(&FIRST, "0.3.0/data.tar.xz");
+    assert_lake_and_merge(verify_and_upgrade("0.3.0/data.tar.xz"));
+}
+
+/// Replays the log of an archive, and starts its frontend with today's level and catalog.
+pub(super) fn verify_and_upgrade(archive: &str) -> Release {
+    let mut release = Release::with_archive(&FIRST, archive);
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
     release.frontend.start_and_wait();
     // A later release must also migrate the rows in the layer of the branch.
-    if release.active("Version") != VERSION {
+    let catalog = "SELECT Version FROM quorate.modules WHERE Name = 'catalog' AND State = 'ACTIVE'";
+    if release.sql("root", catalog) != [VERSION] {
         release.quorate(&["upgrade", "--yes"]).expect(0, &[]);
     }
+    release
+}
 
+/// Checks the catalog `lake`, which the fixtures of 0.3.0 and 0.4.0 fill by the same steps.
+pub(super) fn assert_lake_and_merge(mut release: Release) {
     assert_eq!(rows(&release, "lake"), ["events\t3", "orders\t4", "report\t1"]);
     assert_eq!(rows(&release, "lake@damaged"), ["events\t3", "orders\t1", "report\t1"]);
     for (query, row) in [
-        ("SELECT Name, ExpireAfter FROM quorate.branches", "dev\tnever"),
+        ("SELECT Name, ExpireAfter FROM quorate.branches WHERE Name = 'dev'", "dev\tnever"),
         ("SELECT Object, Refusals FROM quorate.commit_rules", "lake.shop.report\t1"),
         ("SELECT Delivered, Pending, Message FROM quorate.webhooks", "1\t2\tthe receiver is away"),
         ("SELECT name FROM lake.shop.`report$refs`", "main"),
