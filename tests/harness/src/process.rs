@@ -11,9 +11,12 @@ use quorate::faults;
 use rustix::process::Signal;
 
 use crate::program::{Ended, binary, run_program, send_signal};
-use crate::{Mariadb, eventually, free_ports};
+use crate::{Mariadb, eventually, eventually_within, free_ports};
 
 const HTTP_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time limit for a start. In a benchmark, each new frontend compiles the catalog, which takes a
+/// minute of processor time.
+const READY_LIMIT: Duration = Duration::from_secs(180);
 /// The beginnings of the environment variables with keys and endpoints of object stores.
 const CLOUD_PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 
@@ -335,7 +338,7 @@ impl Frontend {
     /// If the frontend ends or does not answer in time.
     pub fn wait_ready(&mut self) {
         let what = format!("the frontend at {} answers and has an active module", self.address());
-        eventually(&what, || {
+        eventually_within(READY_LIMIT, &what, || {
             assert!(self.runs(), "the frontend ended; its log:\n{}", self.log());
             let shown = self.mariadb().run("SHOW MODULES").ok()?;
             shown.text.contains("ACTIVE").then_some(())
