@@ -16,7 +16,9 @@ pub(super) fn rows(release: &Release, catalog: &str) -> Vec<String> {
 
 #[test]
 fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
-    assert_lake_and_merge(verify_and_upgrade("0.3.0/data.tar.xz"));
+    let release = verify_and_upgrade("0.3.0/data.tar.xz");
+    assert_eq!(release.sql("root", "SELECT Name FROM quorate.branches"), ["dev"]);
+    assert_lake_and_merge(release);
 }
 
 /// Replays the log of an archive, and starts its frontend with today's level and catalog.
