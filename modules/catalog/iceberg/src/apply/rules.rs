@@ -4,13 +4,18 @@ use quorate_guest::{Failure, Reply, WriteStore, errors};
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Event};
+use crate::format::folders::is_in;
 use crate::format::metadata::columns;
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::Findings;
 use crate::shared::grants::{ALL, Securable};
-use crate::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS};
+use crate::state::keys::{
+    self, DEFINITIONS, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS, OWNERS,
+};
+use crate::state::maintenance::settings::is_registered;
 use crate::state::model::{Namespace, Object, Warehouse};
+use crate::state::owners::{self, Holder, Owner, Part};
 use crate::state::publication::Warning;
 use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
 use crate::state::rules::counts::{self, Counted, RefusalCount};
@@ -115,7 +120,7 @@ impl Change<'_> {
     }
 
     /// Notes the objection that ends a command, and returns the error. Only a reader of the table
-    /// gets the values that break the rule: even a new table may name the files of others.
+    /// gets the values that break the rule, and nobody gets those from the files of others.
     fn refuse(
         &self,
         case: &FullCase<'_>,
@@ -130,7 +135,11 @@ impl Change<'_> {
         // A later object may get the id of a refused one.
         let is_known = !is_new && bindings::locate(self.store, own.catalog, own.object).is_some();
         let on = if is_known { own } else { Securable { object: ALL, ..own } };
-        let values = verdicts.judge.values.get(&objection.rule).filter(|it| !it.is_empty());
+        let is_own = verdicts.is_restore
+            || verdicts.is_merge
+            || self.names_own_files(case, is_known.then_some(own.object));
+        let values = verdicts.judge.values.get(&objection.rule);
+        let values = values.filter(|it| is_own && !it.is_empty());
         let values = values.map_or(String::new(), |it| format!(". Values: {}", plain(it)));
         let may_read = self.access().may(ObjectPrivilege::Select, on);
         let message = objection.message_on(case) + if may_read { &values } else { "" };
@@ -143,6 +152,34 @@ impl Change<'_> {
             reason: reason + &values,
         });
         Refusal::new(Reason::Forbidden, message)
+    }
+
+    /// Returns whether a new document names only files of its table, or the caller may choose any
+    /// folder. Rules judge a change before the table gets its new folders. A new table has no `id`.
+    fn names_own_files(&self, case: &FullCase<'_>, id: Option<u64>) -> bool {
+        let Some(summary) = case.summary else { return true };
+        let (effects, location) = (summary.effects.as_ref(), case.named().location);
+        if !is_registered(summary) && effects.is_some_and(|it| it.snapshots == 0)
+            || self.uses_tables(case.warehouse.id, ALL)
+        {
+            return true;
+        }
+        let is_staging = |owner: &Owner| {
+            matches!(owner.holder, Holder::Staged { namespace, user, .. }
+                if (namespace, user) == (case.object.namespace, self.context.caller.id))
+        };
+        let owner = match id {
+            Some(id) => OWNERS.get(self.store, &id),
+            None => owners::at(self.store, Part::Locations, location)
+                .find_map(|id| OWNERS.get(self.store, &id).filter(is_staging)),
+        };
+        let folders = owner.map(|owner| owner.folders).unwrap_or_default();
+        let is_own = |url: &str| {
+            let mut own = folders.iter().filter(|one| !one.is_path() || one.is_checked);
+            own.any(|one| one.url == url || is_in(url, &one.url))
+        };
+        let mut paths = effects.iter().flat_map(|it| &it.paths).filter(|it| it.is_metadata);
+        is_own(location) && paths.all(|path| is_own(&path.url))
     }
 
     /// Judges a change that has one side. Returns the size of the columns.

@@ -10,6 +10,7 @@ mod arrivals;
 mod history;
 mod nested;
 mod settings;
+mod values;
 
 const HOLDS: &str = "holds";
 const BROKEN: &str = "broken";
