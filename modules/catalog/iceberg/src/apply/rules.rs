@@ -15,7 +15,7 @@ use crate::state::keys::{
 };
 use crate::state::maintenance::settings::is_registered;
 use crate::state::model::{Namespace, Object, Warehouse};
-use crate::state::owners::{self, Holder, Owner, Part};
+use crate::state::owners::{self, Holder, Owner, Part, Role};
 use crate::state::publication::Warning;
 use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
 use crate::state::rules::counts::{self, Counted, RefusalCount};
@@ -120,7 +120,7 @@ impl Change<'_> {
     }
 
     /// Notes the objection that ends a command, and returns the error. Only a reader of the table
-    /// gets the values that break the rule, and nobody gets those from the files of others.
+    /// gets the values that break the rule, and only if [`Self::may_quote`] allows that.
     fn refuse(
         &self,
         case: &FullCase<'_>,
@@ -135,11 +135,9 @@ impl Change<'_> {
         // A later object may get the id of a refused one.
         let is_known = !is_new && bindings::locate(self.store, own.catalog, own.object).is_some();
         let on = if is_known { own } else { Securable { object: ALL, ..own } };
-        let is_own = verdicts.is_restore
-            || verdicts.is_merge
-            || self.names_own_files(case, is_known.then_some(own.object));
+        let may_quote = self.may_quote(case, is_known.then_some(own.object), verdicts);
         let values = verdicts.judge.values.get(&objection.rule);
-        let values = values.filter(|it| is_own && !it.is_empty());
+        let values = values.filter(|it| may_quote && !it.is_empty());
         let values = values.map_or(String::new(), |it| format!(". Values: {}", plain(it)));
         let may_read = self.access().may(ObjectPrivilege::Select, on);
         let message = objection.message_on(case) + if may_read { &values } else { "" };
@@ -154,14 +152,18 @@ impl Change<'_> {
         Refusal::new(Reason::Forbidden, message)
     }
 
-    /// Returns whether a new document names only files of its table, or the caller may choose any
-    /// folder. Rules judge a change before the table gets its new folders. A new table has no `id`.
-    fn names_own_files(&self, case: &FullCase<'_>, id: Option<u64>) -> bool {
-        let Some(summary) = case.summary else { return true };
-        let (effects, location) = (summary.effects.as_ref(), case.named().location);
-        if !is_registered(summary) && effects.is_some_and(|it| it.snapshots == 0)
-            || self.uses_tables(case.warehouse.id, ALL)
-        {
+    /// Returns whether the rules have seen only files that the table has for itself, or the caller
+    /// may choose any folder. Rules judge a change before the table gets its new folders, and tables
+    /// may share a metadata path. A new table has no `id`.
+    fn may_quote(&self, case: &FullCase<'_>, id: Option<u64>, verdicts: &RuleVerdicts) -> bool {
+        let effects = case.summary.and_then(|summary| summary.effects.as_ref());
+        let location = case.named().location;
+        let reads_files = match case.summary {
+            _ if verdicts.is_restore => false,
+            Some(summary) => is_registered(summary) || effects.is_none_or(|it| it.snapshots > 0),
+            None => case.operation == Operation::Rename,
+        };
+        if !reads_files || self.uses_tables(case.warehouse.id, ALL) {
             return true;
         }
         let is_staging = |owner: &Owner| {
@@ -178,8 +180,12 @@ impl Change<'_> {
             let mut own = folders.iter().filter(|one| !one.is_path() || one.is_checked);
             own.any(|one| one.url == url || is_in(url, &one.url))
         };
-        let mut paths = effects.iter().flat_map(|it| &it.paths).filter(|it| it.is_metadata);
-        is_own(location) && paths.all(|path| is_own(&path.url))
+        let path = match effects {
+            Some(effects) => effects.paths.iter().find(|it| it.is_metadata).map(|it| &it.url),
+            None => folders.iter().find(|it| it.role == Role::Metadata).map(|it| &it.url),
+        };
+        // In a merge, the catalog has chosen the location.
+        (verdicts.is_merge || is_own(location)) && path.is_none_or(|url| is_own(url))
     }
 
     /// Judges a change that has one side. Returns the size of the columns.

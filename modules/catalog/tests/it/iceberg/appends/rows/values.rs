@@ -1,4 +1,4 @@
-//! A refusal quotes no file that its table does not have yet.
+//! A refusal quotes only files that its table has for itself.
 
 use super::*;
 
@@ -10,10 +10,15 @@ fn tells_values(lake: &mut Lake, updates: &[Value]) -> [bool; 2] {
     let mut commit = lake.appending("main", file(&[-5], 0));
     commit["updates"].as_array_mut().unwrap().extend_from_slice(updates);
     let message = lake.client.refused("POST", ORDERS, &commit).2;
+    has_values(lake, &message)
+}
+
+/// Returns whether the error for wrong rows and its record have the values.
+fn has_values(lake: &mut Lake, message: &str) -> [bool; 2] {
     assert!(message.contains("rows break id >= 0"), "{message}");
     lake.client.harness.run_epilogue().expect("a rule has refused").unwrap();
     let kept = format!("{:?}", lake.client.harness.rows("quorate.rule_refusals", &[]).unwrap());
-    [message.ends_with(VALUES), kept.contains(VALUES)]
+    [message.contains(VALUES), kept.contains(VALUES)]
 }
 
 #[test]
@@ -77,5 +82,56 @@ fn the_metadata_file_of_another_database_gives_no_values_to_a_user_who_registers
             has_values,
             "{message}"
         );
+    }
+}
+
+/// Returns a table without rules. Its next files lie in a path of its own, or in the path that the
+/// catalog gives to all tables.
+fn with_metadata_path(is_shared: bool) -> Lake {
+    let mut lake = Lake::new(2, false);
+    lake.folder.push_str("-metadata");
+    if is_shared {
+        let given = format!("'table-default.write.metadata.path' = '{}'", lake.folder);
+        lake.client.run_as_root(&[&format!("ALTER CATALOG lake SET ({given})")]);
+    }
+    lake.client.done("POST", ORDERS, &set(json!({ "write.metadata.path": lake.folder })));
+    lake.client.run_as_root(&["CREATE DATABASE lake.checked"]);
+    lake.client.run_as_root(&["ALTER DATABASE lake.checked SET ('rule.rows' = 'id >= 0')"]);
+    lake
+}
+
+/// Returns whether a writer of two databases gets the values of wrong rows in a metadata path.
+fn path_gives_values(way: &str, is_shared: bool) -> [bool; 2] {
+    let mut lake = with_metadata_path(is_shared);
+    let commit = lake.appending("main", file(&[-5], 0));
+    match way {
+        "move" | "merged move" => _ = lake.client.done("POST", ORDERS, &commit),
+        _ => lake.rule("rows", "id >= 0"),
+    }
+    lake.client.run_for_jack(&[
+        WRITER,
+        "GRANT WRITER ON DATABASE lake.checked TO jack",
+        "GRANT ALTER ON CATALOG lake TO jack",
+    ]);
+    let (path, body) = match way {
+        "commit" | "merged commit" => (ORDERS, commit),
+        _ => ("/v1/lake/tables/rename", renaming(["shop", "orders"], ["checked", "orders"])),
+    };
+    let message = if way.starts_with("merged") {
+        lake.client.harness.text_to_end("CREATE BRANCH dev ON CATALOG lake").unwrap();
+        lake.client.done("POST", &path.replace("lake", "lake@dev"), &body);
+        lake.client.sql_refused("MERGE BRANCH dev INTO lake")
+    } else {
+        lake.client.refused("POST", path, &body).2
+    };
+    has_values(&mut lake, &message)
+}
+
+#[test]
+fn files_in_a_metadata_path_give_their_values_unless_tables_share_the_path() {
+    let ways = ["commit", "move", "merged commit", "merged move"];
+    for is_shared in [false, true] {
+        let found = ways.map(|way| (way, path_gives_values(way, is_shared)));
+        assert_eq!(found, ways.map(|way| (way, [!is_shared; 2])));
     }
 }
