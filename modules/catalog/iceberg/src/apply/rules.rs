@@ -120,7 +120,8 @@ impl Change<'_> {
     }
 
     /// Notes the objection that ends a command, and returns the error. Only a reader of the table
-    /// gets the values that break the rule, and only if [`Self::may_quote`] allows that.
+    /// gets the values that break the rule. Values that may be another table's are not recorded,
+    /// and reach only a caller who may choose any folder.
     fn refuse(
         &self,
         case: &FullCase<'_>,
@@ -135,11 +136,11 @@ impl Change<'_> {
         // A later object may get the id of a refused one.
         let is_known = !is_new && bindings::locate(self.store, own.catalog, own.object).is_some();
         let on = if is_known { own } else { Securable { object: ALL, ..own } };
-        let may_quote = self.may_quote(case, is_known.then_some(own.object), verdicts);
-        let values = verdicts.judge.values.get(&objection.rule);
-        let values = values.filter(|it| may_quote && !it.is_empty());
+        let is_own = self.has_own_files(case, is_known.then_some(own.object), verdicts);
+        let values = verdicts.judge.values.get(&objection.rule).filter(|it| !it.is_empty());
         let values = values.map_or(String::new(), |it| format!(". Values: {}", plain(it)));
-        let may_read = self.access().may(ObjectPrivilege::Select, on);
+        let may_read = self.access().may(ObjectPrivilege::Select, on)
+            && (is_own || self.uses_tables(on.catalog, ALL));
         let message = objection.message_on(case) + if may_read { &values } else { "" };
         let Objection { rule, reason, has_failed, .. } = objection;
         verdicts.refused = Some(Refused {
@@ -147,15 +148,15 @@ impl Change<'_> {
             on,
             object: format!("{}.{}", case.warehouse.name, dotted(side.levels, Some(side.name))),
             user: self.context.caller.name.clone(),
-            reason: reason + &values,
+            reason: reason + if is_own { &values } else { "" },
         });
         Refusal::new(Reason::Forbidden, message)
     }
 
-    /// Returns whether the rules have seen only files that the table has for itself, or the caller
-    /// may choose any folder. Rules judge a change before the table gets its new folders, and tables
-    /// may share a metadata path. A new table has no `id`.
-    fn may_quote(&self, case: &FullCase<'_>, id: Option<u64>, verdicts: &RuleVerdicts) -> bool {
+    /// Returns whether the rules have seen only files that the table has for itself. Rules judge a
+    /// change before the table gets its new folders, and tables may share a metadata path. A new
+    /// table has no `id`.
+    fn has_own_files(&self, case: &FullCase<'_>, id: Option<u64>, verdicts: &RuleVerdicts) -> bool {
         let effects = case.summary.and_then(|summary| summary.effects.as_ref());
         let location = case.named().location;
         let reads_files = match case.summary {
@@ -163,7 +164,7 @@ impl Change<'_> {
             Some(summary) => is_registered(summary) || effects.is_none_or(|it| it.snapshots > 0),
             None => case.operation == Operation::Rename,
         };
-        if !reads_files || self.uses_tables(case.warehouse.id, ALL) {
+        if !reads_files {
             return true;
         }
         let is_staging = |owner: &Owner| {

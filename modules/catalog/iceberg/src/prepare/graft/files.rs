@@ -105,19 +105,21 @@ impl Scope<'_> {
             .iter()
             .chain(&new)
             .for_each(|it| found.add(&it.path, homes.of(&it.path), it.is_current));
-        Ok(self.verdict(graft, change, found)?)
+        Ok(self.verdict(graft, change, shelf, found)?)
     }
 
     fn verdict(
         &self,
         graft: &Graft<'_>,
         change: &RowChange<'_>,
+        shelf: &Shelf<'_>,
         Found { foreign, outside, doubt }: Found,
     ) -> Result<Vec<String>, Refusal> {
         // The folders may contain the values of partitions.
         let on = change.object.unwrap_or(graft.fork).securable(graft.warehouse.id);
         let reads = change.object.is_none() || self.access().may(ObjectPrivilege::Select, on);
-        let shown = |path: &str| if reads { short(path) } else { file_name(path) };
+        let shows_folders = reads && !shelf.has_shared_files();
+        let shown = |path: &str| if shows_folders { short(path) } else { file_name(path) };
         if let Some(path) = foreign {
             let message = format!(
                 "its new file {} lies in the folder of another table or branch, whose users can \

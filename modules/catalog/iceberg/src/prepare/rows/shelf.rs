@@ -90,6 +90,12 @@ impl<'a> Shelf<'a> {
         }
     }
 
+    /// Returns whether a fetched file lies in a folder that the table only names, such as a shared
+    /// metadata path. That file may be another table's.
+    pub fn has_shared_files(&self) -> bool {
+        self.fetched.values().flatten().any(|url| !self.owned.iter().any(|own| is_in(url, own)))
+    }
+
     /// Returns a location in normal form, if the file is the table's. A verdict must tell nothing
     /// about another table, whose folder the new document may name.
     fn own(&self, location: &str) -> Option<String> {

@@ -137,6 +137,24 @@ fn own_and_inherited_files_pass_in_silence_and_others_are_named() {
 }
 
 #[test]
+fn a_manifest_in_a_shared_path_gives_the_names_of_files_without_their_partitions() {
+    for finding in [FOREIGN, OUTSIDE] {
+        let mut lake = Lake::new(2, false);
+        let shared = format!("{LAKE}/lists");
+        let given = format!("'table-default.write.metadata.path' = '{shared}'");
+        lake.run(&format!("ALTER CATALOG lake SET ({given})"));
+        lake.post(&set(json!({ "write.metadata.path": shared })));
+        let folder = if finding == FOREIGN { lake.other(TABLES, "pay") } else { LAKE.into() };
+        lake.run(CREATE);
+        lake.dev().folder = shared;
+        lake.adopt(at(&format!("{folder}/data/salary=9/1.parquet")));
+        let told = format!("{:?}", lake.client.harness.text(&format!("EXPLAIN {MERGE}")).unwrap());
+        let parts = [finding, "1.parquet", "salary"].map(|part| told.contains(part));
+        assert_eq!(parts, [true, true, false], "{told}");
+    }
+}
+
+#[test]
 fn a_manifest_that_cannot_be_read_gives_a_warning_and_stops_a_strict_merge() {
     let mut lake = Lake::branched(2);
     let draft = lake.dev().draft(2);

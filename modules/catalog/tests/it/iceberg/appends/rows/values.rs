@@ -33,7 +33,8 @@ fn files_in_a_new_folder_give_their_values_only_to_a_user_of_the_whole_catalog()
         }];
         assert_eq!(tells_values(&mut lake, &moves), [false; 2]);
         lake.client.run_for_jack(&["GRANT WRITER ON CATALOG lake TO jack"]);
-        assert_eq!(tells_values(&mut lake, &moves), [true; 2]);
+        // Each reader of the table sees the record.
+        assert_eq!(tells_values(&mut lake, &moves), [true, false]);
     }
 }
 
