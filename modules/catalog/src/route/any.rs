@@ -123,7 +123,7 @@ pub fn apply(
         Family::Restore(step) => {
             iceberg::apply::restore::large::run(context, &mut Cached::new(store), *step)
                 .map(|()| Reply::done())
-                .map_err(|refusal| Failure::of(errors::CONFLICT, refusal.message))
+                .map_err(|failed| Failure::of(errors::CONFLICT, failed.why.message))
         }
     }
 }

@@ -5,7 +5,7 @@ use quorate_guest::{Context, Failure, Job, Key, ReadStore, Reply, WriteStore};
 
 use self::edits::Mode;
 use super::Change;
-use super::rules::WARNINGS_MAX;
+use super::rules::{RuleVerdicts, WARNINGS_MAX};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::changes;
 use crate::shared::draft::Draft;
@@ -107,8 +107,10 @@ impl Change<'_> {
         let mut change = Change::new(&context, recorder, self.seen);
         change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
         change.verdicts.get_mut().judge.moment = self.verdicts.borrow().judge.moment;
-        change.edit(lock.warehouse, edits.clone(), Mode::Checked)?;
-        let warnings = change.verdicts.take().warnings;
+        let result = change.edit(lock.warehouse, edits.clone(), Mode::Checked);
+        let RuleVerdicts { warnings, refused, .. } = change.verdicts.take();
+        self.verdicts.get_mut().refused = refused;
+        result?;
 
         let next_id = NEXT_ID.get(&draft, &ID_COUNTER).unwrap_or(FIRST_ID);
         if is_too_large(&layered, &draft, &edits) {

@@ -126,7 +126,7 @@ pub(super) fn resume(
         let (branch, with_appends) = (&merge.branch(scope.store)?, merge.with_appends);
         match (Merger { scope, warehouse, branch, with_appends }).next(number, large, is_alone) {
             // The files of other tables may have taken the room that the first table needs.
-            Err(why) if !is_alone && matches!(why.reason, Reason::TooLarge | Reason::Busy) => {
+            Err(it) if !is_alone && matches!(it.why.reason, Reason::TooLarge | Reason::Busy) => {
                 continue_with(scope.store, &format!("{} ALONE", follow_up(number)));
                 Ok(Evaluation::Reply(Reply::done()))
             }

@@ -5,9 +5,10 @@ use quorate_guest::{Codec, Evaluation, Then, Writing};
 
 use self::batch::{Batch, Ready};
 use super::appends::take_turn;
-use super::restore::large::{STEP_OBJECTS_MAX, tried};
+use super::restore::large::{STEP_OBJECTS_MAX, judged};
 use super::{COMMAND_BYTES_MAX, Documents, Scope};
 use crate::apply;
+use crate::apply::restore::large::FailedStep;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::draft::Draft;
 use crate::state::branches::Branch;
@@ -78,9 +79,9 @@ impl Merger<'_> {
         number: u64,
         &Large { ref restore, cursor: from, tally: ref told, .. }: &Large,
         is_alone: bool,
-    ) -> Result<Evaluation<LargeStep>, Refusal> {
+    ) -> Result<Evaluation<LargeStep>, FailedStep> {
         let store = self.scope.store;
-        let attempt = |stage| tried(self.scope, Some(self.warehouse), LargeStep { number, stage });
+        let attempt = |stage| judged(self.scope, Some(self.warehouse), LargeStep { number, stage });
         let size = match from.pass {
             Pass::End => {
                 let generation = generation(store);
@@ -94,7 +95,7 @@ impl Merger<'_> {
         plan.check(&self.scope.access(), self.branch)?;
         if plan.reach().is_some_and(|levels| !levels.starts_with(restore.reach.levels())) {
             let message = "Cannot merge: the lake has changed names meanwhile. Try again";
-            return Err(Refusal::new(Reason::Conflict, message));
+            return Err(Refusal::new(Reason::Conflict, message).into());
         }
         let mut made = match self.batch(&Layered::new(store, vec![number]), &plan.steps) {
             Batch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
@@ -107,7 +108,7 @@ impl Merger<'_> {
                 .filter(|_| from.pass == Pass::Survey && told.warnings.is_empty());
             let (edits, tally) = sum(&plan.steps, &made, warning);
             match attempt(Stage::Prepare { from, to: plan.next, edits, tally }) {
-                Err(why) if why.reason == Reason::TooLarge && made.len() > 1 => {
+                Err(failed) if failed.why.reason == Reason::TooLarge && made.len() > 1 => {
                     made.truncate(made.len() / 2);
                 }
                 result => break result?,

@@ -18,6 +18,20 @@ use crate::state::restore::large::{Large, LargeStep, Stage, own};
 use crate::state::restore::model::{RESTORES, Restore};
 use crate::state::restore::plan::parts::{Cursor, Pass};
 use crate::state::restore::{running, unknown};
+use crate::state::rules::refusals::Refused;
+
+/// The failure of a step.
+pub struct FailedStep {
+    pub why: Refusal,
+    /// The record of the refusal, if a commit rule has refused the step.
+    pub refused: Option<Box<Refused>>,
+}
+
+impl From<Refusal> for FailedStep {
+    fn from(why: Refusal) -> Self {
+        Self { why, refused: None }
+    }
+}
 
 /// Runs a command.
 ///
@@ -27,10 +41,10 @@ pub fn run(
     context: &Context,
     store: &mut dyn WriteStore,
     LargeStep { number, stage }: LargeStep,
-) -> Result<(), Refusal> {
+) -> Result<(), FailedStep> {
     let nothing = Observed::default();
     let mut change = Change::new(context, store, &nothing);
-    match stage {
+    let result = match stage {
         Stage::Begin(restore) => change.begin_large(number, restore, None, LEASE_US),
         Stage::BeginMerge { merge, levels } => change.begin_merge(number, &merge, levels, LEASE_US),
         Stage::BeginAgain { after } => change.begin_again(number, after),
@@ -45,7 +59,11 @@ pub fn run(
         Stage::Publish { generation } => change.publish_large(number, generation),
         Stage::Settle => change.settle(number),
         Stage::Cancel(refusal) => change.cancel_restore(number, refusal),
-    }
+        Stage::Refuse { why, refused } => {
+            change.cancel_restore(number, Some(why)).map(|()| refused.apply(context, change.store))
+        }
+    };
+    result.map_err(|why| FailedStep { why, refused: change.verdicts.take().refused.map(Box::new) })
 }
 
 fn gone_on() -> Refusal {

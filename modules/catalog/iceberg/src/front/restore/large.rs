@@ -6,6 +6,7 @@ use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
 use quorate_sql::{CatalogStatement, RestoreStatement, catalog_statement_in};
 
 use super::steps;
+use crate::apply::restore::large::FailedStep;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::Scope;
 use crate::prepare::restore::large::{next, tried};
@@ -115,7 +116,7 @@ pub(crate) fn proceed(
     scope: &Scope<'_>,
     number: u64,
     follow_up: &str,
-    next: impl FnOnce(&Warehouse, &Large) -> Result<Evaluation<LargeStep>, Refusal>,
+    next: impl FnOnce(&Warehouse, &Large) -> Result<Evaluation<LargeStep>, FailedStep>,
 ) -> Result<Evaluation<LargeStep>, Refusal> {
     let publication = own(scope.context, scope.store, number)?;
     let large = Large::of(&publication);
@@ -138,8 +139,11 @@ pub(crate) fn proceed(
         Some(None) => match next(&warehouse, &large) {
             Ok(other @ (Evaluation::Read(_) | Evaluation::Reply(_))) => return Ok(other),
             Ok(evaluation) => evaluation,
-            Err(why) => {
-                let stage = Stage::Cancel(Some(why));
+            Err(FailedStep { why, refused }) => {
+                let stage = match refused {
+                    Some(refused) => Stage::Refuse { why, refused: refused.shortened() },
+                    None => Stage::Cancel(Some(why)),
+                };
                 Evaluation::Write(tried(scope, None, LargeStep { number, stage })?)
             }
         },

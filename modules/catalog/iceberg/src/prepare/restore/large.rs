@@ -6,7 +6,7 @@ use quorate_guest::requests::generation;
 use quorate_guest::{Codec, Evaluation, Then, Writing};
 
 use super::batch::{self, Batch, Ready};
-use crate::apply::restore::large::run;
+use crate::apply::restore::large::{FailedStep, run};
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::{COMMAND_BYTES_MAX, Scope};
@@ -32,11 +32,20 @@ pub fn tried(
     warehouse: Option<&Warehouse>,
     step: LargeStep,
 ) -> Result<Writing<LargeStep>, Refusal> {
+    judged(scope, warehouse, step).map_err(|failed| failed.why)
+}
+
+/// Does the same as [`tried`] for a command whose changes the commit rules judge.
+pub(in crate::prepare) fn judged(
+    scope: &Scope<'_>,
+    warehouse: Option<&Warehouse>,
+    step: LargeStep,
+) -> Result<Writing<LargeStep>, FailedStep> {
     let mut draft = Draft::new(scope.store);
     run(scope.context, &mut draft, step.clone())?;
     if step.pack().len().max(draft.largest()) > COMMAND_BYTES_MAX {
         let message = format!("The change of one object takes more than {COMMAND_BYTES_MAX} bytes");
-        return Err(Refusal::new(Reason::TooLarge, message));
+        return Err(Refusal::new(Reason::TooLarge, message).into());
     }
     let owned = warehouse.iter().map(|warehouse| warehouse.location.clone()).collect();
     Ok(Writing { claims: Vec::new(), owned, documents: Vec::new(), then: Then::Command(step) })
@@ -51,8 +60,8 @@ pub fn next(
     warehouse: &Warehouse,
     number: u64,
     Large { restore, cursor: from, .. }: &Large,
-) -> Result<Evaluation<LargeStep>, Refusal> {
-    let attempt = |stage| tried(scope, Some(warehouse), LargeStep { number, stage });
+) -> Result<Evaluation<LargeStep>, FailedStep> {
+    let attempt = |stage| judged(scope, Some(warehouse), LargeStep { number, stage });
     let size = match from.pass {
         Pass::End => {
             let generation = generation(scope.store);
@@ -79,7 +88,7 @@ pub fn next(
     }
     let mut writing = loop {
         match attempt(stage(&plan, &made, [*from, to])) {
-            Err(why) if why.reason == Reason::TooLarge && plan.len() > 1 => {
+            Err(failed) if failed.why.reason == Reason::TooLarge && plan.len() > 1 => {
                 to = plan.shorten(from.pass, plan.len() / 2);
             }
             result => break result?,

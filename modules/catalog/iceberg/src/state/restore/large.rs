@@ -10,6 +10,7 @@ use crate::shared::grants::Securable;
 use crate::state::model::Warehouse;
 use crate::state::publication::{Edit, PUBLICATIONS, Publication};
 use crate::state::records::merge::{Merge, noun};
+use crate::state::rules::refusals::Refused;
 
 /// The property of a catalog that limits the objects which one command of a restore changes.
 const STEP_SIZE: &str = "restore.step-size";
@@ -68,6 +69,8 @@ pub enum Stage {
     BeginMerge { merge: Merge, levels: Vec<String> },
     /// Begins the work of an earlier publication again, whose lock has given way to a writer.
     BeginAgain { after: u64 },
+    /// Gives the restore up because a commit rule has refused a step, and keeps that refusal.
+    Refuse { why: Refusal, refused: Refused },
 }
 codec!(enum Stage {
     0 = Begin(restore),
@@ -77,6 +80,7 @@ codec!(enum Stage {
     4 = Cancel(refusal),
     5 = BeginMerge { merge, levels },
     6 = BeginAgain { after },
+    7 = Refuse { why, refused },
 });
 
 impl Large {

@@ -1,7 +1,8 @@
 //! Keeps the latest refusals by rules.
 //!
 //! A refused request has no command, so its evaluation names an
-//! [epilogue](quorate_guest::requests::end_with), which becomes the command [`Refused`].
+//! [epilogue](quorate_guest::requests::end_with), which becomes the command [`Refused`]. A large
+//! restore or merge has a command that gives it up, and that command carries the refusal.
 
 use quorate_guest::requests::end_with;
 use quorate_guest::{
@@ -51,15 +52,25 @@ pub struct Kept {
 versioned!(struct Kept { 1 = { refused, count, time_us } });
 
 impl Refused {
+    /// Cuts the texts to the sizes that are kept.
+    pub fn shortened(mut self) -> Self {
+        let cut = |text: &mut String, max| text.truncate(text.floor_char_boundary(max));
+        for name in [&mut self.by.rule, &mut self.object, &mut self.user] {
+            cut(name, NAME_BYTES_MAX);
+        }
+        cut(&mut self.reason, REASON_BYTES_MAX);
+        self
+    }
+
     /// Names the epilogue that records the refusal. The audit log gets this statement, and hides
     /// the text after `SECRET =`.
     pub fn announce(&self, store: &dyn ReadStore) {
-        let cut = |text: &str, max| quote_string(&text[..text.floor_char_boundary(max)]);
-        let [rule, object, user] =
-            [&self.by.rule, &self.object, &self.user].map(|it| cut(it, NAME_BYTES_MAX));
-        let Securable { catalog, database, object: id, object_type } = self.on;
-        let (kind, reason) = (object_type.keyword(), cut(&self.reason, REASON_BYTES_MAX));
-        let failed = if self.by.has_failed { " FAILED" } else { "" };
+        let Self { by, on, object, user, reason } = self.clone().shortened();
+        let [rule, object, user, reason] =
+            [by.rule, object, user, reason].map(|it| quote_string(&it));
+        let Securable { catalog, database, object: id, object_type } = on;
+        let kind = object_type.keyword();
+        let failed = if by.has_failed { " FAILED" } else { "" };
         let statement = format!(
             "{STATEMENT} {rule}{failed} ON {kind} {object} FOR {user} IDS {catalog} {database} {id} \
              SECRET = {reason}"

@@ -14,6 +14,8 @@ use catalog_iceberg::state::restore::ending::Ending;
 use catalog_iceberg::state::restore::large::{Large, LargeStep, Stage, Tally};
 use catalog_iceberg::state::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
 use catalog_iceberg::state::restore::plan::parts::{Cursor, Pass};
+use catalog_iceberg::state::rules::counts::RefusalCount;
+use catalog_iceberg::state::rules::refusals::Refused;
 use catalog_shared::grants::Securable;
 use catalog_shared::keys::Tail;
 use catalog_shared::model::Stamp;
@@ -113,6 +115,15 @@ fn a_large_restore_is_logged_and_stored_in_these_bytes() {
         [&b"\x01"[..], &restore.pack(), &on.pack(), b"\x02\x01\x09", counts, b"\x01\x01p\x01\x01t"]
             .concat();
     assert_golden(&Large { restore, on, cursor: to, tally, before }, &bytes);
+}
+
+#[test]
+fn the_refusal_of_a_step_is_logged_in_these_bytes() {
+    let (why, on) = (Refusal::new(Reason::Forbidden, "f"), Securable::catalog(5));
+    let [rule, object, user, reason] = ["r", "o", "u", "w"].map(String::from);
+    let refused = Refused { by: RefusalCount { rule, has_failed: true }, on, object, user, reason };
+    let bytes = [&b"\x07"[..], &why.pack(), b"\x01r\x01", &on.pack(), b"\x01o\x01u\x01w"].concat();
+    assert_golden(&Stage::Refuse { why, refused }, &bytes);
 }
 
 #[test]

@@ -73,6 +73,34 @@ fn the_creator_of_a_table_learns_the_values_only_as_a_reader_of_its_database() {
 }
 
 #[test]
+fn the_refusal_that_ends_a_large_merge_or_restore_is_kept_once() {
+    for statement in ["MERGE BRANCH dev INTO lake", "RESTORE CATALOG lake TO 'before'"] {
+        let mut client = Client::with_table();
+        client.run_as_root(&[
+            "ALTER CATALOG lake SET ('restore.step-size' = '1')",
+            "CREATE TAG before ON CATALOG lake",
+            "CREATE TABLE lake.shop.a (id INT)",
+            "CREATE TABLE lake.shop.b (id INT)",
+            "CREATE BRANCH dev ON CATALOG lake",
+            "DROP TABLE `lake@dev`.shop.a",
+            "DROP TABLE `lake@dev`.shop.b",
+            "CREATE COMMIT RULE r ON CATALOG lake CHECK (name != 'b')",
+        ]);
+        let reason = "(name != 'b') is false. Values: name = 'b'";
+        let message = client.harness.text_to_end(statement).unwrap_err().message;
+        assert!(message.contains(reason), "{message}");
+        let restores = client.harness.rows("quorate.restores", &[]).unwrap();
+        assert!(restores[0].contains(&"FAILED".into()), "{restores:?}");
+        assert!(client.harness.run_epilogue().is_none());
+        assert_eq!(kept(&client), [format!("root | lake | lake.shop.b | r | 1 | {reason}")]);
+        // Nothing was published, and the lock is gone.
+        client.run_as_root(&["ALTER TABLE lake.shop.a ADD COLUMN more INT"]);
+        client.check();
+        client.harness.assert_replays();
+    }
+}
+
+#[test]
 fn the_latest_thousand_refusals_stay_and_repetitions_push_none_out() {
     let mut client = Client::with_table();
     client.run_as_root(&["ALTER CATALOG lake SET ('rule.naming' = 'snake_case')"]);
