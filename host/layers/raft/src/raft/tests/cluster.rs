@@ -1,13 +1,15 @@
 //! Runs frontends in one process, each behind a relay.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::EntryPayload::Blank;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, interval, timeout};
 use tonic::transport::server::TcpIncoming;
@@ -45,6 +47,23 @@ pub(super) async fn until(what: &str, condition: impl Fn() -> bool) {
 
 type Observers = Arc<Mutex<BTreeMap<NodeId, String>>>;
 
+/// A port that stays bound while nothing listens on it. The system would otherwise give the port of
+/// a killed member to another test.
+struct Port(TcpSocket);
+
+impl Port {
+    fn reserve() -> Self {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.set_reuseaddr(true).unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        Self(socket)
+    }
+
+    fn address(&self) -> SocketAddr {
+        self.0.local_addr().unwrap()
+    }
+}
+
 pub(super) struct Member {
     pub node: Node,
     pub ledger: Ledger,
@@ -55,7 +74,7 @@ pub(super) struct Member {
     pub observers: Observers,
     options: NodeOptions,
     disk: Arc<SimLogDevice>,
-    listener_address: String,
+    port: Port,
     running: Option<Running>,
 }
 
@@ -75,34 +94,31 @@ impl Member {
         let calls = Calls::default();
         options.dial = Arc::new(calls.clone());
         let (disk, ledger) = (Arc::default(), Ledger::default());
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let listener_address = listener.local_addr().unwrap().to_string();
-        let proxy = Proxy::start(listener_address.clone()).await;
-        let (node, running) = run(&options, &disk, &ledger, listener).await;
+        let port = Port::reserve();
+        let proxy = Proxy::start(port.address().to_string()).await;
+        let (node, running) = run(&options, &disk, &ledger, &port).await;
         let running = Some(running);
-        Self { node, ledger, proxy, calls, observers, options, disk, listener_address, running }
+        Self { node, ledger, proxy, calls, observers, options, disk, port, running }
     }
 
     /// Stops without a transfer of leadership, and starts again with the same log and state.
     pub async fn restart(&mut self) {
         self.kill().await;
-        let listener = TcpListener::bind(&self.listener_address).await.unwrap();
-        self.run(listener).await;
+        self.run().await;
     }
 
     /// Restarts at another address. Nothing listens at the old address any more.
     pub async fn move_away(&mut self) {
         self.kill().await;
         self.proxy.open(false);
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        self.listener_address = listener.local_addr().unwrap().to_string();
-        self.proxy = Proxy::start(self.listener_address.clone()).await;
-        self.run(listener).await;
+        self.port = Port::reserve();
+        self.proxy = Proxy::start(self.port.address().to_string()).await;
+        self.run().await;
     }
 
-    async fn run(&mut self, listener: TcpListener) {
+    async fn run(&mut self) {
         self.options.client = rand::random();
-        let (node, running) = run(&self.options, &self.disk, &self.ledger, listener).await;
+        let (node, running) = run(&self.options, &self.disk, &self.ledger, &self.port).await;
         (self.node, self.running) = (node, Some(running));
     }
 
@@ -165,8 +181,9 @@ async fn run(
     options: &NodeOptions,
     disk: &Arc<SimLogDevice>,
     ledger: &Ledger,
-    listener: TcpListener,
+    port: &Port,
 ) -> (Node, Running) {
+    let listener = TcpListener::bind(port.address()).await.unwrap();
     let log = Log::open(disk.clone(), LogOptions::default()).unwrap();
     let (apply, snapshots) = (Box::new(ledger.clone()), ledger.snapshots());
     let node = Node::start(options.clone(), log.clone(), apply, snapshots).await.unwrap();
@@ -255,4 +272,14 @@ impl Cluster {
             }
         }
     }
+}
+
+#[tokio::test]
+async fn a_killed_member_keeps_its_port_and_refuses_connections() {
+    let mut member = Member::start(1, Profile::Fast).await;
+    member.kill().await;
+    let address = member.port.address();
+    let other = || TcpSocket::new_v4().unwrap();
+    assert_eq!(other().bind(address).unwrap_err().kind(), ErrorKind::AddrInUse);
+    assert_eq!(other().connect(address).await.unwrap_err().kind(), ErrorKind::ConnectionRefused);
 }
