@@ -13,7 +13,6 @@ use quorate_guest::{
 use quorate_sql::ObjectPrivilege;
 
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::routes::{self, Operation};
 use crate::prepare::Scope;
 use crate::shared::grants::Securable;
 use crate::state::answer;
@@ -39,9 +38,11 @@ mod objects;
 mod pages;
 pub mod path;
 mod repeats;
+mod routes;
 mod spelling;
 
 use repeats::Key;
+use routes::Operation;
 
 type Evaluated = Result<Evaluation<Command>, Refusal>;
 

@@ -10,19 +10,18 @@
 //! - [`catalogs`]: `CREATE EXTERNAL CATALOG` and other statements about whole catalogs
 //! - [`write`](mod@write): statements that change databases, tables and views. [`create`] and
 //!   [`alter`] make their requests, and `definition` makes a statement from a document
-//! - `properties` and `format::sql`: the parts of a table
+//! - `types`, `defaults`, `layout` and `properties`: the parts of a table
 //! - [`list`], [`show`] and [`recycled`]: `SHOW`. `columns`: `DESC`
 //! - [`moments`]: tags, erasure, and the catalog at a moment. `branches`: the catalog on a branch
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
 
 use std::borrow::Cow;
 
-use quorate_guest::{Document, Evaluation, Failure, ReadStore};
+use quorate_guest::{Document, Evaluation, Failure, ReadStore, errors};
 use quorate_sql::{CatalogStatement, ObjectName, Show};
 
 use crate::format::metadata;
 use crate::format::metadata::outline::has_digest;
-use crate::format::sql::{broken, json_text, layout, paths, unsupported, unsupported_but};
 use crate::prepare::DOCUMENT_BYTES_MAX;
 use crate::shared::grants::Securable;
 use crate::shared::names::{INFORMATION_SCHEMA, is_information_schema};
@@ -44,12 +43,15 @@ pub mod catalogs;
 mod column_search;
 mod columns;
 pub mod create;
+mod defaults;
 mod definition;
 mod history;
+mod layout;
 pub mod list;
 pub mod moments;
 #[doc(hidden)]
 pub mod names;
+mod paths;
 mod properties;
 pub mod recycled;
 #[doc(hidden)]
@@ -58,10 +60,9 @@ pub mod select;
 pub mod show;
 #[doc(hidden)]
 pub mod table_names;
+pub mod types;
 mod walk;
 pub mod write;
-
-pub use crate::format::sql::types;
 
 /// An external catalog that a statement concerns.
 pub struct Lake<'a> {
@@ -236,4 +237,25 @@ impl<'a> Lake<'a> {
 /// Returns the warehouse that SQL calls the catalog `name`. Fails if there is none.
 fn warehouse(store: &dyn ReadStore, name: &str) -> Result<Warehouse, Failure> {
     keys::warehouse(store, name).ok_or_else(|| refusal::unknown_catalog(name))
+}
+
+fn json_text(value: &impl serde_core::Serialize) -> String {
+    serde_json::to_string(value).expect("texts, and lists and maps of them, can be written")
+}
+
+/// Returns the refusal for a document or a part of one that is invalid.
+fn broken(error: metadata::Error) -> Failure {
+    refusal::invalid(error.message())
+}
+
+/// Returns the refusal for a part of a statement that Iceberg tables do not have.
+fn unsupported(what: &str) -> Failure {
+    let message = format!("{what} is not supported for Iceberg tables");
+    Failure::of(errors::UNSUPPORTED, message)
+}
+
+/// Returns the refusal for something that Iceberg tables have in another form.
+fn unsupported_but(what: &str, instead: &str) -> Failure {
+    let message = format!("{what} is not supported for Iceberg tables: {instead}");
+    Failure::of(errors::UNSUPPORTED, message)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use catalog_format::cel::Shape;
-use catalog_format::rules::shape::CHANGE;
+use catalog_iceberg::state::rules::expression::shape::CHANGE;
 use catalog_shared::calendar::parse_datetime;
 use serde_json::{Value, json};
 

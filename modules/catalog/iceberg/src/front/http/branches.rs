@@ -3,10 +3,10 @@
 use quorate_guest::{Evaluation, HttpAnswer, HttpRequest, Reply};
 
 use super::copies::MetadataCopy;
+use super::routes::{self, Operation};
 use super::{Call, Evaluated, answered, path};
 use crate::format::folders::empty_folders;
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::routes::{self, Operation};
 use crate::front::branches::confined;
 use crate::prepare::{SHOWN_BYTES_MAX, Scope};
 use crate::state::branches::command::BranchCommand;

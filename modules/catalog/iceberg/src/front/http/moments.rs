@@ -3,10 +3,10 @@
 use quorate_guest::{Evaluation, HttpAnswer};
 
 use super::copies::MetadataCopy;
+use super::routes::Operation;
 use super::{Call, Evaluated};
 use crate::format::folders::Spelling;
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::routes::Operation;
 use crate::prepare::{SHOWN_BYTES_MAX, Scope};
 use crate::state::answer;
 use crate::state::delegation::Keys;

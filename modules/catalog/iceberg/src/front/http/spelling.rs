@@ -6,10 +6,10 @@
 
 use quorate_guest::{HttpRequest, ReadStore};
 
+use super::routes::{self, Operation};
 use super::{Call, path};
 use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::routes::{self, Operation};
 use crate::state::branches;
 use crate::state::keys::{self, STAGED};
 use crate::state::model::Kind;

@@ -5,12 +5,12 @@ use quorate_sql::{
     AlterAction, ColumnDef, ColumnPosition, DefaultValue, Literal, Property, UnsetProperties,
 };
 
+use super::defaults::{self, INITIAL, WRITE};
 use super::properties::{self, LOCATION};
+use super::types::{self, Fields};
 use super::{broken, definition, json_text, paths, unsupported, unsupported_but};
 use crate::format::metadata::properties::{COMMENT, FORMAT_VERSION, check_columns, format_version};
 use crate::format::metadata::{Schema, Table};
-use crate::format::sql::defaults::{self, INITIAL, WRITE};
-use crate::format::sql::types::{self, Fields};
 use crate::shared::refusal;
 use crate::state::maintenance::settings::SWITCH;
 use crate::state::model::Properties;

@@ -3,14 +3,14 @@
 use quorate_guest::Failure;
 use quorate_sql::{CreateTable, IcebergTable, KeyKind, Property, TableKey};
 
+use super::paths::{self, Path};
 use super::properties;
 pub use super::properties::LOCATION;
+use super::types::{self, Fields};
 use super::{broken, layout, unsupported};
 pub use crate::format::metadata::properties::COMMENT;
 use crate::format::metadata::properties::{check_columns, format_version};
 use crate::format::metadata::{FORMAT_VERSION_DEFAULT, NewTable, PartitionSpec, Schema, SortOrder};
-use crate::format::sql::paths::{self, Path};
-use crate::format::sql::types::{self, Fields};
 use crate::prepare::with_given;
 use crate::shared::refusal;
 use crate::state::model::Properties;

@@ -11,6 +11,7 @@ use quorate_sql::{
     TableKey, Transformed, catalog_statement_in,
 };
 
+use super::defaults::{self, INITIAL, WRITE};
 use super::properties::{self, LOCATION};
 use super::{broken, create, layout, paths};
 use crate::format::metadata::mapping::{MAPPING, Mapping};
@@ -18,7 +19,6 @@ use crate::format::metadata::properties::{COMMENT, FORMAT_VERSION, RESERVED};
 use crate::format::metadata::{
     Field, PartitionSpec, Primitive, Schema, SortOrder, Table, Transform, Type, sources,
 };
-use crate::format::sql::defaults::{self, INITIAL, WRITE};
 use crate::shared::sql::show::Gaps;
 use crate::state::model::{Definition, Properties};
 

@@ -8,8 +8,10 @@ use quorate_sql::RuleUse;
 
 use crate::format::cel::{Condition, Document, ErrorKind, Scrutiny, Steps};
 use crate::format::rows::condition;
-use crate::format::rules::shape;
 use crate::state::model::Properties;
+
+#[doc(hidden)]
+pub mod shape;
 
 /// The name of the rule in a binding. The name of an installed rule has an `@`.
 pub(crate) const RULE: &str = RuleUse::CEL;

@@ -9,6 +9,7 @@ use quorate_guest::roles::{ROOT_ROLE, actor};
 use self::data::Data;
 pub(crate) use self::data::totals_of;
 use self::sides::Sides;
+use self::structure::Members;
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
 use crate::format::cel::Correction;
 use crate::format::metadata::evidence::{Evidence, SNAPSHOTS_MAX};
@@ -17,12 +18,12 @@ use crate::format::metadata::long_values::{LongValues, may_be_cut};
 use crate::format::metadata::summary::{NAMES_MAX, TEXT_MAX};
 use crate::format::metadata::{Column, Extent, Summary};
 use crate::format::rows::Findings;
-use crate::format::rules::structure::Members;
 use crate::shared::calendar::timestamp_text;
 use crate::state::model::Properties;
 
 mod data;
 mod sides;
+mod structure;
 
 /// The size of the columns and of the properties of one side, in bytes.
 const COLUMNS_BYTES_MAX: usize = 64 << 10;

@@ -8,7 +8,7 @@ use quorate_guest::Failure;
 use crate::format::metadata::mapping::{MAPPING, Mapping};
 use crate::format::metadata::properties::{COLUMN_LISTS, COLUMN_METRICS, OF_COLUMN};
 use crate::format::metadata::{self, Field, PartitionSpec, Schema, Table};
-use crate::format::sql::paths::{self, Path};
+use crate::front::sql::paths::{self, Path};
 use crate::front::sql::{broken, layout, types};
 use crate::shared::refusal;
 use crate::state::model::Properties;

@@ -1,8 +1,8 @@
 //! Finds the structures before and after a change, and the parts in which the two sides differ.
 
+use super::structure::Members;
 use super::{FullCase, Operation};
 use crate::format::metadata::structure::Structure;
-use crate::format::rules::structure::Members;
 use crate::state::rules::structures::{self, STRUCTURES};
 
 /// The words of the member `changed`.

@@ -2,7 +2,7 @@
 
 use quorate_guest::Failure;
 
-use crate::metadata::{Field, Part, Type};
+use crate::format::metadata::{Field, Part, Type};
 use crate::shared::refusal;
 
 /// A column, a nested field, or a part of a list or map.

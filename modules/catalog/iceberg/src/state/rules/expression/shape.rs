@@ -1,8 +1,8 @@
 //! The types of the JSON of a change. An expression can name only these members.
 
-use crate::cel::Members;
-use crate::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, Word};
-use crate::metadata::ALL_UPDATES;
+use crate::format::cel::Members;
+use crate::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, Word};
+use crate::format::metadata::ALL_UPDATES;
 
 /// The variables of an expression.
 #[doc(hidden)]

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::metadata::json::Output;
-use crate::metadata::structure::Structure;
-use crate::metadata::{Field, Part, PartitionSpec, Schema, SortOrder, Type};
+use crate::format::metadata::json::Output;
+use crate::format::metadata::structure::Structure;
+use crate::format::metadata::{Field, Part, PartitionSpec, Schema, SortOrder, Type};
 
 /// The size of the JSON of one member, in bytes. A path repeats those of its parents, so a list can
 /// be much longer than its schema.

@@ -5,8 +5,8 @@ use quorate_guest::Failure;
 use quorate_sql::{DefaultValue, Literal};
 
 use super::{json_text, unsupported, unsupported_but};
-use crate::metadata::{Field, Primitive, Type};
-use crate::random::parse_uuid;
+use crate::format::metadata::{Field, Primitive, Type};
+use crate::format::random::parse_uuid;
 use crate::shared::calendar::Date;
 use crate::shared::refusal;
 

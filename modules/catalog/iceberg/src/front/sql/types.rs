@@ -7,7 +7,7 @@ use quorate_sql::{ColumnDef, DataType, DefaultValue, IcebergType, NestedType, St
 
 use super::defaults::{self, INITIAL, WRITE};
 use super::{broken, unsupported};
-use crate::metadata::{Field, Part, Primitive, Schema, Type, json};
+use crate::format::metadata::{Field, Part, Primitive, Schema, Type, json};
 use crate::shared::refusal;
 
 /// The columns that Trino adds to each table.

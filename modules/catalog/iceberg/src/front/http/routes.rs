@@ -2,7 +2,7 @@
 
 use quorate_guest::HttpRequest;
 
-use crate::refusal::{Reason, Refusal};
+use crate::format::refusal::{Reason, Refusal};
 
 /// An operation that the catalog offers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

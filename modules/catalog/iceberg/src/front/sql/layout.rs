@@ -5,7 +5,7 @@ use quorate_sql::{PartitionColumn, SortColumn, Transformed};
 
 use super::broken;
 use super::paths::{self, Path};
-use crate::metadata::{PartitionField, SortField, Transform};
+use crate::format::metadata::{PartitionField, SortField, Transform};
 use crate::shared::refusal;
 
 /// Returns the partition field that a statement defines.
