@@ -196,7 +196,7 @@ endif
 ### Before a release
 
 # The commit of the last release.
-release = 7e720bc
+release = b1eb5c1
 
 test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)

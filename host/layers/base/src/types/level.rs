@@ -29,8 +29,10 @@ impl Level {
     pub const SIXTH: Self = Self(6);
     /// The level of release 0.4.0.
     pub const SEVENTH: Self = Self(7);
+    /// The level of release 0.5.0.
+    pub const EIGHTH: Self = Self(8);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::SEVENTH;
+    pub const NEWEST: Self = Self::EIGHTH;
 }
 
 impl Default for Level {
