@@ -349,3 +349,29 @@ old().register_table('shop.leaves', left['metadata-location']).append(rows(3))",
         "lake.register_table('shop.back', old().load_table('shop.leaves').metadata_location)";
     assert_eq!(site.python(&format!("{back}\nids('back')")), "[1, 2, 3]\n");
 }
+
+#[test]
+fn a_cleanup_by_hand_keeps_the_files_that_the_properties_of_maintenance_keep() {
+    let site = Site::new();
+    site.python("for name in ['a', 'b']: put(create(name).location() + f'/data/{name}.orphan')");
+    let clean = |more: &[&str]| site.quorate("clean", &[&["--delete"], more].concat());
+    let set = |on: &str, age: &str| {
+        site.sql(&format!("ALTER {on} SET ('maintenance.min-file-age' = '{age}')"));
+    };
+
+    set("CATALOG lake", "8d");
+    clean(&[]).expect(0, &["0 files with 0 B were deleted"]);
+    let listed = site.quorate("clean", &["--older-than", "2d"]).expect(0, &["below the 8days"]);
+    assert_eq!(listed.matches(".orphan").count(), 2, "{listed}");
+
+    set("CATALOG lake", "");
+    site.sql("ALTER CATALOG lake SET ('maintenance.keep-files' = '30d')");
+    clean(&["--other-files"]).expect(0, &["lake: a property", "0 files with 0 B were deleted"]);
+    site.sql("ALTER CATALOG lake SET ('maintenance.keep-files' = '')");
+
+    set("TABLE lake.shop.a", "30d");
+    clean(&[]).expect(0, &["lake.shop.a: a property"]);
+    assert_eq!([site.count("a.orphan"), site.count("b.orphan")], [1, 0]);
+    clean(&["--older-than", "2d"]).expect(0, &["only --older-than keeps its files"]);
+    assert_eq!(site.count("a.orphan"), 0);
+}

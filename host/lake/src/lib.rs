@@ -12,6 +12,7 @@
 //! | `owners`, `survey` | tell who owns a folder, and find tables that the catalog does not know |
 //! | `holds`, `forks` | name what backups, writers and the commits of an earlier cluster need |
 //! | `branches` | tells by a path whether a branch needs a file |
+//! | `cutoff` | tells whether a file is old enough |
 //! | `alive` | the rule: tells whether a file can be deleted |
 //! | [`clean`], [`check`], [`import`] | the work of `quorate lake` |
 //! | [`statements`], [`rows`] | ask a frontend for its tables |
@@ -24,6 +25,8 @@ mod branches;
 pub mod check;
 pub mod clean;
 mod copies;
+#[doc(hidden)]
+pub mod cutoff;
 mod forks;
 mod holds;
 pub mod import;

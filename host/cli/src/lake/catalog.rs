@@ -10,7 +10,8 @@ use quorate::documents::{Documents, Stores};
 use quorate::proto::client::SubscribeRequest;
 use quorate::proto::client::subscribe_request::Start;
 use quorate::types::{ClusterId, Generation};
-use quorate_lake::{HoldList, Inventory, Place, rows};
+use quorate_lake::cutoff::Unclear;
+use quorate_lake::{Folder, HoldList, Inventory, Place, Role, State, rows};
 use tokio::time::{Instant, timeout};
 
 use super::files::{Files, location};
@@ -57,6 +58,8 @@ pub struct Catalog {
     pub must_own: bool,
     /// True if the holds have told of a take-over on which nobody has decided.
     pub is_undecided: bool,
+    /// The folders in which a cleanup deletes nothing, because their age of files is unknown.
+    pub spared: Vec<Unclear>,
 }
 
 impl Source {
@@ -81,6 +84,7 @@ impl Source {
             documents: Arc::new(documents),
             must_own,
             is_undecided: false,
+            spared: Vec::new(),
         })
     }
 }
@@ -114,7 +118,12 @@ impl quorate_lake::Catalog for Catalog {
         if self.must_own {
             self.check_owner().await?;
         }
-        Ok(rows::read(&Remote(self.client.clone(), TIMEOUT)).await?.0)
+        let (mut inventory, _) = rows::read(&Remote(self.client.clone(), TIMEOUT)).await?;
+        // As in the folder of a staged table, a writer may need any file there.
+        inventory.folders.extend(self.spared.iter().cloned().map(|Unclear { owner, place }| {
+            Folder { owner, state: State::Staged, role: Role::Further, place }
+        }));
+        Ok(inventory)
     }
 
     async fn holds(&mut self) -> anyhow::Result<HoldList> {

@@ -1,12 +1,14 @@
 //! `quorate lake clean`: deletes files that no table needs.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::anyhow;
+use anyhow::{Context, anyhow};
 use clap::Args;
 use indicatif::HumanBytes;
 use quorate::types::format_time;
 use quorate_lake::clean::{Amount, Observer, Summary, Wanted, clean};
+use quorate_lake::cutoff::{self, Protection};
 use quorate_lake::{Doubt, Kept, Listed};
 use serde_json::json;
 
@@ -16,6 +18,8 @@ use crate::{Exit, table};
 
 /// Minimum age of files that are deleted. Transactions must be shorter.
 const AGE_MIN: Duration = Duration::from_secs(24 * 60 * 60);
+/// Age of the files that are deleted, unless the user or the catalog asks for another one.
+const AGE_DEFAULT: Duration = Duration::from_secs(3 * 24 * 60 * 60);
 /// Maximum number of doubts, and of failed deletions, that are shown.
 const SHOWN_MAX: usize = 20;
 
@@ -26,9 +30,10 @@ pub struct Arguments {
     /// Delete the files; without this option, the command is a dry run that lists them
     #[arg(long)]
     delete: bool,
-    /// Keep files that are younger, for example 36h or 7d; must be longer than any transaction
-    #[arg(long, value_name = "AGE", default_value = "3d", value_parser = humantime::parse_duration)]
-    older_than: Duration,
+    /// Keep files that are younger, for example 36h or 7d; must be longer than any transaction.
+    /// Default: the catalog's maintenance.min-file-age, and at least 3d
+    #[arg(long, value_name = "AGE", value_parser = humantime::parse_duration)]
+    older_than: Option<Duration>,
     /// Also delete tables that the catalog does not know, such as those that were dropped without
     /// PURGE more than a day ago; `quorate lake check` lists them
     #[arg(long)]
@@ -44,12 +49,11 @@ pub struct Arguments {
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let Arguments { source, delete, older_than, unknown_tables, other_files, json } = arguments;
-    if delete && older_than < AGE_MIN {
+    if delete && older_than.is_some_and(|age| age < AGE_MIN) {
         let message = "--older-than must be at least 24h with --delete: a running transaction may \
                        need younger files";
         return Err(Exit::usage(anyhow!(message)));
     }
-    let age_us = i64::try_from(older_than.as_micros()).unwrap_or(i64::MAX);
     let mut catalog = source.connect().await?;
     let files = catalog.files.clone();
     if let Err(error) = catalog.check_owner().await {
@@ -59,7 +63,16 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         table::print_error(&format!("with --delete, this command would fail: {error:#}"));
     }
     catalog.must_own = delete;
-    let before_us = clock::now_us(&catalog, delete).await?.saturating_sub(age_us);
+    let protection =
+        Protection::read(&catalog.statements(), &catalog.name, &catalog.warehouse).await;
+    let protection = protection.context("cannot ask the catalog for its minimum age of files")?;
+    tell_protection(&protection, older_than);
+    let age = older_than.unwrap_or(protection.min_age.max(AGE_DEFAULT));
+    let clocks_us = clock::read_us(&catalog, delete).await?;
+    let before_us = cutoff::before_us(clocks_us.into_iter().chain(protection.paused_at_us), age);
+    if older_than.is_none() {
+        catalog.spared = protection.unclear;
+    }
     let warehouse = catalog.warehouse.clone();
     let wanted = Wanted { warehouse, before_us, unknown_tables, other_files, delete };
     let bar = table::progress_bar(BAR);
@@ -77,6 +90,36 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         table::print_error(&catalog.after_take_over());
     }
     tell(&wanted, &summary)
+}
+
+/// Warns if the command keeps more files than the user expects, or fewer than the catalog would.
+fn tell_protection(protection: &Protection, older_than: Option<Duration>) {
+    if let Some(paused_at_us) = protection.paused_at_us {
+        table::print_error(&format!(
+            "the cluster's time has leapt, so the age of files counts up to {}. `quorate status` \
+             says how to end this pause",
+            format_time(paused_at_us)
+        ));
+    }
+    if older_than.is_some_and(|age| age < protection.min_age) {
+        table::print_error(&format!(
+            "--older-than is below the {} for which the catalog keeps files \
+             (maintenance.min-file-age), so a running write may lose its files. Leave the option \
+             out unless no write takes that long",
+            humantime::format_duration(protection.min_age)
+        ));
+    }
+    let effect = match older_than {
+        None => "all its files are kept. Correct the property, or give --older-than",
+        Some(_) => "only --older-than keeps its files",
+    };
+    let owners: BTreeSet<_> = protection.unclear.iter().map(|folder| &folder.owner).collect();
+    for owner in owners.into_iter().take(SHOWN_MAX) {
+        table::print_error(&format!(
+            "{owner}: a property may be meant to keep files, but is not understood, so {effect}. \
+             Advice in quorate.table_health names the property"
+        ));
+    }
 }
 
 fn print(file: &Listed, json: bool) -> anyhow::Result<()> {
@@ -150,7 +193,7 @@ fn explain(reason: Kept, wanted: &Wanted) -> &'static str {
         Kept::UnknownTable => "they are in the folders of unknown tables",
         Kept::Doubt => "a table that could not be read may need them",
         Kept::Shared => "their tables have gc.enabled off",
-        Kept::Staged => "their tables are being created, or quorate.holds keeps them",
+        Kept::Staged => "their tables are being created, or a property or quorate.holds keeps them",
         Kept::Foreign => "their folders are other warehouses, with a .quorate.json of their own",
         Kept::Link => "they are symbolic links, or lie behind one",
     }

@@ -1,4 +1,4 @@
-//! The time from which `quorate lake clean` measures the age of files.
+//! The clocks by which `quorate lake clean` measures the age of files.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use crate::table;
 /// The difference between two clocks above which the command tells of it.
 const SKEW_MAX: Duration = Duration::from_secs(300);
 
-/// Returns the earliest of the times of this machine, of a frontend and, if the command `deletes`,
-/// of the store, in microseconds since 1970. So one wrong clock makes no file older.
+/// Returns the time of this machine, and the earlier of the times of a frontend and, if the command
+/// `deletes`, of the store. Both are in microseconds since 1970.
 ///
 /// # Errors
 /// Fails if the frontend does not tell its time.
-pub async fn now_us(catalog: &Catalog, deletes: bool) -> anyhow::Result<i64> {
+pub async fn read_us(catalog: &Catalog, deletes: bool) -> anyhow::Result<[i64; 2]> {
     let own_us = wall_clock_us().saturating_add(clock_offsets()());
     let mut others = vec![("the frontend", frontend_us(catalog).await?)];
     // The store tells its time only by a new file, and keys for a clean may not allow to write one.
@@ -40,7 +40,7 @@ pub async fn now_us(catalog: &Catalog, deletes: bool) -> anyhow::Result<i64> {
             format_time(other_us)
         ));
     }
-    Ok(own_us.min(other_us))
+    Ok([own_us, other_us])
 }
 
 async fn frontend_us(catalog: &Catalog) -> anyhow::Result<i64> {

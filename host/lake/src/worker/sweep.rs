@@ -19,7 +19,7 @@ use crate::parts::{NeedsSearch, Part, Parts, Remains};
 use crate::rows::Permit;
 use crate::statements::{Reading, Statements, is_transient};
 use crate::store::PRECISION_US;
-use crate::{Catalog, Doubt, HoldList, Inventory, Kept, KeptMoments, Listed, Place, rows};
+use crate::{Catalog, Doubt, HoldList, Inventory, Kept, KeptMoments, Listed, Place, cutoff, rows};
 
 /// Maximum number of attempts to read the inventory from a cluster that does not answer.
 const READS_MAX: usize = 5;
@@ -81,15 +81,14 @@ pub async fn run(
     let age_ms = task.arguments.get("min_age_ms").and_then(serde_json::Value::as_u64);
     let age_ms = age_ms.context("the task has no minimum age of files")?;
     let age_us = i64::try_from(age_ms.saturating_mul(1000)).unwrap_or(i64::MAX);
-    // The earliest of three clocks, so that one that is ahead makes no file older.
     let cluster = &worker.parts.cluster;
     let store_us =
         cluster.store_time_us(&warehouse).await.context("cannot ask the store's time")?;
     // The log's time leaps only with a pause, in which no clean begins.
     let logged_ms = task.arguments.get("now_ms").and_then(serde_json::Value::as_i64);
     let logged_us = logged_ms.map_or(i64::MAX, |ms| ms.saturating_mul(1000));
-    let now_us = store_us.min(cluster.wall_clock_us()).min(logged_us);
-    let before_us = now_us.saturating_sub(age_us);
+    let clocks_us = [store_us, cluster.wall_clock_us(), logged_us];
+    let before_us = cutoff::before_us(clocks_us, Duration::from_millis(age_ms));
     let wanted =
         Wanted { warehouse, before_us, unknown_tables: false, other_files: false, delete: true };
     let (budget, warehouse) = (Budget::new(worker.settings.memory_bytes), &wanted.warehouse);

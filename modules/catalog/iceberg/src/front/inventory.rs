@@ -28,6 +28,7 @@ use crate::state::owners::{Folder, Holder, Owner, Role, migration};
 use crate::state::publication::{Lock, layer};
 use crate::state::removal::{self, DroppedKey};
 
+mod ages;
 #[doc(hidden)]
 pub mod filtered;
 
@@ -47,7 +48,7 @@ type ReadPage = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
 type Columns = &'static [(&'static str, ColumnType)];
 
 /// Names, columns and pages of the relations.
-const RELATIONS: [(&str, Columns, ReadPage); 3] = [
+const RELATIONS: [(&str, Columns, ReadPage); 4] = [
     (
         FOLDERS,
         &[
@@ -84,6 +85,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 3] = [
         ],
         warehouses,
     ),
+    (ages::NAME, ages::COLUMNS, ages::page),
 ];
 
 /// Returns the descriptions for the host.
@@ -115,7 +117,7 @@ pub fn scan(
         access.check_system(SystemPrivilege::Operate)?;
     }
     let mut store = Draft::new(access.store);
-    if name == FOLDERS {
+    if [FOLDERS, ages::NAME].contains(&name) {
         migration::finish(&mut store)?;
     }
     Ok(page(&store, cursor))

@@ -2,7 +2,7 @@
 
 use quorate_guest::{Constraint, Failure, RelationPage};
 
-use super::{FOLDERS, WAREHOUSES_NAME, folder_of_branches, folders_of, tables_of};
+use super::{FOLDERS, WAREHOUSES_NAME, ages, folder_of_branches, folders_of, tables_of};
 use crate::front::maintenance::statements::check_worker;
 use crate::front::search::Search;
 use crate::shared::grants::Access;
@@ -20,7 +20,8 @@ pub(crate) const OWNERS_SCHEMA: u32 = 2;
 
 /// Returns whether a filter on the column at a position narrows a relation.
 pub(super) fn narrows(relation: &str, at: usize) -> bool {
-    relation != WAREHOUSES_NAME && [CATALOG_AT, NAME_AT, STATE_AT].contains(&at)
+    ![WAREHOUSES_NAME, ages::NAME].contains(&relation)
+        && [CATALOG_AT, NAME_AT, STATE_AT].contains(&at)
 }
 
 /// Works as [`super::scan`], for the objects that the constraints name.

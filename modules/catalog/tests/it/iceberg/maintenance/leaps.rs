@@ -135,3 +135,14 @@ fn only_an_operator_mends_times() {
     client.run_as_root(&[]);
     assert!(client.sql_refused("MEND TIMES FROM 'é1'").contains("Leave it out"));
 }
+
+#[test]
+fn a_cleanup_by_hand_learns_the_age_of_files_and_the_last_trusted_time() {
+    let mut client = Client::with_table();
+    let ages = |client: &Client| client.shown("warehouse_ages", &[0, 2, 3]);
+    client.sql("ALTER CATALOG lake SET ('maintenance.min-file-age' = '7d')");
+    client.harness.store.pause_deletion(Some(5_000));
+    assert_eq!(ages(&client), ["lake 604800000 5"]);
+    client.sql("ALTER DATABASE lake.shop SET ('maintenance.min-file-age' = '90d')");
+    assert_eq!(ages(&client), ["lake 604800000 5", "lake.shop.orders NULL NULL"]);
+}

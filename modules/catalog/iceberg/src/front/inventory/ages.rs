@@ -1,0 +1,62 @@
+//! The relation `warehouse_ages`, from which `quorate lake clean` learns how long files must stay.
+//!
+//! Each catalog has a row for its warehouse. A table has a row for each of its folders only if a
+//! property may be meant to keep its files, but is not understood. Such a row has no age.
+
+use quorate_guest::{ColumnType, ReadStore, RelationPage, Value, clock};
+
+use super::{Columns, PAGE_OWNERS, describe_owner};
+use crate::state::keys::{OBJECTS, OWNERS, WAREHOUSES, live_namespace};
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::Warehouse;
+use crate::state::owners::{Holder, Owner};
+
+pub(super) const NAME: &str = "warehouse_ages";
+
+pub(super) const COLUMNS: Columns = &[
+    ("Name", ColumnType::Text),
+    ("Location", ColumnType::Text),
+    ("MinAgeMs", ColumnType::Int),
+    ("PausedAtMs", ColumnType::Int),
+];
+
+pub(super) fn page(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
+    let mut rows = Vec::new();
+    if cursor.is_none() {
+        rows.extend(WAREHOUSES.iter(store).map(|(_, warehouse)| of_catalog(store, &warehouse)));
+    }
+    let owners = OWNERS.page(store, cursor, PAGE_OWNERS);
+    rows.extend(owners.entries.iter().filter_map(|(id, it)| of_owner(store, *id, it)).flatten());
+    RelationPage { rows, next: owners.next }
+}
+
+fn of_catalog(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Value> {
+    let settings = Settings::of_catalog(warehouse);
+    let age_us = (!settings.is_unclear()).then(|| settings.file_age_us());
+    let ms = |us: Option<u64>| us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
+    let texts = [&warehouse.name, &warehouse.location];
+    let texts = texts.into_iter().map(|text| Value::from(text.as_str()));
+    texts.chain([ms(age_us), ms(clock::paused_at(store))]).collect()
+}
+
+/// Returns the rows of a table whose age is unclear. The row of the catalog covers a doubt there.
+fn of_owner(store: &dyn ReadStore, id: u64, owner: &Owner) -> Option<Vec<Vec<Value>>> {
+    let warehouse = WAREHOUSES.get(store, &owner.warehouse)?;
+    let namespace = match &owner.holder {
+        Holder::Live => live_namespace(store, OBJECTS.get(store, &id)?.namespace)?,
+        Holder::Database | Holder::Staged { .. } | Holder::Dropped { .. } => return None,
+    };
+    let around = Settings::of(store, &warehouse, &namespace);
+    if Settings::of_catalog(&warehouse).is_unclear() || !around.table(store, id).is_unclear() {
+        return None;
+    }
+    let (name, ..) = describe_owner(store, id, owner)?;
+    let name = format!("{}.{name}", warehouse.name);
+    // A property can name any folder, so only a checked path counts as the table's.
+    let folders = owner.folders.iter().filter(|folder| !folder.is_path() || folder.is_checked);
+    let row = |url: &str| {
+        let texts = [name.as_str(), url].map(Value::from);
+        texts.into_iter().chain([Value::Null, Value::Null]).collect()
+    };
+    Some(folders.map(|folder| row(&folder.url)).collect())
+}
