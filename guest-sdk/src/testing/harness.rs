@@ -468,7 +468,7 @@ fn follow(
 /// Describes keys as `read a`, `write a` or `write a, read b`, and a signature as `sign a`.
 fn access(part: &BodyPart) -> String {
     match Delegation::of(part) {
-        Some(Delegation::Keys(mut scope)) => {
+        Some(Delegation::Keys(mut scope) | Delegation::KeysWithDefaults(mut scope, _)) => {
             scope.folders.retain(|folder| !scope.written.contains(folder));
             let groups = [("write", scope.written), ("read", scope.folders)].into_iter();
             let groups = groups.filter(|(_, folders)| !folders.is_empty());

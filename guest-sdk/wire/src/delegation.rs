@@ -16,8 +16,13 @@ pub enum Delegation {
     Keys(KeyScope),
     /// The members `uri` and `headers`. The client adds these headers to its request.
     Signature(S3Request),
+    /// Works as [`Keys`](Self::Keys), with further settings for clients. A setting of the frontend
+    /// with the same name wins. A host before release 0.5.0 refuses this form.
+    KeysWithDefaults(KeyScope, BTreeMap<String, String>),
 }
-codec!(enum Delegation { 0 = Keys(scope), 1 = Signature(request) });
+codec!(enum Delegation {
+    0 = Keys(scope), 1 = Signature(request), 2 = KeysWithDefaults(scope, defaults),
+});
 
 /// The folders that one credential opens.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -91,7 +96,7 @@ impl Delegation {
     /// Returns the folders to which the client gets access.
     pub fn folders(&self) -> &[String] {
         match self {
-            Self::Keys(scope) => &scope.folders,
+            Self::Keys(scope) | Self::KeysWithDefaults(scope, _) => &scope.folders,
             Self::Signature(request) => &request.folders,
         }
     }

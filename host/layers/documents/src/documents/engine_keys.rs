@@ -104,7 +104,8 @@ impl EngineKeys {
         renewal: &str,
         deadline: Instant,
     ) -> Result<Bytes, Failure> {
-        self.vend(&KeyScope::new(folders, writes, renewal), &[], deadline).await
+        let wanted = Delegation::Keys(KeyScope::new(folders, writes, renewal));
+        self.delegate(&wanted, &[], deadline).await
     }
 
     /// Returns the keys or the signature that a module has allowed, as members of a JSON object.
@@ -117,7 +118,14 @@ impl EngineKeys {
         deadline: Instant,
     ) -> Result<Bytes, Failure> {
         match wanted {
-            Delegation::Keys(scope) => self.vend(scope, users, deadline).await,
+            Delegation::Keys(scope) => {
+                Ok(without_braces(&self.vend(scope, users, deadline).await?))
+            }
+            Delegation::KeysWithDefaults(scope, defaults) => {
+                let mut settings = defaults.clone();
+                settings.extend(self.vend(scope, users, deadline).await?);
+                Ok(without_braces(&settings))
+            }
             Delegation::Signature(request) => self.sign(request).await,
             _ => Err(unknown_delegation()),
         }
@@ -142,7 +150,7 @@ impl EngineKeys {
         scope: &KeyScope,
         users: &[String],
         deadline: Instant,
-    ) -> Result<Bytes, Failure> {
+    ) -> Result<Settings, Failure> {
         let (folders, written) = (locations(&scope.folders)?, locations(&scope.written)?);
         let sections = self.sections().await.map_err(unavailable)?;
         let writes = !written.is_empty();
@@ -165,7 +173,7 @@ impl EngineKeys {
                 settings
             }
         };
-        Ok(without_braces(&settings))
+        Ok(settings)
     }
 
     /// Returns the sections of the file. Reads the file only if it has changed.

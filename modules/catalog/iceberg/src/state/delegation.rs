@@ -19,6 +19,7 @@ use super::holds::UNREGISTERED;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
+use super::steering::PATH_STYLE;
 use super::{branches, creators};
 use crate::format::folders::{Spelling, is_in};
 use crate::format::names::encode_levels;
@@ -53,6 +54,8 @@ pub struct Keys {
     route: String,
     spelling: Spelling,
     ways: Ways,
+    /// The value of [`PATH_STYLE`] in the catalog. DuckDB looks for it only beside the keys.
+    path_style: Option<String>,
 }
 
 impl Ways {
@@ -226,6 +229,7 @@ impl Keys {
             is_on_branch,
             spelling: Spelling::default(),
             ways: Ways::offered(warehouse),
+            path_style: warehouse.properties.get(PATH_STYLE.0).cloned(),
         }
     }
 
@@ -304,6 +308,10 @@ impl Keys {
 
     /// Returns the part of an answer in whose place the client gets the keys.
     pub fn part(&self) -> BodyPart {
-        Delegation::Keys(self.scope()).part()
+        let Some(path_style) = self.path_style.clone() else {
+            return Delegation::Keys(self.scope()).part();
+        };
+        let defaults = [(PATH_STYLE.1.to_owned(), path_style)];
+        Delegation::KeysWithDefaults(self.scope(), defaults.into()).part()
     }
 }

@@ -22,11 +22,11 @@ pub const CHECKED: Table<u64, bool> = Table::new(tag::CHECKED);
 
 /// Properties of a catalog that say where the storage is, and their names in Iceberg. None is
 /// secret.
-pub const STORAGE: [(&str, &str); 3] = [
-    ("aws.s3.region", "client.region"),
-    ("aws.s3.endpoint", "s3.endpoint"),
-    ("aws.s3.enable_path_style_access", "s3.path-style-access"),
-];
+pub const STORAGE: [(&str, &str); 3] =
+    [("aws.s3.region", "client.region"), ("aws.s3.endpoint", "s3.endpoint"), PATH_STYLE];
+/// The one of them that says whether the bucket is in the path, or in the host name.
+pub(crate) const PATH_STYLE: (&str, &str) =
+    ("aws.s3.enable_path_style_access", "s3.path-style-access");
 
 /// Returns the names of the properties that no client may get.
 pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {

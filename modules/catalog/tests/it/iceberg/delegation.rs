@@ -1,5 +1,6 @@
 //! Keys of the storage for engines.
 
+use quorate_guest::Delegation;
 use serde_json::{Value, json};
 
 use super::client::{Answer, Client, LAKE, ORDERS, TABLES, new_table, request};
@@ -134,4 +135,28 @@ fn keys_are_sent_again_though_the_metadata_is_the_same() {
     let loaded = client.send(&request("GET", ORDERS, &Value::Null, &[known, DELEGATION]));
     assert_eq!((access(&loaded), loaded.header("etag")), ("write", None));
     assert_eq!(loaded.header("cache-control"), Some("no-store"));
+}
+
+#[test]
+fn the_path_style_of_the_catalog_comes_with_the_keys_of_a_table_branch_and_tag() {
+    let mut client = client();
+    for statement in [
+        "ALTER CATALOG lake SET ('aws.s3.enable_path_style_access' = 'true')",
+        "CREATE BRANCH dev ON CATALOG lake",
+        "CREATE TAG v1 ON CATALOG lake",
+    ] {
+        client.harness.text(statement).unwrap();
+    }
+    for warehouse in ["lake", "lake@dev", "lake@v1"] {
+        let config = client.get(&format!("/v1/config?warehouse={warehouse}"));
+        let prefix = config.text("/overrides/prefix");
+        let path = format!("/v1/{prefix}/namespaces/shop/tables/orders/credentials");
+        let answer = client.harness.http(&request("GET", &path, &Value::Null, &[]));
+        let Some(Delegation::KeysWithDefaults(_, defaults)) =
+            answer.body.iter().find_map(Delegation::of)
+        else {
+            panic!("{warehouse}: {answer:?}");
+        };
+        assert_eq!(json!(defaults), json!({ "s3.path-style-access": "true" }));
+    }
 }

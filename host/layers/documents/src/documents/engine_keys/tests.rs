@@ -137,6 +137,19 @@ async fn a_confined_writer_gets_no_lasting_keys_that_write() {
     for (is_confined, wanted) in [(true, "reader"), (false, "writer")] {
         scope.is_confined = is_confined;
         let found = keys.vend(&scope, &[], Instant::now() + Duration::from_secs(10)).await.unwrap();
-        assert_eq!(found, format!(r#""s3.access-key-id":"{wanted}""#));
+        assert_eq!(found, [("s3.access-key-id".to_owned(), wanted.to_owned())].into());
     }
+}
+
+#[tokio::test]
+async fn a_default_of_the_module_comes_with_the_keys_unless_the_file_has_that_setting() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("engine.keys");
+    std::fs::write(&file, "[read s3://bucket]\ns3.b = file").unwrap();
+    let scope = KeyScope::new(&["s3://bucket/t".to_owned()], false, "");
+    let defaults = ["s3.a", "s3.b"].map(|name| (name.to_owned(), "module".to_owned()));
+    let wanted = Delegation::KeysWithDefaults(scope, defaults.into());
+    let deadline = Instant::now() + Duration::from_secs(10);
+    let found = EngineKeys::new(Some(file)).delegate(&wanted, &[], deadline).await.unwrap();
+    assert_eq!(found, r#""s3.a":"module","s3.b":"file""#);
 }

@@ -56,8 +56,7 @@ impl Frontend {
 
     async fn vend(&self, scope: &KeyScope) -> Result<Settings, Failure> {
         let deadline = Instant::now() + Duration::from_secs(10);
-        let members = self.keys.vend(scope, &[], deadline).await?;
-        Ok(serde_json::from_slice(&[b"{", &members[..], b"}"].concat()).unwrap())
+        self.keys.vend(scope, &[], deadline).await
     }
 
     /// Returns permissions and kind of the signature for a scope.
