@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from quorate import _alias
 from quorate.clients import Clients
 from quorate.frontend import Frontend
 from quorate.results import Rows
@@ -37,12 +38,17 @@ class Warehouse:
     def duckdb(self) -> DuckDBPyConnection:
         """A DuckDB connection with the tables attached under the name of the catalog.
 
-        DuckDB downloads its extension once.
+        The first use installs the extensions that DuckDB needs.
         """
         return self._clients.duckdb(self.warehouse, self._ending)
 
     def sql(self, statement: str) -> Rows:
-        """Runs one statement of Quorate's SQL here, and returns the rows with the warnings."""
+        """Runs one statement of Quorate's SQL here, and returns the rows with the warnings.
+
+        On a branch or at a point in time, the catalog's name means that state, as in `duckdb`.
+        """
+        if self.warehouse != self._clients.name:
+            statement = _alias.redirected(statement, self._clients.name, self.warehouse)
         return self._frontend.run(self.warehouse, statement)
 
     def close(self) -> None:

@@ -1,0 +1,120 @@
+"""In `sql` of a branch or a point in time, the catalog's name means that state."""
+
+import pytest
+from quorate import QuorateError
+from quorate._alias import redirected
+
+
+@pytest.fixture
+def branch(lake, db):
+    lake.sql(f"CREATE TABLE {db}.t (n INT, c INT)")
+    lake.tag(f"{db}-before")
+    yield lake.branch(db)
+    lake.open_branch(db).drop()
+
+
+def definitions(state, db):
+    """Returns all that the statements below can change."""
+    names = [row["Database"] for row in state.sql("SHOW DATABASES")]
+    found = [names, state.sql("SHOW CREATE CATALOG lake")]
+    if db in names:
+        found.append(state.catalog.load_namespace_properties(db))
+        found += [state.catalog.load_table(one).metadata for one in state.catalog.list_tables(db)]
+    return found
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "DROP TABLE lake.DB.t",
+        "drop table if exists `lake` . `DB` . `t` force",
+        "/* it's a job */ DROP -- don't\n TABLE # '\n lake/**/.DB.t;",
+        "/*!40000 DROP TABLE lake.DB.t */",
+        "ALTER TABLE lake.DB.t DROP COLUMN c",
+        "ALTER TABLE lake.DB.t RENAME u",
+        "ALTER TABLE lake.DB.t SET ('a' = 'b')",
+        "CREATE TABLE IF NOT EXISTS lake.DB.u (n INT)",
+        "CREATE DATABASE IF NOT EXISTS lake.DB_new",
+        "CREATE NAMESPACE lake.DB_new",
+        "ALTER DATABASE lake.DB SET ('a' = 'b')",
+        "DROP SCHEMA lake.DB FORCE",
+    ],
+)
+def test_a_full_name_changes_the_branch_and_not_main(lake, db, branch, statement):
+    main, before = definitions(lake, db), definitions(branch, db)
+    branch.sql(statement.replace("DB", db))
+    assert definitions(lake, db) == main
+    assert definitions(branch, db) != before
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "ALTER CATALOG lake SET ('comment' = 'x')",
+        "ALTER CATALOG 'lake' SET ('comment' = 'x')",
+        "DROP CATALOG lake FORCE",
+        "RESTORE CATALOG lake TO 'DB-before'",
+        "RESTORE DATABASE lake.DB TO 'DB-before'",
+        "RESTORE TABLE lake.DB.t TO 'DB-before'",
+        "ERASE TABLE lake.DB.t FROM HISTORY",
+        "ALTER TABLE lake.DB.t EXECUTE expire_snapshots()",
+        "ALTER TABLE lake.DB.t EXECUTE share_folders()",
+        "CREATE COMMIT RULE r ON DATABASE lake.DB CHECK (lost_rows = 0)",
+        "CREATE WEBHOOK w ON TABLE lake.DB.t TO receiver",
+        "GRANT SELECT ON TABLE lake.DB.t TO ROLE public",
+    ],
+)
+def test_a_statement_that_only_main_can_run_is_refused(lake, db, branch, statement):
+    lake.sql(f"ALTER TABLE {db}.t DROP COLUMN c")
+    main = definitions(lake, db)
+    with pytest.raises(QuorateError) as refusal:
+        branch.sql(statement.replace("DB", db))
+    assert (refusal.value.code, definitions(lake, db)) == (1235, main), refusal.value
+
+
+def test_a_point_in_time_is_read_and_not_changed(lake, db, branch):
+    past = lake.at(f"{db}-before")
+    lake.sql(f"ALTER TABLE {db}.t RENAME u")
+    assert [row["Field"] for row in past.sql(f"DESC lake.{db}.t")] == ["n", "c"]
+    assert [row["Field"] for row in past.sql(f"SHOW COLUMNS FROM t FROM lake.{db}")] == ["n", "c"]
+    listed = f"SELECT TABLE_NAME FROM lake.information_schema.tables WHERE TABLE_SCHEMA = '{db}'"
+    for statement in [listed, f"SHOW TABLES FROM lake.{db}"]:
+        assert [list(row.values()) for row in past.sql(statement)] == [["t"]]
+    with pytest.raises(QuorateError):
+        past.sql(f"DROP TABLE lake.{db}.u")
+    assert lake.catalog.table_exists(f"{db}.u")
+
+
+def test_statements_about_branches_and_tags_mean_main(lake, db, branch):
+    branch.sql(f"CREATE TAG {db}_tag ON CATALOG lake")
+    branch.sql(f"DROP TABLE lake.{db}.t")
+    assert db in [row["Name"] for row in branch.sql("SHOW BRANCHES FROM lake")]
+    branch.sql(f"MERGE BRANCH {db} INTO lake")
+    assert f"{db}_tag" in [tag.name for tag in lake.tags()]
+    assert not lake.catalog.table_exists(f"{db}.t")
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "DROP TABLE lake.t",
+        "DROP DATABASE lake",
+        "DROP TABLE other.lake.lake",
+        "DROP TABLE `lake@other`.d.t",
+        "CREATE DATABASE @.lake",
+        "CREATE TABLE @.lake.lake (lake INT) COMMENT 'it\\'s from lake.d.t'",
+        "ALTER TABLE @.d.t DROP COLUMN lake.a.b",
+        "ALTER TABLE @.d.t ADD COLUMN catalog INT COMMENT 'lake'",
+        "SHOW COLUMNS FROM lake.t",
+        "SHOW TABLES FROM lake",
+        "SHOW DATABASES FROM @ LIKE 'lake'",
+        "SELECT lake.a, catalog lake FROM @.information_schema.tables lake",
+        "GRANT READER ON DATABASE other.a, @.b TO USER lake@'%'",
+        "/*!99999 ' */ DROP TABLE @.d.t -- ' lake.d.t",
+    ],
+)
+def test_only_a_catalog_is_renamed(statement):
+    def naming(catalog):
+        return statement.replace(" @", f" {catalog}")
+
+    assert redirected(naming("lake"), "lake", "lake@job") == naming("`lake@job`")
