@@ -13,6 +13,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from quorate import _extensions
 from quorate.errors import QuorateError
 from quorate.login import Login
 from quorate.quoting import duckdb_name, duckdb_text
@@ -75,9 +76,8 @@ class Clients:
         import duckdb
 
         connection = ending.enter_context(duckdb.connect())
-        connection.execute("INSTALL iceberg; LOAD iceberg")
+        _extensions.install(connection)
         if self.uri.startswith("https:"):
-            connection.execute("INSTALL httpfs; LOAD httpfs")
             connection.execute("SET GLOBAL enable_server_cert_verification = true")
         if self.login.ca_file:
             trusted = _with_public_cas(self.login.ca_file, connection)

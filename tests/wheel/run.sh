@@ -26,7 +26,9 @@ environment/bin/pip install --quiet --disable-pip-version-check --no-input --onl
     "$(grep '^pytest==' "$root/xtask/wheel.txt")"
 echo "pip installed the wheel with its extras in $SECONDS s"
 
-# DuckDB finds its extensions in this home, and downloads nothing.
-cp -a "$clients/home" home
-env -u PYTHONPATH HOME="$work/home" PATH="$work/environment/bin:$PATH" \
-    python -B -m pytest -p no:cacheprovider --durations 10 "$root/tests/wheel" "${@:2}"
+# The home is that of a new user, who follows the quickstart.
+mkdir home
+unset PYTHONPATH
+export HOME=$work/home PATH=$work/environment/bin:$PATH
+python -m quorate.install_extensions
+python -B -m pytest -p no:cacheprovider --durations 10 "$root/tests/wheel" "${@:2}"

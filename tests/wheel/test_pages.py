@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from pages import START, Reader
+from pages import START, Reader, section
 
 ROOT = Path(__file__).resolve().parents[2]
 # `tests/it/readme.rs` runs the first three sections, and a test below the last one.
@@ -35,13 +35,27 @@ def reader(tmp_path):
         yield Reader(tmp_path, ending)
 
 
+@pytest.fixture
+def newcomer(reader):
+    """A reader with an empty home, in which DuckDB has no extension."""
+    (reader.folder / "home").mkdir()
+    reader.variables["HOME"] = str(reader.folder / "home")
+    return reader
+
+
 @pytest.mark.parametrize("page", ["README.md", "docs/start/quickstart.md"])
-def test_a_newcomer_sees_what_the_page_shows(reader, page):
+def test_a_newcomer_sees_what_the_page_shows(newcomer, page):
     sections = (ROOT / page).read_text("utf-8").split("\n## ")
-    reader.follow("\n".join(one for one in sections if not one.startswith(TESTED_ELSEWHERE)))
+    newcomer.follow("\n".join(one for one in sections if not one.startswith(TESTED_ELSEWHERE)))
 
 
-def test_pip_installs_a_wheel_that_serves_the_sample(reader):
+def test_the_example_of_the_readme_needs_only_the_wheel(newcomer):
+    newcomer.start(START)
+    newcomer.follow(section("../README.md", "The lake"))
+
+
+def test_pip_installs_a_wheel_that_serves_the_sample(newcomer):
+    reader = newcomer
     wheel, packages = Path(os.environ["QUORATE_WHEEL"]), reader.folder / "target/package"
     packages.mkdir(parents=True)
     (packages / wheel.name).symlink_to(wheel.resolve())
