@@ -1,0 +1,166 @@
+# The parts that `make run` needs: compilers, RocksDB, and the Python clients.
+
+setup_host() {
+    command -v cargo >/dev/null || die "no cargo: install Rust with rustup first"
+    install_build_packages
+    setup_rocksdb
+}
+
+# Prints the folder into which Cargo has downloaded the source of a dependency.
+source_of() {
+    cargo metadata --locked --format-version 1 --manifest-path "$root/Cargo.toml" |
+        grep -oE "\"manifest_path\":\"[^\"]*/$1-[0-9][^\"]*/Cargo.toml\"" | head -n 1 |
+        sed -E 's/^"manifest_path":"(.*)\/Cargo.toml"$/\1/'
+}
+
+# Compiles the source of RocksDB in the crate librocksdb-sys, with RocksDB's own build files and
+# clang, for every processor of this architecture. Many files are compiled together, which takes a
+# fifth of the time. xtask/rocksdb.cmake has the changes to that build.
+setup_rocksdb() {
+    local sys lz4 library recipe config="$root/.cargo/rocksdb.toml" wanted
+    sys=$(source_of librocksdb-sys) && lz4=$(source_of lz4-sys)
+    [ -n "$sys" ] && [ -n "$lz4" ] || die "cannot find the sources of RocksDB with cargo metadata"
+    recipe=$(digest "$root"/xtask/rocksdb{.cmake,-crc32c.cc})
+    library=$cache/rocksdb-${sys##*+}-$recipe
+    # Without ROCKSDB_STATIC, Cargo needs the library only when it links a program. The linker still
+    # takes the static library, because the folder has no other.
+    wanted=$(printf '# Written by xtask/setup.sh.\n[env]\nROCKSDB_LIB_DIR = "%s"' "$library")
+    [ "$(cat "$config" 2>/dev/null)" = "$wanted" ] || printf '%s\n' "$wanted" >"$config"
+    [ -f "$library/librocksdb.a" ] && return 0
+
+    # If this script fails or is interrupted, Cargo must not look for the library.
+    trap "rm -f ${config@Q}; jobs -p | xargs -r kill" EXIT
+    install_rocksdb_packages
+    local build="$library.build" log="$library.log" ninja
+    mkdir -p "$build"
+    cmake -S "$sys/rocksdb" -B "$build" -G Ninja -Wno-dev \
+        -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ \
+        -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O2 -DNDEBUG -w" \
+        -DCMAKE_CXX_FLAGS="-DLZ4 -I$lz4/liblz4/lib -ffunction-sections -fdata-sections" \
+        -DPORTABLE=1 -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=64 \
+        -DCMAKE_PROJECT_INCLUDE="$root/xtask/rocksdb.cmake" \
+        -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF \
+        -DWITH_{GFLAGS,LIBURING,TESTS,ALL_TESTS,TOOLS,CORE_TOOLS,BENCHMARK_TOOLS,TRACE_TOOLS}=OFF \
+        >"$log" || die "cannot configure RocksDB: see $log"
+    # With the lowest priority, RocksDB gets the processors that the other command leaves idle.
+    nice -n 19 ninja -C "$build" -j "$(nproc)" rocksdb >"$log" &
+    ninja=$!
+    if [ "${#meanwhile[@]}" != 0 ]; then
+        say "compiling Quorate and its libraries, and RocksDB beside them"
+        "${meanwhile[@]}"
+    fi
+    say "compiling RocksDB ${sys##*+} (once for all clones)"
+    tail --pid=$ninja -s 0.2 -n 1 -f "$log" | sed -nu '/^\[/p' >&2
+    wait $ninja || die "cannot compile RocksDB: see $log"
+    mkdir -p "$library"
+    # Renamed into place, so that an incomplete library is never linked.
+    mv "$build/librocksdb.a" "$library/librocksdb.a"
+    rm -rf "$build" "$log"
+    trap - EXIT
+}
+
+debian_target=/usr/lib/rustlib/wasm32-unknown-unknown/lib
+
+# Builds the standard library for wasm32-unknown-unknown with Debian's compiler and copies it into
+# the compiler's sysroot. Bitcode is embedded, because link-time optimisation of modules needs it.
+build_debian_std() {
+    say "building the standard library for wasm32-unknown-unknown"
+    local scratch
+    scratch=$(mktemp -d)
+    mkdir -p "$scratch/src"
+    printf '[package]\nname = "std-for-guests"\nversion = "0.0.0"\nedition = "2021"\n' \
+        >"$scratch/Cargo.toml"
+    : >"$scratch/src/lib.rs"
+    (
+        cd "$scratch"
+        unset CARGO_TARGET_DIR CARGO_BUILD_TARGET CARGO_ENCODED_RUSTFLAGS
+        # Every module contains paths of this library, so they must not name this machine's folders.
+        flags=-Cembed-bitcode=yes
+        crates=${CARGO_HOME:-$HOME/.cargo}/registry/src
+        for folder in "$scratch" "$crates" "$crates"/*; do
+            flags+=$'\x1f'"--remap-path-prefix=$folder=/rust/deps"
+        done
+        PATH=/usr/bin:$PATH RUSTC=/usr/bin/rustc RUSTC_BOOTSTRAP=1 \
+            CARGO_ENCODED_RUSTFLAGS=$flags /usr/bin/cargo build --quiet --release \
+            -Z build-std=std,panic_abort --target wasm32-unknown-unknown
+    ) || die "could not build the standard library for wasm32-unknown-unknown"
+    install_debian_std "$scratch/target/wasm32-unknown-unknown/release/deps"
+    rm -rf "$scratch"
+}
+
+has_target() { rustup target list --installed 2>/dev/null | grep -x "$1" >/dev/null; }
+
+setup_guest() {
+    has_target wasm32-unknown-unknown && has_target wasm32-wasip1 && return 0
+    if [ -z "${QUORATE_NO_RUSTUP:-}" ] && command -v rustup >/dev/null &&
+        timeout 120 rustup target add wasm32-unknown-unknown wasm32-wasip1 >/dev/null 2>&1; then
+        say "installed the targets for WebAssembly with rustup"
+    fi
+    # Only `cargo component` needs the other target.
+    has_target wasm32-unknown-unknown && return 0
+    install_debian_rust_packages
+    [ -x /usr/bin/rustc ] || die "package rustc-web is installed, but /usr/bin/rustc is missing"
+    ls "$debian_target"/libstd-*.rlib >/dev/null 2>&1 || build_debian_std
+    install_debian_wasi_folder
+}
+
+# Prints a Python that can create virtual environments and is not too old for the packages.
+find_python() {
+    local python minor
+    # Only the compactor needs more than Python 3.10.
+    for minor in 11 10; do
+        for python in python3 /usr/bin/python3 python3.{11,12,13}; do
+            "$python" -c "import ensurepip, sys, venv; sys.exit(sys.version_info < (3, $minor))" \
+                2>/dev/null || continue
+            printf '%s\n' "$python"
+            return 0
+        done
+    done
+    return 1
+}
+
+# Works like find_python, and installs Python if there is none.
+setup_python() {
+    find_python && return 0
+    install_python_packages
+    find_python || die "Python 3.10 or later, with venv, is missing"
+}
+
+# Sets `folder` to a virtual environment with the packages of xtask/lake.txt. `home` in it is the
+# home folder of the tests' clients, so that they read no settings of the user.
+install_lake() {
+    local pins="$root/xtask/lake.txt" name
+    name=lake-$(digest "$pins")
+    # After an upgrade of Python, the folder is useless, and so are those that have its name in theirs.
+    if [ -f "$cache/$name/complete" ] && ! "$cache/$name/bin/python" -c 'import pyiceberg' 2>/dev/null; then
+        rm -f "$cache"/*"$name"*/complete
+    fi
+    install_once "$name" "PyIceberg, DuckDB and an S3 server (150 MB to download)" fill_lake
+}
+
+fill_lake() {
+    fill_with_pip --no-deps -r "$pins"
+    mkdir "$folder/home"
+    HOME=$folder/home PYTHONPATH=$root/python "$folder/bin/python" -B -m quorate.install_extensions
+}
+
+# Sets `folder` to an environment with the packages of xtask/lake-$1.txt, which are $2. It also sees
+# those of install_lake. Its `quorate-compact` runs the code of the clone whose folder `python` is in
+# PYTHONPATH.
+install_beside_lake() {
+    install_lake
+    local pins="$root/xtask/lake-$1.txt" lake=$folder
+    install_once "$1-${lake##*/}-$(digest "$pins")" "$2" fill_beside_lake
+}
+
+fill_beside_lake() {
+    "$lake/bin/python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' ||
+        die "these packages need Python 3.11 or later. Install it with venv" \
+            "(apt-get install python3.11-venv), delete $lake, and run this again"
+    "$lake/bin/python" -m venv --without-pip "$folder"
+    echo "$lake"/lib/python3*/site-packages >"$(echo "$folder"/lib/python3*/site-packages)/lake.pth"
+    pip_install "$folder/bin/python" --no-deps --only-binary :all: -r "$pins"
+    printf '#!%s -B\nfrom quorate.compact import main\nmain()\n' "$folder/bin/python" \
+        >"$folder/bin/quorate-compact"
+    chmod +x "$folder/bin/quorate-compact"
+}
