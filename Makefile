@@ -5,6 +5,8 @@ quorate := $(target)/debug/quorate
 # Prints a heading like those of the set-up.
 say = @printf '\033[1m==> %s\033[0m\n' '$(1)'
 faults = --features quorate/fault-injection
+# Builds the program with the features that the tests give its crates, so that they compile none again.
+program = cargo build --locked -p quorate -p xtask -p quorate-guest $(faults) --features quorate-guest/service
 export RUSTC_WRAPPER ?= $(abspath xtask/rustc.sh)
 # Builds modules into $(target)/modules, with the xtask that `make build` has compiled.
 modules = CARGO_MANIFEST_DIR=$(abspath xtask) $(target)/debug/xtask modules --out $(target)/modules
@@ -25,7 +27,8 @@ slow_tests = ($(package_tests) or $(author_tests) or test(~outwait_a_compilation
 defect_tests = test(a_defect_put_in_on_purpose)
 engine_tests = test(/^(spark|trino|lake_clients)::/) or test(/^lake_import::hive_/)
 streaming_tests = test(/^flink::/)
-tests = not ($(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests))
+team_tests = test(/^team::/)
+tests = not ($(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests) or $(team_tests))
 quick_tests = $(tests) and not binary_id(quorate-tests::it)
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
@@ -41,16 +44,16 @@ record_costs = --config 'target."cfg(unix)".runner = ["$(abspath xtask/cost.sh)"
 help:
 	@sed -n '1,/^help-all:/s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 19
 
-# A first cluster needs no optimised server, which compiles for more than twice as long.
-run demo: sooner = $(foreach part,host $(notdir $(wildcard host/layers/*)),--config profile.dev.package.quorate-$(part).opt-level=0)
 # All clusters of this checkout compile each module once.
 run demo: export QUORATE_COMPILED_MODULES = $(abspath $(target))/debug/compiled-modules
 
-run: build        ## three frontends with a sample; args=--reset starts over
+run:              ## three frontends with a sample; args=--reset starts over
+	@xtask/setup.sh client python >/dev/null
+	@xtask/setup.sh lake-tools >/dev/null & $(MAKE) --no-print-directory build; built=$$?; wait; exit $$built
 	@xtask/run.sh $(quorate) $(args)
 
 demo: build       ## SQL, a restore, failover, hot swap, a rule, dbt on a branch
-	@QUORATE_QUICK_CATALOG=yes $(modules) catalog@2.0.0 needs-owner
+	@$(modules) catalog@2.0.0 needs-owner
 	@xtask/demo.sh $(quorate) $(target)/modules/catalog-2.0.0.wasm "$$(xtask/setup.sh lake)" \
 		$(target)/modules/needs-owner-1.0.0.wasm "$$(xtask/setup.sh lake-tools)"
 
@@ -61,6 +64,7 @@ test: compile-tests  ## the tests of today's product, with real clusters and cli
 	$(call say,running the tests)
 	@cargo test --locked --quiet --doc --workspace
 	@$(nextest) --test-threads $(threads) -E '$(tests)'
+	@xtask/test-all.sh --others
 
 test-all:         ## also old releases, packages, engines, console and wheel
 	@xtask/test-all.sh
@@ -98,22 +102,26 @@ setup:            ## install what the build needs and this machine lacks
 setup-component:  ## install `cargo component`
 	@xtask/setup.sh component
 
-build:            ## the program, with the catalog in it
-	@xtask/setup.sh guest client host -- cargo build --locked -p quorate -p xtask --lib $(features) $(sooner)
+# `make run` and all tests share this build. Only `production` makes a program for packages.
+build:            ## the program, with the catalog, and with the crash points that tests use
+	@xtask/libraries.sh take $(target)
+	@xtask/setup.sh guest client host -- $(program) --lib
 	$(call say,compiling Quorate; the README says how long a first build takes)
-	@cargo build --locked -p quorate -p xtask $(features) $(sooner)
+	@$(program)
 	@mkdir -p $(target)/debug/compiled-modules
+	@xtask/libraries.sh offer $(target)
 
-test-build:       ## the same with the crash points and defects that tests inject
-	@$(MAKE) --no-print-directory build features='$(faults)'
+test-build: build ## the same, and the runner of the tests
 	@xtask/setup.sh tests
 
 # One call of Cargo builds the program and the tests, so that no processor waits for the program.
 compile-tests:
+	@xtask/libraries.sh take $(target)
 	@xtask/setup.sh guest client c tests host -- cargo build --locked --workspace --lib $(faults)
 	@xtask/setup.sh promtool >/dev/null
 	$(call say,compiling the program and the tests)
 	@xtask/setup.sh lake-tools azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	@xtask/libraries.sh offer $(target)
 	$(call say,compiling the modules to machine code)
 	@$(target)/debug/proof precompile
 
@@ -125,6 +133,14 @@ bindings: setup   ## the SDK's bindings, after a change of wit/
 test-quick: test-build  ## the tests that start no cluster
 	@xtask/setup.sh c
 	@$(nextest) -E '$(quick_tests)'
+
+test-team: compile-tests  ## a team's cluster, set up by the manual: logins, a bucket, small disks; needs root and micromamba
+ifneq ($(shell [ "$$(id -u)" = 0 ] && command -v micromamba >/dev/null && echo yes),yes)
+	@echo 'test-team did not run: it needs root for its machines, and micromamba, which installs MinIO'
+else
+	@xtask/setup.sh package wheel engines >/dev/null
+	@$(nextest) --no-capture -E '$(team_tests)'
+endif
 
 test-releases: compile-tests  ## the data and the modules of the releases before the last one
 	@$(nextest) -E '$(release_tests)'

@@ -60,6 +60,7 @@ if [ -z "$targets" ]; then
     CONSOLE_TEST=$name exec make --no-print-directory test-console files="${files//$'\n'/ }"
 fi
 
+xtask/libraries.sh take "${programs%/debug}"
 xtask/setup.sh guest tests
 # The exit code of nextest if no test has the name.
 readonly none=4

@@ -30,6 +30,8 @@ mkdir -p "$2"
 out=$(realpath "$2")
 cd "$(dirname "$0")/.."
 [ -x "$program" ] || die "$program is not a program"
+[[ -n $draft || $("$program" --version) != *'crash points'* ]] ||
+    die "$program is a build for tests, with crash points: take that of \`make production\`"
 for tool in dpkg-deb dpkg-shlibdeps strip; do
     command -v "$tool" >/dev/null || die "there is no $tool: run \`xtask/setup.sh package\`"
 done

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Starts the cluster of `make run`: three frontends with the sample and the compactor. Writes the
-# file target/env, which gives a shell the program, and a Python with PyIceberg and DuckDB.
+# file target/env, which gives a shell the program, and a Python with PyIceberg, DuckDB and the
+# package `quorate`.
 #
 # Usage: xtask/run.sh PROGRAM [ARGUMENT OF `quorate dev`]...
 set -euo pipefail
@@ -17,7 +18,12 @@ if clients=$("$root/xtask/setup.sh" lake-tools); then
         "$clients/bin/quorate-compact" >target/bin/quorate-compact
     printf '#!/usr/bin/env bash\nPYTHONPATH=%q exec %q -BP -m quorate.diff_command "$@"\n' \
         "$root/python" "$clients/bin/python" >target/bin/quorate-diff
-    chmod +x target/bin/quorate-{compact,diff}
+    printf '#!/usr/bin/env bash\nPYTHONPATH=%q${PYTHONPATH:+:$PYTHONPATH} exec %q -B "$@"\n' \
+        "$root/python" "$clients/bin/python" >target/bin/python
+    ln -sf python target/bin/python3
+    chmod +x target/bin/{quorate-compact,quorate-diff,python}
+    target/bin/python -m quorate.install_extensions ||
+        echo 'DuckDB will try to download its extensions when you first use them.' >&2
 else
     echo 'The cluster starts without the compactor, and target/env has no Python clients and no diff.' >&2
 fi

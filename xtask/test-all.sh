@@ -1,21 +1,31 @@
 #!/usr/bin/env bash
 # Runs each target of the Makefile that begins with `test`, also after a failure. Ends with a list of
 # those that passed, failed or were skipped.
+#
+# Usage: xtask/test-all.sh [--others]
+# With --others, the script only names the targets that `make test` leaves out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+# The other targets are parts of `test`, or this script.
+targets=$(sed -nE 's/^(test(-[a-z]+)?):.*/\1/p' Makefile | grep -vxE 'test-(all|build|quick)')
+if [ "${1:-}" = --others ]; then
+    echo "Not run: $(grep -vx test <<<"$targets" | xargs). \`make help-all\` describes these targets." | fmt -w 100
+    exit
+fi
 
 # Prints why a target cannot run here, or nothing.
 obstacle() {
     case $1 in
     test-package) echo 'needs root, and installs a package on this machine' ;;
     test-engines | test-chart) command -v micromamba >/dev/null || echo 'needs micromamba' ;;
+    test-team) [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null || echo 'needs root and micromamba' ;;
     test-upgrade) [ "$(git rev-parse --is-shallow-repository 2>&1)" = false ] || echo 'needs the history of a full clone' ;;
     esac
 }
 
 passed=() failed=() skipped=()
-# The other targets are parts of `test`, or this script.
-for target in $(sed -nE 's/^(test(-[a-z]+)?):.*/\1/p' Makefile | grep -vxE 'test-(all|build|quick)'); do
+for target in $targets; do
     reason=$(obstacle "$target")
     if [ -n "$reason" ]; then
         skipped+=("$target: $reason")

@@ -17,6 +17,8 @@ draft=
 [ $# = 2 ] || die "usage: xtask/wheel.sh [--draft] PROGRAM OUT"
 program=$(realpath "$1")
 [ -x "$program" ] || die "$program is not a program"
+[[ -n $draft || $("$program" --version) != *'crash points'* ]] ||
+    die "$program is a build for tests, with crash points: take that of \`make production\`"
 mkdir -p "$2"
 out=$(realpath "$2")
 cd "$(dirname "$0")/.."

@@ -35,7 +35,7 @@ fn main() -> Result<()> {
     let is_release = env::var("PROFILE")? == "release";
     version(is_release)?;
     link_libstdcxx(&out.join("static"))?;
-    // Releases and tests need the shipped bytes. A developer needs to see an edit soon.
+    // Releases, tests and `make run` have the shipped bytes. A plain `cargo build` is to end soon.
     let is_shipped = is_release || cfg!(feature = "fault-injection");
     let catalog = match is_shipped {
         true => xtask::build_module(&xtask::CATALOG, &out)?,
@@ -49,7 +49,7 @@ fn main() -> Result<()> {
 }
 
 /// Passes the version on. A release build in a clone also names the commit; other builds would then
-/// be repeated after each commit.
+/// be repeated after each commit. The scripts for packages refuse a program with crash points.
 fn version(is_release: bool) -> Result<()> {
     let mut version = env::var("CARGO_PKG_VERSION")?;
     if is_release && let Some(commit) = xtask::Commit::of(&xtask::workspace()) {
@@ -57,6 +57,9 @@ fn version(is_release: bool) -> Result<()> {
         for path in commit.watched {
             println!("cargo:rerun-if-changed={}", path.display());
         }
+    }
+    if cfg!(feature = "fault-injection") {
+        version += " (with crash points)";
     }
     println!("cargo:rustc-env=QUORATE_VERSION={version}");
     Ok(())

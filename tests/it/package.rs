@@ -312,7 +312,7 @@ fn a_module_in_c_is_the_same_in_every_folder() {
 fn the_version_names_the_commit_of_a_clone() {
     // Only a release build does: `make test-package` checks such a program.
     let shown = quorate_tests::run_program(["--version"]).expect(0, &[]);
-    assert_eq!(shown.trim(), concat!("quorate ", env!("CARGO_PKG_VERSION")));
+    assert_eq!(shown.trim(), concat!("quorate ", env!("CARGO_PKG_VERSION"), " (with crash points)"));
 
     let dir = crate::folder();
     let git = |arguments: &str| {
@@ -339,4 +339,14 @@ fn the_version_names_the_commit_of_a_clone() {
     assert!(commit.watched.iter().any(|path| branch.starts_with(path)), "{commit:?}");
     fs::create_dir(dir.path().join("unpacked")).expect("a test may create folders");
     assert_eq!(xtask::Commit::of(&dir.path().join("unpacked")), None);
+}
+
+#[test]
+fn no_package_is_made_of_a_program_with_crash_points() {
+    let out = crate::folder();
+    for script in ["xtask/package.sh", "xtask/wheel.sh"] {
+        let mut make = Command::new(xtask::workspace().join(script));
+        Ended::of(make.arg(binary()).arg(out.path())).expect(1, &["make production"]);
+    }
+    assert_eq!(files(out.path(), ""), Vec::<PathBuf>::new());
 }

@@ -16,6 +16,8 @@ const MARK: &[u8] = b"catalog-edition:";
 const SHIPPED: u8 = b's';
 const SECOND: u8 = b'2';
 
+const SHIPPED_PROFILE: &str = "guest-small";
+
 /// The build that is incremental, and has no link-time optimisation.
 const DEV: Module = Module { features: &["dev"], ..CATALOG };
 const DEV_PROFILE: &str = "guest-dev";
@@ -38,7 +40,7 @@ pub(crate) fn component(module: &Module, path: &Path) -> Result<Vec<u8>> {
     let is_release = std::env::var("PROFILE").is_ok_and(|profile| profile == "release");
     let built = match is_quick && !is_release {
         true => compile(&DEV, DEV_PROFILE, path)?,
-        false => compile(&CATALOG, "guest", path)?,
+        false => compile(&CATALOG, SHIPPED_PROFILE, path)?,
     };
     with_edition(built, if module.variant.is_some() { SECOND } else { SHIPPED })
 }

@@ -7,7 +7,7 @@
 enum Edition {
     /// The build in a released program.
     Shipped = b's',
-    /// The build in the program of `make run`.
+    /// The build in the program of a plain `cargo build`.
     Dev = b'd',
     /// Any other build, such as that of `cargo component build`.
     Local = b'l',
