@@ -42,8 +42,9 @@ setup_rocksdb() {
         -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF \
         -DWITH_{GFLAGS,LIBURING,TESTS,ALL_TESTS,TOOLS,CORE_TOOLS,BENCHMARK_TOOLS,TRACE_TOOLS}=OFF \
         >"$log" || die "cannot configure RocksDB: see $log"
-    # With the lowest priority, RocksDB gets the processors that the other command leaves idle.
-    nice -n 19 ninja -C "$build" -j "$(nproc)" rocksdb >"$log" &
+    # RocksDB gets the processors that the other command leaves idle, and a fifth of the others. With
+    # less, its largest part would be left for the end, where nothing runs beside it.
+    nice -n 6 ninja -C "$build" -j "$(nproc)" rocksdb >"$log" &
     ninja=$!
     if [ "${#meanwhile[@]}" != 0 ]; then
         say "compiling Quorate and its libraries, and RocksDB beside them"
