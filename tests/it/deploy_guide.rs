@@ -15,7 +15,7 @@ use tempfile::TempDir;
 const GUIDE: &str = include_str!("../../docs/operate/deploy.md");
 /// The network of the machines in the guide.
 const NETWORK: &str = "10.1.3.";
-const MACHINES: [&str; 4] = ["10.1.3.11", "10.1.3.12", "10.1.3.13", "10.1.3.14"];
+pub(crate) const MACHINES: [&str; 4] = ["10.1.3.11", "10.1.3.12", "10.1.3.13", "10.1.3.14"];
 
 /// The data directories of a machine: that of the Debian package, and that of the tarball.
 const META_DIRS: [&str; 2] = ["var/lib/quorate/meta", "opt/quorate/meta"];
@@ -187,7 +187,7 @@ impl Drop for Site {
 
 /// Returns the machines that a block is for, from the comment in its first line. The comment can also
 /// name a file, after a colon.
-fn machines(text: &str) -> Vec<&'static str> {
+pub(crate) fn machines(text: &str) -> Vec<&'static str> {
     let first = text.lines().next().unwrap_or_default();
     let place = first.trim_start_matches(['#', '-', ' ']).strip_prefix("on ");
     let place = place.unwrap_or_else(|| panic!("no place in the first line: {text}"));
@@ -202,7 +202,7 @@ fn machines(text: &str) -> Vec<&'static str> {
 
 /// Checks that each expected line is shown, in any order. `…` stands for any text in a line. Bars
 /// and spaces between columns are ignored.
-fn compare(expected: &str, shown: &str) -> Result<(), String> {
+pub(crate) fn compare(expected: &str, shown: &str) -> Result<(), String> {
     let cells = |line: &str| {
         let line = line.replace('|', " ");
         line.split_whitespace().collect::<Vec<_>>().join(" ")

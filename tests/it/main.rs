@@ -96,6 +96,7 @@ mod start;
 mod store_urls;
 mod strangers;
 mod subscribe;
+mod team;
 mod tls;
 mod tools;
 mod traps;

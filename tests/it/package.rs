@@ -312,7 +312,10 @@ fn a_module_in_c_is_the_same_in_every_folder() {
 fn the_version_names_the_commit_of_a_clone() {
     // Only a release build does: `make test-package` checks such a program.
     let shown = quorate_tests::run_program(["--version"]).expect(0, &[]);
-    assert_eq!(shown.trim(), concat!("quorate ", env!("CARGO_PKG_VERSION"), " (with crash points)"));
+    assert_eq!(
+        shown.trim(),
+        concat!("quorate ", env!("CARGO_PKG_VERSION"), " (with crash points)")
+    );
 
     let dir = crate::folder();
     let git = |arguments: &str| {

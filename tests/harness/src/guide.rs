@@ -23,7 +23,13 @@ pub struct Block {
 pub fn blocks(guide: &str) -> Vec<Block> {
     let mut found: Vec<Block> = Vec::new();
     let (mut section, mut is_inside) = ("", false);
+    // A block in a list is indented.
+    let mut indentation = "";
     for line in guide.lines() {
+        if !is_inside && line.trim_start().starts_with("```") {
+            indentation = &line[..line.len() - line.trim_start().len()];
+        }
+        let line = line.strip_prefix(indentation).unwrap_or(line);
         if let Some(kind) = line.strip_prefix("```") {
             is_inside = !is_inside;
             if is_inside {

@@ -61,6 +61,14 @@ impl Namespaces {
     /// # Errors
     /// If this process may not create namespaces, or the command `ip` is missing.
     pub fn new(size: usize, program: PathBuf) -> Result<Self> {
+        Self::with_addresses(&Vec::from_iter((0..size).map(address)), program)
+    }
+
+    /// Works like [`new`](Self::new), for machines with these addresses in one network of 256.
+    ///
+    /// # Errors
+    /// The same as [`new`](Self::new).
+    pub fn with_addresses(addresses: &[String], program: PathBuf) -> Result<Self> {
         // Processes that were killed have left their namespaces behind.
         remove(|creator| !Path::new(&format!("/proc/{creator}")).exists())?;
         let own = format!("{PREFIX}{}", std::process::id());
@@ -69,12 +77,12 @@ impl Namespaces {
         ip(&format!("netns add {bridge}"))?;
         ip(&format!("-n {bridge} link add bridge type bridge"))?;
         ip(&format!("-n {bridge} link set bridge up"))?;
-        for at in 0..size {
+        for (at, address) in addresses.iter().enumerate() {
             let name = namespaces.name(at);
             ip(&format!("netns add {name}"))?;
             ip(&format!("-n {name} link add cable type veth peer name fe{at} netns {bridge}"))?;
             ip(&format!("-n {bridge} link set fe{at} master bridge up"))?;
-            ip(&format!("-n {name} addr add {}/24 dev cable", address(at)))?;
+            ip(&format!("-n {name} addr add {address}/24 dev cable"))?;
             ip(&format!("-n {name} link set cable up"))?;
             ip(&format!("-n {name} link set lo up"))?;
         }

@@ -1,0 +1,73 @@
+//! Stories in a team's setting: `make test-team`. [`setting`] builds that setting from the code
+//! blocks of the manual, which takes minutes. So all stories share one cluster, and each story
+//! leaves the cluster as healthy as it found it.
+
+mod machines;
+mod manual;
+mod setting;
+mod writer;
+
+use quorate_tests::daemon::process_of;
+use quorate_tests::{modules, send_signal};
+use rustix::process::Signal;
+
+use self::machines::JOBS;
+use self::manual::{block, section};
+use self::setting::Team;
+use crate::deploy_guide::compare;
+
+const QUICKSTART: &str = "docs/start/quickstart.md";
+
+#[test]
+fn a_team_works_as_the_manual_says() {
+    let mut team = Team::set_up();
+    team.play("the tasks of the quickstart", rows_are_read_deleted_restored_and_compacted);
+    team.play("a killed leader", writes_go_on_after_the_leader_is_killed);
+    team.play("a hot swap", no_write_fails_while_the_catalog_is_swapped);
+    team.finish();
+}
+
+/// The job reads and deletes with its token, and the administrator does the rest.
+fn rows_are_read_deleted_restored_and_compacted(team: &mut Team) {
+    let titles = ["Read rows", "Make a mistake", "Restore the table", "Compact small files"];
+    let blocks: Vec<_> = titles.iter().flat_map(|title| section(QUICKSTART, title)).collect();
+    let mut shown = String::new();
+    for one in blocks {
+        match one.kind.as_str() {
+            "python" => {
+                let local = &one.text[one.text.find("ATTACH").expect("the script attaches")..];
+                let (local, _) = local.split_once("\"\"\"").expect("the statement is in quotes");
+                let remote = block("docs/engines/duckdb.md", "CREATE SECRET quorate").text;
+                let script = one.text.replace(local, &remote.replace("TOKEN", &team.token));
+                team.machines.save(JOBS, "duck.py", &script);
+            }
+            "sh" => shown = team.machines.shell(JOBS, &one.text),
+            "text" => {
+                // The width of a table's borders depends on its values.
+                let rows = one.text.lines().filter(|line| !line.starts_with('+'));
+                let rows = rows.collect::<Vec<_>>().join("\n");
+                compare(&rows, &shown).expect("the output is that of the quickstart");
+            }
+            other => panic!("a block of kind {other}"),
+        }
+    }
+}
+
+fn writes_go_on_after_the_leader_is_killed(team: &mut Team) {
+    let killed = team.leader();
+    let process = process_of(&team.machines.meta_dir(killed)).expect("the leader runs");
+    send_signal(process, Signal::KILL);
+    team.writer.wait_for_appends();
+    // The commit that the leader had just received has no answer.
+    team.writer.excuse_failures();
+    assert_ne!(team.leader(), killed);
+    team.machines.shell(killed, &block("docs/operate/deploy.md", "systemctl start").text);
+}
+
+fn no_write_fails_while_the_catalog_is_swapped(team: &mut Team) {
+    let swap = block("README.md", "quorate module publish").text;
+    let swap = swap.replace("target/wasm32-wasip1/debug/catalog.wasm", modules::CATALOG_2);
+    let shown = team.machines.shell(JOBS, &swap);
+    assert_eq!(shown.matches("activated at LSN").count(), 2, "{shown}");
+    assert!(shown.contains("no write has failed"), "{shown}");
+}
