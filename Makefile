@@ -17,18 +17,20 @@ optimised = cargo build --locked -p quorate $(also) --profile production --targe
 measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo run --locked \
 	--profile production --target-dir $(target)/package -p quorate-tests --bin proof -- bench
 
-# `make test` runs each test of today's product that needs only this build. The tests below have
-# targets of their own, which `make test-all` runs.
+# `make test` has tests of each feature. The tests below have targets of their own, which
+# `make test-all` runs.
+long_tests = ($(foreach name,$(shell grep -v '^\#' .config/long-tests.txt),test(=$(name)) or) none())
+longest_simulations = test(/^sim::(all_invariants_hold_over_many|initial_members_form|a_seed_is_one)/)
 release_tests = ((test(/^(releases|format2|old_modules)::/) - test(/^releases::level_seven::/)) & binary_id(quorate-tests::it))
 package_tests = (test(/^package::the_(debian|service|start)/) or test(/^package::systemd/) or test(/^deploy_guide::frontends/))
 component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules::a_rule_is_installed_bound))
 author_tests = ((test(/^module_guide::/) or test(/^module_loop::(a_crate|a_wrong|the_bindings)/) or test(/^application_clients::/)) - $(component_tests))
-slow_tests = ($(package_tests) or $(author_tests) or test(~outwait_a_compilation) or test(/^processors::/))
+slow_tests = ($(longest_simulations) or $(package_tests) or $(author_tests) or test(~outwait_a_compilation) or test(/^processors::/))
 defect_tests = test(a_defect_put_in_on_purpose)
 engine_tests = test(/^(spark|trino|lake_clients)::/) or test(/^lake_import::hive_/)
 streaming_tests = test(/^flink::/)
 team_tests = test(/^team::/)
-tests = not ($(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests) or $(team_tests))
+tests = not ($(long_tests) or $(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests) or $(team_tests))
 quick_tests = $(tests) and not binary_id(quorate-tests::it)
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
@@ -60,7 +62,7 @@ demo: build       ## SQL, a restore, failover, hot swap, a rule, dbt on a branch
 t:                ## name=PART: the tests with such a name, by the cheapest build
 	@xtask/one-test.sh "$$name" $(args)
 
-test: compile-tests  ## the tests of today's product, with real clusters and clients
+test: compile-tests  ## tests of each feature, with real clusters and clients
 	$(call say,running the tests)
 	@cargo test --locked --quiet --doc --workspace
 	@$(nextest) --test-threads $(threads) -E '$(tests)'
@@ -134,6 +136,9 @@ test-quick: test-build  ## the tests that start no cluster
 	@xtask/setup.sh c
 	@$(nextest) -E '$(quick_tests)'
 
+test-long: compile-tests  ## the dear tests of each feature: crashes at each point, random histories, dbt, load
+	@$(nextest) --test-threads $(threads) -E '$(long_tests)'
+
 test-team: compile-tests  ## a team's cluster, set up by the manual: logins, a bucket, small disks; needs root and micromamba
 ifneq ($(shell [ "$$(id -u)" = 0 ] && command -v micromamba >/dev/null && echo yes),yes)
 	@echo 'test-team did not run: it needs root for its machines, and micromamba, which installs MinIO'
@@ -145,7 +150,7 @@ endif
 test-releases: compile-tests  ## the data and the modules of the releases before the last one
 	@$(nextest) -E '$(release_tests)'
 
-test-slow: compile-tests  ## packages, authors' crates and pages, generated clients, a slow compiler, and old processors under QEMU
+test-slow: compile-tests  ## the longest simulations, packages, authors' crates and pages, generated clients, a slow compiler, and old processors under QEMU
 	@xtask/setup.sh package qemu
 	@$(nextest) -E '$(slow_tests)'
 
