@@ -34,6 +34,8 @@ pub struct Protection {
     pub paused_at_us: Option<i64>,
     /// The folders whose age of files is unknown.
     pub unclear: Vec<Unclear>,
+    /// True for a catalog up to release 0.4.0, which tells neither a pause nor such folders.
+    pub is_partial: bool,
 }
 
 /// A folder of a catalog or table with a property that may be meant to keep files, but is not
@@ -83,6 +85,13 @@ impl Protection {
         Ok(protection)
     }
 
+    /// Returns whether the catalog now keeps files that it did not keep `before`.
+    pub fn has_grown(&self, before: &Self) -> bool {
+        self.min_age > before.min_age
+            || self.paused_at_us.is_some() && before.paused_at_us.is_none()
+            || self.unclear.iter().any(|folder| !before.unclear.contains(folder))
+    }
+
     /// Reads the properties of a catalog of release 0.4.0 or earlier, which lacks the relation.
     async fn from_properties(client: &dyn Statements, catalog: &str) -> anyhow::Result<Self> {
         let show = format!("SHOW CREATE CATALOG {}", quote_ident(catalog));
@@ -97,7 +106,7 @@ impl Protection {
             let age = humantime::parse_duration(&property.value);
             min_age = min_age.max(age.with_context(|| format!("the property {}", property.key))?);
         }
-        Ok(Self { min_age, ..Self::default() })
+        Ok(Self { min_age, is_partial: true, ..Self::default() })
     }
 }
 
@@ -109,5 +118,18 @@ mod tests {
     fn an_age_counts_from_the_earliest_clock() {
         assert_eq!(before_us([900, 500, 700], Duration::from_micros(100)), 400);
         assert!(before_us([900], Duration::MAX) < 0);
+    }
+
+    #[test]
+    fn a_higher_age_a_pause_and_an_unclear_folder_each_keep_more() {
+        let before = Protection::default();
+        let place = Place::parse("s3://bucket/t").expect("this is a place");
+        for now in [
+            Protection { min_age: Duration::from_secs(1), ..before.clone() },
+            Protection { paused_at_us: Some(1), ..before.clone() },
+            Protection { unclear: vec![Unclear { owner: "t".into(), place }], ..before.clone() },
+        ] {
+            assert!(now.has_grown(&before) && !before.has_grown(&now) && !now.has_grown(&now));
+        }
     }
 }

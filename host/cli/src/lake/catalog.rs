@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use quorate::documents::{Documents, Stores};
 use quorate::proto::client::SubscribeRequest;
 use quorate::proto::client::subscribe_request::Start;
 use quorate::types::{ClusterId, Generation};
-use quorate_lake::cutoff::Unclear;
+use quorate_lake::cutoff::{Protection, Unclear};
 use quorate_lake::{Folder, HoldList, Inventory, Place, Role, State, rows};
 use tokio::time::{Instant, timeout};
 
@@ -58,8 +58,8 @@ pub struct Catalog {
     pub must_own: bool,
     /// True if the holds have told of a take-over on which nobody has decided.
     pub is_undecided: bool,
-    /// The folders in which a cleanup deletes nothing, because their age of files is unknown.
-    pub spared: Vec<Unclear>,
+    /// The protection that a cleanup follows. Each look at the tables fails if it has grown.
+    pub followed: Option<Protection>,
 }
 
 impl Source {
@@ -84,7 +84,7 @@ impl Source {
             documents: Arc::new(documents),
             must_own,
             is_undecided: false,
-            spared: Vec::new(),
+            followed: None,
         })
     }
 }
@@ -119,10 +119,20 @@ impl quorate_lake::Catalog for Catalog {
             self.check_owner().await?;
         }
         let (mut inventory, _) = rows::read(&Remote(self.client.clone(), TIMEOUT)).await?;
+        let Some(followed) = &self.followed else { return Ok(inventory) };
+        ensure!(
+            !self.protection().await?.has_grown(followed),
+            "the catalog has begun to keep more files, so the cleanup has stopped; repeat the command"
+        );
         // As in the folder of a staged table, a writer may need any file there.
-        inventory.folders.extend(self.spared.iter().cloned().map(|Unclear { owner, place }| {
-            Folder { owner, state: State::Staged, role: Role::Further, place }
-        }));
+        inventory.folders.extend(followed.unclear.iter().cloned().map(
+            |Unclear { owner, place }| Folder {
+                owner,
+                state: State::Staged,
+                role: Role::Further,
+                place,
+            },
+        ));
         Ok(inventory)
     }
 
@@ -142,6 +152,11 @@ impl Catalog {
     pub async fn other(&self, name: &str) -> anyhow::Result<Self> {
         let (name, warehouse) = warehouse(&self.client, name).await?;
         Ok(Self { name, warehouse, ..self.clone() })
+    }
+
+    pub async fn protection(&self) -> anyhow::Result<Protection> {
+        let protection = Protection::read(&self.statements(), &self.name, &self.warehouse).await;
+        protection.context("cannot ask the catalog for its minimum age of files")
     }
 
     pub fn statements(&self) -> Remote {

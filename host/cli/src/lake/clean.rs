@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use clap::Args;
 use indicatif::HumanBytes;
 use quorate::types::format_time;
@@ -63,16 +63,12 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         table::print_error(&format!("with --delete, this command would fail: {error:#}"));
     }
     catalog.must_own = delete;
-    let protection =
-        Protection::read(&catalog.statements(), &catalog.name, &catalog.warehouse).await;
-    let protection = protection.context("cannot ask the catalog for its minimum age of files")?;
+    let protection = catalog.protection().await?;
     tell_protection(&protection, older_than);
     let age = older_than.unwrap_or(protection.min_age.max(AGE_DEFAULT));
     let clocks_us = clock::read_us(&catalog, delete).await?;
     let before_us = cutoff::before_us(clocks_us.into_iter().chain(protection.paused_at_us), age);
-    if older_than.is_none() {
-        catalog.spared = protection.unclear;
-    }
+    catalog.followed = older_than.is_none().then_some(protection);
     let warehouse = catalog.warehouse.clone();
     let wanted = Wanted { warehouse, before_us, unknown_tables, other_files, delete };
     let bar = table::progress_bar(BAR);
@@ -94,6 +90,12 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
 
 /// Warns if the command keeps more files than the user expects, or fewer than the catalog would.
 fn tell_protection(protection: &Protection, older_than: Option<Duration>) {
+    if protection.is_partial {
+        table::print_error(
+            "this catalog is of an earlier release, so a misspelt or misplaced property of \
+             maintenance keeps no file. Run `quorate upgrade` first if you are unsure of them",
+        );
+    }
     if let Some(paused_at_us) = protection.paused_at_us {
         table::print_error(&format!(
             "the cluster's time has leapt, so the age of files counts up to {}. `quorate status` \
