@@ -30,7 +30,12 @@ def install(connection: DuckDBPyConnection) -> None:
         packaged = _packaged(name, duckdb.__version__)
         source = name if packaged is None else duckdb_text(str(packaged))
         try:
-            connection.execute(f"INSTALL {source}; LOAD {name}")
+            connection.execute(f"INSTALL {source}")
+            try:
+                connection.execute(f"LOAD {name}")
+            except duckdb.Error:
+                # INSTALL keeps a file that it finds, even a damaged one.
+                connection.execute(f"FORCE INSTALL {source}; LOAD {name}")
         except duckdb.Error as error:
             packages = " ".join(f"duckdb-extension-{one}=={_TESTED}" for one in _NAMES)
             cure = (

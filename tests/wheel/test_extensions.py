@@ -25,3 +25,13 @@ def test_the_error_for_another_duckdb_names_the_packages_that_the_wheel_has(offl
     with pytest.raises(QuorateError) as refusal:
         _extensions.install(offline)
     assert f"pip install duckdb=={tested} duckdb-extension-avro=={tested}" in str(refusal.value)
+
+
+def test_a_damaged_extension_is_installed_again(offline, tmp_path):
+    _extensions.install(offline)
+    (installed,) = tmp_path.rglob("iceberg.duckdb_extension")
+    size = installed.stat().st_size
+    installed.unlink()
+    installed.write_bytes(bytes(1000))
+    _extensions.install(duckdb.connect(config={"extension_directory": str(tmp_path / "own")}))
+    assert installed.stat().st_size == size
