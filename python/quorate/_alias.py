@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from quorate import quoting
+from quorate.errors import UNSUPPORTED, QuorateError
 
 # Quotes and comments follow `sql/src/lexer.rs`. The server runs the content of `/*! */`, unless a
 # version above 8.0.33 follows the mark.
@@ -65,9 +66,23 @@ def redirected(statement: str, catalog: str, warehouse: str) -> str:
     pieces, copied = [], 0
     for at, token in enumerate(tokens):
         is_first_part = at > 0 and keys[at - 1] not in (".", "@") and keys[at + 1 : at + 2] != ["@"]
-        if token.value == catalog and is_first_part and _begins_full_name(keys, at, subject):
-            pieces += [statement[copied : token.start], quoting.name(warehouse)]
-            copied = token.start + len(token.text)
+        if token.value != catalog or not is_first_part:
+            continue
+        if token.kind == "string" and _is_compared_with_catalog(tokens, at):
+            other = quoting.text(warehouse)
+        elif _begins_full_name(keys, at, subject):
+            other = quoting.name(warehouse)
+        else:
+            continue
+        if subject in ("GRANT", "REVOKE"):
+            # USAGE shows main to a user, but lets that user write on a branch.
+            raise QuorateError(
+                f"{subject} on {warehouse} would not mean the privileges on {catalog}; send it "
+                f"with the sql() of the connection, or name {quoting.name(warehouse)}",
+                UNSUPPORTED,
+            )
+        pieces += [statement[copied : token.start], other]
+        copied = token.start + len(token.text)
     return "".join([*pieces, statement[copied:]])
 
 
@@ -85,6 +100,18 @@ def _tokens(statement: str) -> Iterator[_Token]:
             if found.lastgroup != "blank":
                 yield _Token(found.lastgroup, found[0], at)
             at = found.end()
+
+
+def _is_compared_with_catalog(tokens: Sequence[_Token], at: int) -> bool:
+    """Returns whether a text is compared with the column of information_schema for the catalog."""
+    while at > 1 and tokens[at - 1].key == "," and tokens[at - 2].kind == "string":
+        at -= 2
+    at -= 2 if tokens[at - 1].key == "(" else 1
+    return (
+        at > 0
+        and tokens[at].key in ("=", "IN", "LIKE")
+        and tokens[at - 1].value.upper() in ("TABLE_CATALOG", "CATALOG_NAME")
+    )
 
 
 def _begins_full_name(keys: Sequence[str], at: int, subject: str) -> bool:

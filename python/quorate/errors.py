@@ -2,6 +2,7 @@
 
 ALREADY_EXISTS = 1007
 ACCESS_DENIED = 1045
+UNSUPPORTED = 1235
 
 
 class QuorateError(Exception):

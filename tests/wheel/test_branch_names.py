@@ -19,7 +19,8 @@ def definitions(state, db):
     found = [names, state.sql("SHOW CREATE CATALOG lake")]
     if db in names:
         found.append(state.catalog.load_namespace_properties(db))
-        found += [state.catalog.load_table(one).metadata for one in state.catalog.list_tables(db)]
+        tables = state.catalog.list_tables(db)
+        found += [(name, state.catalog.load_table(name).metadata) for name in tables]
     return found
 
 
@@ -62,6 +63,8 @@ def test_a_full_name_changes_the_branch_and_not_main(lake, db, branch, statement
         "CREATE COMMIT RULE r ON DATABASE lake.DB CHECK (lost_rows = 0)",
         "CREATE WEBHOOK w ON TABLE lake.DB.t TO receiver",
         "GRANT SELECT ON TABLE lake.DB.t TO ROLE public",
+        "GRANT USAGE ON CATALOG lake TO ROLE public",
+        "REVOKE READER ON DATABASE other.a, lake.DB FROM ROLE public",
     ],
 )
 def test_a_statement_that_only_main_can_run_is_refused(lake, db, branch, statement):
@@ -83,6 +86,17 @@ def test_a_point_in_time_is_read_and_not_changed(lake, db, branch):
     with pytest.raises(QuorateError):
         past.sql(f"DROP TABLE lake.{db}.u")
     assert lake.catalog.table_exists(f"{db}.u")
+
+
+@pytest.mark.parametrize(
+    "condition", ["table_catalog = 'lake'", "`TABLE_CATALOG` IN ('a', 'lake')"]
+)
+def test_information_schema_is_filtered_by_the_name_of_the_catalog(lake, db, condition):
+    branch = lake.branch(f"{db}/v1.2")
+    branch.sql(f"CREATE TABLE {db}.only_here (n INT)")
+    tables = f"SELECT TABLE_NAME FROM lake.information_schema.tables WHERE TABLE_SCHEMA = '{db}'"
+    assert branch.sql(f"{tables} AND {condition}") == [{"TABLE_NAME": "only_here"}]
+    branch.drop()
 
 
 def test_statements_about_branches_and_tags_mean_main(lake, db, branch):
@@ -109,7 +123,7 @@ def test_statements_about_branches_and_tags_mean_main(lake, db, branch):
         "SHOW TABLES FROM lake",
         "SHOW DATABASES FROM @ LIKE 'lake'",
         "SELECT lake.a, catalog lake FROM @.information_schema.tables lake",
-        "GRANT READER ON DATABASE other.a, @.b TO USER lake@'%'",
+        "GRANT READER ON DATABASE other.a TO USER a, lake@'%'",
         "/*!99999 ' */ DROP TABLE @.d.t -- ' lake.d.t",
     ],
 )
