@@ -50,7 +50,7 @@ help:
 run demo: export QUORATE_COMPILED_MODULES = $(abspath $(target))/debug/compiled-modules
 
 run:              ## three frontends with a sample; args=--reset starts over
-	@xtask/setup.sh client python >/dev/null
+	@xtask/setup.sh client
 	@xtask/setup.sh lake-tools >/dev/null & $(MAKE) --no-print-directory build; built=$$?; wait; exit $$built
 	@xtask/run.sh $(quorate) $(args)
 
