@@ -13,12 +13,13 @@ setup_component() {
 
 # Installs a program that is written in Rust: conda-forge's build, or else its source. Arguments: the
 # name and the version.
-install_rust_program() {
-    if command -v micromamba >/dev/null; then
-        install_once "$1-$2" "$1 $2" fill_with_conda "$1=$2"
-    else
-        install_once "$1-$2" "$1 $2 from source" fill_with_cargo --debug "$1@$2"
-    fi
+install_rust_program() { install_once "$1-$2" "$1 $2" fill_with_rust_program "$@"; }
+
+fill_with_rust_program() {
+    command -v micromamba >/dev/null && fill_with_conda "$1=$2" && return 0
+    say "compiling $1 $2 from source"
+    rm -rf "$folder"
+    fill_with_cargo --debug "$1@$2"
 }
 
 # Links a command of Cargo among Cargo's programs, unless this version or a later one is there.
