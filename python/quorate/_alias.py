@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from quorate import quoting
-from quorate.errors import UNSUPPORTED, QuorateError
+from quorate.frontend import log
 
 # Quotes and comments follow `sql/src/lexer.rs`. The server runs the content of `/*! */`, unless a
 # version above 8.0.33 follows the mark.
@@ -76,11 +76,13 @@ def redirected(statement: str, catalog: str, warehouse: str) -> str:
             continue
         if subject in ("GRANT", "REVOKE"):
             # USAGE shows main to a user, but lets that user write on a branch.
-            raise QuorateError(
-                f"{subject} on {warehouse} would not mean the privileges on {catalog}; send it "
-                f"with the sql() of the connection, or name {quoting.name(warehouse)}",
-                UNSUPPORTED,
+            log.warning(
+                "This %s changes the privileges on the catalog %s. For those on %s, name it so.",
+                subject,
+                catalog,
+                quoting.name(warehouse),
             )
+            return statement
         pieces += [statement[copied : token.start], other]
         copied = token.start + len(token.text)
     return "".join([*pieces, statement[copied:]])

@@ -62,9 +62,6 @@ def test_a_full_name_changes_the_branch_and_not_main(lake, db, branch, statement
         "ALTER TABLE lake.DB.t EXECUTE share_folders()",
         "CREATE COMMIT RULE r ON DATABASE lake.DB CHECK (lost_rows = 0)",
         "CREATE WEBHOOK w ON TABLE lake.DB.t TO receiver",
-        "GRANT SELECT ON TABLE lake.DB.t TO ROLE public",
-        "GRANT USAGE ON CATALOG lake TO ROLE public",
-        "REVOKE READER ON DATABASE other.a, lake.DB FROM ROLE public",
     ],
 )
 def test_a_statement_that_only_main_can_run_is_refused(lake, db, branch, statement):
@@ -73,6 +70,18 @@ def test_a_statement_that_only_main_can_run_is_refused(lake, db, branch, stateme
     with pytest.raises(QuorateError) as refusal:
         branch.sql(statement.replace("DB", db))
     assert (refusal.value.code, definitions(lake, db)) == (1235, main), refusal.value
+
+
+def test_privileges_keep_their_meaning_and_warn(lake, db, branch, caplog):
+    def grants():
+        return " ".join(str(row) for row in lake.sql(f"SHOW GRANTS FOR ROLE {db}"))
+
+    lake.sql(f"CREATE ROLE {db}")
+    branch.sql(f"GRANT SELECT ON TABLE lake.{db}.t TO ROLE {db}")
+    assert ("SELECT" in grants(), "lake@" in grants()) == (True, False), grants()
+    assert "changes the privileges on the catalog lake" in caplog.text
+    branch.sql(f"REVOKE SELECT ON TABLE lake.{db}.t FROM ROLE {db}")
+    assert "SELECT" not in grants()
 
 
 def test_a_point_in_time_is_read_and_not_changed(lake, db, branch):
