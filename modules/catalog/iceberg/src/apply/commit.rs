@@ -20,6 +20,7 @@ use crate::state::owners::Holder;
 use crate::state::removal::{self, Removal, STAGED_US};
 use crate::state::rules::portrait::Portrait;
 use crate::state::rules::{self, FullCase, Operation, Side, Switches, provenance};
+use crate::state::steering;
 
 /// The size of the properties in a definition, in bytes, from which only essential ones are added.
 const PROPERTIES_BYTES_MAX: usize = 300_000;
@@ -150,6 +151,9 @@ impl Change<'_> {
             None => Operation::Create,
             Some(_) => Operation::Commit,
         };
+        let own = before.and_then(|before| steering::writers_change(warehouse, before, summary));
+        let (before, summary) =
+            own.as_ref().map_or((before, summary), |own| (Some(&own.before), &own.summary));
         let side = |definition| Side::of(&namespace.levels, object, definition);
         let after = Side { format: summary.format_version, location, ..side(after) };
         let case = FullCase::of(self.store, operation, (warehouse, object), after);

@@ -11,10 +11,10 @@
 use quorate_guest::{Table, WriteStore};
 
 use super::given::given;
-use super::model::{Properties, Warehouse};
-use crate::format::metadata::Summary;
+use super::model::{Definition, Properties, Warehouse};
 use crate::format::metadata::checked::{Checked, WHY, short};
 use crate::format::metadata::properties::steers;
+use crate::format::metadata::{PropertyChange, Summary};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::tag;
 
@@ -68,6 +68,29 @@ pub fn check(
         short(&name)
     );
     Err(Refusal::new(Reason::Argument, message))
+}
+
+/// A commit as rules see it: as if the table had never had the properties that the catalog removes.
+pub(crate) struct WritersChange {
+    pub before: Definition,
+    pub summary: Summary,
+}
+
+/// Returns the writer's part of a commit, if the catalog has removed properties with that commit.
+pub(crate) fn writers_change(
+    catalog: &Warehouse,
+    before: &Definition,
+    summary: &Summary,
+) -> Option<WritersChange> {
+    let Checked { left_out } = summary.carried().filter(|it: &Checked| !it.left_out.is_empty())?;
+    // The proof has only the first names, and a definition may lack properties.
+    let stored = found(catalog, &before.properties);
+    let mut own = WritersChange { before: before.clone(), summary: summary.clone() };
+    let removed = own.summary.properties.extract_if(.., |PropertyChange { name, value }| {
+        value.is_none() && (stored.contains(name) || left_out.contains(&short(name)))
+    });
+    removed.for_each(|change| _ = own.before.properties.remove(&change.name));
+    Some(own)
 }
 
 /// Notes after a commit whether its document was checked. An earlier release may have made it.

@@ -2,7 +2,7 @@
 
 use catalog_format::metadata::{PropertyChange, Summary};
 use catalog_iceberg::state::command::{Action, Swap, Target};
-use catalog_iceberg::state::keys::OBJECTS;
+use catalog_iceberg::state::keys::{DEFINITIONS, OBJECTS};
 use catalog_iceberg::state::model::Pointer;
 use catalog_shared::digest::digest;
 use serde_json::{Value, json};
@@ -21,7 +21,8 @@ const STEERING: &str = "s3.signer.uri s3.signer s3.endpoint s3.proxy-uri s3.role
     io-impl write.py-location-provider.impl write.location-provider.impl encryption.kms-type \
     DEFAULT_NETLOC botocore_session aws_endpoint_url proxy_url endpoint region allow_http \
     azure_storage_endpoint google_service_account parquet.crypto.factory.class orc.key.provider \
-    fs.s3a.endpoint hadoop.security.key.provider.path io.compression.codecs metadata_location";
+    fs.s3a.endpoint hadoop.security.key.provider.path io.compression.codecs metadata_location \
+    aws_endpoint_url_s3 azure_storage_account_name aws_proxy_url aws.s3.endpoint";
 const HARMLESS: &str = "s3.write.tags.key s3.write.storage-class s3.multipart.part-size-bytes \
     s3.connect-timeout adls.read.block-size-bytes client.name client.id region owner url class \
     aws.account aws_cost_center parquet.compression orc.bloom.filter.columns dfs.replication \
@@ -93,6 +94,44 @@ fn harmless_properties_with_such_beginnings_stay() {
     for name in HARMLESS.split_whitespace() {
         client.done("POST", ORDERS, &set(json!({ name: "emea" })));
         assert_eq!(metadata(&mut client, ORDERS)["properties"][name], "emea");
+    }
+}
+
+#[test]
+fn a_note_that_no_client_reads_stays_whatever_its_words() {
+    let mut client = Client::with_table();
+    let notes = json!({
+        "client_region": "EMEA", "client_profile": "gold", "account_name": "Acme Inc.",
+        "google_sheet_url": "https://docs.example/sheet", "aws.source.service": "kinesis",
+        "encryption.algorithm": "AES-256", "s3.source": "s3://raw/orders",
+        "region": "North America / EMEA", "aws_account_name": "sales", "azure_region": "west",
+    });
+    store(&mut client, &notes);
+    client.done("POST", ORDERS, &append(None, 1));
+    let kept = metadata(&mut client, ORDERS)["properties"].take();
+    assert!(notes.as_object().unwrap().iter().all(|(name, note)| kept[name] == *note), "{kept}");
+    for host in ["a.example/", "a.example ", "b c@a.example/", "EU/UK", "a\t.example#"] {
+        assert_eq!(
+            client.refused("POST", ORDERS, &set(json!({ "region": host }))).0,
+            400,
+            "{host}"
+        );
+    }
+}
+
+#[test]
+fn no_rule_takes_the_removal_of_a_stored_property_for_the_writers_change() {
+    for rule in [
+        format!("ALTER CATALOG lake SET ('rule.required-properties' = '{SIGNER}')"),
+        "CREATE COMMIT RULE r ON CATALOG lake CHECK (!('properties' in changed))".to_owned(),
+    ] {
+        let mut client = with_stored();
+        let (id, _) = OBJECTS.iter(&client.harness.store).next().unwrap();
+        let mut definition = DEFINITIONS.get(&client.harness.store, &id).unwrap();
+        definition.properties.insert(SIGNER.into(), ELSEWHERE.into());
+        DEFINITIONS.put(&mut client.harness.store, &id, &definition);
+        client.run_as_root(&[&rule]);
+        assert_clean(&mut client, ("POST", ORDERS), &append(Some(1), 2));
     }
 }
 
