@@ -226,6 +226,17 @@ impl Lazy {
         };
     }
 
+    /// Replaces the value at a path.
+    #[doc(hidden)]
+    pub fn replace(&mut self, path: &[&str], json: &str) {
+        let [key, rest @ ..] = path else { return *self = Self::of_json(json) };
+        let Ok(Value::Map(entries)) = self.get(&mut Steps(usize::MAX)) else { return };
+        let mut entries = entries.to_vec();
+        let found = entries.iter_mut().filter(|(name, _)| name.is(key));
+        found.for_each(|(_, value)| value.replace(rest, json));
+        *self = Self::of(Value::Map(entries.into()));
+    }
+
     pub(super) fn of(value: Value) -> Self {
         Self { json: None, value: value.into() }
     }

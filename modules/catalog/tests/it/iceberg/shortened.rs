@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::{Client, ORDERS, new_table, set, to_schema};
+use super::client::{Client, ORDERS, append, new_table, set, to_schema};
 
 fn under(check: &str) -> Client {
     let mut client = Client::with_table();
@@ -49,6 +49,19 @@ fn a_rule_reads_a_changed_value_to_its_end() {
     client.done("POST", ORDERS, &note(300, "a"));
     assert!(client.refused("POST", ORDERS, &note(300, "b")).2.contains("forbids"));
     client.done("POST", ORDERS, &set(json!({ "other": "" })));
+}
+
+#[test]
+fn a_wide_table_takes_appends_with_all_columns_judged() {
+    let names = |count| (0..count).map(|at| format!("{at:x>120}"));
+    for count in [600, 5000] {
+        let mut client = under("after.columns.all(one, one.name != 'ssn')");
+        let last = with_columns(names(count).chain(["ssn".into()]));
+        let message = client.refused("POST", ORDERS, &last).2;
+        assert!(message.contains("forbids"), "{message}");
+        client.done("POST", ORDERS, &with_columns(names(count)));
+        client.done("POST", ORDERS, &append(None, 1));
+    }
 }
 
 #[test]

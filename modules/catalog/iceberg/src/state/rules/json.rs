@@ -19,7 +19,7 @@ use crate::format::metadata::summary::{NAMES_MAX, TEXT_MAX};
 use crate::format::metadata::{Column, Extent, Summary};
 use crate::format::rows::Findings;
 use crate::shared::calendar::timestamp_text;
-use crate::state::model::Properties;
+use crate::state::model::{Definition, Properties};
 
 mod data;
 mod sides;
@@ -28,6 +28,8 @@ mod structure;
 /// The size of the columns and of the properties of one side, in bytes.
 const COLUMNS_BYTES_MAX: usize = 64 << 10;
 const PROPERTIES_BYTES_MAX: usize = 32 << 10;
+/// The size of the columns that an expression can read: 10,000 with comments of 120 characters.
+const ALL_COLUMNS_BYTES_MAX: usize = 2 << 20;
 /// The size of a column besides its texts, in bytes.
 const COLUMN_BYTES: usize = 48;
 /// The size of a property besides its texts, in bytes.
@@ -241,16 +243,29 @@ fn definition(
     omitted += cut_values(summary, side, whole).count() as u64;
     count(out.field("omitted-properties"), omitted);
 
+    let omitted = columns(out.field("columns"), definition, COLUMNS_BYTES_MAX);
+    count(out.field("omitted-columns"), omitted);
+    [lacks_properties, omitted > 0]
+}
+
+/// Returns the member `columns` with all columns, for an expression that has needed more of them.
+pub(super) fn all_columns(definition: &Definition) -> Option<String> {
+    let mut out = Output::default();
+    (columns(&mut out, definition, ALL_COLUMNS_BYTES_MAX) == 0).then(|| out.finish())
+}
+
+/// Writes the first columns, and returns the number of the others.
+fn columns(out: &mut Output, definition: &Definition, bytes_max: usize) -> u64 {
     let mut omitted = match definition.extent {
         Extent::Beginning(columns) => columns,
         _ => definition.columns.len() as u64,
     };
-    bytes = 0;
-    out.field("columns").open('[');
+    let mut bytes = 0;
+    out.open('[');
     for Column { name, sql_type, required, comment, .. } in &definition.columns {
         bytes += COLUMN_BYTES + name.len() + sql_type.len();
         bytes += comment.as_ref().map_or(0, String::len);
-        if bytes > COLUMNS_BYTES_MAX {
+        if bytes > bytes_max {
             break;
         }
         omitted = omitted.saturating_sub(1);
@@ -265,8 +280,7 @@ fn definition(
         out.close('}');
     }
     out.close(']');
-    count(out.field("omitted-columns"), omitted);
-    [lacks_properties, omitted > 0]
+    omitted
 }
 
 fn count(out: &mut Output, count: u64) {

@@ -30,6 +30,8 @@ const LACKING: &str = " (the change lacks members: the table is too wide, has ha
 const STEP_BYTES: usize = 3;
 /// The reason of a failure at [`JSON_BYTES_MAX`].
 const TOO_LARGE: &str = "the command has too many or too wide tables for its rules; split it";
+/// The members of a change that have columns.
+const SIDES: [&str; 2] = ["before", "after"];
 /// The length of a reason, in characters.
 const REASON_CHARS_MAX: usize = 500;
 
@@ -76,6 +78,8 @@ pub struct Judge {
     expressions: Expressions,
     /// The present change, once an expression has judged it. The other expressions share it.
     document: Option<Document>,
+    /// True for each of the [`SIDES`] of which that document lacks columns.
+    short_sides: [bool; 2],
     /// The moment to which a restore leads.
     pub(crate) moment: Option<u64>,
     /// True if any rule has held for the last change.
@@ -186,7 +190,7 @@ impl Judge {
                 self.further_bytes += if is_read { 0 } else { input.further_bytes };
                 let verdict = match self.failed.get(&name) {
                     Some(why) => Verdict::Failed(why.clone()),
-                    None if is_read => self.evaluate(&binding.settings),
+                    None if is_read => self.evaluate(case, &binding.settings),
                     None => self.ask(case, input, &binding.rule, &binding.settings),
                 };
                 if shown == needed || !matches!(verdict, Verdict::Failed(_)) {
@@ -255,7 +259,9 @@ impl Judge {
         if rule == expression::RULE {
             let document = self.document.insert(Document::of_json(change));
             corrections.iter().for_each(|(path, correction)| document.correct(path, correction));
-            return self.evaluate(settings);
+            let lacks = |side| corrections.iter().any(|(path, _)| *path == [side, "columns"]);
+            self.short_sides = SIDES.map(lacks);
+            return self.evaluate(case, settings);
         }
         let settings: Vec<_> = settings.clone().into_iter().collect();
         rules::judge(case.store, rule, change, &settings)
@@ -271,13 +277,35 @@ impl Judge {
     }
 
     /// Evaluates an expression for the present change.
-    fn evaluate(&mut self, settings: &Properties) -> Verdict {
+    fn evaluate(&mut self, case: &FullCase<'_>, settings: &Properties) -> Verdict {
         let Some(document) = self.document.as_ref().filter(|_| self.has_room()) else {
             return Verdict::Failed(TOO_LARGE.to_owned());
         };
         let (verdict, steps) = self.expressions.judge(document, settings);
         self.bytes += STEP_BYTES * steps;
+        if matches!(verdict, Verdict::Failed(_)) && self.add_columns(case) {
+            return self.evaluate(case, settings);
+        }
         verdict
+    }
+
+    /// Gives the present change the columns that it lacks, once. Returns whether it has got any.
+    /// Few expressions read all columns, so the others do not pay for a wide table.
+    fn add_columns(&mut self, case: &FullCase<'_>) -> bool {
+        let Some(document) = &mut self.document else { return false };
+        let sides = SIDES.into_iter().zip([case.before, case.after]);
+        let short = sides.zip(std::mem::take(&mut self.short_sides)).filter(|(_, lacks)| *lacks);
+        let mut has_added = false;
+        for ((name, side), _) in short {
+            let Some(columns) = side.and_then(|it| json::all_columns(it.definition)) else {
+                continue;
+            };
+            document.replace(&[name, "columns"], &columns);
+            document.replace(&[name, "omitted-columns"], "0");
+            self.bytes += columns.len();
+            has_added = true;
+        }
+        has_added
     }
 }
 
