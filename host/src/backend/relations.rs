@@ -242,6 +242,20 @@ impl Relations for Snapshot {
         let (rows, next) = self.call(active, scan)?;
         Ok(Page { rows, next })
     }
+
+    /// A table of a service is read in the order of its key, unless an index serves a constraint.
+    fn sorted_columns(&self, relation: &Relation, constrained: &[usize]) -> usize {
+        let found = self.found.lock();
+        let active = found.iter().find(|(name, _)| *name == relation.name);
+        let api = active.and_then(|(_, active)| active.module.api());
+        let table = api.and_then(|api| api.tables.iter().find(|it| it.name == relation.name.name));
+        let Some(table) = table else { return 0 };
+        let begins_index = |column: &usize| {
+            let name = &relation.columns[*column].name;
+            table.indexes.iter().any(|(_, columns)| columns.first() == Some(name))
+        };
+        if constrained.iter().any(begins_index) { 0 } else { table.key.len() }
+    }
 }
 
 fn relation(name: &RelationName, rows: &Rows, is_narrowed: bool) -> Relation {

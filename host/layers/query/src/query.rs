@@ -108,6 +108,13 @@ pub trait Relations: Send + Sync {
         constraints: &[Constraint],
         cursor: Option<&[u8]>,
     ) -> Result<Page, Failure>;
+
+    /// Returns the number of first columns by whose values the rows of a scan ascend, if the scan
+    /// has constraints on these columns. Texts ascend by their bytes.
+    #[doc(hidden)]
+    fn sorted_columns(&self, _relation: &Relation, _constrained: &[usize]) -> usize {
+        0
+    }
 }
 
 /// A part of a relation's rows.

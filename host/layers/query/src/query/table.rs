@@ -164,9 +164,12 @@ unsafe impl VTab<'_> for Table {
         let Relation { name, columns } = &self.source.relation;
         let lists = (0..info.constraints().count()).map(|at| info.is_in_constraint(at));
         let lists = lists.collect::<Result<Vec<_>>>()?;
+        let has_list = lists.contains(&true);
         let mut rows = ROWS_UNCONSTRAINED;
         let mut chosen = String::new();
         let mut arguments = 0;
+        let mut constrained = Vec::new();
+        let mut fixed = Vec::new();
         for ((constraint, mut usage), is_list) in info.constraints_and_usages().zip(lists) {
             let Some((index, column)) = usize::try_from(constraint.column())
                 .ok()
@@ -183,12 +186,24 @@ unsafe impl VTab<'_> for Table {
                 continue;
             }
             arguments += 1;
+            constrained.push(index);
+            fixed.extend((sign == "=").then_some(index));
             usage.set_argv_index(arguments);
             chosen.push_str(&format!("{index}{sign} "));
             if is_indexed {
                 rows /= if sign == "=" { NARROWED_BY_EQUALITY } else { NARROWED_BY_BOUND };
             }
         }
+        // SQLite then ends the scan at the LIMIT. It orders texts in another way than keys do.
+        let sorted = self.source.relations.sorted_columns(&self.source.relation, &constrained);
+        let is_number =
+            |at: &usize| matches!(columns[*at].column_type, ColumnType::Int | ColumnType::UInt);
+        let mut order = (0..sorted).take_while(is_number).filter(|at| !fixed.contains(at));
+        let is_sorted = info.order_bys().all(|wanted| {
+            let column = usize::try_from(wanted.column()).unwrap_or(usize::MAX);
+            !wanted.is_order_by_desc() && order.next() == Some(column)
+        });
+        info.set_order_by_consumed(is_sorted && !has_list && info.num_of_order_by() > 0);
         info.set_idx_str(&chosen);
         info.set_estimated_cost(START_COST + rows);
         info.set_estimated_rows((rows as i64).max(1));

@@ -74,6 +74,10 @@ impl Relations for Fake {
         let next = (end < all.len()).then(|| vec![(end >> 8) as u8, end as u8]);
         Ok(Page { rows: all[start..end].to_vec(), next })
     }
+
+    fn sorted_columns(&self, relation: &Relation, _: &[usize]) -> usize {
+        (relation.name.name == "numbers").into()
+    }
 }
 
 fn column(name: &str) -> RelationColumn {

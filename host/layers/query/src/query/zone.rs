@@ -174,6 +174,10 @@ impl Relations for LocalTimes {
         }
         Ok(page)
     }
+
+    fn sorted_columns(&self, relation: &Relation, constrained: &[usize]) -> usize {
+        self.relations.sorted_columns(relation, constrained)
+    }
 }
 
 #[cfg(test)]

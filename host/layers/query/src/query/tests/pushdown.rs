@@ -137,3 +137,13 @@ fn a_long_list_needs_a_few_scans_and_one_pass() {
         assert!(scans < 20, "{more}: {scans} scans");
     }
 }
+
+#[test]
+fn a_page_in_the_order_of_the_relation_ends_the_scan() {
+    for (order, first, pages) in [("n", -4, 1), ("n DESC", 4, 4), ("-ratio", 4, 4)] {
+        let fake = fake();
+        let sql = format!("SELECT n FROM test.numbers WHERE n > -5 ORDER BY {order} LIMIT 1");
+        assert_eq!(run_on(&fake, &sql).rows, [[Value::Int(first)]], "{order}");
+        assert_eq!(*fake.pages.lock(), pages, "{order}");
+    }
+}
