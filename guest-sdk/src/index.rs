@@ -1,10 +1,12 @@
 //! Secondary indexes, which the SDK updates together with their table.
 
 use std::marker::PhantomData;
+use std::ops::RangeBounds;
 
+use quorate_wire::layout::{NodeId, Nodes};
 use quorate_wire::{Codec, Finding, Severity};
 
-use crate::key::Key;
+use crate::key::{Key, StartsWith};
 use crate::machine::CheckPage;
 use crate::store::{self, Range, ReadStore, WriteStore};
 use crate::table::{Entries, Table, TablePage};
@@ -42,7 +44,7 @@ pub struct Index<K, V, I> {
 /// ```
 pub struct IndexedTable<K: 'static, V: 'static> {
     pub(crate) table: Table<K, V>,
-    indexes: &'static [&'static dyn Indexing<K, V>],
+    pub(crate) indexes: &'static [&'static dyn Indexing<K, V>],
 }
 
 /// An index over any type. Implemented by [`Index`].
@@ -57,6 +59,18 @@ pub trait Indexing<K, V>: Sync {
     /// Decodes a stored key of the index and returns the key of the table's entry, or `None` if the
     /// bytes are invalid.
     fn key(&self, stored: &[u8]) -> Option<K>;
+
+    /// Returns the tag, if the host can build the index.
+    #[doc(hidden)]
+    fn index_tag(&self) -> Option<u8> {
+        None
+    }
+
+    /// Describes the parts of the indexed value, if the index has a tag.
+    #[doc(hidden)]
+    fn indexed_parts(&self, _nodes: &mut Nodes) -> Vec<NodeId> {
+        Vec::new()
+    }
 }
 
 impl<K: Key, V, I: Key> Index<K, V, I> {
@@ -87,6 +101,31 @@ impl<K: Key, V, I: Key> Index<K, V, I> {
         prefix: &P,
     ) -> IndexKeys<'s, K, I> {
         self.found(store::prefix(store, &self.prefix(prefix)))
+    }
+
+    /// Returns the keys of the entries whose indexed value, or its first parts, is within a range,
+    /// in the order of the index. `.rev()` begins at the end.
+    ///
+    /// ```
+    /// # use quorate_guest::{Index, IndexedTable, testing::MemoryStore};
+    /// const BY_PRIORITY: Index<u64, i32, i32> = Index::new(2, |_, priority| Some(*priority));
+    /// const TASKS: IndexedTable<u64, i32> = IndexedTable::new(1, &[&BY_PRIORITY]);
+    ///
+    /// let mut store = MemoryStore::default();
+    /// for (task, priority) in [(1, 5), (2, -3), (3, 9), (4, -8)] {
+    ///     TASKS.put(&mut store, &task, &priority);
+    /// }
+    /// assert!(BY_PRIORITY.keys_range(&store, -3..9).rev().eq([1, 2]));
+    /// ```
+    pub fn keys_range<'s, P: Key>(
+        &self,
+        store: &'s dyn ReadStore,
+        range: impl RangeBounds<P>,
+    ) -> IndexKeys<'s, K, I>
+    where
+        I: StartsWith<P>,
+    {
+        self.found(store::within(store, self.tag, &range))
     }
 
     /// Returns the keys of all entries in the index, in the order of the index.
@@ -164,6 +203,14 @@ impl<K: Key, V, I: Key> Indexing<K, V> for Index<K, V, I> {
     fn key(&self, stored: &[u8]) -> Option<K> {
         decode::<K, I>(stored)
     }
+
+    fn index_tag(&self) -> Option<u8> {
+        Some(self.tag)
+    }
+
+    fn indexed_parts(&self, nodes: &mut Nodes) -> Vec<NodeId> {
+        I::stored_parts(nodes)
+    }
 }
 
 /// An iterator over keys found by an [`Index`].
@@ -176,15 +223,26 @@ pub struct IndexKeys<'s, K, I> {
     types: PhantomData<fn() -> (K, I)>,
 }
 
+impl<K: Key, I: Key> IndexKeys<'_, K, I> {
+    fn key(&self, stored: &[u8]) -> K {
+        match decode::<K, I>(stored) {
+            Some(key) => key,
+            None => panic!("a stored key of index {} is corrupt", self.tag),
+        }
+    }
+}
+
 impl<K: Key, I: Key> Iterator for IndexKeys<'_, K, I> {
     type Item = K;
 
     fn next(&mut self) -> Option<K> {
-        let (stored, _) = self.range.next()?;
-        match decode::<K, I>(&stored) {
-            Some(key) => Some(key),
-            None => panic!("a stored key of index {} is corrupt", self.tag),
-        }
+        self.range.next().map(|(stored, _)| self.key(&stored))
+    }
+}
+
+impl<K: Key, I: Key> DoubleEndedIterator for IndexKeys<'_, K, I> {
+    fn next_back(&mut self) -> Option<K> {
+        self.range.next_back().map(|(stored, _)| self.key(&stored))
     }
 }
 
@@ -265,6 +323,18 @@ impl<K: Key, V: Codec> IndexedTable<K, V> {
         self.table.scan_prefix(store, prefix)
     }
 
+    /// Returns the entries within a range of keys: see [`Table::scan_range`].
+    pub fn scan_range<'s, P: Key>(
+        &self,
+        store: &'s dyn ReadStore,
+        range: impl RangeBounds<P>,
+    ) -> Entries<'s, K, V>
+    where
+        K: StartsWith<P>,
+    {
+        self.table.scan_range(store, range)
+    }
+
     /// Returns one page of all entries: see [`Table::page`].
     pub fn page(
         &self,
@@ -328,7 +398,7 @@ impl<K: Key, V: Codec> IndexedTable<K, V> {
         let mut findings = Vec::new();
         for (key, value) in &page.entries {
             for stored in self.indexes.iter().filter_map(|index| index.stored(key, value)) {
-                if store.get(&stored).is_none() {
+                if store.get(&stored).is_none() && !store.is_incomplete_index(stored[0]) {
                     let tag = stored[0];
                     let note = format!("index {tag} lacks an entry of its table");
                     findings.push(finding(self.table.stored_key(key), note));
@@ -345,6 +415,9 @@ impl<K: Key, V: Codec> IndexedTable<K, V> {
         at: Option<&[u8]>,
         max_rows: u32,
     ) -> Checked {
+        if index.index_tag().is_some_and(|tag| store.is_incomplete_index(tag)) {
+            return Checked::default();
+        }
         let (low, high) = index.range();
         let page = store.scan(at.unwrap_or(&low), &high, false, max_rows);
         let mut findings = Vec::new();

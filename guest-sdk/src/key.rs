@@ -6,8 +6,14 @@
 //! the whole.
 
 use quorate_wire::DecodeError;
+use quorate_wire::layout::{Node, NodeId, Nodes};
 
 /// A type that can be a key or a part of one.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be a key or a part of an index",
+    note = "use bool, an integer, String, Vec<u8> or a tuple of up to four of them, or add \
+            `#[derive(Key)]` to an enum without fields"
+)]
 pub trait Key: Sized {
     /// Appends the encoding to `out`.
     fn encode_key(&self, out: &mut Vec<u8>);
@@ -18,6 +24,21 @@ pub trait Key: Sized {
     /// Fails if the input is cut short or holds bytes that [`encode_key`](Self::encode_key) never
     /// writes.
     fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError>;
+
+    /// Describes the encoding of each part, for the layout of a service.
+    #[doc(hidden)]
+    fn stored_parts(nodes: &mut Nodes) -> Vec<NodeId> {
+        vec![nodes.unknown::<Self>()]
+    }
+}
+
+/// Implements [`Key::stored_parts`] for a type that is one part.
+macro_rules! one_part {
+    ($type:ty) => {
+        fn stored_parts(nodes: &mut Nodes) -> Vec<NodeId> {
+            vec![nodes.add(Node::Key(stringify!($type).replace(' ', "")))]
+        }
+    };
 }
 
 fn take<const N: usize>(input: &mut &[u8]) -> Result<[u8; N], DecodeError> {
@@ -36,11 +57,13 @@ macro_rules! unsigned {
             fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
                 Ok(Self::from_be_bytes(take(input)?))
             }
+
+            one_part!($type);
         }
     )*};
 }
 
-unsigned!(u8, u32, u64);
+unsigned!(u8, u16, u32, u64);
 
 impl Key for bool {
     fn encode_key(&self, out: &mut Vec<u8>) {
@@ -50,6 +73,20 @@ impl Key for bool {
     fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
         u8::decode_key(input)?.try_into().map_err(|_| DecodeError::Range)
     }
+
+    one_part!(bool);
+}
+
+impl Key for i32 {
+    fn encode_key(&self, out: &mut Vec<u8>) {
+        (self.cast_unsigned() ^ (1 << 31)).encode_key(out);
+    }
+
+    fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
+        Ok((u32::decode_key(input)? ^ (1 << 31)).cast_signed())
+    }
+
+    one_part!(i32);
 }
 
 impl Key for i64 {
@@ -60,6 +97,8 @@ impl Key for i64 {
     fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
         Ok((u64::decode_key(input)? ^ (1 << 63)).cast_signed())
     }
+
+    one_part!(i64);
 }
 
 impl Key for Vec<u8> {
@@ -80,6 +119,8 @@ impl Key for Vec<u8> {
             }
         }
     }
+
+    one_part!(Vec<u8>);
 }
 
 impl Key for String {
@@ -90,6 +131,8 @@ impl Key for String {
     fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
         Self::from_utf8(Vec::decode_key(input)?).map_err(|_| DecodeError::Utf8)
     }
+
+    one_part!(String);
 }
 
 fn encode_bytes(bytes: &[u8], out: &mut Vec<u8>) {
@@ -113,6 +156,10 @@ macro_rules! tuple {
             fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
                 Ok(($($part::decode_key(input)?,)*))
             }
+
+            fn stored_parts(nodes: &mut Nodes) -> Vec<NodeId> {
+                [$($part::stored_parts(nodes)),*].concat()
+            }
         }
     };
 }
@@ -120,6 +167,18 @@ macro_rules! tuple {
 tuple!(A 0, B 1);
 tuple!(A 0, B 1, C 2);
 tuple!(A 0, B 1, C 2, D 3);
+
+/// A key that is `P`, or a tuple whose first parts are. A bound such as `100..` so gets the type of
+/// the key's part, and no other encoding.
+pub trait StartsWith<P: Key> {}
+
+impl<K: Key> StartsWith<K> for K {}
+impl<A: Key, B> StartsWith<A> for (A, B) {}
+impl<A: Key, B, C> StartsWith<A> for (A, B, C) {}
+impl<A: Key, B, C, D> StartsWith<A> for (A, B, C, D) {}
+impl<A: Key, B: Key, C> StartsWith<(A, B)> for (A, B, C) {}
+impl<A: Key, B: Key, C, D> StartsWith<(A, B)> for (A, B, C, D) {}
+impl<A: Key, B: Key, C: Key, D> StartsWith<(A, B, C)> for (A, B, C, D) {}
 
 #[cfg(test)]
 mod tests {
@@ -163,6 +222,7 @@ mod tests {
             keeps_order(&a, &b)?;
             keeps_order(&c, &d)?;
             keeps_order(&(c % 2), &(d % 2))?;
+            keeps_order(&(c as i32, c as u16), &(d as i32, d as u16))?;
         }
 
         #[test]

@@ -120,13 +120,13 @@ pub mod turns;
 pub use quorate_wire::*;
 
 pub use index::{Index, IndexKeys, IndexedTable, Indexing};
-pub use key::Key;
+pub use key::{Key, StartsWith};
 pub use machine::{
     Caller, CheckPage, Context, Document, Evaluation, Machine, RelationPage, Request, Session,
     Then, Writing,
 };
 #[cfg(feature = "service")]
-pub use quorate_macros::{Codec, Data, service};
+pub use quorate_macros::{Codec, Data, Key, service};
 pub use result_set::ResultSet;
 #[cfg(feature = "service")]
 pub use service::{Data, KeyedRelation, LiveTopic};

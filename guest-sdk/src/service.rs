@@ -1,18 +1,25 @@
 //! The parts of a module that the attribute `service` makes. The code of the macros calls them.
 
 mod calls;
+mod complete;
+mod conversion;
 mod data;
+mod declared;
 mod json;
 mod live;
 mod lookup;
+mod number;
 mod relation;
 mod statement;
 mod stored;
 
 pub use calls::{Argument, Call, Form, Invocation, Returned, Run, Service, http_failure};
+pub use complete::CompleteStore;
+pub use conversion::Conversion;
 pub use data::{Data, Types, field};
+pub use declared::{Constant, Declarations, Declared, IndexFunction, NoTable, TableNames};
 pub use json::{Json, Members, Mismatch, Object, choice};
 pub use live::LiveTopic;
-pub use lookup::{IndexPart, KeyColumns};
+pub use lookup::{IndexPart, KeyColumn, KeyColumns, KeyPart, position_of};
 pub use relation::{AnyRelation, KeyedRelation};
 pub use stored::StoredFields;

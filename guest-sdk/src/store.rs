@@ -5,6 +5,9 @@
 //! ranges of any length, page by page.
 
 use std::collections::VecDeque;
+use std::ops::{Bound, RangeBounds};
+
+use crate::key::Key;
 
 /// The maximum length of a key in bytes. A call with a longer key traps. The ends of a range may be
 /// one byte longer.
@@ -74,6 +77,12 @@ pub trait ReadStore {
     /// Returns the pairs in `low <= key < high`, at most `max_rows` (1 to [`PAGE_ROWS_MAX`]) and
     /// about [`PAGE_BYTES`] per page. With `reverse`, the highest key comes first.
     fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page;
+
+    /// Returns whether the host is still building the index of a service that has this tag.
+    #[doc(hidden)]
+    fn is_incomplete_index(&self, _tag: u8) -> bool {
+        false
+    }
 
     /// Stands for the host in [`delete_after_command`](crate::documents::delete_after_command).
     #[cfg(not(target_family = "wasm"))]
@@ -188,7 +197,32 @@ pub fn range<'s>(store: &'s dyn ReadStore, low: &[u8], high: &[u8]) -> Range<'s>
         high: high.to_vec(),
         rows: FIRST_PAGE_ROWS,
         pairs: VecDeque::new(),
+        last_pairs: VecDeque::new(),
     }
+}
+
+/// Returns the pairs of the table or index `tag` whose first parts are within bounds.
+pub(crate) fn within<'s, P: Key>(
+    store: &'s dyn ReadStore,
+    tag: u8,
+    bounds: &impl RangeBounds<P>,
+) -> Range<'s> {
+    let stored = |parts: &P| {
+        let mut bytes = vec![tag];
+        parts.encode_key(&mut bytes);
+        bytes
+    };
+    let low = match bounds.start_bound() {
+        Bound::Included(parts) => stored(parts),
+        Bound::Excluded(parts) => prefix_end(&stored(parts)),
+        Bound::Unbounded => vec![tag],
+    };
+    let high = match bounds.end_bound() {
+        Bound::Included(parts) => prefix_end(&stored(parts)),
+        Bound::Excluded(parts) => stored(parts),
+        Bound::Unbounded => prefix_end(&[tag]),
+    };
+    Range { next: (low < high).then(|| low.clone()), ..range(store, &low, &high) }
 }
 
 /// Returns the pairs whose key begins with `prefix`, lowest key first, fetched page by page.
@@ -219,6 +253,8 @@ pub struct Range<'s> {
     /// little, and grows so that long ranges need few calls.
     rows: u32,
     pairs: VecDeque<Pair>,
+    /// The pairs from `high` on that were fetched from the end, the highest first.
+    last_pairs: VecDeque<Pair>,
 }
 
 impl Iterator for Range<'_> {
@@ -226,12 +262,28 @@ impl Iterator for Range<'_> {
 
     fn next(&mut self) -> Option<Pair> {
         while self.pairs.is_empty() {
-            let low = self.next.take()?;
+            let Some(low) = self.next.take() else { return self.last_pairs.pop_back() };
             let page = self.store.scan(&low, &self.high, false, self.rows);
             self.rows = (self.rows * 2).min(PAGE_ROWS_MAX);
             self.pairs = page.pairs.into();
             self.next = page.next;
         }
         self.pairs.pop_front()
+    }
+}
+
+impl DoubleEndedIterator for Range<'_> {
+    fn next_back(&mut self) -> Option<Pair> {
+        while self.last_pairs.is_empty() {
+            let Some(low) = &self.next else { return self.pairs.pop_back() };
+            let page = self.store.scan(low, &self.high, true, self.rows);
+            self.rows = (self.rows * 2).min(PAGE_ROWS_MAX);
+            self.last_pairs = page.pairs.into();
+            match page.next {
+                Some(high) => self.high = high,
+                None => self.next = None,
+            }
+        }
+        self.last_pairs.pop_front()
     }
 }

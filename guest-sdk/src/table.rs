@@ -1,10 +1,11 @@
 //! Typed views of the store.
 
 use std::marker::PhantomData;
+use std::ops::RangeBounds;
 
 use quorate_wire::{Codec, DecodeError};
 
-use crate::key::Key;
+use crate::key::{Key, StartsWith};
 use crate::store::{self, Range, ReadStore, WriteStore};
 
 /// A map from `K` to `V` in the order of `K`. It uses all keys of the store that begin with its tag
@@ -112,6 +113,19 @@ impl<K: Key, V: Codec> Table<K, V> {
         self.entries(store::prefix(store, &self.prefix(prefix)))
     }
 
+    /// Returns the entries whose keys, or their first parts, are within a range such as `100..`, in
+    /// key order. `.rev()` begins at the end. The cost does not depend on the size of the table.
+    pub fn scan_range<'s, P: Key>(
+        &self,
+        store: &'s dyn ReadStore,
+        range: impl RangeBounds<P>,
+    ) -> Entries<'s, K, V>
+    where
+        K: StartsWith<P>,
+    {
+        self.entries(store::within(store, self.tag, &range))
+    }
+
     /// Returns the entries whose stored keys begin with `prefix`, in key order. Skips the entries
     /// before the key `from`. [`prefix`](Self::prefix) returns such a prefix.
     pub fn scan_from<'s>(
@@ -205,6 +219,12 @@ impl<K: Key, V: Codec> Iterator for Entries<'_, K, V> {
     }
 }
 
+impl<K: Key, V: Codec> DoubleEndedIterator for Entries<'_, K, V> {
+    fn next_back(&mut self) -> Option<(K, V)> {
+        self.range.next_back().map(|(key, value)| self.table.entry(&key, &value))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -230,6 +250,23 @@ mod tests {
         assert_eq!(values, (0..100).collect::<Vec<_>>());
         assert_eq!(WORDS.scan_prefix(&store, &2u32).count(), 10);
         assert_eq!(WORDS.scan_prefix(&store, &3u32).count(), 0);
+    }
+
+    #[test]
+    fn a_range_gives_each_entry_once_from_either_end() {
+        let store = filled();
+        let key = |word: &str| (1, word.to_owned());
+        let values = |entries: Entries<'_, _, u64>| entries.map(|it| it.1).collect::<Vec<_>>();
+        assert_eq!(values(WORDS.scan_range(&store, key("w03")..=key("w05"))), [3, 4, 5]);
+        assert_eq!(values(WORDS.scan_range(&store, key("w05")..key("w03"))), [0u64; 0]);
+        assert_eq!(values(WORDS.scan_range(&store, 2..)), Vec::from_iter(90..100));
+        for from_the_front in [0, 1, 17, 89, 90] {
+            let mut entries = WORDS.scan_range(&store, ..=1u32).map(|(_, value)| value);
+            let last = entries.next_back();
+            let mut seen: Vec<_> = entries.by_ref().take(from_the_front).collect();
+            seen.extend(entries.rev().collect::<Vec<_>>().into_iter().rev().chain(last));
+            assert_eq!(seen, Vec::from_iter(0..90));
+        }
     }
 
     #[test]

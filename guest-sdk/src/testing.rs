@@ -19,6 +19,7 @@ mod evaluate;
 mod fuel;
 mod golden;
 mod harness;
+mod indexes;
 mod memory;
 mod replay;
 mod requests;

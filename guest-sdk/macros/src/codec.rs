@@ -2,12 +2,14 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use syn::{DeriveInput, Result};
+use syn::{DeriveInput, Result, Type};
 
 use crate::fields::{Field, Layout, Variant, pattern, write};
 
 pub fn expand(item: &DeriveInput) -> Result<TokenStream> {
-    let (encode, decode) = match Layout::of(item)? {
+    let layout = Layout::of(item)?;
+    let stored_as = stored_as(&layout);
+    let (encode, decode) = match layout {
         Layout::Wrapper(ty) => (
             quote!(<#ty as ::quorate_guest::Codec>::encode(&self.0, out)),
             quote!(<#ty as ::quorate_guest::Codec>::decode(input).map(Self)),
@@ -17,13 +19,13 @@ pub fn expand(item: &DeriveInput) -> Result<TokenStream> {
             (quote!(let Self #pattern = self; #write), read(&quote!(Self), &fields))
         }
         Layout::Enum(variants) => {
-            let encoded = variants.iter().map(|Variant { ident, name, fields }| {
+            let encoded = variants.iter().map(|Variant { ident, stored, fields, .. }| {
                 let (pattern, write) = (pattern(fields), write(fields));
-                quote!(Self::#ident #pattern => { out.text(#name); #write })
+                quote!(Self::#ident #pattern => { out.text(#stored); #write })
             });
-            let decoded = variants.iter().map(|Variant { ident, name, fields }| {
+            let decoded = variants.iter().map(|Variant { ident, stored, fields, .. }| {
                 let read = read(&quote!(Self::#ident), fields);
-                quote!(#name => { #read })
+                quote!(#stored => { #read })
             });
             let unknown = quote!(::core::result::Result::Err(::quorate_guest::DecodeError::Range));
             (
@@ -45,6 +47,14 @@ pub fn expand(item: &DeriveInput) -> Result<TokenStream> {
             ) -> ::core::result::Result<Self, ::quorate_guest::DecodeError> {
                 #decode
             }
+
+            fn stored_as(
+                _nodes: &mut ::quorate_guest::layout::Nodes,
+            ) -> ::quorate_guest::layout::NodeId {
+                #[allow(unused_imports)]
+                use ::quorate_guest::layout as __layout;
+                #stored_as
+            }
         }
     })
 }
@@ -56,4 +66,37 @@ fn read(constructor: &TokenStream, fields: &[Field]) -> TokenStream {
         let _fields = ::quorate_guest::service::StoredFields::read(input)?;
         ::core::result::Result::Ok(#constructor { #(#idents: #values),* })
     }
+}
+
+/// Returns the body of `Codec::stored_as`.
+fn stored_as(layout: &Layout) -> TokenStream {
+    let node_of = |ty: &Type| quote!(<#ty as ::quorate_guest::Codec>::stored_as(_nodes));
+    let compound = |kind: TokenStream, parts: Vec<TokenStream>| {
+        quote!(__layout::Node::Compound {
+            kind: __layout::Kind::#kind,
+            parts: ::std::vec![#(#parts),*],
+        })
+    };
+    let of_fields = |fields: &[Field]| {
+        let part = |Field { name, stored, ty, .. }: &Field| {
+            let node = node_of(ty);
+            quote!(__layout::Part::new(#name, #stored, #node))
+        };
+        compound(quote!(Fields), fields.iter().map(part).collect())
+    };
+    let node = match layout {
+        Layout::Wrapper(ty) => {
+            let inner = node_of(ty);
+            return quote!(_nodes.wrapper::<Self>(|_nodes| #inner));
+        }
+        Layout::Struct(fields) => of_fields(fields),
+        Layout::Enum(variants) => {
+            let part = |Variant { name, stored, fields, .. }: &Variant| {
+                let body = of_fields(fields);
+                quote!({ let body = #body; __layout::Part::new(#name, #stored, _nodes.add(body)) })
+            };
+            compound(quote!(Variants), variants.iter().map(part).collect())
+        }
+    };
+    quote!(_nodes.define::<Self>(|_nodes| #node))
 }

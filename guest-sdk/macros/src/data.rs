@@ -66,6 +66,7 @@ fn of_wrapper(ty: &Type) -> Methods {
         read: quote!(#inner::read_json(json).map(Self)),
         others: quote! {
             const COLUMN: ::quorate_guest::ColumnType = #inner::COLUMN;
+            const TAKES_NULL: bool = #inner::TAKES_NULL;
 
             fn json_of_literal(literal: __service::Json) -> __service::Json {
                 #inner::json_of_literal(literal)
@@ -134,7 +135,7 @@ fn of_variants(variants: &[Variant]) -> Result<Methods> {
     }
     let names: Vec<_> = variants.iter().map(|variant| &variant.name).collect();
     let described = variants.iter().map(|variant| describe(&variant.fields));
-    let written = variants.iter().map(|Variant { ident, name, fields }| {
+    let written = variants.iter().map(|Variant { ident, name, fields, .. }| {
         let (pattern, written) = (pattern(fields), write(fields));
         quote!(Self::#ident #pattern => __service::Object::of_variant(out, #name) #written)
     });

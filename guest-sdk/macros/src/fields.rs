@@ -1,5 +1,7 @@
 //! The named values that structs, variants and calls have in common.
 
+use std::collections::BTreeMap;
+
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
@@ -12,15 +14,19 @@ const NAME_BYTES_MAX: usize = 64;
 /// A field or an argument.
 pub struct Field {
     pub ident: Ident,
-    /// The name that clients see and that is stored.
+    /// The name that clients see.
     pub name: String,
+    /// The name that is stored.
+    pub stored: String,
     pub doc: String,
     pub ty: Type,
 }
 
 impl Field {
     pub fn new(ident: &Ident, attributes: &[Attribute], ty: &Type) -> Result<Self> {
-        Ok(Self { ident: ident.clone(), name: name(ident)?, doc: doc(attributes), ty: ty.clone() })
+        let name = name(ident)?;
+        let stored = first_name(attributes)?.unwrap_or_else(|| name.clone());
+        Ok(Self { ident: ident.clone(), name, stored, doc: doc(attributes), ty: ty.clone() })
     }
 
     /// Returns a variable for the value, which hides no variable of the generated code.
@@ -36,8 +42,8 @@ impl Field {
 
     /// Returns the expression that decodes the value from `fields`.
     pub fn get(&self, fields: &TokenStream) -> TokenStream {
-        let Self { name, ty, .. } = self;
-        quote_spanned!(ty.span()=> #fields.get::<#ty>(#name)?)
+        let Self { stored, ty, .. } = self;
+        quote_spanned!(ty.span()=> #fields.get::<#ty>(#stored)?)
     }
 }
 
@@ -45,6 +51,8 @@ impl Field {
 pub struct Variant {
     pub ident: Ident,
     pub name: String,
+    /// The name that is stored.
+    pub stored: String,
     pub fields: Vec<Field>,
 }
 
@@ -71,9 +79,13 @@ impl Layout {
             syn::Data::Enum(it) if !it.variants.is_empty() => {
                 let variant = |it: &syn::Variant| {
                     let (ident, fields) = (it.ident.clone(), named(&it.fields)?);
-                    Ok(Variant { name: name(&ident)?, ident, fields })
+                    let name = name(&ident)?;
+                    let stored = first_name(&it.attrs)?.unwrap_or_else(|| name.clone());
+                    Ok(Variant { name, stored, ident, fields })
                 };
-                it.variants.iter().map(variant).collect::<Result<_>>().map(Self::Enum)
+                let variants = it.variants.iter().map(variant).collect::<Result<Vec<_>>>()?;
+                check_distinct(variants.iter().map(|it| (&it.stored, &it.ident)))?;
+                Ok(Self::Enum(variants))
             }
             _ => Err(Error::new_spanned(&item.ident, "write a struct, or an enum with variants")),
         }
@@ -85,7 +97,38 @@ fn named(fields: &Fields) -> Result<Vec<Field>> {
         Some(ident) => Field::new(ident, &field.attrs, &field.ty),
         None => Err(Error::new_spanned(field, "give this field a name: the name is its tag")),
     };
-    fields.iter().map(field).collect()
+    let fields = fields.iter().map(field).collect::<Result<Vec<_>>>()?;
+    check_distinct(fields.iter().map(|it| (&it.stored, &it.ident)))?;
+    Ok(fields)
+}
+
+/// Refuses two fields or variants that would be stored under one name.
+fn check_distinct<'a>(all: impl Iterator<Item = (&'a String, &'a Ident)>) -> Result<()> {
+    let mut seen = BTreeMap::new();
+    for (stored, ident) in all {
+        if let Some(other) = seen.insert(stored, ident) {
+            let message = format!(
+                "`{other}` is stored as `{stored}` too; give the newer one an unused name with \
+                 `#[renamed_from(..)]`"
+            );
+            return Err(Error::new_spanned(ident, message));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the name in the attribute `renamed_from`, if there is one.
+pub fn first_name(attributes: &[Attribute]) -> Result<Option<String>> {
+    const USAGE: &str = "write `#[renamed_from(name)]` once, with the first name that was stored";
+    let mut found = attributes.iter().filter(|it| it.path().is_ident("renamed_from"));
+    match (found.next(), found.next()) {
+        (None, _) => Ok(None),
+        (Some(one), None) => {
+            let ident = one.parse_args_with(Ident::parse_any);
+            name(&ident.map_err(|_| Error::new_spanned(one, USAGE))?).map(Some)
+        }
+        (_, Some(second)) => Err(Error::new_spanned(second, USAGE)),
+    }
 }
 
 /// Returns the name of an item, which must be fit for URLs and generated clients.
@@ -121,10 +164,10 @@ pub fn pattern(fields: &[Field]) -> TokenStream {
 /// Returns the statement that appends the variables of the fields to `out`. They are references.
 pub fn write(fields: &[Field]) -> TokenStream {
     let mut sorted: Vec<_> = fields.iter().collect();
-    sorted.sort_by_key(|field| &field.name);
-    let pairs = sorted.into_iter().map(|field @ Field { name, ty, .. }| {
+    sorted.sort_by_key(|field| &field.stored);
+    let pairs = sorted.into_iter().map(|field @ Field { stored, ty, .. }| {
         let variable = field.variable();
-        quote_spanned!(ty.span()=> (#name, <#ty as ::quorate_guest::Codec>::pack(#variable)))
+        quote_spanned!(ty.span()=> (#stored, <#ty as ::quorate_guest::Codec>::pack(#variable)))
     });
     quote!(::quorate_guest::service::StoredFields::write(&[#(#pairs),*], out);)
 }

@@ -4,7 +4,9 @@ mod call;
 mod codec;
 mod data;
 mod fields;
+mod key;
 mod service;
+mod store;
 mod tables;
 
 use proc_macro::TokenStream;
@@ -39,6 +41,9 @@ use syn::{Error, parse_macro_input};
 /// - `#[table(a, b)]` shows a `Table` or `IndexedTable` to SELECT, with these names for the parts
 ///   of its key. The option `visible = function` hides rows.
 /// - `#[index(a, b)]` on `Index::new(tag)` indexes these columns.
+/// - `#[renamed_from(OLD)]` on a table lets it keep its rows under a new name.
+/// - `#[convert(TABLE, from = 1)]` on `fn(row: Old) -> New`, or on
+///   `fn(key: OldKey, row: Old) -> (Key, New)`, rewrites each row that has schema 1.
 /// - A `LiveTopic` needs no attribute. Users can follow it.
 /// - A function with `#[migrate]`, `#[run_job]` or `#[check]` is that method of `Machine`.
 ///
@@ -64,8 +69,18 @@ pub fn derive_data(item: TokenStream) -> TokenStream {
 ///
 /// Fields and variants are stored with their names, so their order does not matter. In a value that
 /// was stored before a field was added, that field is zero, `false`, `None` or empty. A stored
-/// field that the type no longer has is skipped. To rename a field or to change its type, migrate.
-#[proc_macro_derive(Codec)]
+/// field that the type no longer has is skipped. A field or variant with `#[renamed_from(old)]` is
+/// still stored under its first name. To change the type of a field, convert the table.
+#[proc_macro_derive(Codec, attributes(renamed_from))]
 pub fn derive_codec(item: TokenStream) -> TokenStream {
     codec::expand(&parse_macro_input!(item)).unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// Lets an enum without fields, or a struct with one unnamed field, be a part of a key or an index.
+///
+/// Variants sort in the order of the source. If that order changes, the host builds an index again,
+/// but a table with such a key needs a conversion.
+#[proc_macro_derive(Key)]
+pub fn derive_key(item: TokenStream) -> TokenStream {
+    key::expand(&parse_macro_input!(item)).unwrap_or_else(Error::into_compile_error).into()
 }

@@ -13,6 +13,7 @@ use syn::{
 
 use crate::call::Call;
 use crate::fields::doc;
+use crate::store::Store;
 use crate::tables::{Table, Tags, add_index, type_name};
 
 /// The methods of `Machine` that a function with the attribute of the same name implements.
@@ -25,6 +26,7 @@ struct Found {
     calls: BTreeMap<String, Call>,
     hooks: BTreeMap<&'static str, Ident>,
     tables: Vec<Table>,
+    store: Store,
     tags: Tags,
     topics: Vec<TokenStream>,
     /// Items that only the compiler can verify.
@@ -48,15 +50,13 @@ pub fn expand(options: TokenStream, item: Item) -> Result<TokenStream> {
         });
     }
     for item in items.iter_mut() {
-        if let Item::Const(constant) = item
-            && let Some(attribute) = take(&mut constant.attrs, "index")
-        {
-            results.push(add_index(constant, &attribute, &mut found.tables, &mut found.checks));
+        if let Item::Const(constant) = item {
+            results.push(found.index(constant));
         }
     }
-    let settings = settings(options).unwrap_or_else(|error| {
+    let settings = Settings::of(options).unwrap_or_else(|error| {
         results.push(Err(error));
-        TokenStream::new()
+        Settings::default()
     });
     items.push(Item::Verbatim(found.machine(&doc, &settings)?));
     let errors = results.into_iter().filter_map(Result::err).map(Error::into_compile_error);
@@ -77,26 +77,42 @@ fn check_unconditional(attributes: &[Attribute]) -> Result<()> {
     }
 }
 
-/// Returns the statements that set the options in `description`.
-fn settings(options: TokenStream) -> Result<TokenStream> {
-    const USAGE: &str = "the options are name, version, schema, migrates_from, serves, guarded and \
-                         limits, as in `#[service(schema = 2, guarded = true)]`";
-    let parser = Punctuated::<MetaNameValue, Token![,]>::parse_terminated;
-    let parsed = parser.parse2(options.clone()).map_err(|_| Error::new_spanned(options, USAGE))?;
-    let setting =
-        |MetaNameValue { path, value, .. }| match path.require_ident()?.to_string().as_str() {
-            "schema" | "guarded" | "limits" => Ok(quote!(description.#path = #value;)),
-            "name" | "version" | "migrates_from" | "serves" => {
-                Ok(quote!(description.#path = ::core::convert::Into::into(#value);))
+/// The options of the attribute.
+#[derive(Default)]
+struct Settings {
+    /// The statements that set the options in `description`.
+    statements: TokenStream,
+    schema: Option<TokenStream>,
+}
+
+impl Settings {
+    fn of(options: TokenStream) -> Result<Self> {
+        const USAGE: &str = "the options are name, version, schema, migrates_from, serves, guarded \
+                             and limits, as in `#[service(schema = 2, guarded = true)]`";
+        let parser = Punctuated::<MetaNameValue, Token![,]>::parse_terminated;
+        let parsed = parser.parse2(options.clone());
+        let mut settings = Self::default();
+        for MetaNameValue { path, value, .. } in
+            parsed.map_err(|_| Error::new_spanned(options, USAGE))?
+        {
+            if path.is_ident("schema") {
+                settings.schema = Some(quote!(#value));
             }
-            _ => Err(Error::new_spanned(path, USAGE)),
-        };
-    parsed.into_iter().map(setting).collect()
+            settings.statements.extend(match path.require_ident()?.to_string().as_str() {
+                "schema" | "guarded" | "limits" => quote!(description.#path = #value;),
+                "name" | "version" | "migrates_from" | "serves" => {
+                    quote!(description.#path = ::core::convert::Into::into(#value);)
+                }
+                _ => return Err(Error::new_spanned(path, USAGE)),
+            });
+        }
+        Ok(settings)
+    }
 }
 
 impl Found {
     fn function(&mut self, function: &mut ItemFn) -> Result<()> {
-        let roles = ["command", "query"].into_iter().chain(HOOKS);
+        let roles = ["command", "query", "convert"].into_iter().chain(HOOKS);
         let roles = roles.filter_map(|role| Some((role, take(&mut function.attrs, role)?)));
         let (role, attribute) = match &roles.collect::<Vec<_>>()[..] {
             [] => return Ok(()),
@@ -105,8 +121,11 @@ impl Found {
                 return Err(Error::new_spanned(second, format!("this is a `#[{first}]` already")));
             }
         };
-        attribute.meta.require_path_only()?;
         check_unconditional(&function.attrs)?;
+        if role == "convert" {
+            return self.store.add_conversion(function, &attribute);
+        }
+        attribute.meta.require_path_only()?;
         let ident = &function.sig.ident;
         let other = if HOOKS.contains(&role) {
             self.hooks.insert(role, ident.clone())
@@ -122,10 +141,14 @@ impl Found {
 
     fn constant(&mut self, constant: &mut ItemConst) -> Result<()> {
         let kind = type_name(&constant.ty).map(Ident::to_string).unwrap_or_default();
+        let mut key = Vec::new();
         if let Some(attribute) = take(&mut constant.attrs, "table") {
             check_unconditional(&constant.attrs)?;
-            self.tables.push(Table::new(constant, &attribute, &mut self.checks)?);
+            let table = Table::new(constant, &attribute, &mut self.checks)?;
+            key = table.key_names()?;
+            self.tables.push(table);
         }
+        self.store.add_table(constant, &key)?;
         match kind.as_str() {
             "Table" | "IndexedTable" | "Index" => self.tags.add(constant),
             "LiveTopic" => {
@@ -140,12 +163,27 @@ impl Found {
         }
     }
 
+    /// Completes a constant if it is an index. All tables must be known.
+    fn index(&mut self, constant: &mut ItemConst) -> Result<()> {
+        let attribute = take(&mut constant.attrs, "index");
+        let add = |attribute| add_index(constant, &attribute, &mut self.tables, &mut self.checks);
+        let columns = attribute.map(add).transpose()?;
+        self.store.add_index(constant, columns.as_deref());
+        Ok(())
+    }
+
+    fn hook(&self, name: &str) -> Option<TokenStream> {
+        self.hooks.get(name).map(|it| quote_spanned!(it.span()=> self::#it))
+    }
+
     /// Returns the type `Module` with its implementation.
-    fn machine(&self, doc: &str, settings: &TokenStream) -> Result<TokenStream> {
+    fn machine(&self, doc: &str, settings: &Settings) -> Result<TokenStream> {
         let Self { topics, checks, .. } = self;
         let calls = self.calls.values().map(|call| &call.definition);
         let relations = self.tables.iter().map(Table::relation).collect::<Result<Vec<_>>>()?;
-        let methods = self.methods(settings);
+        let methods = self.methods(&settings.statements);
+        let schema = settings.schema.clone().unwrap_or_else(|| quote!(1));
+        let declarations = self.store.declarations(&schema, self.hook("migrate"));
         Ok(quote! {
             /// The state machine of this service.
             pub struct Module;
@@ -162,6 +200,10 @@ impl Found {
                     relations: || ::std::vec![#(#relations),*],
                 };
 
+                fn __declarations() -> __service::Declarations {
+                    #declarations
+                }
+
                 type __Result<T> = ::core::result::Result<T, __sdk::Failure>;
                 type __Cursor<'a> = ::core::option::Option<&'a [u8]>;
 
@@ -175,22 +217,24 @@ impl Found {
     }
 
     fn methods(&self, settings: &TokenStream) -> TokenStream {
-        let hook = |name| self.hooks.get(name).map(|it| quote_spanned!(it.span()=> self::#it));
-        let check = hook("check").unwrap_or_else(|| {
+        let check = self.hook("check").unwrap_or_else(|| {
             quote!(|_, _| ::core::result::Result::Ok(__sdk::CheckPage::default()))
         });
-        let (migrate, run_job) = (hook("migrate").into_iter(), hook("run_job").into_iter());
+        let run_job = self.hook("run_job").into_iter();
+        let has_jobs = self.hooks.contains_key("run_job");
         quote! {
             fn describe() -> __sdk::Description {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
-                #[allow(unused_mut)]
                 let mut description = __sdk::Description::new(name, version, 1);
                 #settings
+                __declarations().add_converted_schemas(&mut description.migrates_from);
                 __SERVICE.describe(description)
             }
 
             fn api() -> ::core::option::Option<__sdk::Api> {
-                ::core::option::Option::Some(__SERVICE.api())
+                let mut api = __SERVICE.api();
+                api.layout = ::core::option::Option::Some(__declarations().layout(#has_jobs));
+                ::core::option::Option::Some(api)
             }
 
             fn evaluate(
@@ -200,7 +244,7 @@ impl Found {
                 request: __sdk::Request<'_>,
                 _: &[__sdk::Document],
             ) -> __Result<__sdk::Evaluation<Self::Command>> {
-                __SERVICE.evaluate(context, store, request)
+                __SERVICE.evaluate(context, &__declarations().store(store), request)
             }
 
             fn http_failure(failure: &__sdk::Failure) -> __sdk::HttpAnswer {
@@ -212,7 +256,7 @@ impl Found {
                 store: &mut dyn __sdk::WriteStore,
                 command: Self::Command,
             ) -> __Result<__sdk::Reply> {
-                __SERVICE.apply(context, store, command)
+                __SERVICE.apply(context, &mut __declarations().store(store), command)
             }
 
             fn scan(
@@ -222,24 +266,23 @@ impl Found {
                 constraints: &[__sdk::Constraint],
                 cursor: __Cursor<'_>,
             ) -> __Result<__sdk::RelationPage> {
-                __SERVICE.scan(context, store, name, constraints, cursor)
+                __SERVICE.scan(context, &__declarations().store(store), name, constraints, cursor)
             }
 
             fn check(
                 store: &dyn __sdk::ReadStore,
                 cursor: __Cursor<'_>,
             ) -> __Result<__sdk::CheckPage> {
-                __SERVICE.check(store, cursor, #check)
+                __SERVICE.check(&__declarations().store(store), cursor, #check)
             }
 
-            #(fn migrate(
+            fn migrate(
                 store: &mut dyn __sdk::WriteStore,
                 from_schema: u32,
                 cursor: __Cursor<'_>,
             ) -> __Result<::core::option::Option<::std::vec::Vec<u8>>> {
-                let hook: fn(&mut dyn __sdk::WriteStore, u32, __Cursor<'_>) -> _ = #migrate;
-                hook(store, from_schema, cursor)
-            })*
+                __declarations().migrate(store, from_schema, cursor)
+            }
 
             #(fn run_job(
                 context: &__sdk::Context,
@@ -249,7 +292,7 @@ impl Found {
             ) -> __Result<()> {
                 let hook: fn(&__sdk::Context, &mut dyn __sdk::WriteStore, &[u8], &[u8]) -> _ =
                     #run_job;
-                hook(context, store, key, payload)
+                hook(context, &mut __declarations().store(store), key, payload)
             })*
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, format_ident, quote, quote_spanned};
+use syn::ext::IdentExt;
 use syn::punctuated::Punctuated;
 use syn::spanned::Spanned;
 use syn::{
@@ -29,12 +30,17 @@ pub fn type_name(ty: &Type) -> Option<&Ident> {
 }
 
 /// Returns a parameter of a generic type.
-fn type_parameter(ty: &Type, position: usize) -> Option<&GenericArgument> {
+pub fn type_parameter(ty: &Type, position: usize) -> Option<&GenericArgument> {
     let Type::Path(path) = ty else { return None };
     let PathArguments::AngleBracketed(all) = &path.path.segments.last()?.arguments else {
         return None;
     };
     all.args.iter().nth(position)
+}
+
+/// Returns the name of a constant, which clients need not see.
+pub fn plain_name(ident: &Ident) -> String {
+    ident.unraw().to_string()
 }
 
 fn names(idents: &[Ident]) -> Result<Vec<String>> {
@@ -86,6 +92,11 @@ impl Table {
         Ok(Self { constant: constant.clone(), key, visible, indexes: Vec::new() })
     }
 
+    /// Returns the names of the key's parts.
+    pub fn key_names(&self) -> Result<Vec<String>> {
+        names(&self.key)
+    }
+
     /// Returns the expression of the relation.
     pub fn relation(&self) -> Result<TokenStream> {
         let Self { constant: ItemConst { ident, ty, .. }, indexes, .. } = self;
@@ -102,12 +113,13 @@ impl Table {
 
 /// Completes a constant with the attribute `index`, and adds it to its table. The macro writes the
 /// function of the index, so that the index has exactly the columns for which SELECT uses it.
+/// Returns the names of these columns.
 pub fn add_index(
     constant: &mut ItemConst,
     attribute: &Attribute,
     tables: &mut [Table],
     checks: &mut TokenStream,
-) -> Result<()> {
+) -> Result<Vec<String>> {
     const USAGE: &str = "write `#[index(column)] const NAME: Index<K, V, I> = Index::new(tag);`";
     let usage = Error::new_spanned(&*constant, USAGE);
     let (ident, span) = (constant.ident.clone(), attribute.span());
@@ -140,7 +152,7 @@ pub fn add_index(
     checks.extend(parts_check(key, columns.len(), attribute));
     let names = names(&columns.into_iter().collect::<Vec<_>>())?;
     table.indexes.push(quote!(.indexed(&self::#ident, &[#(#names),*])));
-    Ok(())
+    Ok(names)
 }
 
 /// The constants that have each tag.

@@ -3,7 +3,7 @@
 use std::any::type_name;
 use std::collections::BTreeMap;
 
-use quorate_wire::api::{Field, NamedType, Shape, TypeKind, write_json_text};
+use quorate_wire::api::{EXACT_MAX, Field, NamedType, Shape, TypeKind, write_json_text};
 use quorate_wire::{Column, ColumnType, Reply, Value};
 
 use super::json::{Json, Members, Mismatch, Object, parse};
@@ -17,7 +17,8 @@ pub(super) const VALUE: &str = "value";
 /// | Rust | JSON | SQL |
 /// |---|---|---|
 /// | `bool` | `true`, `false` | 1, 0 |
-/// | `u8`, `u16`, `u32`, `u64`, `i32`, `i64` | a number | a number |
+/// | `u8`, `u16`, `u32`, `i32` | a number | a number |
+/// | `u64`, `i64` | a number; beyond 2^53, its digits in a string | a number |
 /// | `String` | a string | text |
 /// | `Option<T>` | `null`, or a member that is left out | `NULL` |
 /// | `Vec<T>`, `BTreeMap<String, T>` | an array, an object | JSON in a text |
@@ -33,6 +34,22 @@ pub(super) const VALUE: &str = "value";
 pub trait Data: Sized {
     #[doc(hidden)]
     const COLUMN: ColumnType = ColumnType::Json;
+
+    /// True if `null` is a value of the type.
+    #[doc(hidden)]
+    const TAKES_NULL: bool = false;
+
+    /// Returns the value of a member that is left out, if it may be.
+    #[doc(hidden)]
+    fn absent() -> Option<Self> {
+        Self::read_json(Json::Null).ok()
+    }
+
+    /// Returns whether only a member that is left out can stand for the value.
+    #[doc(hidden)]
+    fn is_absent(&self) -> bool {
+        false
+    }
 
     #[doc(hidden)]
     fn shape(types: &mut Types) -> Shape;
@@ -120,13 +137,17 @@ pub fn field(name: &str, doc: &str, shape: Shape) -> Field {
     Field { name: name.to_owned(), doc: doc.to_owned(), shape }
 }
 
-/// Returns the whole number in JSON. Some clients write 7 as `7.0`.
+/// Returns the whole number in JSON, which may be digits in a string.
 fn whole(json: &Json) -> Option<i128> {
-    // A larger number with a point or an exponent may have lost its fraction in the parser.
-    const EXACT_MAX: f64 = 1e13;
-    let number = json.as_number()?;
-    let float = || number.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < EXACT_MAX);
-    number.as_i128().or_else(|| float().map(|it| it as i128))
+    match json {
+        Json::String(digits) => digits.parse().ok(),
+        _ => json.as_number()?.as_i128(),
+    }
+}
+
+fn write_integer(number: i128, out: &mut String) {
+    let quote = if number.unsigned_abs() > EXACT_MAX.into() { "\"" } else { "" };
+    out.extend([quote, &number.to_string(), quote]);
 }
 
 macro_rules! integers {
@@ -139,11 +160,13 @@ macro_rules! integers {
             }
 
             fn write_json(&self, out: &mut String) {
-                out.push_str(&self.to_string());
+                write_integer((*self).into(), out);
             }
 
             fn read_json(json: Json) -> Result<Self, Mismatch> {
-                whole(&json).and_then(|number| number.try_into().ok()).ok_or_else(|| {
+                let is_allowed = Self::BITS == 64 || !json.is_string();
+                let number = whole(&json).filter(|_| is_allowed);
+                number.and_then(|number| number.try_into().ok()).ok_or_else(|| {
                     let (min, max) = (Self::MIN, Self::MAX);
                     let range = format!("a whole number in plain digits, from {min} to {max}");
                     Mismatch::expected(&range, &json)
@@ -229,6 +252,15 @@ impl Data for () {
 
 impl<T: Data> Data for Option<T> {
     const COLUMN: ColumnType = T::COLUMN;
+    const TAKES_NULL: bool = true;
+
+    fn absent() -> Option<Self> {
+        Some(None)
+    }
+
+    fn is_absent(&self) -> bool {
+        self.is_none() && T::TAKES_NULL
+    }
 
     fn shape(types: &mut Types) -> Shape {
         Shape::Optional(T::shape(types).into())
@@ -242,7 +274,7 @@ impl<T: Data> Data for Option<T> {
     }
 
     fn read_json(json: Json) -> Result<Self, Mismatch> {
-        if json.is_null() { Ok(None) } else { T::read_json(json).map(Some) }
+        if json.is_null() && !T::TAKES_NULL { Ok(None) } else { T::read_json(json).map(Some) }
     }
 
     fn json_of_literal(literal: Json) -> Json {
@@ -289,7 +321,7 @@ impl<T: Data> Data for BTreeMap<String, T> {
     }
 
     fn write_json(&self, out: &mut String) {
-        self.iter().fold(Object::begin(out), |all, (name, value)| all.member(name, value)).end();
+        self.iter().fold(Object::begin(out), |all, (name, value)| all.entry(name, value)).end();
     }
 
     fn read_json(json: Json) -> Result<Self, Mismatch> {

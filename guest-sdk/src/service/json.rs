@@ -5,6 +5,7 @@ use quorate_wire::{Failure, errors};
 pub use serde_json::Value as Json;
 
 use super::Data;
+use super::number::whole;
 
 /// The number of characters of a client's text that an error repeats.
 const SHOWN_CHARS_MAX: usize = 40;
@@ -48,22 +49,41 @@ impl From<Mismatch> for Failure {
 }
 
 /// Parses JSON. Refuses a name that is twice in an object, because the first would have no effect.
+/// A whole number is an integer in the result, also if it is written as `7.0`.
 pub(super) fn parse(text: &[u8]) -> Result<Json, String> {
-    let json = serde_json::from_slice(text).map_err(|error| format!("is no JSON: {error}"))?;
+    let read = |text: &[u8]| {
+        serde_json::from_slice::<Json>(text).map_err(|error| format!("is no JSON: {error}"))
+    };
+    let json = read(text)?;
     // Outside of strings, each member has one colon.
-    let (mut bytes, mut is_in_string, mut colons) = (text.iter(), false, 0);
-    while let Some(byte) = bytes.next() {
+    let mut colons = 0;
+    let mut plain = Vec::new();
+    let mut copied = 0;
+    let mut is_in_string = false;
+    let mut at = 0;
+    while let Some(byte) = text.get(at) {
+        let mut length = 1;
         match byte {
-            b'\\' => _ = bytes.next(),
+            b'\\' => length = 2,
             b'"' => is_in_string = !is_in_string,
             b':' if !is_in_string => colons += 1,
+            b'-' | b'0'..=b'9' if !is_in_string => {
+                length = text[at..].iter().take_while(|it| b"+-.eE0123456789".contains(it)).count();
+                let number = String::from_utf8_lossy(&text[at..at + length]);
+                let is_plain = !number.contains(['.', 'e', 'E']) && number != "-0";
+                if !is_plain && let Some(value) = whole(&number) {
+                    plain.extend([&text[copied..at], value.to_string().as_bytes()].concat());
+                    copied = at + length;
+                }
+            }
             _ => {}
         }
+        at += length;
     }
     if colons != count_members(&json) {
         return Err("has a name twice in one object; give each name once".to_owned());
     }
-    Ok(json)
+    if copied == 0 { Ok(json) } else { read(&[&plain, &text[copied..]].concat()) }
 }
 
 /// Counts the members of all objects. The parser limits the depth.
@@ -117,7 +137,7 @@ impl Members {
         let missing = || Mismatch { path: String::new(), problem: "is missing".to_owned() };
         let read = match self.0.remove(name) {
             Some(json) => T::read_json(json),
-            None => T::read_json(Json::Null).map_err(|_| missing()),
+            None => T::absent().ok_or_else(missing),
         };
         read.map_err(|mismatch| mismatch.in_member(name))
     }
@@ -150,6 +170,11 @@ impl<'o> Object<'o> {
 
     #[must_use]
     pub fn member(self, name: &str, value: &impl Data) -> Self {
+        if value.is_absent() { self } else { self.entry(name, value) }
+    }
+
+    /// Writes a member whatever its value is.
+    pub(super) fn entry(self, name: &str, value: &impl Data) -> Self {
         if !self.is_empty {
             self.out.push(',');
         }

@@ -23,10 +23,25 @@ pub struct KeyColumn {
     encode: fn(&Value) -> Option<Vec<u8>>,
 }
 
+impl KeyColumn {
+    /// Returns the column of an enum without fields.
+    pub const fn of_choice(encode: fn(&Value) -> Option<Vec<u8>>) -> Self {
+        Self { column_type: ColumnType::Text, stored_as: "enum", encode }
+    }
+}
+
+/// Returns the encoding of the only variant that a text can mean.
+pub fn position_of(value: &Value, names: &[&str]) -> Option<Vec<u8>> {
+    let Value::Text(text) = value else { return None };
+    let all = (0..=u8::MAX).zip(names).filter(|(_, name)| name.eq_ignore_ascii_case(text));
+    Some(all.map(|(position, _)| position).collect::<Vec<_>>()).filter(|found| found.len() == 1)
+}
+
 /// A key whose parts are columns.
 #[diagnostic::on_unimplemented(
     message = "SELECT cannot show a key of the type `{Self}`",
-    note = "use bool, u8, u32, u64, i64, String or Vec<u8>, or a tuple of up to four of them"
+    note = "use bool, an integer, String, Vec<u8>, a type with `#[derive(Key)]`, or a tuple of up \
+            to four of them"
 )]
 pub trait KeyColumns: Key {
     const COLUMNS: &'static [KeyColumn];
@@ -91,8 +106,10 @@ macro_rules! parts {
 parts! {
     bool: Int, number::<u8>;
     u8: UInt, number::<u8>;
+    u16: UInt, number::<u16>;
     u32: UInt, number::<u32>;
     u64: UInt, number::<u64>;
+    i32: Int, number::<i32>;
     i64: Int, number::<i64>;
     String: Text, bytes;
     Vec<u8>: Bytes, bytes;

@@ -129,7 +129,8 @@ impl<K: KeyColumns, V: Codec + Data> KeyedRelation<K, V> {
             let position = |name: &&str| columns.iter().position(|column| column.name == *name);
             let parts = index.names.iter().map_while(position).zip(index.parts);
             let lookup = Lookup::new(index.tag(), parts, constraints);
-            if lookup.narrowness() > best.0.narrowness() {
+            let is_narrower = lookup.narrowness() > best.0.narrowness();
+            if is_narrower && !store.is_incomplete_index(index.tag()) {
                 best = (lookup, Some(index.index));
             }
         }

@@ -4,6 +4,7 @@ use quorate_wire::{Failure, errors};
 
 use super::calls::{Call, Service};
 use super::json::{Json, Members};
+use super::number::whole;
 use crate::Tokens;
 
 /// Returns the call that a statement names, and its arguments.
@@ -64,6 +65,6 @@ fn literal(tokens: &mut Tokens<'_>) -> Result<Json, Failure> {
     }
     let digits: String = tokens.number()?;
     // JSON has no `+7` and no `007`.
-    let whole = digits.parse().ok().and_then(serde_json::Number::from_i128);
+    let whole = whole(digits.trim_start_matches('+')).and_then(serde_json::Number::from_i128);
     Ok(whole.or_else(|| digits.parse().ok()).map_or_else(|| digits.into(), Json::Number))
 }

@@ -15,6 +15,7 @@ use super::accounts::MemoryAccounts;
 use super::cleanup::Cleanups;
 use super::documents::MemoryDocuments;
 use super::fuel::Fuel;
+use super::indexes::build_indexes;
 use super::memory::{Event, MemoryStore};
 use super::replay::{Entry, Log, Work, assert_same_digest, run};
 use super::requests::History;
@@ -299,7 +300,7 @@ impl<M: Machine> Harness<M> {
     }
 
     /// Activates another version of the module on a copy of the state. Migrates the state if the
-    /// schema differs, and checks it. `self` does not change.
+    /// schema differs, builds the indexes of a service, and checks it. `self` does not change.
     ///
     /// # Errors
     /// Fails if the new version does not migrate from this schema, if `migrate` or `check` fails,
@@ -322,6 +323,7 @@ impl<M: Machine> Harness<M> {
                 "a migration emitted an event: the host would trap"
             );
         }
+        build_indexes::<N>(&mut next.store)?;
         next.log = Log { store: next.store.clone(), lsn: next.lsn, entries: Vec::new() };
         match next.check()?.into_iter().find(|finding| finding.severity == Severity::Error) {
             Some(finding) => Err(refusal(format!("check found: {}", finding.note))),
@@ -340,6 +342,7 @@ impl<M: Machine> Harness<M> {
         }
         let mut next = self.succeeded_by::<N>();
         next.migrating = Some((self.schema, None));
+        build_indexes::<N>(&mut next.store)?;
         next.log = Log { store: next.store.clone(), lsn: next.lsn, entries: Vec::new() };
         Ok(next)
     }
@@ -452,7 +455,7 @@ pub(super) fn packed(reply: Reply) -> Reply {
 }
 
 /// Calls `step` without a cursor, then with each returned cursor, until it returns none.
-fn follow(
+pub(super) fn follow(
     mut step: impl FnMut(Option<&[u8]>) -> Result<Option<Vec<u8>>, Failure>,
 ) -> Result<(), Failure> {
     let mut cursor = None;

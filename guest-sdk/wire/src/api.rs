@@ -1,6 +1,7 @@
 //! The interface that a module offers to applications, and the formats that belong to it.
 
 use crate::describe::Description;
+use crate::layout::Layout;
 use crate::pack::{DecodeError, Reader, Writer};
 use crate::{Codec, Failure, codec, errors, versioned};
 
@@ -8,6 +9,10 @@ use crate::{Codec, Failure, codec, errors, versioned};
 const WITH_API: u8 = 3;
 /// The maximum number of lists, maps and options around a type.
 const NESTING_MAX: usize = 32;
+
+/// The largest integer that JavaScript reads exactly, with all below it. A service with a layout
+/// writes a larger one as a string.
+pub const EXACT_MAX: u64 = 1 << 53;
 
 /// The services that a module asks of the host for its applications. Such a module needs level 7,
 /// and the host answers `GET /events` and `GET /openapi.json` for it. The attribute `service` of
@@ -28,8 +33,42 @@ pub struct Api {
     pub tables: Vec<StoredTable>,
     #[doc(hidden)]
     pub types: Vec<NamedType>,
+    /// The layout of the store. With it, the module needs level 8.
+    #[doc(hidden)]
+    pub layout: Option<Layout>,
 }
-versioned!(struct Api { 1 = { has_idempotency_keys, doc, calls, topics, tables, types } });
+
+/// An interface without a layout keeps version 1, which release 0.4.0 reads.
+impl Codec for Api {
+    fn encode(&self, out: &mut Writer) {
+        let Self { has_idempotency_keys, doc, calls, topics, tables, types, layout } = self;
+        out.byte(if layout.is_some() { 2 } else { 1 });
+        has_idempotency_keys.encode(out);
+        doc.encode(out);
+        calls.encode(out);
+        topics.encode(out);
+        tables.encode(out);
+        types.encode(out);
+        layout.iter().for_each(|layout| layout.encode(out));
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let has_layout = match input.byte()? {
+            1 => false,
+            2 => true,
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
+        Ok(Self {
+            has_idempotency_keys: Codec::decode(input)?,
+            doc: Codec::decode(input)?,
+            calls: Codec::decode(input)?,
+            topics: Codec::decode(input)?,
+            tables: Codec::decode(input)?,
+            types: Codec::decode(input)?,
+            layout: has_layout.then(|| Layout::decode(input)).transpose()?,
+        })
+    }
+}
 
 /// A command or a query.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,10 +1,13 @@
-//! The codec: a trait for everything that is logged, stored or sent, and the macros that implement
-//! it for structs and enums.
+//! The codec: a trait for everything that is logged, stored or sent, and its implementations for
+//! the types of the standard library.
+
+mod macros;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
+use crate::layout::{Node, NodeId, Nodes};
 use crate::pack::{DecodeError, Reader, Writer};
 
 /// A type with a byte format. The macro [`codec!`](crate::codec!) implements the trait.
@@ -61,6 +64,15 @@ pub trait Codec {
         Reader::shared(bytes).whole()
     }
 
+    /// Describes the encoding, for the layout of a service.
+    #[doc(hidden)]
+    fn stored_as(nodes: &mut Nodes) -> NodeId
+    where
+        Self: Sized,
+    {
+        nodes.unknown::<Self>()
+    }
+
     /// Appends a count and the items. Only `u8` has a faster implementation.
     #[doc(hidden)]
     fn encode_list(items: &[Self], out: &mut Writer)
@@ -96,7 +108,10 @@ fn decode_items<T: Codec, C: FromIterator<T>>(input: &mut Reader<'_>) -> Result<
 
 /// Implements [`Codec`] by one expression that writes a value and one that reads it.
 macro_rules! primitive {
-    ($($type:ty: |$value:ident, $out:ident| $write:expr, |$input:ident| $read:expr;)*) => {$(
+    ($(
+        $type:ty: |$nodes:pat_param| $node:expr,
+        |$value:ident, $out:ident| $write:expr, |$input:ident| $read:expr;
+    )*) => {$(
         impl Codec for $type {
             fn encode(&self, $out: &mut Writer) {
                 let $value = self;
@@ -106,20 +121,32 @@ macro_rules! primitive {
             fn decode($input: &mut Reader<'_>) -> Result<Self, DecodeError> {
                 $read
             }
+
+            fn stored_as(nodes: &mut Nodes) -> NodeId {
+                let $nodes = &mut *nodes;
+                let node = $node;
+                nodes.add(node)
+            }
         }
     )*};
 }
 
 primitive! {
-    bool: |value, out| out.flag(*value), |input| input.flag();
-    u16: |value, out| out.unsigned((*value).into()), |input| narrow(input.unsigned()?);
-    u32: |value, out| out.unsigned((*value).into()), |input| narrow(input.unsigned()?);
-    u64: |value, out| out.unsigned(*value), |input| input.unsigned();
-    i32: |value, out| out.signed((*value).into()), |input| narrow(input.signed()?);
-    i64: |value, out| out.signed(*value), |input| input.signed();
-    f64: |value, out| out.raw(&canonical(*value)), |input| input.array().map(Self::from_le_bytes);
-    String: |value, out| out.text(value), |input| input.text();
-    Bytes: |value, out| out.bytes(value), |input| input.shared_bytes();
+    bool: |_| Node::Flag, |value, out| out.flag(*value), |input| input.flag();
+    u16: |_| Node::Unsigned { bits: 16 },
+        |value, out| out.unsigned((*value).into()), |input| narrow(input.unsigned()?);
+    u32: |_| Node::Unsigned { bits: 32 },
+        |value, out| out.unsigned((*value).into()), |input| narrow(input.unsigned()?);
+    u64: |_| Node::Unsigned { bits: 64 },
+        |value, out| out.unsigned(*value), |input| input.unsigned();
+    i32: |_| Node::Signed { bits: 32 },
+        |value, out| out.signed((*value).into()), |input| narrow(input.signed()?);
+    i64: |_| Node::Signed { bits: 64 }, |value, out| out.signed(*value), |input| input.signed();
+    f64: |_| Node::Float,
+        |value, out| out.raw(&canonical(*value)), |input| input.array().map(Self::from_le_bytes);
+    String: |_| Node::Text, |value, out| out.text(value), |input| input.text();
+    Bytes: |nodes| Node::List(u8::stored_as(nodes)),
+        |value, out| out.bytes(value), |input| input.shared_bytes();
 }
 
 fn narrow<T: TryFrom<W>, W>(value: W) -> Result<T, DecodeError> {
@@ -141,6 +168,10 @@ impl Codec for u8 {
         input.byte()
     }
 
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        nodes.add(Node::Byte)
+    }
+
     fn encode_list(items: &[Self], out: &mut Writer) {
         out.bytes(items);
     }
@@ -158,6 +189,10 @@ impl<const N: usize> Codec for [u8; N] {
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         input.array()
     }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        nodes.add(Node::Array { bytes: N as u32 })
+    }
 }
 
 impl<T: Codec> Codec for Option<T> {
@@ -171,6 +206,11 @@ impl<T: Codec> Codec for Option<T> {
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         if input.flag()? { T::decode(input).map(Some) } else { Ok(None) }
     }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        let inner = T::stored_as(nodes);
+        nodes.add(Node::Optional(inner))
+    }
 }
 
 impl<T: Codec> Codec for Box<T> {
@@ -180,6 +220,10 @@ impl<T: Codec> Codec for Box<T> {
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         T::decode(input).map(Self::new)
+    }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        T::stored_as(nodes)
     }
 }
 
@@ -198,6 +242,11 @@ impl<T: Codec> Codec for Vec<T> {
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         T::decode_list(input)
     }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        let item = T::stored_as(nodes);
+        nodes.add(Node::List(item))
+    }
 }
 
 impl<T: Codec + Ord> Codec for BTreeSet<T> {
@@ -208,6 +257,11 @@ impl<T: Codec + Ord> Codec for BTreeSet<T> {
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         decode_items(input)
+    }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        let item = T::stored_as(nodes);
+        nodes.add(Node::Set(item))
     }
 }
 
@@ -223,6 +277,11 @@ impl<K: Codec + Ord, V: Codec> Codec for BTreeMap<K, V> {
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
         decode_items::<(K, V), _>(input)
     }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        let node = Node::Map { key: K::stored_as(nodes), value: V::stored_as(nodes) };
+        nodes.add(node)
+    }
 }
 
 /// Implements [`Codec`] for a tuple: its fields, one after the other.
@@ -236,174 +295,17 @@ macro_rules! tuple {
             fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
                 Ok(($($type::decode(input)?),*))
             }
+
+            fn stored_as(nodes: &mut Nodes) -> NodeId {
+                let node = Node::sequence([$(("", $type::stored_as(nodes))),*]);
+                nodes.add(node)
+            }
         }
     };
 }
 
 tuple!(A 0, B 1);
 tuple!(A 0, B 1, C 2);
-
-/// Implements [`Codec`] for a struct, or for an enum whose variants get fixed tags of one byte.
-/// Fields are encoded in the order written here. A missing field or variant does not compile. Never
-/// reuse a tag for another variant. A program that does not know a new tag yet fails with
-/// [`DecodeError::Unknown`].
-///
-/// ```
-/// # use quorate_wire::{Codec, codec};
-/// struct Cents(i64);
-/// codec!(struct Cents(number));
-///
-/// struct Account { owner: String, balance: Cents }
-/// codec!(struct Account { owner, balance });
-///
-/// enum Command { Open { account: Account }, Close(String), Audit }
-/// codec!(enum Command { 0 = Open { account }, 1 = Close(owner), 2 = Audit });
-///
-/// assert_eq!(Command::Close("ann".into()).pack(), b"\x01\x03ann");
-/// ```
-///
-/// The types of other crates cannot implement [`Codec`] here. A field of such a type is encoded
-/// `as` a wrapper that does:
-///
-/// ```
-/// # use std::time::Duration;
-/// # use quorate_wire::{Codec, DecodeError, Reader, Writer, codec};
-/// struct Seconds(Duration);
-///
-/// impl Codec for Seconds {
-///     fn encode(&self, out: &mut Writer) {
-///         self.0.as_secs().encode(out);
-///     }
-///
-///     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-///         u64::decode(input).map(Duration::from_secs).map(Self)
-///     }
-/// }
-///
-/// struct Lease { owner: String, length: Duration }
-/// codec!(struct Lease { owner, length as Seconds });
-///
-/// let lease = Lease { owner: "ann".into(), length: Duration::from_secs(7) };
-/// assert_eq!(lease.pack(), b"\x03ann\x07");
-/// ```
-#[macro_export]
-macro_rules! codec {
-    (struct $name:ident { $($field:ident $(as $wrapper:ident)?),* $(,)? }) => {
-        impl $crate::Codec for $name {
-            fn encode(&self, out: &mut $crate::Writer) {
-                let Self { $($field),* } = self;
-                $($crate::codec!(@encode $field, out $(, $wrapper)?);)*
-            }
-
-            fn decode(input: &mut $crate::Reader<'_>) -> Result<Self, $crate::DecodeError> {
-                Ok(Self { $($field: $crate::codec!(@decode input $(, $wrapper)?)),* })
-            }
-        }
-    };
-    (struct $name:ident($field:ident)) => {
-        impl $crate::Codec for $name {
-            fn encode(&self, out: &mut $crate::Writer) {
-                let Self($field) = self;
-                $crate::Codec::encode($field, out);
-            }
-
-            fn decode(input: &mut $crate::Reader<'_>) -> Result<Self, $crate::DecodeError> {
-                $crate::Codec::decode(input).map(Self)
-            }
-        }
-    };
-    (enum $name:ident { $(
-        $tag:literal = $variant:ident $({ $($field:ident),* $(,)? })? $(( $($item:ident),* ))?
-    ),* $(,)? }) => {
-        impl $crate::Codec for $name {
-            fn encode(&self, out: &mut $crate::Writer) {
-                match self {$(
-                    Self::$variant $({ $($field),* })? $(( $($item),* ))? => {
-                        out.byte($tag);
-                        $($($crate::Codec::encode($field, out);)*)?
-                        $($($crate::Codec::encode($item, out);)*)?
-                    }
-                )*}
-            }
-
-            fn decode(input: &mut $crate::Reader<'_>) -> Result<Self, $crate::DecodeError> {
-                match input.byte()? {
-                    $($tag => {
-                        $($(let $field = $crate::Codec::decode(input)?;)*)?
-                        $($(let $item = $crate::Codec::decode(input)?;)*)?
-                        Ok(Self::$variant $({ $($field),* })? $(( $($item),* ))?)
-                    })*
-                    unknown => Err($crate::DecodeError::Unknown(unknown)),
-                }
-            }
-        }
-    };
-    (@encode $field:ident, $out:ident) => {
-        $crate::Codec::encode($field, $out)
-    };
-    (@encode $field:ident, $out:ident, $wrapper:ident) => {
-        $crate::Codec::encode(&$wrapper($field.clone()), $out)
-    };
-    (@decode $input:ident) => {
-        $crate::Codec::decode($input)?
-    };
-    (@decode $input:ident, $wrapper:ident) => {{
-        let $wrapper(value) = $crate::Codec::decode($input)?;
-        value
-    }};
-}
-
-/// Implements [`Codec`] for a struct whose encoding begins with the version of its layout. Values
-/// in older layouts are decoded by their old types and converted. New values are written in the
-/// newest layout. So a value gets the new layout when it is next written, without a migration. To
-/// convert all values, a migration can read and write each of them. An older release of a module
-/// cannot read the newest layout. Raise the module's schema, so that no rollback activates it.
-///
-/// ```
-/// # use quorate_wire::{Codec, codec, versioned};
-/// struct AccountV1 { owner: String, cents: i64 }
-/// codec!(struct AccountV1 { owner, cents });
-///
-/// struct Account { owner: String, cents: i64, note: Option<String> }
-/// versioned!(struct Account { 2 = { owner, cents, note }, was 1 = AccountV1 });
-///
-/// impl From<AccountV1> for Account {
-///     fn from(AccountV1 { owner, cents }: AccountV1) -> Self {
-///         Self { owner, cents, note: None }
-///     }
-/// }
-///
-/// let old = b"\x01\x03ann\x05";
-/// let account = Account::unpack(old).unwrap();
-/// assert_eq!(account.note, None);
-/// assert_eq!(account.pack(), b"\x02\x03ann\x05\x00");
-/// ```
-///
-/// Use `versioned!` from the start for a type that may change later. Once a version was stored, its
-/// number and type must not change.
-#[macro_export]
-macro_rules! versioned {
-    (struct $name:ident {
-        $new:literal = { $($field:ident),* $(,)? }
-        $(, was $old:literal = $type:ty)* $(,)?
-    }) => {
-        impl $crate::Codec for $name {
-            fn encode(&self, out: &mut $crate::Writer) {
-                let Self { $($field),* } = self;
-                out.byte($new);
-                $($crate::Codec::encode($field, out);)*
-            }
-
-            fn decode(input: &mut $crate::Reader<'_>) -> Result<Self, $crate::DecodeError> {
-                match input.byte()? {
-                    $new => Ok(Self { $($field: $crate::Codec::decode(input)?),* }),
-                    $($old => <$type as $crate::Codec>::decode(input).map(Self::from),)*
-                    unknown => Err($crate::DecodeError::Unknown(unknown)),
-                }
-            }
-        }
-    };
-}
 
 #[cfg(test)]
 mod tests;

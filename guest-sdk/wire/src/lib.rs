@@ -26,6 +26,8 @@ pub mod errors;
 #[doc(hidden)]
 pub mod fuel;
 mod http;
+#[doc(hidden)]
+pub mod layout;
 mod listing;
 mod pack;
 mod page;

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod queue;
+
 use std::cell::Cell;
 
 use proptest::prelude::*;
@@ -146,12 +148,13 @@ fn a_command_fails_by_its_fuel_as_it_does_beside_the_catalog_and_a_job_does_the_
 }
 
 #[test]
-fn an_index_that_a_version_adds_without_a_migration_is_found() {
+fn an_index_that_a_version_adds_without_a_migration_is_built() {
     let mut seats = Seats::new();
     seats.text("CALL fill('aida', 0, 300)").unwrap();
     assert_eq!(seats.check(), Ok(Vec::new()));
-    let refusal = seats.activate::<second::Module>().err().unwrap();
-    assert_eq!(refusal.message, "check found: index 4 lacks an entry of its table");
+    let seats = seats.activate::<second::Module>().unwrap();
+    assert_eq!(seats.store.pairs().filter(|(key, _)| key[0] == 4).count(), 300);
+    assert_eq!(seats.check(), Ok(Vec::new()));
 }
 
 /// A store that counts its calls and the rows that they return.
@@ -213,7 +216,8 @@ fn a_condition_on_a_key_or_an_index_reads_as_much_of_a_large_table_as_of_a_small
         .map(|conditions| select(&store, &conditions))
         .map(|(rows, work)| (rows.len(), work))
     };
-    assert_eq!(work(100), [(1, 5), (3, 7), (1, 6), (0, 0)]);
+    // One read of the third lookup tells that the index is complete.
+    assert_eq!(work(100), [(1, 5), (3, 7), (1, 7), (0, 0)]);
     assert_eq!(work(10_000), work(100));
 }
 

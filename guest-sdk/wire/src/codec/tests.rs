@@ -2,6 +2,7 @@
 use std::fmt::Debug;
 
 use super::*;
+use crate::{codec, versioned};
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Cents(i64);
