@@ -6,8 +6,8 @@ use quorate_wire::{Body, Codec, Failure, HttpRequest, Reply, errors};
 use super::Services;
 use crate::backend::choice::chosen;
 use crate::session::{Answer, Request, StatementContext};
-use crate::state_machine::KeptAnswer;
-use crate::types::{EventPosition, IdempotencyKey, Lsn, Outcome};
+use crate::state_machine::{KeptAnswer, MachineView};
+use crate::types::{EventPosition, IdempotencyKey, Level, Lsn, Outcome};
 
 const HEADER: &str = "idempotency-key";
 /// Maximum length of a key, in bytes.
@@ -31,6 +31,29 @@ fn key_of(request: &HttpRequest) -> Result<Option<IdempotencyKey>, Failure> {
     Ok(Some(IdempotencyKey { text: text.to_owned(), request: hash.into() }))
 }
 
+/// Reads a key in quotes, as the IETF's draft writes it, as the text within. A key that was stored
+/// with its quotes keeps them, and below level 8 a frontend of an earlier release may store it so.
+fn without_quotes(
+    view: &MachineView,
+    context: &StatementContext,
+    key: IdempotencyKey,
+) -> Result<IdempotencyKey, Failure> {
+    let inner = key.text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+    let Some(inner) = inner.filter(|_| view.level() >= Level::EIGHTH) else { return Ok(key) };
+    let active = chosen(view, &context.caller, context.module.as_deref())?;
+    let kept = view.kept_answer(active.name(), context.caller.id, &key.text);
+    if kept.map_err(|error| Failure::of(errors::OUTCOME_UNKNOWN, error.to_string()))?.is_some() {
+        return Ok(key);
+    }
+    if inner.is_empty() {
+        let message =
+            "the Idempotency-Key is empty; send a new one for each request, such as a UUID";
+        return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+    }
+    let parts = inner.split(r"\\").map(|part| part.replace(r#"\""#, "\""));
+    Ok(IdempotencyKey { text: parts.collect::<Vec<_>>().join(r"\"), ..key })
+}
+
 impl Services {
     /// Returns whether the chosen module has an interface for applications.
     pub(super) fn has_api(&self, context: &StatementContext) -> bool {
@@ -52,7 +75,7 @@ impl Services {
             .map_err(|error| Failure::of(errors::MALFORMED, error.to_string()))?;
         match request.path.strip_prefix('/').and_then(|name| api.call(name)) {
             Some(call) if !call.is_command || request.method != "POST" => Ok(None),
-            _ => key_of(&request),
+            _ => key_of(&request)?.map(|key| without_quotes(&view, context, key)).transpose(),
         }
     }
 

@@ -33,8 +33,15 @@ fn origins(settings: &Settings) -> Result<Vec<String>, ConfigError> {
     let value = Value::of(settings, "allowed_origins");
     let origin = |text: String| {
         let url = Url::parse(&text).ok().filter(|_| !text.contains('*'))?;
-        let origin = url.origin().ascii_serialization();
-        (url.as_str() == format!("{origin}/")).then_some(origin)
+        if url.origin().is_tuple() {
+            let origin = url.origin().ascii_serialization();
+            return (url.as_str() == format!("{origin}/")).then_some(origin);
+        }
+        // The web view of an app has a scheme of its own, as in `tauri://localhost`.
+        let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+        let origin = format!("{}://{}{port}", url.scheme(), url.host_str()?);
+        let is_whole = url.as_str().trim_end_matches('/') == origin && url.scheme() != "file";
+        is_whole.then(|| origin.to_ascii_lowercase())
     };
     let all: Option<_> = value.list().into_iter().map(origin).collect();
     all.ok_or_else(|| value.wrong("origins such as https://app.example.com, without path or *"))
@@ -51,6 +58,10 @@ mod tests {
         let config = of("HTTPS://App.test:443/; http://localhost:8000").expect("they are origins");
         let asked = ["https://app.test", "http://localhost:8000", "http://app.test", "null", ""];
         assert_eq!(asked.map(|it| config.allows_origin(it)), [true, true, false, false, false]);
+        let apps = of("capacitor://localhost; tauri://LocalHost/").expect("they are origins");
+        let asked = ["capacitor://localhost", "tauri://localhost", "ionic://localhost"];
+        assert_eq!(asked.map(|it| apps.allows_origin(it)), [true, true, false]);
+        assert!(of("tauri://localhost/page").is_err());
         for wrong in ["*", "https://*.test", "app.test", "https://a.test/page", "file:///", "null"]
         {
             assert!(of(wrong).is_err(), "{wrong}");

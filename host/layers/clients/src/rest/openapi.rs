@@ -1,6 +1,9 @@
 //! Describes the interface of a module in OpenAPI 3.1, from which generators make clients.
 
-use quorate_wire::api::{Call, Field, NamedType, Shape, TypeKind};
+use std::collections::BTreeSet;
+
+use quorate_wire::Api;
+use quorate_wire::api::{Call, EXACT_MAX, Field, NamedType, Shape, TypeKind};
 use serde_json::{Map, Value, json};
 
 use crate::config::{Config, Port};
@@ -21,10 +24,15 @@ pub(super) fn document(Application { name, version, api }: &Application, config:
                 "message": { "type": "string", "description": "The reason, for people." },
             },
         },
-        "QuorateEvents": described(object(&api.topics), "The data of each topic's events."),
+        "QuorateEvents": described(object(&api.topics, false), "The data of each topic's events."),
     });
+    let received = received(api);
     for named in &api.types {
-        schemas[&named.name] = described(definition(named), &named.doc);
+        let is_closed = !received.contains(named.name.as_str());
+        schemas[&named.name] = described(definition(named, is_closed), &named.doc);
+    }
+    if api.layout.is_some() {
+        [&mut paths, &mut schemas].into_iter().for_each(mention_digits);
     }
     let public = config.public_url(Port::Rest).map(String::from).unwrap_or_default();
     json!({
@@ -60,7 +68,7 @@ fn operation(call: &Call, has_keys: bool) -> Value {
         "parameters": if call.is_command && has_keys { vec![key] } else { Vec::new() },
         "requestBody": {
             "required": call.arguments.iter().any(|argument| !argument.shape.is_optional()),
-            "content": content(object(&call.arguments)),
+            "content": content(object(&call.arguments, true)),
         },
         "responses": {
             "200": {
@@ -119,9 +127,49 @@ fn described(mut item: Value, doc: &str) -> Value {
     item
 }
 
-fn definition(NamedType { name, kind, .. }: &NamedType) -> Value {
+/// Returns the names of the types in results and events. A later version may add fields to them.
+fn received(api: &Api) -> BTreeSet<&str> {
+    let results = api.calls.iter().map(|call| &call.result);
+    let mut waiting: Vec<_> = results.chain(api.topics.iter().map(|topic| &topic.shape)).collect();
+    let mut names = BTreeSet::new();
+    while let Some(shape) = waiting.pop() {
+        match shape {
+            Shape::Optional(inner) | Shape::List(inner) | Shape::Map(inner) => waiting.push(inner),
+            Shape::Named(name) if names.insert(name.as_str()) => {
+                let fields: Vec<&Field> = match api.named(name).map(|named| &named.kind) {
+                    Some(TypeKind::Struct(fields)) => fields.iter().collect(),
+                    Some(TypeKind::Variants(all)) => all.iter().flat_map(|it| &it.1).collect(),
+                    Some(TypeKind::Choice(_)) | None => Vec::new(),
+                };
+                waiting.extend(fields.into_iter().map(|field| &field.shape));
+            }
+            _ => {}
+        }
+    }
+    names
+}
+
+/// Tells the readers of each wide integer about its form as a string. Its type stays, so a client
+/// that is generated again keeps its types.
+fn mention_digits(schema: &mut Value) {
+    const DIGITS: &str = "Beyond 2^53, which JavaScript would round, a string has the digits.";
+    match schema {
+        Value::Object(members)
+            if members.get("maximum").and_then(Value::as_u64) > Some(EXACT_MAX) =>
+        {
+            let own = members.get("description").and_then(Value::as_str);
+            let text = own.map_or(DIGITS.to_owned(), |own| format!("{own}\n\n{DIGITS}"));
+            members.insert("description".to_owned(), text.into());
+        }
+        Value::Object(members) => members.values_mut().for_each(mention_digits),
+        Value::Array(items) => items.iter_mut().for_each(mention_digits),
+        _ => {}
+    }
+}
+
+fn definition(NamedType { name, kind, .. }: &NamedType, is_closed: bool) -> Value {
     let variant = |(variant, fields): &(String, Vec<Field>)| {
-        let mut schema = object(fields);
+        let mut schema = object(fields, is_closed);
         schema["title"] = format!("{name}{variant}").into();
         schema["properties"]["type"] = json!({ "type": "string", "const": variant });
         if let Value::Array(required) = &mut schema["required"] {
@@ -130,20 +178,21 @@ fn definition(NamedType { name, kind, .. }: &NamedType) -> Value {
         schema
     };
     match kind {
-        TypeKind::Struct(fields) => object(fields),
+        TypeKind::Struct(fields) => object(fields, is_closed),
         TypeKind::Choice(names) => json!({ "type": "string", "enum": names }),
         TypeKind::Variants(all) => json!({ "oneOf": all.iter().map(variant).collect::<Vec<_>>() }),
     }
 }
 
-fn object(fields: &[Field]) -> Value {
+/// Returns the schema of an object. A closed one has no other members.
+fn object(fields: &[Field], is_closed: bool) -> Value {
     let property = |it: &Field| (it.name.clone(), described(schema(&it.shape), &it.doc));
     let required = fields.iter().filter(|it| !it.shape.is_optional()).map(|it| &it.name);
     json!({
         "type": "object",
         "properties": fields.iter().map(property).collect::<Map<_, _>>(),
         "required": required.collect::<Vec<_>>(),
-        "additionalProperties": false,
+        "additionalProperties": !is_closed,
     })
 }
 

@@ -35,7 +35,7 @@ impl HostRoute {
         let path = named(&request.path).map_or(&*request.path, |(_, path)| path);
         match (request.method.as_str(), path) {
             ("GET", "/events") => Some(Self::Events),
-            ("GET", "/openapi.json") => Some(Self::OpenApi),
+            ("GET" | "HEAD", "/openapi.json") => Some(Self::OpenApi),
             _ => None,
         }
     }
