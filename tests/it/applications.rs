@@ -80,11 +80,13 @@ fn a_repeated_call_gets_its_first_answer_at_any_frontend_after_a_failover_and_a_
         assert_eq!(keyed(frontend, "first").call("reserve", &seat(8)).error(), (422, "KEY_REUSED"));
     };
     assert_first_answers(one);
+    let quoted = keyed(one, r#""first""#).call("reserve", &seat(7));
+    assert_eq!(essence(&quoted), essence(first), "the IETF's draft puts the key in quotes");
     // This version would refuse the arguments.
     publish(one, modules::SEATS_2, "2.0.0");
     assert_first_answers(other);
     assert_eq!(taken(&keyed(other, "first")), json!([]), "a query ignores the key");
-    for key in ["", &"k".repeat(256), "schlüssel"] {
+    for key in ["", r#""""#, &"k".repeat(256), "schlüssel"] {
         let answer = keyed(other, key).call("reserve", &json!({"show": "", "seat": 1, "cents": 1}));
         assert_eq!(answer.error(), (400, "INVALID_ARGUMENT"), "{key}");
     }
@@ -149,10 +151,13 @@ fn a_module_that_was_written_by_hand_keeps_its_rows_and_each_incompatible_call_i
         |condition| root.ok(&format!("SELECT seat FROM seats.seats WHERE {condition} ORDER BY 1"));
     assert_eq!(select("guest = 'ann'").column("seat"), ["7", "8", "9"]);
     assert_eq!(select("`show` = 'AIDA' AND seat > 7").column("seat"), ["8", "9"]);
+    let show = r#"{"genre": "Play", "cents": {}, "is_open": true, "parts": []}"#;
+    root.ok(&format!("SET module = 'seats'; CALL announce('aida', '{show}')"));
     let too_much = client.call("fill", &json!({"show": "tosca", "first": 0, "count": 1000}));
     assert_eq!(too_much.error(), (413, "TOO_LARGE"));
     let message = too_much.body["message"].to_string();
     assert!(message.contains("10000000 units") && message.contains("to a job"), "{message}");
+    assert_eq!(client.ask("HEAD", "openapi.json", "").status, 200);
     assert_eq!(client.ask("GET", "taken", "").header("allow"), Some("post"));
     let arguments = |call: &str| {
         let document = client.ask("GET", "openapi.json", "").body;
@@ -165,7 +170,7 @@ fn a_module_that_was_written_by_hand_keeps_its_rows_and_each_incompatible_call_i
         "call reserve: the argument guest is gone",
         "call announce: it is gone",
         "live topic tickets: it is gone",
-        "table seats: its index on user, show is new",
+        "table shows: it is gone",
     ];
     frontend.module(&["publish", modules::SEATS_2, "--limit", "0"]).expect(1, &named);
     let refusal = root.error("ACTIVATE MODULE 'seats@2.0.0'", "BREAKING");

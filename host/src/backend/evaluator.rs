@@ -53,7 +53,7 @@ const SHORT_TIME: Duration = Duration::from_millis(25);
 /// So slow modules and very slow disks rarely occupy the threads of clients.
 const LONG_EXPECTED: u32 = 100;
 /// Stack size of a thread in bytes, for the module and the host.
-const STACK_BYTES: usize = 4 * crate::wasm::STACK_BYTES;
+const STACK_BYTES: usize = crate::wasm::READ_THREAD_STACK_BYTES;
 
 /// Runs evaluations. After it is dropped, its threads end as soon as the queue is empty.
 pub struct Evaluator {

@@ -17,7 +17,7 @@ use rustix::fs::OFlags;
 
 use self::order::Order;
 use super::{Services, blocking, permission};
-use crate::cluster::modules::install::{MODULE_BYTES_MAX, install};
+use crate::cluster::modules::install::{MODULE_BYTES_MAX, install, renew};
 use crate::maintenance::shadow::{ENTRIES_DEFAULT, ENTRIES_MAX, ShadowError, ShadowOptions};
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::{MachineView, ModuleStatus, SIGNATURE_BYTES_MAX};
@@ -40,7 +40,10 @@ impl Services {
                 return self.install_file(context, file, signature).await;
             }
             ModuleStatement::Activate(wanted) => {
-                activation.insert(Order::activation(&view, &wanted)?).command()
+                let command = activation.insert(Order::activation(&view, &wanted)?).command();
+                let module = find(&view, &wanted.module)?;
+                renew(&self.cluster, &context.caller, module, context.deadline).await?;
+                command
             }
             ModuleStatement::Rollback(wanted) => {
                 let order = self.back(&view, wanted).await?;
@@ -96,11 +99,12 @@ impl Services {
                 self.check(context, digest, beside, limit).await?
             }
             ModuleStatement::ExplainActivate(wanted) => {
-                plan::explain(&view, &Order::activation(&view, &wanted)?)?
+                let order = Order::activation(&view, &wanted)?;
+                blocking(&self.cluster, move || plan::explain(&view, &order)).await?
             }
             ModuleStatement::ExplainRollback(wanted) => {
                 let order = self.back(&view, wanted).await?;
-                plan::explain(&view, &order)?
+                blocking(&self.cluster, move || plan::explain(&view, &order)).await?
             }
             _ => {
                 let mut rows = listing::modules(&view);

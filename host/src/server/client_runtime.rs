@@ -24,7 +24,7 @@ const SESSION_THREADS_MAX: usize = 1 << 14;
 /// session.
 const EXTRA_THREADS: usize = 64;
 /// Stack size of each thread in bytes. Modules also run on these threads.
-const STACK_BYTES: usize = 4 * crate::wasm::STACK_BYTES;
+const STACK_BYTES: usize = crate::wasm::READ_THREAD_STACK_BYTES;
 
 /// The runtime of the servers for clients. Dropping it does not wait for their work.
 pub struct ClientRuntime {

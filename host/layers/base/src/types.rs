@@ -76,3 +76,8 @@ pub use raft_type::{RaftType, decode_entry, encode_entry};
 pub use time::{format_time, wall_clock_us};
 pub use view::{Pairs, Range, Scan, View, ViewError};
 pub use writes::{Writes, size_of_writes};
+
+/// The stack of a thread that applies the log. It is address space, of which only a deep recursion
+/// of a module uses much.
+#[doc(hidden)]
+pub const APPLY_THREAD_STACK_BYTES: usize = 48 << 20;

@@ -32,6 +32,7 @@ mod digest_barriers;
 mod idempotency;
 mod jobs;
 mod keys;
+mod layout;
 mod mark;
 mod modules;
 mod place;
@@ -68,7 +69,6 @@ pub use apply::{
     TOKENS_PER_USER_MAX, UPLOADS_MAX, USERS_MAX, Written, is_address, may_be_repeated,
 };
 use arc_swap::ArcSwap;
-pub(crate) use breaking::noticed_with_api;
 pub use breaking::{Noticed, noticed};
 use bytes::Bytes;
 #[doc(hidden)]
@@ -84,6 +84,8 @@ pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
 pub use idempotency::KeptAnswer;
 pub use jobs::Job;
 pub use keys::{is_secret as is_secret_key, name as key_name};
+#[doc(hidden)]
+pub use layout::{RowChange, Weight};
 pub use mark::read_mark;
 use modules::Modules;
 pub use modules::{LoadError, READY_MAX};
@@ -102,6 +104,8 @@ use requests::Requests;
 pub use requests::{
     CLIENTS_MAX, OUTCOMES_MAX, OUTCOMES_PER_CLIENT_MAX, REPLY_BYTES_KEPT_MAX, kept as remembered,
 };
+#[doc(hidden)]
+pub use rollback::RowPlan;
 pub use signature::{REQUIRE as REQUIRE_SIGNATURES, SIGNATURE_BYTES_MAX, Signed, TRUSTED_KEYS};
 pub use summary::StateSummary;
 use tokio::sync::watch;
@@ -113,8 +117,8 @@ pub use work::{Tried, UserWork, excess};
 
 use crate::storage::state::{StateError, StateStore};
 use crate::types::{
-    BatchReply, Entry, Levels, LogId, Lsn, ModuleDigest, Outcome, Rejection, StateDigest,
-    StoredMembership, View, ViewError,
+    BatchReply, Entry, Levels, LogId, Lsn, ModuleDigest, ModuleManifest, Outcome, Rejection,
+    StateDigest, StoredMembership, View, ViewError,
 };
 use crate::wasm::{CompilePriority, Module, Runtime};
 
@@ -396,7 +400,16 @@ impl Machine {
             }
         }
         self.shared.modules.keep(kept.clone());
+        self.shared.modules.drop_before(view.level());
         Ok(kept)
+    }
+
+    /// Returns whether frontends may have dropped the machine code of a module, although they have
+    /// acknowledged it. Its activation would then stop their writes for a long compilation.
+    #[doc(hidden)]
+    pub fn is_cold(&self, manifest: &ModuleManifest) -> bool {
+        manifest.size_bytes >= modules::LARGE_FILE_BYTES
+            && !self.shared.modules.is_ready(self.view().level(), manifest.digest)
     }
 
     /// Compiles a module file, which need not be installed, to find out whether this frontend can

@@ -32,6 +32,7 @@ mod call;
 mod call_error;
 mod commit_rule;
 mod compiler;
+mod depth;
 mod description;
 #[doc(hidden)]
 pub mod dialect;
@@ -64,13 +65,16 @@ use std::sync::Arc;
 
 pub use abi::{ClientSession, Request, Verdict};
 pub use accounts::{AccountLookup, CallAccounts};
+use arc_swap::ArcSwapOption;
 pub use artefact::attach_artefacts;
 pub use call::{Effects, EntryContext, Event, JobChange};
 pub use call_error::{Fault, ReadError};
 use compiler::start_compiler;
 use dialect::Dialect;
-use engine::Purpose;
+#[doc(hidden)]
+pub use engine::READ_THREAD_STACK_BYTES;
 pub use engine::{Codegen, FUEL_MAX, MEMORY_BYTES_MAX, STACK_BYTES};
+use engine::{Purpose, Target};
 pub use entry::{EntryRun, REPLY_BYTES_MAX};
 pub use evaluation::{Document, Evaluation, Then, Writing};
 pub use history::History;
@@ -118,6 +122,8 @@ pub struct Runtime {
     engines: BTreeMap<Level, Arc<Engines>>,
     levels: Levels,
     artefacts: Option<Arc<Path>>,
+    /// The modules whose artefacts must stay. The directory has no limit until they are known.
+    needed: Arc<ArcSwapOption<BTreeSet<ModuleDigest>>>,
     /// The threads that compile modules with [`CompilePriority::Background`]. If `None`, the thread
     /// that loads a module compiles it.
     compiler: Option<Arc<rayon::ThreadPool>>,
@@ -128,32 +134,42 @@ pub struct Runtime {
 
 struct Engines {
     apply: Host,
-    read: Host,
     /// The engine of commit rules.
-    rule: wasmtime::Engine,
+    rule: Target,
+    /// Read-only calls decide no outcome, so all levels share their engine.
+    read: Arc<Host>,
     limiter: Arc<ReadLimiter>,
 }
 
 impl Engines {
-    fn new(
+    /// Creates the engines for each level from which on other prices are in force.
+    fn of_levels(
         options: RuntimeOptions,
         codegen: Codegen,
-        level: Level,
+        levels: Levels,
         log: &ModuleLog,
-    ) -> Result<Self, Fault> {
-        let limiter = options.read_slots.max(1);
-        let host = |purpose| {
-            let host = engine::engine(purpose, codegen, level);
+    ) -> Result<BTreeMap<Level, Arc<Self>>, Fault> {
+        let slots = options.read_slots.max(1);
+        let host = |purpose, level| {
+            let target = Target::new(purpose, codegen, level);
             let host =
-                host.and_then(|engine| Host::new(engine, PriceList::of(level).prices, log.clone()));
+                target.and_then(|it| Host::new(it, PriceList::of(level).prices, log.clone()));
             host.map_err(|error| Fault(format!("cannot create the module engine: {error:#}")))
         };
-        let (apply, read) = (host(Purpose::Apply)?, host(Purpose::Read(limiter))?);
-        let rule = engine::engine(Purpose::Rule(limiter), codegen, level)
-            .map_err(|error| Fault(format!("cannot create the engine of rules: {error:#}")))?;
-        let limiter = ReadLimiter::new(limiter, read.engine.clone())
+        let read = Arc::new(host(Purpose::Read(slots), levels.oldest)?);
+        let limiter = ReadLimiter::new(slots, read.target.engine.clone())
             .map_err(|error| Fault(format!("cannot start the deadline thread: {error}")))?;
-        Ok(Self { apply, read, rule, limiter: Arc::new(limiter) })
+        let limiter = Arc::new(limiter);
+        let mut all = BTreeMap::new();
+        for level in levels.each().map(Runtime::rules_since).collect::<BTreeSet<_>>() {
+            let apply = host(Purpose::Apply, level)?;
+            let rule = Target::new(Purpose::Rule(slots), codegen, level)
+                .map_err(|error| Fault(format!("cannot create the engine of rules: {error:#}")))?;
+            let engines =
+                Self { apply, rule, read: Arc::clone(&read), limiter: Arc::clone(&limiter) };
+            all.insert(level, Arc::new(engines));
+        }
+        Ok(all)
     }
 }
 
@@ -167,8 +183,7 @@ impl Runtime {
     }
 
     /// Creates engines with another code generator than frontends use, to compare results. Only
-    /// running time and the depth at which a runaway recursion is stopped may differ. No module may
-    /// come near that depth.
+    /// the running time may differ, and below level 8 the depth at which a recursion is stopped.
     ///
     /// # Errors
     /// As [`new`](Self::new).
@@ -186,11 +201,9 @@ impl Runtime {
     }
 
     fn of_levels(options: RuntimeOptions, codegen: Codegen, levels: Levels) -> Result<Self, Fault> {
-        let (mut engines, log) = (BTreeMap::new(), ModuleLog::default());
-        for level in levels.each().map(Self::rules_since).collect::<BTreeSet<_>>() {
-            let made = Engines::new(options, codegen, level, &log);
-            engines.insert(level, Arc::new(made.map_err(|fault| options.explain(fault))?));
-        }
+        let log = ModuleLog::default();
+        let engines = Engines::of_levels(options, codegen, levels, &log);
+        let engines = engines.map_err(|fault| options.explain(fault))?;
         Ok(dialect::df14fc4::adapt(Self { engines, levels, log, ..Self::without_engine() }))
     }
 
@@ -200,6 +213,7 @@ impl Runtime {
             engines: BTreeMap::new(),
             levels: Levels::KNOWN,
             artefacts: None,
+            needed: Arc::default(),
             compiler: None,
             natives: BTreeMap::new(),
             dialect: None,
@@ -259,8 +273,25 @@ impl Runtime {
     /// runtime does not have.
     pub fn sweep(&self, installed: &BTreeSet<ModuleDigest>) {
         let engines = self.engines.values();
-        let engines = engines.flat_map(|all| [&all.apply.engine, &all.read.engine, &all.rule]);
+        let engines = engines.flat_map(|all| [&all.apply.target, &all.read.target, &all.rule]);
+        let engines = engines.map(|target| &target.engine);
         self.tidy(|directory| artefact::sweep(directory, engines, installed));
+    }
+
+    /// Names the modules that may be needed at once. From now on, the artefacts of other modules
+    /// have a limit in bytes.
+    pub(crate) fn keep_compiled(&self, needed: BTreeSet<ModuleDigest>) {
+        self.needed.store(Some(Arc::new(needed)));
+        self.trim();
+    }
+
+    fn trim(&self) {
+        let Some(needed) = self.needed.load_full() else { return };
+        let engines = self.engines.values();
+        let targets: Vec<_> =
+            engines.flat_map(|all| [&all.apply.target, &all.read.target]).collect();
+        let spare_bytes = artefact::limit::SPARE_BYTES;
+        self.tidy(|directory| artefact::limit::trim(directory, &targets, &needed, spare_bytes));
     }
 
     fn tidy(&self, remove: impl FnOnce(&Path) -> std::io::Result<usize>) {
@@ -356,18 +387,20 @@ impl Runtime {
         let artefacts = self.artefacts.as_deref();
         let is_rule = structure::is_rule(bytes);
         // A thread of the compiler must not wait for the lock: it may be the one that has it.
-        let last = if is_rule { rule } else { &read.engine };
-        let _lock = artefacts.and_then(|directory| artefact::lock(last, digest, directory));
+        let targets: &[_] = if is_rule { &[rule] } else { &[&apply.target, &read.target] };
+        let _lock = artefacts.and_then(|directory| artefact::lock(targets, digest, directory));
         let load = || {
             if is_rule {
                 return Module::load_rule(rule, bytes, artefacts).map(Arc::new);
             }
             Module::load(apply, read, limiter, bytes, artefacts, self.dialect).map(Arc::new)
         };
-        match &self.compiler {
+        let loaded = match &self.compiler {
             Some(compiler) if pace == CompilePriority::Background => compiler.install(load),
             _ => load(),
-        }
+        };
+        self.trim();
+        loaded
     }
 }
 

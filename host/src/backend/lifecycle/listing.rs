@@ -44,7 +44,7 @@ pub(in crate::backend) fn modules(view: &MachineView) -> Rows {
             nodes(false).into(),
             nodes(true).into(),
             module.manifest.digest.to_string().into(),
-            migration(view, &module).map(progress).into(),
+            migration(view, &module).map(|it| progress(it, module.description.schema)).into(),
             scheduled(view, &module).map(Scheduled::due).into(),
             release_of(view, module.manifest.digest).map(str::to_owned).into(),
             is_default.then(|| Waiting::of(view).text()).flatten().into(),
@@ -79,11 +79,12 @@ fn kind_name(is_beside: bool) -> &'static str {
     if is_beside { "beside" } else { "default" }
 }
 
-fn progress(migration: &Migration) -> String {
+fn progress(migration: &Migration, schema: u32) -> String {
     let Migration { from, steps, stopped, .. } = migration;
+    let what = if *from == schema { "indexes".to_owned() } else { format!("from schema {from}") };
     match stopped {
-        None => format!("from schema {from}, {steps} steps done"),
-        Some(reason) => format!("from schema {from}, stopped after {steps} steps: {reason}"),
+        None => format!("{what}, {steps} steps done"),
+        Some(reason) => format!("{what}, stopped after {steps} steps: {reason}"),
     }
 }
 
@@ -174,7 +175,10 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
         rows.add("Schema", description.schema);
         rows.add("MigratesFrom", schemas(&description.migrates_from));
         rows.add("ServesAlso", schemas(&description.serves));
-        rows.add_some("Migration", migration(view, module).map(progress));
+        rows.add_some(
+            "Migration",
+            migration(view, module).map(|it| progress(it, description.schema)),
+        );
         rows.add(
             "FuelPerCommand",
             active(view, module).map_or(description.limits, Active::limits).fuel,

@@ -5,13 +5,13 @@ use quorate_wire::{Description, Failure, Rows};
 use super::listing::{Properties, frontend_name};
 use super::order::Order;
 use super::reasons::advised;
-use crate::state_machine::{MachineView, Plan, limits_at};
+use crate::state_machine::{MachineView, Plan, RowChange, RowPlan, Weight, limits_at};
 use crate::types::{AckPolicy, ActivationTime, NodeId, format_time};
 
-/// Returns the rows of `EXPLAIN ACTIVATE MODULE`.
+/// Returns the rows of `EXPLAIN ACTIVATE MODULE`. Blocks.
 pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     let (place, order) = (wanted.place(), &wanted.request);
-    let plan = view.plan_at(place, order)?;
+    let (plan, of_rows) = view.plan_with_rows(place, order)?;
     let modules = view.modules();
     let target = modules.iter().find(|module| module.manifest.digest == order.to);
     let mut rows = Properties::default();
@@ -31,7 +31,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
             rows.add("Advice", advice);
         }
         rows.add("Migration", migration(&plan, description));
-        rows.add("Rollback", rollback(view, place, &plan, description));
+        rows.add("Rollback", rollback(view, place, &plan, &of_rows, description));
         rows.add("SignedBy", view.signed_by(target));
         let can = target.acknowledgements.iter().filter(|(_, refusal)| refusal.is_none());
         let can: Vec<String> = can.map(|(node, _)| name(node)).collect();
@@ -55,13 +55,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
         },
     );
     rows.add("TakesEffect", time(view, order.when));
-    if plan.breaks.is_empty() {
-        rows.add("Breaking", "nothing");
-    }
-    plan.breaks.iter().for_each(|lost| rows.add("Breaking", lost));
-    if !plan.breaks.is_empty() {
-        rows.add_some("Token", plan.token);
-    }
+    add_changes(&mut rows, &plan, &of_rows.changes);
     let refusal = wanted.command().check_level(view.level()).err().or(plan.refusal);
     let verdict = refusal.map_or_else(
         || "it would be activated".to_owned(),
@@ -69,6 +63,32 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     );
     rows.add("Verdict", verdict);
     Ok(rows.rows())
+}
+
+/// Adds what the activation changes for clients and in the stored rows.
+fn add_changes(rows: &mut Properties, plan: &Plan, changes: &[RowChange]) {
+    let mut breaking = plan.breaks.clone();
+    let mut harmless = Vec::new();
+    for RowChange { weight, text } in changes {
+        match weight {
+            Weight::Harmless => harmless.push(text),
+            // The plan has these among its breaks.
+            Weight::Lost => {}
+            Weight::NotChecked => breaking.push(format!("not checked: {text}")),
+            Weight::Pending => {
+                breaking.push(format!("unless the migration rewrites each row: {text}"))
+            }
+            Weight::Unreadable | Weight::Misread => breaking.push(format!("misread: {text}")),
+        }
+    }
+    if breaking.is_empty() {
+        rows.add("Breaking", "nothing");
+    }
+    breaking.iter().for_each(|text| rows.add("Breaking", text));
+    harmless.iter().for_each(|text| rows.add("Harmless", text));
+    if !plan.breaks.is_empty() || changes.iter().any(|change| change.weight == Weight::Pending) {
+        rows.add_some("Token", plan.token);
+    }
 }
 
 fn named(description: &Description) -> String {
@@ -90,16 +110,31 @@ fn migration(plan: &Plan, to: &Description) -> String {
     }
 }
 
-fn rollback(view: &MachineView, place: Option<&str>, plan: &Plan, to: &Description) -> String {
+fn rollback(
+    view: &MachineView,
+    place: Option<&str>,
+    plan: &Plan,
+    of_rows: &RowPlan,
+    to: &Description,
+) -> String {
     let has_steps = |from: &Description| {
         from.name == to.name && from.schema != to.schema && to.serves.contains(&from.schema)
     };
-    match view.rollback_obstacle_at(place, to) {
-        Some(obstacle) => format!("not possible: {obstacle}"),
-        None if plan.from.as_ref().is_some_and(has_steps) => {
-            "possible once the migration is complete".to_owned()
-        }
-        None => "possible".to_owned(),
+    let misread = of_rows.misread_on_rollback.as_ref();
+    let misread = misread.map(|what| format!("the active version would misread the rows: {what}"));
+    if let Some(obstacle) = view.rollback_obstacle_at(place, to).or(misread) {
+        return format!("not possible: {obstacle}");
+    }
+    let when = match plan.from.as_ref().is_some_and(has_steps) {
+        true => " once the migration is complete",
+        false => "",
+    };
+    match &of_rows.unreadable_on_rollback {
+        Some(what) => format!(
+            "not possible once a row has a value that the active version cannot read; for that \
+             version, {what}"
+        ),
+        None => format!("possible{when}"),
     }
 }
 

@@ -154,7 +154,7 @@ mod tests {
     #[test]
     fn a_limit_that_ends_a_frontend_is_named() {
         for (limited, gib, verdict, wanted) in [
-            (Resource::As, 32, Verdict::Failed, "needs 465 GiB, and 672 GiB"),
+            (Resource::As, 32, Verdict::Failed, "needs 465 GiB, and 668 GiB"),
             (Resource::As, 512, Verdict::Warning, "ulimit -v"),
             (Resource::As, 1024, Verdict::Ok, ""),
             (Resource::Data, 1, Verdict::Warning, "ulimit -d"),

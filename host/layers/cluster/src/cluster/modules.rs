@@ -12,5 +12,6 @@ pub mod install;
 pub mod jobs;
 pub mod migration;
 pub mod purge;
+mod room;
 pub mod schedule;
 pub mod shares;

@@ -1,7 +1,7 @@
 //! A test of a module on copies of the state of a running frontend.
 //!
 //! ```text
-//! present state ──> copy ── check, activate, migrate, check ──> findings
+//! present state ──> copy ── activate, migrate, check ──> findings
 //!
 //! snapshot ── catch up ──> copy A ── the log, with the active module ──> outcomes, digests, costs
 //!                            │

@@ -7,7 +7,7 @@ use crate::maintenance::error::MaintenanceError;
 
 /// Stack size of these threads, in bytes. Modules need as much; the apply thread of a frontend has
 /// the same.
-pub const STACK_BYTES: usize = 16 << 20;
+pub const STACK_BYTES: usize = crate::types::APPLY_THREAD_STACK_BYTES;
 
 /// Runs `work` on a thread with [`STACK_BYTES`] of stack and waits for its result.
 pub fn run_on_apply_thread<T: Send>(

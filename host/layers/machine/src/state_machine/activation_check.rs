@@ -1,10 +1,11 @@
-//! Checks whether a module may become the active one. The checks use the host's tables alone, so
-//! they agree when an activation is ordered, when it takes effect, and when a client only asks for
-//! the plan.
+//! Checks whether a module may become the active one. The checks use the host's tables and a
+//! [review](super::layout) of the rows, so they agree when an activation is ordered, when it takes
+//! effect, and when a client only asks for the plan.
 
 use quorate_wire::{Description, Failure, RelationName, errors};
 
-use crate::state_machine::breaking::noticed_with_api;
+use crate::state_machine::breaking::{Noticed, noticed_with_api};
+use crate::state_machine::layout::{Review, Weight};
 use crate::state_machine::place::BESIDE_MAX;
 use crate::state_machine::registry::{Installed, Registry};
 use crate::types::{
@@ -19,7 +20,7 @@ const SHARED_DATABASES: [&str; 5] =
     ["information_schema", "mysql", "performance_schema", "quorate", "sys"];
 
 impl Registry {
-    /// Returns the module that `order` would activate in a place.
+    /// Checks that `order` may activate its module, `target`, in a place.
     ///
     /// # Errors
     /// Returns the reason why the activation is not allowed.
@@ -27,16 +28,16 @@ impl Registry {
         &self,
         place: Option<&str>,
         order: &ActivationRequest,
-    ) -> Result<&Installed, Failure> {
-        let target = self.installed(order.to)?;
+        target: &Installed,
+        review: &Review,
+    ) -> Result<(), Failure> {
         self.check_kind(target)?;
         self.check_place(place, &target.description)?;
         self.check_expected(place, order)?;
         self.check_signed(target)?;
         self.check_acknowledged(target, order.ack_policy)?;
-        self.check_rows(place, target)?;
-        self.check_consent(place, target, order)?;
-        Ok(target)
+        self.check_rows(place, target, review)?;
+        self.check_consent(place, target, order, review)
     }
 
     /// Returns an installed module that is not retired.
@@ -62,12 +63,28 @@ impl Registry {
         voters.filter(|node| target.acknowledgements.get(node) != Some(&None)).collect()
     }
 
-    /// Lists what clients of the active module lose if `target` replaces it.
-    pub fn breaks(&self, place: Option<&str>, target: &Installed) -> Vec<String> {
-        let Some(active) = &self.place(place).active else { return Vec::new() };
+    /// Returns what clients would notice if `target` became active. `stored` is as in
+    /// [`noticed`](super::noticed).
+    pub fn noticed(
+        &self,
+        place: Option<&str>,
+        target: &Installed,
+        review: &Review,
+        stored: Option<u32>,
+    ) -> Vec<Noticed> {
         let tried = (&*target.description, target.api.as_deref());
-        let found = noticed_with_api(&active.module, tried, None);
-        let mut breaks = self.lost_rules(target);
+        let active = self.place(place).active.iter();
+        let found =
+            active.flat_map(|it| noticed_with_api(&it.module, tried, stored, &review.checked));
+        let lost = |text: &str| Noticed { breaks: true, subject: "tables", text: text.to_owned() };
+        found.chain(review.texts(Weight::Lost).map(lost)).collect()
+    }
+
+    /// Lists what clients lose if `target` becomes active.
+    pub fn breaks(&self, place: Option<&str>, target: &Installed, review: &Review) -> Vec<String> {
+        let found = self.noticed(place, target, review, None);
+        let is_vacant = self.place(place).active.is_none();
+        let mut breaks = if is_vacant { Vec::new() } else { self.lost_rules(target) };
         breaks.extend(found.into_iter().filter(|one| one.breaks).map(|one| one.text));
         if breaks.len() > BREAKS_MAX {
             let more = breaks.len() - BREAKS_MAX;
@@ -78,10 +95,22 @@ impl Registry {
     }
 
     /// Returns the token that approves the breaking changes of the step from the active module to
-    /// `to`. Returns `None` if no module is active.
+    /// `to`. Returns `None` if no module is active, and `to` finds no rows that it could lose.
     pub fn break_token(&self, place: Option<&str>, to: ModuleDigest) -> Option<BreakToken> {
         let (cluster, _) = self.cluster?;
-        Some(BreakToken::new(cluster, self.place(place).digest()?, to))
+        let name = self.modules.get(&to).map(|module| &module.description.name);
+        let has_rows = name.is_some_and(|name| self.schemas.contains_key(name));
+        let from = self.place(place).digest().or(has_rows.then_some(to))?;
+        Some(BreakToken::new(cluster, from, to))
+    }
+
+    /// Returns whether an order accepts that stored values get out of reach.
+    pub fn accepts_losses(&self, place: Option<&str>, order: &ActivationRequest) -> bool {
+        match order.approval {
+            BreakingApproval::None => false,
+            BreakingApproval::Token(given) => Some(given) == self.break_token(place, order.to),
+            BreakingApproval::Waived => true,
+        }
     }
 
     /// Refuses a rule.
@@ -194,7 +223,12 @@ impl Registry {
     ///
     /// # Errors
     /// Returns the reason why it cannot.
-    pub fn check_rows(&self, place: Option<&str>, target: &Installed) -> Result<(), Failure> {
+    pub fn check_rows(
+        &self,
+        place: Option<&str>,
+        target: &Installed,
+        review: &Review,
+    ) -> Result<(), Failure> {
         self.check_kind(target)?;
         let description = &target.description;
         if self.purge.as_ref().is_some_and(|purge| purge.name == description.name) {
@@ -212,7 +246,7 @@ impl Registry {
                     "the stored rows have schema {stored}, which the module cannot migrate"
                 )))
             }
-            _ => Ok(()),
+            _ => review.check(),
         }
     }
 
@@ -222,6 +256,9 @@ impl Registry {
         let active = place.active.as_ref();
         let to = active.map(|active| active.schema).or(place.paused);
         let (Some(migration), Some(to)) = (&place.migration, to) else { return Ok(()) };
+        if place.builds_indexes() {
+            return Ok(());
+        }
         let goes_on = active.is_none_or(|active| description.name == active.name())
             && description.schema == to
             && description.serves.contains(&migration.from);
@@ -242,6 +279,7 @@ impl Registry {
         place: Option<&str>,
         target: &Installed,
         order: &ActivationRequest,
+        review: &Review,
     ) -> Result<(), Failure> {
         let token = self.break_token(place, order.to);
         let given = match order.approval {
@@ -253,7 +291,7 @@ impl Registry {
         if given.is_some() && given == token {
             return Ok(());
         }
-        let breaks = self.breaks(place, target);
+        let breaks = self.breaks(place, target, review);
         if breaks.is_empty() {
             return Ok(());
         }

@@ -14,6 +14,7 @@ mod entry;
 mod explain;
 mod frontends;
 mod host;
+mod indexes;
 mod jobs;
 mod join_token;
 mod level;
@@ -25,6 +26,7 @@ mod permission;
 mod purge;
 mod settings;
 mod shadow;
+mod succession;
 
 use std::sync::Arc;
 

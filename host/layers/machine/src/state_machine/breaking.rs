@@ -2,6 +2,8 @@
 
 mod api;
 
+use std::collections::BTreeSet;
+
 use quorate_wire::{Api, Description, Relation, StatementKind};
 
 use crate::wasm::Module;
@@ -76,11 +78,13 @@ pub fn noticed(active: &Description, tried: &Description, stored: Option<u32>) -
     found
 }
 
-/// Works as [`noticed`], and also compares the interfaces for applications.
-pub(crate) fn noticed_with_api(
+/// Works as [`noticed`], and also compares the interfaces for applications. `checked` has the
+/// tags of the tables that a review of the rows has compared.
+pub(super) fn noticed_with_api(
     active: &Module,
     (tried, tried_api): (&Description, Option<&Api>),
     stored: Option<u32>,
+    checked: &BTreeSet<u8>,
 ) -> Vec<Noticed> {
     let mut present = active.description().clone();
     let Some(api) = active.api().filter(|_| present.name == tried.name) else {
@@ -89,7 +93,8 @@ pub(crate) fn noticed_with_api(
     // The interface says more about the statements of calls.
     let calls: Vec<_> = api.calls.iter().map(|call| call.syntax()).collect();
     present.statements.retain(|statement| !calls.contains(&statement.syntax));
-    let mut found = api::breaks(api, tried_api, present.schema == tried.schema);
+    let is_compared = |tag| present.schema == tried.schema && !checked.contains(&tag);
+    let mut found = api::breaks(api, tried_api, is_compared);
     found.extend(noticed(&present, tried, stored));
     found
 }

@@ -28,6 +28,7 @@
 //! | `03 06 length name 00,01,03,04…`        | the same as `03 00` and so on, for a module    |
 //! |                                         | beside the default one                         |
 //! | `03 06 length name 07`                  | schema of its migration, while it is inactive  |
+//! | `03 08 name`                            | layout of the module's stored rows             |
 //! | `04 name`                               | a setting                                      |
 //! | `05 client:8 lsn:8`                     | outcomes of a client's requests in one entry   |
 //! | `06 slot:4`                             | LSN and state digest, in a ring buffer         |
@@ -88,6 +89,7 @@ pub const MIGRATION: Bytes = Bytes::from_static(&[0x03, 3]);
 pub const SCHEDULED: Bytes = Bytes::from_static(&[0x03, 4]);
 pub const PURGE: Bytes = Bytes::from_static(&[0x03, 5]);
 pub const PAUSED: Bytes = Bytes::from_static(&[0x03, 7]);
+const LAYOUTS: &[u8] = &[0x03, 8];
 pub const SETTINGS: &[u8] = &[0x04];
 pub const REQUESTS: &[u8] = &[0x05];
 pub const DIGESTS: &[u8] = &[0x06];
@@ -195,6 +197,10 @@ pub fn is_in_a_place(key: &[u8], area: &[u8]) -> bool {
 
 pub fn schema(name: &str) -> Bytes {
     join(SCHEMAS, &[name.as_bytes()])
+}
+
+pub fn layout(name: &str) -> Bytes {
+    join(LAYOUTS, &[name.as_bytes()])
 }
 
 pub fn setting(name: &str) -> Bytes {
@@ -312,6 +318,7 @@ pub fn name(key: &[u8]) -> String {
         [0x03, 4, ..] => "scheduled activation",
         [0x03, 5, ..] => "removal of a module's rows",
         [0x03, 6, ..] => "module beside the default one",
+        [0x03, 8, ..] => "layout of a module",
         [0x04, ..] => "setting",
         [0x05, ..] => "outcomes of a client",
         [0x06, ..] => "digest",

@@ -1,7 +1,7 @@
 //! The modules that are compiled and ready to run.
 //!
-//! Compiling takes seconds. A frontend therefore compiles a module before it acknowledges it, and
-//! again after every start, outside the thread that applies the log. An activation then finds the
+//! Compiling takes seconds. A frontend therefore compiles a module before it acknowledges it,
+//! outside the thread that applies the log. An activation then finds the
 //! module here. If it does not, applying stalls until a separate thread has compiled the module.
 //! Meanwhile the frontend reports the stall, still votes, and does not lead.
 
@@ -23,7 +23,13 @@ use crate::wasm::{CompilePriority, Fault, Module, ModuleLog, Runtime};
 /// dropped, and compiled again when it is needed. Modules that [`keep`](Modules::keep) names are
 /// never dropped, and at most three of them count.
 pub const READY_MAX: usize = 8;
-/// The same for commit rules, which are small. One command may need all that can be installed.
+/// The size of the files of such further modules in memory, in bytes. The machine code of a module
+/// has about eight times as many. The module that was used last does not count.
+const LOOSE_BYTES_MAX: usize = 4 << 20;
+/// The size of a file from which on its compilation is a noticeable pause. Installing such a module
+/// again renews its acknowledgements, so this belongs to level 8.
+pub(super) const LARGE_FILE_BYTES: u64 = 1 << 20;
+/// The maximum number of commit rules in memory. One command may need all that can be installed.
 const RULES_READY_MAX: usize = 2 * super::INSTALLED_MAX;
 
 /// The kept modules of one place: the active, the previous and the scheduled one.
@@ -69,14 +75,20 @@ pub struct Modules {
 
 #[derive(Default)]
 struct Ready {
-    /// The compiled modules, each with the value of the counter `time` at its last use.
-    modules: BTreeMap<(Level, ModuleDigest), (u64, Arc<Module>)>,
+    modules: BTreeMap<(Level, ModuleDigest), Loaded>,
     time: u64,
     /// The modules that are never dropped.
     kept: BTreeSet<ModuleDigest>,
     /// Modules that are being compiled for the thread that applies the log. A reason is present if
     /// the last attempt failed.
     compiling: BTreeMap<(Level, ModuleDigest), Option<String>>,
+}
+
+struct Loaded {
+    module: Arc<Module>,
+    file_bytes: usize,
+    /// The value of the counter `time` at the last use.
+    used: u64,
 }
 
 impl Modules {
@@ -186,7 +198,27 @@ impl Modules {
     /// Sets the modules that are never dropped once they are ready: the active, the previous and
     /// the scheduled one.
     pub fn keep(&self, kept: BTreeSet<ModuleDigest>) {
-        self.ready.lock().kept = kept;
+        let mut ready = self.ready.lock();
+        let before = std::mem::replace(&mut ready.kept, kept.clone());
+        // No activation is waiting for the version before the previous one.
+        ready.modules.retain(|(_, digest), loaded| {
+            kept.contains(digest)
+                || !before.contains(digest)
+                || loaded.file_bytes <= LOOSE_BYTES_MAX
+        });
+        drop(ready);
+        self.runtime.keep_compiled(kept);
+    }
+
+    /// Drops the modules that were compiled for levels before this one.
+    pub fn drop_before(&self, level: Level) {
+        let since = Runtime::rules_since(level);
+        self.ready.lock().modules.retain(|(own, _), _| *own >= since);
+    }
+
+    /// Returns whether a module is in memory.
+    pub fn is_ready(&self, level: Level, digest: ModuleDigest) -> bool {
+        self.ready.lock().modules.contains_key(&(Runtime::rules_since(level), digest))
     }
 
     /// Adds a module to those that are never dropped, until the next [`keep`](Self::keep).
@@ -206,7 +238,7 @@ impl Modules {
         let load = AssertUnwindSafe(|| self.runtime.load_in(level, file, priority));
         let loaded = catch_unwind(load).unwrap_or(Err(crate::wasm::LoadError::Defect));
         let module = loaded?;
-        self.ready.lock().insert((level, module.digest()), Arc::clone(&module));
+        self.ready.lock().insert(level, Arc::clone(&module), file.len());
         module.check_level(level)?;
         Ok(module)
     }
@@ -229,23 +261,28 @@ fn usable(
 impl Ready {
     fn find(&mut self, (level, digest): (Level, ModuleDigest)) -> Option<Arc<Module>> {
         self.time += 1;
-        let (used, module) = self.modules.get_mut(&(Runtime::rules_since(level), digest))?;
-        *used = self.time;
-        Some(Arc::clone(module))
+        let loaded = self.modules.get_mut(&(Runtime::rules_since(level), digest))?;
+        loaded.used = self.time;
+        Some(Arc::clone(&loaded.module))
     }
 
-    fn insert(&mut self, (level, digest): (Level, ModuleDigest), module: Arc<Module>) {
+    fn insert(&mut self, level: Level, module: Arc<Module>, file_bytes: usize) {
         self.time += 1;
+        let newest = module.digest();
         let is_rule = module.description().is_rule();
-        let is_alike = |other: &Module| other.description().is_rule() == is_rule;
         let uncounted = self.kept.len().saturating_sub(KEPT_COUNTED);
         let most = if is_rule { RULES_READY_MAX } else { READY_MAX + uncounted };
-        self.modules.insert((Runtime::rules_since(level), digest), (self.time, module));
-        while self.modules.values().filter(|(_, other)| is_alike(other)).count() > most {
-            let alike = self.modules.iter().filter(|(_, (_, other))| is_alike(other));
-            let loose = alike.filter(|((_, digest), _)| !self.kept.contains(digest));
-            let oldest = loose.min_by_key(|(_, (used, _))| *used).map(|(which, _)| *which);
-            let Some(oldest) = oldest else { return };
+        let loaded = Loaded { module, file_bytes, used: self.time };
+        self.modules.insert((Runtime::rules_since(level), newest), loaded);
+        loop {
+            let alike =
+                self.modules.iter().filter(|(_, it)| it.module.description().is_rule() == is_rule);
+            let loose =
+                alike.clone().filter(|((_, it), _)| *it != newest && !self.kept.contains(it));
+            let bytes: usize = loose.clone().map(|(_, loaded)| loaded.file_bytes).sum();
+            let is_full = alike.count() > most || !is_rule && bytes > LOOSE_BYTES_MAX;
+            let oldest = loose.min_by_key(|(_, loaded)| loaded.used).map(|(which, _)| *which);
+            let Some(oldest) = oldest.filter(|_| is_full) else { return };
             self.modules.remove(&oldest);
         }
     }

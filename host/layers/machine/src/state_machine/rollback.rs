@@ -1,10 +1,59 @@
-//! Tells before an activation whether it could be undone.
+//! Tells before an activation what it would do to the rows, and whether it could be undone.
 
-use quorate_wire::Description;
+use quorate_wire::{Description, Failure, errors};
 
-use super::MachineView;
+use super::layout::{RowChange, Weight};
+use super::{MachineView, Plan};
+use crate::types::{ActivationRequest, ViewError};
+
+/// The part of a plan that is about the stored rows.
+#[derive(Debug, Clone, Default)]
+#[doc(hidden)]
+pub struct RowPlan {
+    pub changes: Vec<RowChange>,
+    /// The changes by which the active version would misread the rows after the activation.
+    pub misread_on_rollback: Option<String>,
+    /// The changes by which later writes can end the way back.
+    pub unreadable_on_rollback: Option<String>,
+}
 
 impl MachineView {
+    /// Works as [`plan_at`](Self::plan_at), and tells about the rows too. Blocks.
+    ///
+    /// # Errors
+    /// Fails if the module is not installed, or if storage cannot be read.
+    #[doc(hidden)]
+    pub fn plan_with_rows(
+        &self,
+        place: Option<&str>,
+        order: &ActivationRequest,
+    ) -> Result<(Plan, RowPlan), Failure> {
+        let unreadable = |error: ViewError| Failure::of(errors::OTHER, error.to_string());
+        let registry = self.registry();
+        let target = registry.installed(order.to)?;
+        let Description { name, schema, .. } = &*target.description;
+        let review = registry.review_rows(&self.overlay(), target, false).map_err(unreadable)?;
+        let active = registry.place(place).active.as_ref();
+        let plan = Plan {
+            from: active.map(|active| active.module.description().clone()),
+            schema: registry.schemas.get(name).copied(),
+            missing: registry.missing(target),
+            breaks: registry.breaks(place, target, &review),
+            token: registry.break_token(place, order.to),
+            refusal: registry.check_activation(place, order, target, &review).err(),
+        };
+        let previous = active.filter(|active| active.name() == name);
+        let previous = previous.and_then(|active| registry.modules.get(&active.digest));
+        let back = previous.map(|previous| review.way_back(previous, *schema));
+        let back = back.transpose().map_err(unreadable)?.unwrap_or_default();
+        let rows = RowPlan {
+            changes: review.changes,
+            misread_on_rollback: back.summary(Weight::Misread),
+            unreadable_on_rollback: back.summary(Weight::Unreadable),
+        };
+        Ok((plan, rows))
+    }
+
     /// Returns the reason why the default module could not be activated again after `next` has
     /// replaced it and migrated the rows. Returns `None` if it could.
     pub fn rollback_obstacle(&self, next: &Description) -> Option<String> {

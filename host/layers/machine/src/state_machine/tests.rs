@@ -18,6 +18,7 @@ mod hostile;
 mod installation;
 mod jobs;
 mod join_token;
+mod layout;
 mod levels;
 mod lifecycle;
 mod limits;

@@ -22,7 +22,7 @@ use crate::types::{
     Levels, LogId, Lsn, ModuleDigest, ModuleManifest, NodeId, StateDigest, StoredMembership, View,
     ViewError,
 };
-use crate::wasm::{CallAccounts, EntryContext, History, ReadCall};
+use crate::wasm::{CallAccounts, EntryContext, History, Overlay, ReadCall};
 
 /// A consistent view of the host's tables and the stores of modules. It is cheap to take and to
 /// clone, and never changes. Storage keeps the old data while the view exists, so drop it when a
@@ -327,17 +327,11 @@ impl MachineView {
     /// # Errors
     /// Fails if the module is not installed.
     pub fn plan_at(&self, place: Option<&str>, order: &ActivationRequest) -> Result<Plan, Failure> {
-        let registry = &self.published.registry;
-        let target = registry.installed(order.to)?;
-        let active = registry.place(place).active.as_ref();
-        Ok(Plan {
-            from: active.map(|active| active.module.description().clone()),
-            schema: registry.schemas.get(&target.description.name).copied(),
-            missing: registry.missing(target),
-            breaks: registry.breaks(place, target),
-            token: registry.break_token(place, order.to),
-            refusal: registry.check_activation(place, order).err(),
-        })
+        self.plan_with_rows(place, order).map(|(plan, _)| plan)
+    }
+
+    pub(super) fn overlay(&self) -> Overlay {
+        Overlay::new(Arc::clone(&self.published.view))
     }
 
     /// Returns the token with which a caller approves the breaking changes of the step from the

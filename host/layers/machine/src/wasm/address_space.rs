@@ -8,14 +8,14 @@ use super::{Fault, Runtime, RuntimeOptions, engine};
 use crate::types::Levels;
 
 /// The address space for all else: code, stacks, tables and the heap.
-const OTHER_BYTES: u64 = 8 << 30;
+const OTHER_BYTES: u64 = 11 << 30;
 
 impl RuntimeOptions {
     /// Returns the address space in bytes that a program with such a runtime needs, in whole GiB.
     #[doc(hidden)]
     pub fn address_space(self) -> u64 {
         let engines: BTreeSet<_> = Levels::KNOWN.each().map(Runtime::rules_since).collect();
-        let reserved = engines.len() as u64 * engine::address_space(self.read_slots.max(1));
+        let reserved = engine::address_space(self.read_slots.max(1), engines.len() as u64);
         (reserved + OTHER_BYTES).next_multiple_of(1 << 30)
     }
 

@@ -18,10 +18,15 @@ const RESERVED: &str = "Quorate";
 /// The beginning of the interface by which one command serves several requests.
 const TURNS: &str = "quorate:turns/";
 
-/// Returns the needs of a module with an [`Api`].
-pub(super) fn needs() -> Needs {
-    let interface = "an interface for applications".to_owned();
-    Needs { level: Level::SEVENTH, release: "0.4.0".to_owned(), interface }
+impl Needs {
+    /// Returns the needs of a module with an [`Api`].
+    pub(crate) fn of_api(api: &Api) -> Self {
+        let (level, release, interface) = match api.layout {
+            None => (Level::SEVENTH, "0.4.0", "an interface for applications"),
+            Some(_) => (Level::EIGHTH, "0.5.0", "the layout of its store"),
+        };
+        Self { level, release: release.to_owned(), interface: interface.to_owned() }
+    }
 }
 
 /// Checks the interface of a module with these imports. The error is the reason why it cannot be

@@ -3,12 +3,14 @@
 //! An artefact is only a cache of the compiler's output. Its file name holds the module's digest
 //! and a hash of the engine's release and settings; its head holds a checksum of the rest. If it
 //! cannot be used (another release, a torn or damaged file, a full disk), the module is compiled
-//! again. The directory may be emptied at any time. Unused artefacts are removed.
+//! again. The directory may be emptied at any time. Unused artefacts are removed, and a
+//! [`limit`] bounds the others.
 //!
 //! A large module has a second file with its single [`functions`], for its next version.
 
 mod attached;
 mod functions;
+pub(super) mod limit;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
@@ -23,6 +25,8 @@ use wasmtime::component::Component;
 use self::functions::CompiledFunctions;
 use super::attempts::Attempt;
 use super::call_error::Fault;
+use super::depth;
+use super::engine::Target;
 use super::module::LoadError;
 use crate::compile_cache::{self, CompileLock};
 use crate::types::ModuleDigest;
@@ -46,18 +50,19 @@ const FUNCTION_FILES_MAX: usize = 3;
 /// # Errors
 /// Fails if the component is not valid, or if its compilation has ended the process several times.
 pub(super) fn component(
-    engine: &Engine,
+    target: &Target,
     digest: ModuleDigest,
     bytes: &[u8],
     directory: Option<&Path>,
 ) -> Result<Component, LoadError> {
+    let engine = &target.engine;
     let Some(directory) = directory else {
         let name = path(engine, digest, Path::new(""));
         let shared = || compile_cache::shared_path(&name).ok_or(io::ErrorKind::NotFound);
         let carried = of_program(&name).or_else(|_| fs::read(shared()?));
         return match carried.map_err(Into::into).and_then(|file| unpack(engine, &file)) {
             Ok(component) => Ok(component),
-            Err(_) => load(engine, &compile(engine, bytes, None)?).map_err(invalid),
+            Err(_) => load(engine, &compile(target, bytes, None)?).map_err(invalid),
         };
     };
     let path = path(engine, digest, directory);
@@ -74,7 +79,7 @@ pub(super) fn component(
     }
     let _attempt = Attempt::begin(&path)?;
     let functions = earlier_functions(engine, bytes, directory);
-    let compiled = compile(engine, bytes, functions.as_ref())?;
+    let compiled = compile(target, bytes, functions.as_ref())?;
     let written = write(&path, &compiled).and_then(|()| {
         let Some(functions) = functions else { return Ok(()) };
         let (new, all) = (functions.count_new(), functions.count());
@@ -94,9 +99,14 @@ pub(super) fn component(
     load(engine, &compiled).map_err(invalid)
 }
 
-/// Waits while the module is being compiled elsewhere. `engine` is the last one that it needs.
-pub(super) fn lock(engine: &Engine, digest: ModuleDigest, directory: &Path) -> Option<CompileLock> {
-    CompileLock::take(&digest.to_string(), &path(engine, digest, directory))
+/// Waits while the module is being compiled elsewhere, if it lacks an artefact for these targets.
+pub(super) fn lock(
+    targets: &[&Target],
+    digest: ModuleDigest,
+    directory: &Path,
+) -> Option<CompileLock> {
+    let mut paths = targets.iter().rev().map(|target| path(&target.engine, digest, directory));
+    paths.find_map(|path| CompileLock::take(&digest.to_string(), &path))
 }
 
 /// Returns the functions of the program's own module and of the latest modules in `directory` and
@@ -160,7 +170,7 @@ fn invalid(error: wasmtime::Error) -> LoadError {
 /// Compiles a component with an engine of its own. An engine's compiler keeps the memory that the
 /// largest function of a module needed, 50 MB for the catalog.
 fn compile(
-    engine: &Engine,
+    Target { engine, stack }: &Target,
     bytes: &[u8],
     functions: Option<&Arc<CompiledFunctions>>,
 ) -> Result<Vec<u8>, LoadError> {
@@ -172,7 +182,9 @@ fn compile(
     let compiler = config.and_then(|config| Engine::new(config));
     let compiler =
         compiler.map_err(|error| Fault(format!("cannot start a compiler: {error:#}")))?;
-    compiler.precompile_component(bytes).map_err(invalid)
+    let counted = stack.limit.map(|limit| depth::count_in_component(bytes, limit));
+    let counted = counted.transpose().map_err(invalid)?;
+    compiler.precompile_component(counted.as_deref().unwrap_or(bytes)).map_err(invalid)
 }
 
 /// Loads machine code that [`compile`] returned.

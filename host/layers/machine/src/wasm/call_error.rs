@@ -12,6 +12,7 @@ use std::str::Utf8Error;
 use quorate_wire::{Failure, errors};
 use wasmtime::{Trap, WasmBacktrace};
 
+use super::depth;
 use crate::types::{Rejection, ViewError};
 
 /// The maximum number of functions shown of a backtrace, and the maximum bytes of each name.
@@ -115,7 +116,11 @@ pub(in crate::wasm) struct TrapReason {
 impl TrapReason {
     fn of(error: &wasmtime::Error) -> Self {
         let functions = error.downcast_ref::<WasmBacktrace>().map(functions).unwrap_or_default();
-        Self { reason: error.root_cause().to_string(), functions }
+        let reason = match error.downcast_ref::<Trap>() {
+            Some(&depth::EXHAUSTED) => Trap::StackOverflow.to_string(),
+            _ => error.root_cause().to_string(),
+        };
+        Self { reason, functions }
     }
 
     /// Returns the functions in one line.

@@ -10,16 +10,16 @@ use quorate_wire::Description;
 use wasmtime::component::{
     Component, ComponentExportIndex, Instance, InstancePre, Linker, TypedFunc, WasmList,
 };
-use wasmtime::{Engine, Store, Trap};
+use wasmtime::{Store, Trap};
 
 use super::abi::Verdict;
 use super::call::MemoryLimit;
 use super::call_error::{CallError, Fault, panic_in};
-use super::engine::RULE_MEMORY_BYTES;
+use super::engine::{RULE_MEMORY_BYTES, Stack, Target};
 use super::interfaces::{self, JUDGING, Needs, PANICS};
 use super::module::LoadError;
 use super::program::HANDED_BYTES_MAX;
-use super::{artefact, description, exports};
+use super::{artefact, depth, description, exports};
 use crate::types::ModuleDigest;
 
 /// The fuel of each call, about five milliseconds, and the further fuel for each byte of its input.
@@ -44,6 +44,7 @@ type BufferFunction = TypedFunc<(), (WasmList<u8>,)>;
 /// A compiled rule.
 pub(super) struct CommitRule {
     pre: InstancePre<MemoryLimit>,
+    stack: Stack,
     describe: ComponentExportIndex,
     judge: ComponentExportIndex,
     /// The export `panics.buffer`, if the rule has it.
@@ -53,19 +54,19 @@ pub(super) struct CommitRule {
 impl CommitRule {
     /// Compiles a rule that has no imports, and reads its description.
     pub fn load(
-        engine: &Engine,
+        target: &Target,
         bytes: &[u8],
         artefacts: Option<&Path>,
     ) -> Result<(Self, Description, Needs), LoadError> {
-        let component = artefact::component(engine, ModuleDigest::of(bytes), bytes, artefacts)?;
+        let component = artefact::component(target, ModuleDigest::of(bytes), bytes, artefacts)?;
         let needs = interfaces::check(&component)?;
-        let rule = Self::new(&component).map_err(misfit)?;
-        let (name, version) = rule.described()?;
+        let rule = Self::new(&component, target.stack).map_err(misfit)?;
+        let (name, version) = rule.stack.enter(|| rule.described())?;
         description::check_name(&name, &version).map_err(LoadError::Description)?;
         Ok((rule, Description::rule(&name, &version), needs))
     }
 
-    fn new(component: &Component) -> wasmtime::Result<Self> {
+    fn new(component: &Component, stack: Stack) -> wasmtime::Result<Self> {
         let required = |name: &str| {
             exports::find(component, JUDGING, name)
                 .ok_or_else(|| wasmtime::Error::msg(format!("{JUDGING} lacks {name}")))
@@ -73,7 +74,7 @@ impl CommitRule {
         let pre = Linker::new(component.engine()).instantiate_pre(component)?;
         component.initialize_copy_on_write_image()?;
         let buffer = exports::find(component, PANICS, "buffer");
-        Ok(Self { pre, describe: required("describe")?, judge: required("judge")?, buffer })
+        Ok(Self { pre, stack, describe: required("describe")?, judge: required("judge")?, buffer })
     }
 
     /// Checks the start and the types of the exports. Returns the name and the version.
@@ -128,7 +129,8 @@ impl CommitRule {
         let granted = FUEL + BYTE_FUEL * (change.len() + pairs.sum::<usize>()) as u64;
         let granted = granted.min(fuel_left);
         let (mut store, mut buffer) = (self.store(), None);
-        let answer = self.start(&mut store).and_then(|instance| {
+        let answer = self.stack.enter(|| {
+            let instance = self.start(&mut store)?;
             store.set_fuel(granted)?;
             if let Some(export) = self.buffer {
                 let function: BufferFunction = instance.get_typed_func(&mut store, export)?;
@@ -146,7 +148,10 @@ impl CommitRule {
             }
             Err(error) => error,
         };
-        let trap = error.downcast_ref::<Trap>().copied();
+        let trap = match error.downcast_ref::<Trap>().copied() {
+            Some(depth::EXHAUSTED) if self.stack.limit.is_some() => Some(Trap::StackOverflow),
+            other => other,
+        };
         match CallError::from(error) {
             CallError::Rejected(_, why) => crate::logging::debug!("a rule was ended: {why}"),
             CallError::Deadline => return Err(Fault("a deadline ended a rule".to_owned())),

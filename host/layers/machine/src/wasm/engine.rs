@@ -14,6 +14,7 @@ use wasmtime::{
     ProfilingStrategy, RegallocAlgorithm, Strategy, WasmBacktraceDetails,
 };
 
+use super::depth::DepthLimit;
 use super::prices::PriceList;
 use crate::config::ModuleEngine;
 use crate::types::Level;
@@ -28,9 +29,9 @@ pub(super) const READ_MEMORY_BYTES_MAX: u64 = 1 << 30;
 /// The maximum fuel per command that a module can be granted: about ten seconds.
 pub const FUEL_MAX: u64 = 20_000_000_000;
 
-/// The stack for the code of a module, in native bytes. A module that needs more traps. *Outcome*:
-/// it is therefore many times larger than a module may legally need. The calling thread must have
-/// at least twice this stack; threads of std and tokio have that by default.
+/// The stack for the code of a module, in native bytes. A module that needs more traps. *Outcome*
+/// below level 8; from there on, a counter in the code ends a recursion. The calling thread must
+/// have at least twice this stack; threads of std and tokio have that by default.
 pub const STACK_BYTES: usize = 1 << 20;
 
 /// The linear memory of a commit rule. *Outcome*.
@@ -99,6 +100,45 @@ pub(super) enum Purpose {
     Rule(u32),
 }
 
+/// The stack of the calls on one engine.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Stack {
+    /// The limit of the counter, if the code has one.
+    pub limit: Option<DepthLimit>,
+    native_bytes: usize,
+}
+
+impl Stack {
+    pub const fn of(purpose: Purpose, level: Level) -> Self {
+        let native_bytes = match purpose {
+            Purpose::Apply | Purpose::Read(_) => STACK_BYTES,
+            Purpose::Rule(_) => RULE_STACK_BYTES,
+        };
+        if level.0 < Level::EIGHTH.0 || matches!(purpose, Purpose::Read(_)) {
+            return Self { limit: None, native_bytes };
+        }
+        let limit = DepthLimit::of_earlier_stack(native_bytes);
+        Self { limit: Some(limit), native_bytes: limit.stack_bytes() }
+    }
+
+    /// Runs code of the engine. Code with a counter gets a stack of its own if that of the thread
+    /// is too small, which costs some microseconds.
+    pub fn enter<T>(self, call: impl FnOnce() -> T) -> T {
+        let needed = self.native_bytes + STACK_BYTES;
+        if self.limit.is_some() { stacker::maybe_grow(needed, needed, call) } else { call() }
+    }
+}
+
+// A thread that applies the log runs replicated calls without changing to another stack.
+const _: () = assert!(
+    Stack::of(Purpose::Apply, Level::NEWEST).native_bytes + 16 * STACK_BYTES
+        <= crate::types::APPLY_THREAD_STACK_BYTES
+);
+/// The stack of a thread that runs read-only calls, which can ask rules.
+#[doc(hidden)]
+pub const READ_THREAD_STACK_BYTES: usize =
+    Stack::of(Purpose::Rule(0), Level::NEWEST).native_bytes + 4 * STACK_BYTES;
+
 /// The way in which a module is translated. Voters all use [`Codegen::Native`]. The others serve to
 /// prove that outcomes do not depend on the compiler: the same log must give the same digests on an
 /// observer or in `quorate verify`.
@@ -120,6 +160,18 @@ impl From<ModuleEngine> for Codegen {
             ModuleEngine::Unoptimised => Self::Unoptimised,
             ModuleEngine::Interpreter => Self::Interpreted,
         }
+    }
+}
+
+/// An engine, and the stack for which its code is compiled.
+pub(super) struct Target {
+    pub engine: Engine,
+    pub stack: Stack,
+}
+
+impl Target {
+    pub fn new(purpose: Purpose, codegen: Codegen, level: Level) -> wasmtime::Result<Self> {
+        Ok(Self { engine: engine(purpose, codegen, level)?, stack: Stack::of(purpose, level) })
     }
 }
 
@@ -145,7 +197,9 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
 
     // Outcome: the end of the stack, and the fuel for each instruction.
     let is_for_rules = matches!(purpose, Purpose::Rule(_));
-    config.max_wasm_stack(if is_for_rules { RULE_STACK_BYTES } else { STACK_BYTES });
+    let Stack { native_bytes, .. } = Stack::of(purpose, level);
+    // No call is asynchronous, but the engine compares both sizes.
+    config.max_wasm_stack(native_bytes).async_stack_size(native_bytes);
     match purpose {
         Purpose::Apply | Purpose::Rule(_) => {
             config.consume_fuel(true);
@@ -190,11 +244,12 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
     Engine::new(&config)
 }
 
-/// Returns the address space in bytes that the memories of the three engines reserve.
-pub(super) fn address_space(read_slots: u32) -> u64 {
-    let slots = u64::from(APPLY_INSTANCES + read_slots);
-    (slots + u64::from(IDLE_INSTANCES)) * (RESERVED_BYTES + GUARD_BYTES)
-        + slots * (RULE_MEMORY_BYTES + GUARD_BYTES)
+/// Returns the address space in bytes that the memories of all engines reserve. Each list of prices
+/// has an engine for apply and one for rules, and all share the one for reads.
+pub(super) fn address_space(read_slots: u32, price_lists: u64) -> u64 {
+    let modules = price_lists * u64::from(APPLY_INSTANCES) + u64::from(read_slots + IDLE_INSTANCES);
+    let rules = price_lists * u64::from(APPLY_INSTANCES + read_slots);
+    modules * (RESERVED_BYTES + GUARD_BYTES) + rules * (RULE_MEMORY_BYTES + GUARD_BYTES)
 }
 
 /// Sets the WebAssembly features that a module may use. *Outcome*. Features that no toolchain for

@@ -12,7 +12,8 @@ use super::program::RunningInstance;
 /// The maximum number of idle instances of a module. Further ones are dropped.
 const IDLE_MAX: usize = 4;
 /// The same for all modules together. A further one replaces the one that has waited longest.
-pub(super) const ALL_IDLE_MAX: usize = 8 * IDLE_MAX;
+/// Each takes 4 GiB of address space, and operators have set their limits by the sum of all pools.
+pub(super) const ALL_IDLE_MAX: usize = 14;
 
 /// The idle instances on one engine, the oldest first.
 pub(super) type AllIdle = Arc<Mutex<Vec<RunningInstance>>>;

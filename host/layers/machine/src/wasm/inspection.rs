@@ -40,7 +40,7 @@ impl Runtime {
         check_preamble(bytes)?;
         let engines = self.engines.get(&Self::rules_since(self.levels.newest));
         let engines = engines.ok_or_else(|| Fault("this runtime has no engine".to_owned()))?;
-        let engine = &engines.apply.engine;
+        let engine = &engines.apply.target.engine;
         let component = Component::new(engine, bytes)
             .map_err(|error| LoadError::Invalid(format!("{error:#}")))?;
         let imports = interfaces::imported(&component).into_iter();

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use quorate_wire::{Api, Codec, Description, Limits};
-use wasmtime::Engine;
 use wasmtime::component::Linker;
 
 use super::artefact;
@@ -14,7 +13,7 @@ use super::call::{Call, EntryContext, Mode};
 use super::call_error::{CallError, Fault};
 use super::commit_rule::CommitRule;
 use super::dialect::Dialect;
-use super::engine::MEMORY_BYTES_MAX;
+use super::engine::{MEMORY_BYTES_MAX, Target};
 use super::idle::Idle;
 use super::interfaces::{self, Needs};
 use super::limiter::ReadLimiter;
@@ -37,6 +36,8 @@ const DESCRIBE_FUEL: u64 = 500_000_000;
 /// The maximum length of a module's description, in bytes. The log entry that installs the module
 /// contains it.
 const DESCRIPTION_BYTES_MAX: usize = 256 << 10;
+/// The same for a description with a layout. That names each field once more.
+const WITH_LAYOUT_BYTES_MAX: usize = 3 * DESCRIPTION_BYTES_MAX;
 
 /// The reason why a component cannot be loaded as a module.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -140,16 +141,16 @@ pub(super) struct Compiled {
 
 /// An engine and the imports that it offers to components.
 pub(super) struct Host {
-    pub engine: Engine,
+    pub target: Target,
     pub linker: Linker<Call>,
     pub prices: Prices,
     pub log: ModuleLog,
 }
 
 impl Host {
-    pub fn new(engine: Engine, prices: Prices, log: ModuleLog) -> wasmtime::Result<Self> {
-        let linker = interfaces::linker(&engine)?;
-        Ok(Self { engine, linker, prices, log })
+    pub fn new(target: Target, prices: Prices, log: ModuleLog) -> wasmtime::Result<Self> {
+        let linker = interfaces::linker(&target.engine)?;
+        Ok(Self { target, linker, prices, log })
     }
 }
 
@@ -198,7 +199,7 @@ impl Module {
         let api = native.api();
         let packed =
             api.as_ref().map_or_else(|| description.pack(), |it| it.pack_with(&description));
-        let needs = if api.is_some() { super::api::needs() } else { Needs::first() };
+        let needs = api.as_ref().map_or_else(Needs::first, Needs::of_api);
         let (name, code) = (full_name(&description), Code::Native(native));
         Self {
             digest,
@@ -232,7 +233,7 @@ impl Module {
 
     /// Checks and compiles a commit rule.
     pub(super) fn load_rule(
-        engine: &Engine,
+        target: &Target,
         bytes: &[u8],
         artefacts: Option<&Path>,
     ) -> Result<Self, LoadError> {
@@ -242,7 +243,7 @@ impl Module {
             return Err(LoadError::RuleImports(imports));
         }
         structure::check(bytes)?;
-        let (rule, description, needs) = CommitRule::load(engine, bytes, artefacts)?;
+        let (rule, description, needs) = CommitRule::load(target, bytes, artefacts)?;
         let (packed, name) = (description.pack().into(), full_name(&description));
         let (digest, code) = (ModuleDigest::of(bytes), Code::Rule(Box::new(rule)));
         Ok(Self { digest, description, api: None, packed, needs, name, code })
@@ -261,7 +262,7 @@ impl Module {
         structure::check(bytes)?;
         let digest = ModuleDigest::of(bytes);
         let compile = |host: &Host| -> Result<(Program, Needs), LoadError> {
-            let component = artefact::component(&host.engine, digest, bytes, artefacts)?;
+            let component = artefact::component(&host.target, digest, bytes, artefacts)?;
             let needs = interfaces::check(&component)?;
             let program = Program::new(host, &component, dialect)
                 .map_err(|error| LoadError::Interface(format!("{error:#}")))?;
@@ -282,17 +283,19 @@ impl Module {
         let typed = apply.exports.check_types(&mut live);
         typed.map_err(|error| LoadError::Interface(format!("{error:#}")))?;
         let packed = describe(&apply, live, &widest, Lsn(1))?;
-        if packed.len() > DESCRIPTION_BYTES_MAX {
+        let api = Some(&packed).filter(|packed| packed.len() <= WITH_LAYOUT_BYTES_MAX);
+        let api = api.and_then(|packed| Api::of_description(packed)).map(Arc::new);
+        let has_layout = api.as_ref().is_some_and(|api| api.layout.is_some());
+        if packed.len() > DESCRIPTION_BYTES_MAX && !has_layout {
             let message = format!("{} bytes are more than {DESCRIPTION_BYTES_MAX}", packed.len());
             return Err(LoadError::Description(message));
         }
         let description = Description::unpack(&packed)
             .map_err(|error| LoadError::Description(error.to_string()))?;
         super::description::check(&description).map_err(LoadError::Description)?;
-        let api = Api::of_description(&packed).map(Arc::new);
         if let Some(api) = &api {
             super::api::check(api, &structure::names(bytes).0).map_err(LoadError::Description)?;
-            needs = std::cmp::max_by_key(super::api::needs(), needs, |needs| needs.level);
+            needs = std::cmp::max_by_key(Needs::of_api(api), needs, |needs| needs.level);
         }
 
         // Calls `describe` again with another context, under the limits that the module asked for,

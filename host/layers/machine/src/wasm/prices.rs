@@ -7,6 +7,7 @@
 use quorate_wire::fuel::{BYTE, CALL, JOB, ROW, SEEK, WRITE};
 use wasmtime::{OperatorCost, VariableOperatorCost};
 
+use super::depth;
 use crate::types::Level;
 
 /// The prices that modules pay, from one level on.
@@ -49,6 +50,8 @@ impl Prices {
 /// All price lists, the oldest first.
 const PRICE_LISTS: &[PriceList] = &[
     PriceList { since: Level::FIRST, prices: Prices::FIRST, instructions: first_instructions },
+    // The same prices, for code with a counter of the stack's depth.
+    PriceList { since: Level::EIGHTH, prices: Prices::FIRST, instructions: first_instructions },
     // Tests have a level after the newest one, at which modules pay more.
     #[cfg(test)]
     PriceList {
@@ -66,7 +69,8 @@ impl PriceList {
 
     /// Returns the fuel for each instruction.
     pub fn instructions(&self) -> OperatorCost {
-        (self.instructions)()
+        let cost = (self.instructions)();
+        if self.since >= Level::EIGHTH { depth::with_free_counter(cost) } else { cost }
     }
 }
 

@@ -13,7 +13,7 @@ use super::abi::{ClientSession, Document, Evaluated, Refusal, Request};
 use super::call::Call;
 use super::call_error::ImportError;
 use super::dialect::{Dialect, Imports};
-use super::engine::MEMORY_BYTES_MAX;
+use super::engine::{MEMORY_BYTES_MAX, Stack};
 use super::exports::{self, Exports};
 use super::interfaces::MACHINE;
 use super::module::Host;
@@ -48,6 +48,7 @@ type EvaluateFunction = TypedFunc<EvaluateArguments<'static>, (Answer<Evaluated>
 pub(super) struct Program {
     pre: InstancePre<Call>,
     prices: Prices,
+    stack: Stack,
     pub log: ModuleLog,
     pub exports: Exports,
 }
@@ -56,6 +57,7 @@ pub(super) struct Program {
 pub(super) struct RunningInstance {
     pub store: Store<Call>,
     instance: Instance,
+    stack: Stack,
     /// The function `apply`, after its first call.
     apply: Option<ApplyFunction>,
     /// The function `evaluate`, after its first call.
@@ -127,7 +129,7 @@ impl Program {
         let exports = Exports::new(component, dialect)?;
         // Prepares the image of the initial memory now, not in the first call.
         component.initialize_copy_on_write_image()?;
-        Ok(Self { pre, prices, log: host.log.clone(), exports })
+        Ok(Self { pre, prices, stack: host.target.stack, log: host.log.clone(), exports })
     }
 
     /// Creates an instance. `end` must be present on the read engine, and `None` on the apply
@@ -141,8 +143,15 @@ impl Program {
             None => store.set_fuel(START_FUEL)?,
             Some(end) => end_at(&mut store, end),
         }
-        let instance = self.pre.instantiate(&mut store)?;
-        Ok(RunningInstance { store, instance, apply: None, evaluate: None, calls: 0 })
+        let instance = self.stack.enter(|| self.pre.instantiate(&mut store))?;
+        Ok(RunningInstance {
+            store,
+            instance,
+            stack: self.stack,
+            apply: None,
+            evaluate: None,
+            calls: 0,
+        })
     }
 }
 
@@ -164,7 +173,7 @@ impl RunningInstance {
             Some(function) => function,
             None => *self.apply.insert(self.instance.get_typed_func(&mut self.store, export)?),
         };
-        function.call(&mut self.store, (command,)).map(|(answer,)| answer)
+        self.stack.enter(|| function.call(&mut self.store, (command,))).map(|(answer,)| answer)
     }
 
     /// Calls `evaluate`. Looks the function up only once, because the lookup compares all its
@@ -201,7 +210,7 @@ impl RunningInstance {
         R: ComponentNamedList + Lift,
     {
         let function = self.instance.get_typed_func::<P, R>(&mut self.store, export)?;
-        function.call(&mut self.store, params)
+        self.stack.enter(|| function.call(&mut self.store, params))
     }
 
     /// Returns a function of an exported interface.

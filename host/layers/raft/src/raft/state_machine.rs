@@ -41,8 +41,8 @@ use crate::types::{Entry, LeaderId, LogId, NodeId, Peer, StoredMembership, TypeC
 /// Maximum number of entries in a run. The log limits their bytes: it returns portions of
 /// [`READ_BYTES_MAX`](crate::storage::log::READ_BYTES_MAX).
 const RUN_ENTRIES_MAX: u64 = 1024;
-/// Stack size of the apply thread. A module may use 1 MiB; the rest is for the host.
-const STACK_BYTES: usize = 16 << 20;
+/// Stack size of the apply thread, for modules and the host.
+const STACK_BYTES: usize = crate::types::APPLY_THREAD_STACK_BYTES;
 /// First and longest pause before an entry that failed is applied again. The pause doubles each
 /// time.
 const STALL_PAUSE: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));

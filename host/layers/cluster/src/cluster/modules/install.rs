@@ -3,9 +3,12 @@
 //! A module's file is written to the log in chunks, so every frontend receives it. Each frontend
 //! then compiles and loads the module in the background, and acknowledges or refuses it through the
 //! log. When an activation is applied, it counts the acknowledgements that were applied before it.
-//! After a start a frontend loads every module again, because its program may contain another
+//! After a start a frontend loads the modules again, because its program may contain another
 //! engine, and corrects its acknowledgement if needed. This also makes modules ready before they
-//! are activated.
+//! are activated. A large module that no activation is waiting for is left out, and is [renewed]
+//! before it becomes active.
+//!
+//! [renewed]: renew
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +20,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::Cluster;
 use crate::cluster::changes::next_entry;
-use crate::state_machine::{LoadError, MachineView, ModuleState, ModuleStatus};
+use crate::state_machine::{LoadError, Machine, ModuleState, ModuleStatus};
 use crate::types::{Caller, HostCommand, Level, Lsn, ModuleDigest, ModuleManifest, NodeId};
 use crate::wasm;
 
@@ -67,7 +70,8 @@ impl Tried {
     /// Returns the next module to try, or none if all have been tried: first those that this
     /// frontend has neither acknowledged nor refused yet, then those likely to be activated, then
     /// the rest, and last those that failed before.
-    fn next(&self, view: &MachineView, mine: NodeId) -> Option<ModuleStatus> {
+    fn next(&self, machine: &Machine, mine: NodeId) -> Option<ModuleStatus> {
+        let view = machine.view();
         view.frontend(mine)?;
         let rank = |module: &ModuleStatus| {
             let digest = module.manifest.digest;
@@ -78,8 +82,14 @@ impl Tried {
                 Some(3)
             } else if is_silent {
                 Some(0)
+            } else if self.wanted.contains(&digest) {
+                Some(1)
             } else {
-                Some(if self.wanted.contains(&digest) { 1 } else { 2 })
+                let can_wait = view.level() >= Level::EIGHTH
+                    && said(module, mine) == Some(&None)
+                    && !module.description.is_rule()
+                    && machine.is_cold(&module.manifest);
+                (!can_wait).then_some(2)
             }
         };
         let installed = view.modules().into_iter();
@@ -133,6 +143,10 @@ pub async fn install(
         return Err(Failure::of(errors::UNUSABLE_MODULE, message));
     }
     let began = Instant::now();
+    if caller.id != Caller::HOST.id {
+        let (own, file_bytes) = (cluster.clone(), component.len() as u64);
+        cluster.blocking(move || super::room::check(&own, file_bytes)).await.unwrap_or(Ok(()))?;
+    }
     let manifest = inspect(cluster, component.clone()).await?;
     let deadline = deadline + began.elapsed();
     upload(cluster, caller, manifest.digest, &component, deadline).await?;
@@ -140,6 +154,35 @@ pub async fn install(
     let lsn = cluster.run(caller, command, deadline).await?;
     let acknowledgements = acknowledgements(cluster, manifest.digest, deadline).await;
     Ok(Installed { manifest, lsn, acknowledgements })
+}
+
+/// Lets all frontends compile a module again if they may have dropped its machine code, and waits
+/// for the voters as [`install`] does. Call it before an activation.
+///
+/// # Errors
+/// A refusal by the state; no leader before the deadline; an unknown outcome.
+#[doc(hidden)]
+pub async fn renew(
+    cluster: &Cluster,
+    caller: &Caller,
+    module: ModuleStatus,
+    deadline: Instant,
+) -> Result<(), Failure> {
+    let ModuleStatus { manifest, state, acknowledgements: given, .. } = module;
+    let has_level = cluster.machine().view().level() >= Level::EIGHTH;
+    let has_answered = given.iter().any(|(node, _)| *node == cluster.identity().node);
+    if has_level
+        && has_answered
+        && state == ModuleState::Installed
+        && cluster.machine().is_cold(&manifest)
+    {
+        let digest = manifest.digest;
+        cluster
+            .run(caller, HostCommand::InstallModule { manifest, signature: None }, deadline)
+            .await?;
+        acknowledgements(cluster, digest, deadline).await;
+    }
+    Ok(())
 }
 
 /// Writes a module's file to the log in chunks, and continues where an earlier attempt ended. Does
@@ -240,7 +283,7 @@ impl ModuleCheck {
         loop {
             self.keep_ready().await;
             let own = self.cluster.identity().node;
-            let Some(module) = self.tried.next(&self.cluster.machine().view(), own) else {
+            let Some(module) = self.tried.next(self.cluster.machine(), own) else {
                 next_entry(&mut applied, LOOK_INTERVAL).await;
                 continue;
             };

@@ -50,6 +50,9 @@ impl Base {
     ) -> Result<Self, ShadowError> {
         let next = view.lsn().0 + 1;
         let mut wanted = next.saturating_sub(entries).max(active.since.0 + 1);
+        if wanted >= next {
+            return Self::present(parts, place, runtime, None);
+        }
         let purged = parts.log.positions().purged.map_or(0, |purged| purged.index + 1);
         let usable = |snapshot: &Arc<dyn StoredSnapshot>| {
             let last = snapshot.manifest().last.index;

@@ -15,7 +15,6 @@ use crate::maintenance::shadow::report::{RemarkLevel, Report};
 use crate::maintenance::shadow::{Bounds, Parts, ShadowError, ShadowOptions};
 use crate::state_machine::{
     Active, DIGESTS_KEPT, Machine, MachineView, Noticed, Shadow, ShadowEnd, ShouldContinue,
-    noticed_with_api,
 };
 use crate::storage::log::READ_BYTES_MAX;
 use crate::storage::{Log, RocksState, StateStore};
@@ -130,7 +129,9 @@ pub fn run(parts: &Parts, options: ShadowOptions, bounds: Bounds) -> Result<Repo
         Runtime::new(RuntimeOptions { read_slots: 1 })?.with_artefact_directory(&parts.modules);
     let mut attempt = Attempt { parts, runtime, file, beside, bounds, report: Report::default() };
     let may_compare = attempt.try_present()?;
-    attempt.try_log(options.entries, may_compare)?;
+    if options.entries > 0 {
+        attempt.try_log(options.entries, may_compare)?;
+    }
     Ok(attempt.report)
 }
 
@@ -147,20 +148,16 @@ struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// Activates the module on a copy of the present state, which is checked before and after.
-    /// Returns whether the module can go on to run the commands of the active one.
+    /// Activates the module on a copy of the present state, and checks the result. Returns whether
+    /// the module can go on to run the commands of the active one.
     fn try_present(&mut self) -> Result<bool, ShadowError> {
         let place = self.parts.folder.join("present");
         let Base { state, machine, applier, .. } =
             Base::present(self.parts, &place, &self.runtime, None)?;
-        let view = machine.view();
-        let active = self.active(&view);
-        if let Some(active) = &active {
-            let (deadline, cancel) = (self.bounds.deadline, Cancel::default());
-            let call = view.read_call_of(active, Caller::HOST, deadline, &cancel);
-            self.check("check before", &active.module, call)?;
-        }
-        drop((view, applier, machine));
+        // The view keeps the rows from before the migration.
+        let before = machine.view();
+        let active = self.active(&before);
+        drop((applier, machine));
         let mut shadow = Shadow::open(
             state,
             self.runtime.clone(),
@@ -169,12 +166,19 @@ impl Attempt<'_> {
             active.clone(),
         )?;
         let tried = shadow.module().description().clone();
-        let is_same = active.is_some_and(|active| self.compare(&active, shadow.module()));
+        let is_same = match &active {
+            Some(active) => self.compare(active, &shadow)?,
+            None => false,
+        };
         let activates = self.activate(&mut shadow, &tried)?;
-        if activates {
-            self.check_tried("check after", &shadow)?;
+        let is_sound = activates && self.check_tried("check after", &shadow)?;
+        // Tells whether the rows had their faults before. A large state takes long to check.
+        if let Some(active) = active.filter(|_| !is_sound) {
+            let cancel = Cancel::default();
+            let call = before.read_call_of(&active, Caller::HOST, self.bounds.deadline, &cancel);
+            self.check("check before", &active.module, call)?;
         }
-        drop(shadow);
+        drop((before, shadow));
         // The migrated rows need as much space as the state. What is left goes with the run.
         let _ = std::fs::remove_dir_all(place);
         Ok(activates && is_same)
@@ -186,8 +190,8 @@ impl Attempt<'_> {
     }
 
     /// Reports what clients would notice. Returns whether both are versions of one module.
-    fn compare(&mut self, active: &Active, module: &Module) -> bool {
-        let (present, tried) = (active.module.description(), module.description());
+    fn compare(&mut self, active: &Active, shadow: &Shadow) -> Result<bool, ShadowError> {
+        let (present, tried) = (active.module.description(), shadow.module().description());
         if present.name != tried.name {
             let names = format!("'{}' is not '{}'", tried.name, present.name);
             let finding = format!(
@@ -195,15 +199,13 @@ impl Attempt<'_> {
                  module"
             );
             self.report.notice("commands", finding);
-            return false;
+            return Ok(false);
         }
-        let tried = (tried, module.api().map(|api| &**api));
-        let found = noticed_with_api(&active.module, tried, Some(active.schema));
-        for Noticed { breaks, subject, text } in found {
+        for Noticed { breaks, subject, text } in shadow.noticed()? {
             let weight = if breaks { RemarkLevel::Error } else { RemarkLevel::Notice };
             self.report.add(weight, subject, text);
         }
-        true
+        Ok(true)
     }
 
     /// Replays the newest entries with the active module, and with the tested one if `may_compare`.
@@ -219,7 +221,7 @@ impl Attempt<'_> {
         let has_commands = may_compare && base.first <= last.0;
         let mut shadow = if has_commands { self.follow(&base)? } else { None };
         self.replay(&mut base, shadow.as_mut(), (active.digest, last), &mut replay)?;
-        shadow.map_or(Ok(()), |shadow| self.check_tried("check after replay", &shadow))
+        shadow.map_or(Ok(()), |shadow| self.check_tried("check after replay", &shadow).map(drop))
     }
 
     /// Activates the module on a copy of `base`. Returns `None` if it is refused there.
@@ -273,6 +275,11 @@ impl Attempt<'_> {
                 migrated.steps, migrated.fuel, written.keys, written.bytes
             ),
         );
+        // A conversion reads the old layout, so it cannot run twice. No activation asks for that.
+        let layout = shadow.module().api().and_then(|api| api.layout.as_ref());
+        if layout.is_some_and(|it| it.conversions.iter().any(|one| one.from_schema == from)) {
+            return Ok(true);
+        }
         let weight = if migrated.is_stepped { RemarkLevel::Error } else { RemarkLevel::Notice };
         match shadow.migrate_again(&migrated, &goes_on) {
             Ok(written) if written.keys == 0 => {
@@ -355,18 +362,18 @@ impl Attempt<'_> {
     }
 
     /// Runs `check` of the tested module on its copy.
-    fn check_tried(&mut self, subject: &str, shadow: &Shadow) -> Result<(), ShadowError> {
+    fn check_tried(&mut self, subject: &str, shadow: &Shadow) -> Result<bool, ShadowError> {
         self.check(subject, shadow.module(), shadow.read_call(self.bounds.deadline))
     }
 
     /// Runs `check` of a module, with the fuel limit of an activation. The time limit of the run
-    /// also ends a check whose pages never end.
+    /// also ends a check whose pages never end. Returns whether it has found nothing.
     fn check(
         &mut self,
         subject: &str,
         module: &Arc<Module>,
         call: ReadCall,
-    ) -> Result<(), ShadowError> {
+    ) -> Result<bool, ShadowError> {
         let ReadCall { view, prefix, context, .. } = call;
         let (tracer, mut overlay) = (Tracer::of_calls(), Overlay::new(view));
         let run = EntryRun::new(module, module.description().limits, prefix);
@@ -383,7 +390,7 @@ impl Attempt<'_> {
                     let why = calls.into_iter().next_back().and_then(|call| call.ended);
                     let why = why.map_or_else(String::new, |why| format!("{why}; "));
                     self.report.error(subject, format!("{why}the check fails: {outcome}"));
-                    return Ok(());
+                    return Ok(false);
                 }
             };
             for finding in findings {
@@ -412,7 +419,7 @@ impl Attempt<'_> {
             }
             _ => {}
         }
-        Ok(())
+        Ok(found == 0)
     }
 
     fn goes_on(&self) -> ShouldContinue {

@@ -1,8 +1,8 @@
 //! Commands that activate another module in a place, at once or later, or deactivate one.
 //!
-//! [`Registry::check_activation`] decides whether an activation is allowed. It uses only replicated
-//! tables, and counts the acknowledgements of the voters in the current membership. A scheduled
-//! activation is checked twice: when it is requested and when it takes effect.
+//! [`Registry::check_activation`] decides whether an activation is allowed. It uses only the
+//! replicated state, and counts the acknowledgements of the voters in the current membership. A
+//! scheduled activation is checked twice: when it is requested and when it takes effect.
 //!
 //! If the rows under the module's name have another schema, they are migrated (`migration`). This
 //! happens within the command, or in steps after it if the module also serves rows of the old
@@ -24,7 +24,9 @@ use quorate_wire::Codec;
 
 use super::host::{Halt, Host, outcome, refuse};
 use super::jobs;
+use super::succession::Succession;
 use crate::state_machine::keys;
+use crate::state_machine::layout::{Review, SchemaChange};
 use crate::state_machine::place::Active;
 use crate::state_machine::registry::{Activation, Installed, Scheduled};
 use crate::state_machine::rows;
@@ -123,6 +125,7 @@ impl Host<'_> {
         if self.place().scheduled.is_some() {
             self.keep_scheduled(None);
         }
+        self.pause_indexes();
         if self.place().migration.is_some() {
             self.keep_paused(Some(schema));
         }
@@ -179,7 +182,7 @@ impl Host<'_> {
     }
 
     fn schedule(&mut self, order: &ActivationRequest) -> Result<u64, Halt> {
-        self.registry.check_activation(self.beside.as_deref(), order).map_err(Halt::Refused)?;
+        self.allowed(order)?;
         if let Some(earlier) = &self.place().scheduled {
             let message = format!(
                 "the activation of {} is scheduled already, {}; run CANCEL MODULE ACTIVATION first",
@@ -218,12 +221,18 @@ impl Host<'_> {
         if active == Some(order.to) && self.has_stopped() {
             return self.resume_migration();
         }
-        let target = self
-            .registry
-            .check_activation(self.beside.as_deref(), order)
-            .map_err(Halt::Refused)?
-            .clone();
-        self.switch(&target)
+        let (target, review) = self.allowed(order)?;
+        self.switch(&target, review, self.registry.accepts_losses(self.beside.as_deref(), order))
+    }
+
+    /// Returns the module that an order may activate now, with the review of the rows.
+    fn allowed(&self, order: &ActivationRequest) -> Result<(Installed, Review), Halt> {
+        let target = self.registry.installed(order.to).map_err(Halt::Refused)?;
+        let review = self.registry.review_rows(self.overlay, target, false)?;
+        let checked =
+            self.registry.check_activation(self.beside.as_deref(), order, target, &review);
+        checked.map_err(Halt::Refused)?;
+        Ok((target.clone(), review))
     }
 
     /// Returns the compiled module. Fails if another module is active and this one is not compiled
@@ -242,19 +251,30 @@ impl Host<'_> {
 
     /// Makes `target` the active module. If the stored rows have another schema, migrates them
     /// first, or begins a stepped migration. The caller must have checked that the activation is
-    /// allowed.
-    pub fn switch(&mut self, target: &Installed) -> Result<u64, Halt> {
+    /// allowed, with this review.
+    pub fn switch(
+        &mut self,
+        target: &Installed,
+        review: Review,
+        accepts_losses: bool,
+    ) -> Result<u64, Halt> {
         let description = &target.description;
         let module = self.ready(target)?;
         let schema = description.schema;
-        match self.registry.schemas.get(&description.name).copied() {
-            Some(stored) if stored == schema => {}
-            Some(stored) if description.serves.contains(&stored) => self.begin_migration(stored),
-            Some(stored) => {
-                self.migrate_whole(&module, stored)?;
+        let change =
+            SchemaChange::of(self.registry.schemas.get(&description.name).copied(), description);
+        let succession = Succession { target, module: &module, change, accepts_losses };
+        let index_work = self.atomically(|host| host.take_rows(&succession, review))?;
+        self.pause_indexes();
+        match change {
+            SchemaChange::Same => {}
+            SchemaChange::InSteps { from } => self.begin_migration(from),
+            SchemaChange::First | SchemaChange::Whole { .. } => {
                 self.set_schema(&description.name, schema);
             }
-            None => self.set_schema(&description.name, schema),
+        }
+        if index_work.is_some() {
+            self.begin_indexes(schema, index_work);
         }
         if self.place().paused.is_some() {
             self.keep_paused(None);

@@ -20,7 +20,9 @@ use quorate_wire::{Codec, Severity};
 
 use super::entry::entry_run;
 use super::host::{Halt, Host, outcome, refuse};
+use super::indexes::first_step;
 use crate::state_machine::keys;
+use crate::state_machine::layout::Record;
 use crate::state_machine::registry::Migration;
 use crate::types::{Lsn, Outcome};
 use crate::wasm::{EntryContext, EntryRun, Fault, Module};
@@ -45,6 +47,19 @@ impl Host<'_> {
     pub fn begin_migration(&mut self, from: u32) {
         let since = self.context.lsn;
         self.keep(Some(Migration { since, from, steps: 0, cursor: None, stopped: None }));
+    }
+
+    /// Goes on with the work on indexes in steps, as a migration from the module's own schema.
+    pub fn begin_indexes(&mut self, schema: u32, cursor: Option<Vec<u8>>) {
+        let since = self.context.lsn;
+        self.keep(Some(Migration { since, from: schema, steps: 0, cursor, stopped: None }));
+    }
+
+    /// Ends these steps. The record of the rows still names the work, for the next activation.
+    pub fn pause_indexes(&mut self) {
+        if self.place().builds_indexes() {
+            self.keep(None);
+        }
     }
 
     /// Returns whether a stepped migration has stopped because of a failed step.
@@ -74,11 +89,23 @@ impl Host<'_> {
         let mut run = entry_run(&active.module, self.tracer.clone());
         let from = migration.from;
         let context = EntryContext { schema: from, ..self.context.clone() };
-        let taken = run.migrate(self.overlay, context, from, migration.cursor.as_deref())?;
+        let taken = match migration.cursor.as_deref() {
+            Some(cursor) if from == active.schema => {
+                self.index_step(&mut run, description, cursor)?
+            }
+            cursor => run.migrate(self.overlay, context, from, cursor)?,
+        };
         let next = match taken {
+            Ok(None) if from == active.schema => None,
             Ok(None) => {
                 self.set_schema(&description.name, active.schema);
-                None
+                let record = Record::find(self.overlay, &description.name)?;
+                record.as_ref().and_then(first_step).map(|cursor| Migration {
+                    from: active.schema,
+                    steps: step + 1,
+                    cursor: Some(cursor),
+                    ..migration
+                })
             }
             Ok(cursor) => Some(Migration { steps: step + 1, cursor, ..migration }),
             Err(outcome) => match ended(outcome) {
@@ -105,22 +132,34 @@ impl Host<'_> {
 
     /// Migrates and checks all rows. Rolls everything back if that fails.
     pub fn migrate_whole(&mut self, module: &Arc<Module>, from: u32) -> Result<(), Halt> {
-        self.overlay.savepoint();
-        let migrated = self.migrate(module, from);
-        match migrated {
-            Ok(()) => self.overlay.commit(),
-            Err(_) => self.overlay.rollback(),
-        }
-        migrated
+        let mut run = entry_run(module, self.tracer.clone()).with_fuel(MIGRATION_FUEL_MAX);
+        self.atomically(|host| {
+            host.migrate_rows(&mut run, from)?;
+            host.check_migrated(&mut run, module.description().schema, from)
+        })
     }
 
-    fn migrate(&mut self, module: &Arc<Module>, from: u32) -> Result<(), Halt> {
-        let mut run = entry_run(module, self.tracer.clone()).with_fuel(MIGRATION_FUEL_MAX);
+    /// Drops the writes of some work if it fails.
+    pub fn atomically<T>(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Result<T, Halt>,
+    ) -> Result<T, Halt> {
+        self.overlay.savepoint();
+        let ended = work(self);
+        match ended {
+            Ok(_) => self.overlay.commit(),
+            Err(_) => self.overlay.rollback(),
+        }
+        ended
+    }
+
+    /// Takes all steps of a whole migration.
+    pub fn migrate_rows(&mut self, run: &mut EntryRun, from: u32) -> Result<(), Halt> {
         let context = EntryContext { schema: from, ..self.context.clone() };
         let mut cursor: Option<Vec<u8>> = None;
         for _ in 0..MIGRATION_STEPS_MAX {
             let step = run.migrate(self.overlay, context.clone(), from, cursor.as_deref())?;
-            cursor = step.map_err(|outcome| whole_ended(&run, from, outcome))?;
+            cursor = step.map_err(|outcome| whole_ended(run, from, outcome))?;
             if self.overlay.written_bytes() > MIGRATION_BYTES_MAX {
                 return Err(too_large(
                     from,
@@ -128,15 +167,20 @@ impl Host<'_> {
                 ));
             }
             if cursor.is_none() {
-                let schema = module.description().schema;
-                return self.check(&mut run, EntryContext { schema, ..context }, from);
+                return Ok(());
             }
         }
         Err(too_large(from, &format!("takes more than {MIGRATION_STEPS_MAX} steps")))
     }
 
     /// Lets the new module check the migrated rows for contradictions.
-    fn check(&mut self, run: &mut EntryRun, context: EntryContext, from: u32) -> Result<(), Halt> {
+    pub fn check_migrated(
+        &mut self,
+        run: &mut EntryRun,
+        schema: u32,
+        from: u32,
+    ) -> Result<(), Halt> {
+        let context = EntryContext { schema, ..self.context.clone() };
         let mut cursor: Option<Vec<u8>> = None;
         for _ in 0..CHECK_PAGES_MAX {
             let page = run.check(self.overlay, context.clone(), cursor.as_deref())?;
@@ -176,7 +220,7 @@ fn too_large(from: u32, what: &str) -> Halt {
 }
 
 /// Converts the outcome of a failed step to the reason that ends the migration.
-fn ended(outcome: Outcome) -> Halt {
+pub fn ended(outcome: Outcome) -> Halt {
     match outcome {
         Outcome::Refused(failure) => Halt::Refused(failure),
         Outcome::Rejected(rejection) => Halt::Refused(rejection.failure()),

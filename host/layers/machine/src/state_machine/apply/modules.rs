@@ -9,10 +9,10 @@ use super::activation::with_name;
 use super::frontends::check_version;
 use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
-use crate::state_machine::modules::read_chunks;
+use crate::state_machine::modules::{LARGE_FILE_BYTES, read_chunks};
 use crate::state_machine::registry::{Installed, Upload};
 use crate::types::{Level, ModuleDigest, ModuleManifest, NodeId};
-use crate::wasm::imports_rules;
+use crate::wasm::{Needs, imports_rules};
 
 /// Largest chunk, in bytes. A larger one is refused.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
@@ -88,7 +88,17 @@ impl Host<'_> {
         signature: Option<String>,
     ) -> Result<u64, Halt> {
         let digest = manifest.digest;
-        if self.registry.installed(digest).is_ok() {
+        if let Ok(installed) = self.registry.installed(digest) {
+            // Frontends drop the machine code of large modules, and now compile this one again.
+            let is_large = installed.manifest.size_bytes >= LARGE_FILE_BYTES;
+            let is_used = installed.description.is_rule()
+                || self.registry.find_active(digest).is_some()
+                || self.registry.places().any(|(_, place)| {
+                    place.scheduled.as_ref().is_some_and(|one| one.order.to == digest)
+                });
+            if self.registry.level >= Level::EIGHTH && is_large && !is_used {
+                self.forget_acknowledgements(digest);
+            }
             return Ok(0);
         }
         let there = self.registry.modules.values();
@@ -100,11 +110,14 @@ impl Host<'_> {
             return Err(refuse(message));
         }
         let description = check_description(&manifest.description)?;
-        if self.registry.level < Level::SEVENTH
-            && Api::of_description(&manifest.description).is_some()
+        if let Some(Needs { level, .. }) =
+            Api::of_description(&manifest.description).as_ref().map(Needs::of_api)
+            && self.registry.level < level
         {
             // Earlier releases cannot read this description, so they refuse too.
-            return Err(refuse("the module needs level 7; run `quorate upgrade` first".to_owned()));
+            return Err(refuse(format!(
+                "the module needs level {level}; run `quorate upgrade` first"
+            )));
         }
         let Description { name, version, .. } = &description;
         let same = |other: &Installed| {

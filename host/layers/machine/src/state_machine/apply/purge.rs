@@ -13,7 +13,7 @@ use quorate_wire::Codec;
 use super::host::{Halt, Host, refuse};
 use crate::state_machine::keys;
 use crate::state_machine::registry::{Installed, Purge};
-use crate::types::Lsn;
+use crate::types::{Level, Lsn};
 use crate::wasm::RuleChange;
 
 /// Maximum number of rows that one step removes.
@@ -74,6 +74,9 @@ impl Host<'_> {
         self.registry.rules.change(self.overlay, name, &released);
         self.overlay.delete(keys::schema(name));
         self.registry.schemas.remove(name);
+        if self.registry.level >= Level::EIGHTH {
+            self.overlay.delete(keys::layout(name));
+        }
         self.keep_purge(None);
         Ok(())
     }

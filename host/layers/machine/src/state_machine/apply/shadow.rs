@@ -25,8 +25,10 @@ use super::host::{Halt, Host, outcome};
 use super::jobs;
 use super::observer::{CommandResult, Observer};
 use crate::state_machine::accounts::Accounts;
+use crate::state_machine::breaking::Noticed;
 use crate::state_machine::idempotency::was_turned_away;
 use crate::state_machine::keys;
+use crate::state_machine::layout::SchemaChange;
 use crate::state_machine::modules::{LoadError, Modules};
 use crate::state_machine::place::{Active, Place};
 use crate::state_machine::position::{Position, seed};
@@ -37,7 +39,7 @@ use crate::storage::state::{StateError, StateStore};
 use crate::types::{
     Action, AnyAction, AnyCommand, BatchReply, Caller, Cancel, ClusterId, Entry, EntryPayload,
     Generation, HostCommand, Lsn, ModuleDigest, ModuleManifest, NodeId, Outcome, PlaceCommand,
-    Rejection, Writes,
+    Rejection, ViewError, Writes,
 };
 use crate::wasm::{
     CallAccounts, CompilePriority, Effects, EntryContext, Fault, Module, Overlay, ReadCall,
@@ -133,6 +135,14 @@ impl Shadow {
         &self.module
     }
 
+    /// Returns what clients would notice if the module became active.
+    pub(crate) fn noticed(&self) -> Result<Vec<Noticed>, ViewError> {
+        let Self { registry, target, .. } = self;
+        let review = registry.review_rows(&Overlay::new(self.state.view()), target, false)?;
+        let stored = self.place().active.as_ref().map(|active| active.schema);
+        Ok(registry.noticed(self.beside.as_deref(), target, &review, stored))
+    }
+
     /// Activates the module and migrates all rows, as commands in the log would do. Returns `None`
     /// if there was nothing to migrate. Calls `goes_on` before each step and at each read of the
     /// state.
@@ -146,13 +156,17 @@ impl Shadow {
         let (mut steps, mut written) = (Steps::default(), Written::default());
         let target = self.target.clone();
         let ended = self.commit(goes_on, &mut steps, &mut written, |host| {
-            host.registry.check_rows(host.beside.as_deref(), &target).map_err(Halt::Refused)?;
-            host.switch(&target).map(|_| ())
+            let review = host.registry.review_rows(host.overlay, &target, false)?;
+            let checked = host.registry.check_rows(host.beside.as_deref(), &target, &review);
+            checked.map_err(Halt::Refused)?;
+            // Only the activation itself has a token.
+            host.switch(&target, review, true).map(|_| ())
         })?;
         if let Err(message) = ended {
             return Err(steps.refused(&message));
         }
-        let is_stepped = self.place().migration.is_some();
+        let is_stepped =
+            matches!(SchemaChange::of(from, &description), SchemaChange::InSteps { .. });
         while let Some(Migration { since, steps: step, .. }) = self.place().migration {
             if !goes_on() {
                 return Err(ShadowEnd::Stopped);

@@ -19,8 +19,12 @@ enum Flow {
     Stored,
 }
 
-/// Returns the incompatible changes. With another schema, a migration converts the rows.
-pub(super) fn breaks(old: &Api, new: Option<&Api>, has_same_schema: bool) -> Vec<Noticed> {
+/// Returns the incompatible changes. `is_compared` chooses tables by their tags.
+pub(super) fn breaks(
+    old: &Api,
+    new: Option<&Api>,
+    is_compared: impl Fn(u8) -> bool,
+) -> Vec<Noticed> {
     let mut found = Vec::new();
     let mut add = |subject, text| found.push(Noticed { breaks: true, subject, text });
     let (none, is_gone) = (Api::default(), new.is_none());
@@ -47,7 +51,7 @@ pub(super) fn breaks(old: &Api, new: Option<&Api>, has_same_schema: bool) -> Vec
             add("topics", format!("live topic {}: {change}", topic.name));
         }
     }
-    for table in old.tables.iter().filter(|_| has_same_schema && !is_gone) {
+    for table in old.tables.iter().filter(|table| is_compared(table.tag) && !is_gone) {
         if let Err(change) = compare_table((old, new), table) {
             let advice = "the stored rows need a migration to a new schema";
             add("tables", format!("table {}: {change}, so {advice}", table.name));
@@ -82,7 +86,9 @@ fn compare_table(apis: (&Api, &Api), old: &StoredTable) -> Result<(), String> {
     if old.key != new.key {
         return Err("its key has another type".into());
     }
-    if let Some((_, columns)) = new.indexes.iter().find(|index| !old.indexes.contains(index)) {
+    // The host builds the indexes of a module with a layout.
+    let is_missing = |index: &&_| apis.1.layout.is_none() && !old.indexes.contains(index);
+    if let Some((_, columns)) = new.indexes.iter().find(is_missing) {
         return Err(format!("its index on {} is new", columns.join(", ")));
     }
     Comparison::run(apis, Flow::Stored, "the row", (&old.row, &new.row))
@@ -229,7 +235,7 @@ mod tests {
 
     /// Returns the names of what breaks.
     fn broken(old: &Api, new: &Api) -> String {
-        let texts = breaks(old, Some(new), true).into_iter().map(|found| found.text);
+        let texts = breaks(old, Some(new), |_| true).into_iter().map(|found| found.text);
         let name = |text: String| text.split([' ', ':']).nth(1).unwrap_or_default().to_owned();
         texts.map(name).collect::<Vec<_>>().join(" ")
     }
@@ -269,7 +275,7 @@ mod tests {
         new.calls[1].arguments.reverse();
         new.tables[0].tag = 2;
         assert_eq!(broken(&old, &new), "send store");
-        assert_eq!(breaks(&old, Some(&new), false).len(), 1);
-        assert_eq!(breaks(&old.with_idempotency_keys(), None, true).len(), 3);
+        assert_eq!(breaks(&old, Some(&new), |_| false).len(), 1);
+        assert_eq!(breaks(&old.with_idempotency_keys(), None, |_| true).len(), 3);
     }
 }

@@ -14,7 +14,11 @@ pub struct Cluster {
 impl Cluster {
     /// Returns a cluster whose log is empty.
     pub fn empty() -> Self {
-        let node = Node::open(Disk::memory().open(), &runtime());
+        Self::empty_on(&Disk::memory(), &runtime())
+    }
+
+    pub fn empty_on(disk: &Disk, runtime: &Runtime) -> Self {
+        let node = Node::open(disk.open(), runtime);
         Self { node, log: Log::default(), client: Client::new(1) }
     }
 

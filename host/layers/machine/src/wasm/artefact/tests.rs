@@ -2,10 +2,10 @@
 
 use super::*;
 use crate::types::Level;
-use crate::wasm::engine::{self, Codegen, Purpose};
+use crate::wasm::engine::{Codegen, Purpose};
 
-fn engine(purpose: Purpose) -> Engine {
-    engine::engine(purpose, Codegen::Native, Level::NEWEST).unwrap()
+fn target(purpose: Purpose) -> Target {
+    Target::new(purpose, Codegen::Native, Level::NEWEST).unwrap()
 }
 
 /// Returns a large component with a function for each factor.
@@ -19,58 +19,59 @@ fn multiplying_by(factors: &[u32]) -> Vec<u8> {
 }
 
 /// Compiles a component into a directory. Returns the file of its functions.
-fn keep(engine: &Engine, bytes: &[u8], directory: &Path) -> PathBuf {
+fn keep(target: &Target, bytes: &[u8], directory: &Path) -> PathBuf {
     let digest = ModuleDigest::of(bytes);
-    component(engine, digest, bytes, Some(directory)).unwrap();
-    path(engine, digest, directory).with_extension(FUNCTIONS)
+    component(target, digest, bytes, Some(directory)).unwrap();
+    path(&target.engine, digest, directory).with_extension(FUNCTIONS)
 }
 
 /// Returns the number of functions that are compiled, and checks that the cache changes no byte.
-fn newly_compiled(engine: &Engine, bytes: &[u8], directory: &Path) -> usize {
-    let functions = earlier_functions(engine, bytes, directory).unwrap();
-    let compiled = compile(engine, bytes, Some(&functions)).unwrap();
-    assert!(compiled == compile(engine, bytes, None).unwrap());
+fn newly_compiled(target: &Target, bytes: &[u8], directory: &Path) -> usize {
+    let functions = earlier_functions(&target.engine, bytes, directory).unwrap();
+    let compiled = compile(target, bytes, Some(&functions)).unwrap();
+    assert!(compiled == compile(target, bytes, None).unwrap());
     functions.count_new()
 }
 
 #[test]
 fn only_changed_functions_are_compiled() {
-    let (engine, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
-    keep(&engine, &multiplying_by(&[3, 5, 7]), directory.path());
+    let (target, directory) = (target(Purpose::Apply), tempfile::tempdir().unwrap());
+    keep(&target, &multiplying_by(&[3, 5, 7]), directory.path());
     for (factors, new) in [(&[7, 3, 5][..], 0), (&[3, 11, 7], 1), (&[13, 17, 3, 5, 7], 2)] {
-        assert_eq!(newly_compiled(&engine, &multiplying_by(factors), directory.path()), new);
+        assert_eq!(newly_compiled(&target, &multiplying_by(factors), directory.path()), new);
     }
 }
 
 #[test]
 fn a_module_keeps_its_functions_after_its_predecessor_is_removed() {
-    let (engine, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
+    let (target, directory) = (target(Purpose::Apply), tempfile::tempdir().unwrap());
     let [first, second, third] = [[3, 5], [3, 7], [3, 11]].map(|it| multiplying_by(&it));
-    let removed = keep(&engine, &first, directory.path());
-    keep(&engine, &second, directory.path());
-    sweep(directory.path(), [&engine].into_iter(), &[ModuleDigest::of(&second)].into()).unwrap();
+    let removed = keep(&target, &first, directory.path());
+    keep(&target, &second, directory.path());
+    sweep(directory.path(), [&target.engine].into_iter(), &[ModuleDigest::of(&second)].into())
+        .unwrap();
     assert!(!removed.exists());
-    assert_eq!(newly_compiled(&engine, &third, directory.path()), 1);
+    assert_eq!(newly_compiled(&target, &third, directory.path()), 1);
 }
 
 #[test]
 fn the_functions_of_an_installed_module_count_before_newer_ones() {
-    let (engine, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
-    let installed = keep(&engine, &multiplying_by(&[3, 5]), directory.path());
+    let (target, directory) = (target(Purpose::Apply), tempfile::tempdir().unwrap());
+    let installed = keep(&target, &multiplying_by(&[3, 5]), directory.path());
     fs::File::open(installed).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
     for factor in (7..).step_by(2).take(FUNCTION_FILES_MAX) {
-        let other = keep(&engine, &multiplying_by(&[factor]), directory.path());
+        let other = keep(&target, &multiplying_by(&[factor]), directory.path());
         fs::remove_file(other.with_extension("module")).unwrap();
     }
-    assert_eq!(newly_compiled(&engine, &multiplying_by(&[5, 3]), directory.path()), 0);
+    assert_eq!(newly_compiled(&target, &multiplying_by(&[5, 3]), directory.path()), 0);
 }
 
 #[test]
 fn damaged_functions_and_those_of_another_engine_are_not_used() {
-    let (apply, directory) = (engine(Purpose::Apply), tempfile::tempdir().unwrap());
+    let (apply, directory) = (target(Purpose::Apply), tempfile::tempdir().unwrap());
     let bytes = multiplying_by(&[3, 5, 7]);
     let all = newly_compiled(&apply, &bytes, directory.path());
-    keep(&engine(Purpose::Read(1)), &bytes, directory.path());
+    keep(&target(Purpose::Read(1)), &bytes, directory.path());
     let path = keep(&apply, &bytes, directory.path());
     let mut file = fs::read(&path).unwrap();
     *file.last_mut().unwrap() ^= 1;

@@ -1,0 +1,98 @@
+//! Decides which indexes of a version can be trusted, and which the host must build.
+
+use quorate_wire::layout::{IndexLayout, Node, NodeId, Part, TableLayout};
+
+use super::merge::{Merge, Pair, node};
+use super::record::RecordedTable;
+use super::review::Reviewer;
+use super::{RowChange, Weight};
+use crate::types::ViewError;
+
+fn parts(nodes: &[Node], id: NodeId) -> &[Part] {
+    match node(nodes, id) {
+        Node::Compound { parts, .. } => parts,
+        _ => &[],
+    }
+}
+
+impl Reviewer<'_> {
+    /// Weighs the indexes of a table, and returns them for the next record.
+    pub(super) fn indexes(
+        &mut self,
+        table: &TableLayout,
+        recorded: Option<&RecordedTable>,
+        is_converted: bool,
+    ) -> Result<Vec<IndexLayout>, ViewError> {
+        let mut kept = Vec::new();
+        for index in &table.indexes {
+            let is_current = recorded.is_some_and(|old| self.is_current(old, table, index));
+            if let Some((weight, what)) = self.index(table, index, is_current && !is_converted)? {
+                self.add(table, RowChange::new(weight, format!("index {} {what}", index.tag)));
+            }
+            let mut copy = Merge::new(&[], &self.version.layout.nodes, false, &mut self.next.nodes);
+            let columns = copy.run(Pair { old: None, new: Some(index.columns) }, "");
+            if index.source.is_some() || !copy.changes.is_empty() && !self.version.is_assumed {
+                let text = format!("index {} has a function or an encoding by hand", index.tag);
+                self.add(table, RowChange::new(Weight::NotChecked, text));
+            }
+            kept.push(IndexLayout { columns, ..index.clone() });
+        }
+        for old in recorded.iter().flat_map(|recorded| &recorded.layout.indexes) {
+            if !self.is_declared(old.tag) && !self.version.is_assumed {
+                self.next.abandoned.insert(old.tag);
+                let text = format!("index {} is gone, and its keys are removed", old.tag);
+                self.add(table, RowChange::new(Weight::Harmless, text));
+            }
+        }
+        Ok(kept)
+    }
+
+    /// Weighs one index, and notes if it must be built.
+    fn index(
+        &mut self,
+        table: &TableLayout,
+        index: &IndexLayout,
+        is_current: bool,
+    ) -> Result<Option<(Weight, &'static str)>, ViewError> {
+        if is_current || !self.has_keys(table.tag)? && !self.has_keys(index.tag)? {
+            return Ok(None);
+        }
+        Ok(Some(if self.has_rows(index.tag)? {
+            (Weight::Misread, "has the number of stored rows")
+        } else if !self.version.is_assumed {
+            self.next.incomplete.insert(index.tag);
+            (Weight::Harmless, "is built")
+        } else if self.version.migrates_by_hand() || self.record.table(table.tag).is_none() {
+            (Weight::NotChecked, "is left to the module")
+        } else {
+            (Weight::Misread, "is not up to date (build the module with this release's SDK)")
+        }))
+    }
+
+    /// Returns whether the stored keys of an index are those that the version would write.
+    fn is_current(&self, old: &RecordedTable, table: &TableLayout, index: &IndexLayout) -> bool {
+        let known = old.layout.indexes.iter().find(|known| known.tag == index.tag);
+        let Some(known) = known.filter(|_| !self.record.incomplete.contains(&index.tag)) else {
+            return false;
+        };
+        let old_nodes = &self.record.nodes;
+        let new_nodes = &self.version.layout.nodes;
+        let mut joined = Vec::new();
+        let mut merge = Merge::new(old_nodes, new_nodes, false, &mut joined);
+        merge.run(Pair { old: Some(known.columns), new: Some(index.columns) }, "");
+        let has_same_parts = merge.changes.iter().all(|it| it.weight == Weight::NotChecked);
+        // A column is the stored field that has its name now.
+        let stored = |nodes, table: &TableLayout, index: &IndexLayout| -> Vec<String> {
+            let fields = parts(nodes, table.row).iter().filter(|field| !field.is_removed);
+            let of = |column: &Part| {
+                let field = fields.clone().find(|field| field.name == column.name);
+                let is_renamed = |field: &&Part| field.stored.parse::<u32>().is_err();
+                field.filter(is_renamed).map_or(&column.name, |field| &field.stored).clone()
+            };
+            parts(nodes, index.columns).iter().map(of).collect()
+        };
+        has_same_parts
+            && known.source == index.source
+            && stored(old_nodes, &old.layout, known) == stored(new_nodes, table, index)
+    }
+}

@@ -1,0 +1,279 @@
+//! Compares the recorded layout of a type with that of a version, and joins the two.
+//!
+//! Pairs of nodes wait in a queue, because types can contain themselves.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use quorate_wire::layout::{Kind, Node, NodeId, Part};
+
+use super::fit::{Decoder, EMPTY, Unfit};
+use super::{RowChange, Weight};
+
+/// The number of nodes in a record. A service with 256 types of 256 fields has a third of that.
+const NODES_MAX: usize = 200_000;
+/// The length of a path such as `row.retry.max` in a text, in bytes.
+const PATH_BYTES_MAX: usize = 200;
+
+/// A type in the record and in the version. With one side only, it is copied.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Pair {
+    pub old: Option<NodeId>,
+    pub new: Option<NodeId>,
+}
+
+struct Waiting {
+    pair: Pair,
+    joined: NodeId,
+    path: String,
+}
+
+pub(super) struct Merge<'a> {
+    old: &'a [Node],
+    new: &'a [Node],
+    /// True if a side is assumed, and so may have another encoding than it says.
+    is_assumed: bool,
+    joined: &'a mut Vec<Node>,
+    seen: BTreeMap<Pair, NodeId>,
+    waiting: VecDeque<Waiting>,
+    pub changes: Vec<RowChange>,
+}
+
+/// Stands for a node that a damaged layout lacks.
+static MISSING: Node = Node::Unknown(String::new());
+
+pub(super) fn node(nodes: &[Node], id: NodeId) -> &Node {
+    nodes.get(id.0 as usize).unwrap_or(&MISSING)
+}
+
+impl<'a> Merge<'a> {
+    /// Begins a comparison, which adds nodes to `joined`.
+    pub fn new(
+        old: &'a [Node],
+        new: &'a [Node],
+        is_assumed: bool,
+        joined: &'a mut Vec<Node>,
+    ) -> Self {
+        let (seen, waiting, changes) = Default::default();
+        Self { old, new, is_assumed, joined, seen, waiting, changes }
+    }
+
+    /// Compares two types and all within them. Returns the joined type.
+    pub fn run(&mut self, pair: Pair, path: &str) -> NodeId {
+        let root = self.visit(pair, path.to_owned());
+        while let Some(Waiting { pair, joined, path }) = self.waiting.pop_front() {
+            if self.joined.len() > NODES_MAX {
+                self.waiting.clear();
+                self.add(Weight::Misread, &path, "has too many types to be compared");
+                break;
+            }
+            let old = pair.old.map(|id| node(self.old, id));
+            let new = pair.new.map(|id| node(self.new, id));
+            self.joined[joined.0 as usize] = match (old, new) {
+                (Some(old), Some(new)) => self.compare(old, new, &path),
+                (Some(old), None) => self.copy(old, &path, |id| Pair { old: Some(id), new: None }),
+                (None, Some(new)) => self.take(new, &path),
+                (None, None) => unreachable!("a pair has a side"),
+            };
+        }
+        root
+    }
+
+    fn visit(&mut self, pair: Pair, mut path: String) -> NodeId {
+        *self.seen.entry(pair).or_insert_with(|| {
+            let joined = NodeId(u32::try_from(self.joined.len()).expect("the nodes are limited"));
+            self.joined.push(MISSING.clone());
+            path.truncate(path.floor_char_boundary(PATH_BYTES_MAX));
+            self.waiting.push_back(Waiting { pair, joined, path });
+            joined
+        })
+    }
+
+    fn both(&mut self, old: NodeId, new: NodeId, path: String) -> NodeId {
+        self.visit(Pair { old: Some(old), new: Some(new) }, path)
+    }
+
+    fn add(&mut self, weight: Weight, path: &str, what: &str) {
+        self.changes.push(RowChange::new(weight, format!("{path} {what}")));
+    }
+
+    /// Copies a type of the version.
+    fn take(&mut self, new: &Node, path: &str) -> Node {
+        if let Node::Unknown(name) = new {
+            self.add(Weight::NotChecked, path, &format!("has an encoding by hand ({name})"));
+        }
+        self.copy(new, path, |id| Pair { old: None, new: Some(id) })
+    }
+
+    fn copy(&mut self, node: &Node, path: &str, side: fn(NodeId) -> Pair) -> Node {
+        let mut copy = node.clone();
+        match &mut copy {
+            Node::Optional(inner) | Node::List(inner) | Node::Set(inner) => {
+                *inner = self.visit(side(*inner), path.to_owned());
+            }
+            Node::Map { key, value } => {
+                *key = self.visit(side(*key), path.to_owned());
+                *value = self.visit(side(*value), path.to_owned());
+            }
+            Node::Compound { parts, .. } => {
+                for part in parts {
+                    part.node = self.visit(side(part.node), below(path, part));
+                }
+            }
+            _ => {}
+        }
+        copy
+    }
+
+    fn compare(&mut self, old: &'a Node, new: &'a Node, path: &str) -> Node {
+        let mut inner = |old: &NodeId, new: &NodeId| self.both(*old, *new, path.to_owned());
+        let weight = match (old, new) {
+            (_, Node::Unknown(_)) => return self.take(new, path),
+            (Node::Optional(old), Node::Optional(new)) => return Node::Optional(inner(old, new)),
+            (Node::List(old), Node::List(new)) => return Node::List(inner(old, new)),
+            (Node::Set(old), Node::Set(new)) => return Node::Set(inner(old, new)),
+            (Node::Map { key, value }, Node::Map { key: new_key, value: new_value }) => {
+                return Node::Map { key: inner(key, new_key), value: inner(value, new_value) };
+            }
+            (Node::Compound { kind, parts: old }, Node::Compound { kind: new_kind, parts })
+                if kind == new_kind =>
+            {
+                return Node::Compound { kind: *kind, parts: self.parts(*kind, old, parts, path) };
+            }
+            _ if old == new => return new.clone(),
+            (Node::Unknown(_), _) => Weight::NotChecked,
+            (Node::Compound { .. }, Node::Compound { .. }) if self.is_assumed => Weight::NotChecked,
+            (Node::Unsigned { bits }, Node::Unsigned { bits: new_bits })
+            | (Node::Signed { bits }, Node::Signed { bits: new_bits }) => {
+                if bits < new_bits {
+                    Weight::Harmless
+                } else {
+                    Weight::Unreadable
+                }
+            }
+            _ => Weight::Misread,
+        };
+        self.add(weight, path, &format!("changes from {} to {}", named(old), named(new)));
+        self.take(new, path)
+    }
+
+    fn parts(&mut self, kind: Kind, old: &[Part], new: &[Part], path: &str) -> Vec<Part> {
+        let is_unknown = |nodes, parts: &[Part]| {
+            parts.iter().any(|part| matches!(node(nodes, part.node), Node::Unknown(_)))
+        };
+        // An encoding by hand may stand for any number of parts.
+        let has_other_parts = kind == Kind::Sequence && old.len() != new.len();
+        let is_blurred =
+            has_other_parts && (is_unknown(self.old, old) || is_unknown(self.new, new));
+        if is_blurred {
+            self.add(Weight::NotChecked, path, "has another number of parts");
+        }
+        let old = if is_blurred { &[] } else { old };
+        let mut joined = Vec::new();
+        for part in new {
+            let path = below(path, part);
+            let known = old.iter().find(|known| known.stored == part.stored);
+            if !is_blurred && known.is_none_or(|known| known.is_removed) {
+                self.added(kind, part, known.is_some(), &path);
+            }
+            let pair = Pair { old: known.map(|known| known.node), new: Some(part.node) };
+            // The key of a table that gets hidden keeps the names of its parts.
+            let named = known.filter(|_| part.name.is_empty()).unwrap_or(part);
+            let node = self.visit(pair, path);
+            joined.push(Part::new(&named.name, &part.stored, node));
+        }
+        for part in old {
+            let path = below(path, part);
+            if !part.is_removed {
+                self.followed(kind, part, new, &path);
+            }
+            if kind == Kind::Fields && new.iter().all(|kept| kept.stored != part.stored) {
+                let node = self.visit(Pair { old: Some(part.node), new: None }, path);
+                joined.push(Part { node, is_removed: true, ..part.clone() });
+            }
+        }
+        joined
+    }
+
+    /// Weighs a part that the last version lacks.
+    fn added(&mut self, kind: Kind, part: &Part, is_back: bool, path: &str) {
+        let (weight, what) = match kind {
+            Kind::Variants | Kind::Tagged => (Weight::Harmless, "is new"),
+            Kind::Sequence => (Weight::Misread, "is new, and this encoding has fixed fields"),
+            Kind::Fields => match Decoder::new(self.new).check(part.node, EMPTY) {
+                Err(Unfit::Undecodable) => {
+                    (Weight::Unreadable, "is new and has no empty value (make it an Option)")
+                }
+                _ if is_back => (Weight::Harmless, "is back, and unchanged rows have their values"),
+                _ => (Weight::Harmless, "is new"),
+            },
+        };
+        self.add(weight, path, what);
+    }
+
+    /// Weighs what has become of a part of the last version.
+    fn followed(&mut self, kind: Kind, old: &Part, new: &[Part], path: &str) {
+        let is_by_name = matches!(kind, Kind::Fields | Kind::Variants);
+        let in_place = new.iter().find(|part| part.stored == old.stored);
+        let has_its_name = |part: &&Part| {
+            let is_named = part.name == old.name || is_by_name && part.stored == old.name;
+            part.stored != old.stored && !old.name.is_empty() && is_named
+        };
+        let is_declared = |part: &Part| is_by_name && part.name != part.stored;
+        let (weight, what) = match (in_place, new.iter().find(has_its_name)) {
+            (Some(kept), _) if kept.name == old.name => return,
+            (Some(kept), moved) if is_declared(kept) || is_by_name && moved.is_none() => {
+                (Weight::Harmless, format!("is called {} now", kept.name))
+            }
+            (_, Some(_)) if is_by_name => {
+                let stored = &old.stored;
+                (
+                    Weight::Misread,
+                    format!("is stored as {stored} (write #[renamed_from({stored})])"),
+                )
+            }
+            (_, Some(moved)) => {
+                (Weight::Misread, format!("moves from place {} to {}", old.stored, moved.stored))
+            }
+            (Some(kept), None) if kept.name.is_empty() || old.name.is_empty() => return,
+            (Some(kept), None) => (Weight::Lost, format!("gives its values to {}", kept.name)),
+            (None, None) => match kind {
+                Kind::Fields => {
+                    let advice =
+                        format!("if it has a new name, write #[renamed_from({})]", old.stored);
+                    (Weight::Lost, format!("is gone ({advice})"))
+                }
+                Kind::Sequence => (Weight::Misread, "is gone from fixed fields".to_owned()),
+                Kind::Variants | Kind::Tagged => (Weight::Unreadable, "is gone".to_owned()),
+            },
+        };
+        self.add(weight, path, &what);
+    }
+}
+
+fn below(path: &str, part: &Part) -> String {
+    format!("{path}.{}", if part.name.is_empty() { &part.stored } else { &part.name })
+}
+
+/// Names an encoding for people.
+fn named(node: &Node) -> String {
+    let name = match node {
+        Node::Unsigned { bits } => return format!("u{bits}"),
+        Node::Signed { bits } => return format!("i{bits}"),
+        Node::Array { bytes } => return format!("[u8; {bytes}]"),
+        Node::Unknown(_) => "an unknown encoding",
+        Node::Key(name) => name,
+        Node::Flag => "bool",
+        Node::Byte => "u8",
+        Node::Float => "f64",
+        Node::Text => "String",
+        Node::Optional(_) => "an Option",
+        Node::List(_) => "a Vec",
+        Node::Set(_) => "a set",
+        Node::Map { .. } => "a map",
+        Node::Compound { kind: Kind::Fields, .. } => "a struct with a derived Codec",
+        Node::Compound { kind: Kind::Sequence, .. } => "a tuple or a struct with codec!",
+        Node::Compound { kind: Kind::Variants, .. } => "an enum with a derived Codec",
+        Node::Compound { kind: Kind::Tagged, .. } => "a type with numbered variants or versions",
+    };
+    name.to_owned()
+}
