@@ -194,7 +194,7 @@ impl Bank {
         let value = Value::UInt(team as u64);
         let wanted =
             Constraint { column: column as u32, operator: Operator::Eq, value: value.clone() };
-        let rows = self.rows(&Request::Bytes(vec![wanted].pack().into()));
+        let rows = self.rows(&Request::Bytes(vec![wanted].pack()));
         let id = |row: &Vec<Value>| match row[0] {
             Value::UInt(id) => id as u32,
             _ => panic!("{row:?}"),
