@@ -55,6 +55,13 @@ class _Token:
         return re.sub(r"\\(.)", r"\1", inner) if self.kind == "string" else inner
 
 
+def without_client_mark(statement: str) -> str:
+    r"""Returns the statement without the `\G` or `\g` with which a MySQL client can end it."""
+    tokens = [token for token in _tokens(statement) if token.text != ";"][-2:]
+    has_mark = [token.key for token in tokens] == ["\\", "G"]
+    return statement[: tokens[0].start] if has_mark else statement
+
+
 def redirected(statement: str, catalog: str, warehouse: str) -> str:
     """Returns the statement with `warehouse` wherever it names `catalog` as a catalog."""
     tokens = list(_tokens(statement))

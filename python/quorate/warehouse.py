@@ -47,6 +47,7 @@ class Warehouse:
 
         On a branch or at a point in time, the catalog's name means that state, as in `duckdb`.
         """
+        statement = _alias.without_client_mark(statement)
         if self.warehouse != self._clients.name:
             statement = _alias.redirected(statement, self._clients.name, self.warehouse)
         return self._frontend.run(self.warehouse, statement)

@@ -169,6 +169,11 @@ def test_a_lost_answer_says_that_the_statement_may_have_run():
     assert failure.value.code is None
 
 
+def test_a_statement_can_end_as_in_a_mysql_client(lake):
+    for mark in ["\\G", " \\g;", "\\G -- all\n", ";"]:
+        assert lake.sql(f"SELECT 'a\\\\G' AS t{mark}") == [{"t": "a\\G"}]
+
+
 def test_values_have_their_types_and_all_their_digits(lake):
     text = "a'b\\'c`\n%_"
     values = f"9007199254740993 AS n, 1.5 AS x, '7' AS t, NULL AS z, {quoting.text(text)} AS t"

@@ -24,6 +24,7 @@ pub struct Input<R> {
     wide: Option<fn([u8; 2]) -> u16>,
     /// The first code unit of the next line, if it was read already.
     ahead: Option<u16>,
+    is_typed: bool,
     has_lf: bool,
     /// True if a CR alone has ended a line.
     has_cr: bool,
@@ -56,6 +57,7 @@ impl<R: BufRead> Input<R> {
             bytes,
             wide,
             ahead: None,
+            is_typed,
             has_lf: false,
             has_cr: false,
             has_ended: false,
@@ -108,8 +110,30 @@ impl<R: BufRead> Input<R> {
             "line {number}: lines end with CR, but after an LF no CR ends a remark; save the file \
              with LF"
         );
+        if self.continues_name(&text)? {
+            self.script.hold(&text);
+            return Ok(Some(Line { number, statements: Vec::new(), hides_text }));
+        }
         let statements = self.script.push(&text).with_context(|| format!("line {number}"))?;
         Ok(Some(Line { number, statements, hides_text }))
+    }
+
+    /// Returns whether a line is a `USE` whose name goes on in the next line, at a dot.
+    fn continues_name(&mut self, line: &str) -> io::Result<bool> {
+        if !self.script.is_bare_use(line) {
+            return Ok(false);
+        }
+        let ends_with_dot = super::commands::without_remarks(line).ends_with('.');
+        if ends_with_dot || self.is_typed {
+            return Ok(ends_with_dot);
+        }
+        while self.ahead.is_none_or(|unit| [b' ', b'\t'].map(u16::from).contains(&unit)) {
+            self.ahead = self.unit()?;
+            if self.ahead.is_none() {
+                break;
+            }
+        }
+        Ok(self.ahead == Some(b'.'.into()))
     }
 
     /// Returns the next line with its end, or an empty text at the end of the input. The flag is

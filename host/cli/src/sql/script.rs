@@ -71,6 +71,21 @@ impl Script {
         Ok(found)
     }
 
+    /// Returns whether the next line is a `USE` without a mark at its end.
+    pub fn is_bare_use(&self, line: &str) -> bool {
+        commands::is_whole(line)
+            && self.is_empty()
+            && tokens(line).is_ok_and(|all| {
+                all.first().is_some_and(|first| first.text.eq_ignore_ascii_case("use"))
+                    && self.ends(line, &all).is_empty()
+            })
+    }
+
+    /// Adds a line whose statement goes on.
+    pub fn hold(&mut self, line: &str) {
+        self.rest.push_str(line);
+    }
+
     /// Returns the place and the length of each mark in a text, and whether it is vertical.
     fn ends(&self, text: &str, all: &[Token<'_>]) -> Vec<(usize, usize, bool)> {
         let marks =
