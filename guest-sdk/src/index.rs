@@ -6,7 +6,7 @@ use std::ops::RangeBounds;
 use quorate_wire::layout::{NodeId, Nodes};
 use quorate_wire::{Codec, Finding, Severity};
 
-use crate::key::{Key, StartsWith};
+use crate::key::{Key, StartsWith, encode_prefix};
 use crate::machine::CheckPage;
 use crate::store::{self, Range, ReadStore, WriteStore};
 use crate::table::{Entries, Table, TablePage};
@@ -178,7 +178,7 @@ impl<K: Key, V, I: Key> Index<K, V, I> {
 
     fn prefix<P: Key>(&self, prefix: &P) -> Vec<u8> {
         let mut bytes = vec![self.tag];
-        prefix.encode_key(&mut bytes);
+        encode_prefix::<(I, K), P>(prefix, &mut bytes);
         bytes
     }
 }

@@ -15,6 +15,14 @@ use quorate_wire::layout::{Node, NodeId, Nodes};
             `#[derive(Key)]` to an enum without fields"
 )]
 pub trait Key: Sized {
+    /// The number of parts.
+    #[doc(hidden)]
+    const PART_COUNT: u32 = 1;
+
+    /// A bit for each part that is an `i32`, the lowest for the first part.
+    #[doc(hidden)]
+    const I32_PARTS: u64 = 0;
+
     /// Appends the encoding to `out`.
     fn encode_key(&self, out: &mut Vec<u8>);
 
@@ -30,6 +38,22 @@ pub trait Key: Sized {
     fn stored_parts(nodes: &mut Nodes) -> Vec<NodeId> {
         vec![nodes.unknown::<Self>()]
     }
+}
+
+/// Appends the first parts of a key of the type `K`. Rust takes a number without a type for an
+/// `i32`, whose encoding matches no other number. So such a prefix does not compile:
+///
+/// ```compile_fail,E0080
+/// quorate_guest::Table::<(u32, i32), bool>::new(1).prefix(&7);
+/// ```
+pub(crate) fn encode_prefix<K: Key, P: Key>(prefix: &P, out: &mut Vec<u8>) {
+    const {
+        assert!(
+            P::I32_PARTS & !K::I32_PARTS == 0,
+            "a number in this prefix is an i32; give it the type of the key's part, as in `7u32`"
+        );
+    }
+    prefix.encode_key(out);
 }
 
 /// Implements [`Key::stored_parts`] for a type that is one part.
@@ -78,6 +102,8 @@ impl Key for bool {
 }
 
 impl Key for i32 {
+    const I32_PARTS: u64 = 1;
+
     fn encode_key(&self, out: &mut Vec<u8>) {
         (self.cast_unsigned() ^ (1 << 31)).encode_key(out);
     }
@@ -149,6 +175,17 @@ fn encode_bytes(bytes: &[u8], out: &mut Vec<u8>) {
 macro_rules! tuple {
     ($($part:ident $index:tt),*) => {
         impl<$($part: Key),*> Key for ($($part,)*) {
+            const PART_COUNT: u32 = 0 $(+ $part::PART_COUNT)*;
+            const I32_PARTS: u64 = {
+                let mut bits = 0;
+                let mut position = 0;
+                $(
+                    position += $part::PART_COUNT;
+                    bits |= $part::I32_PARTS.unbounded_shl(position - $part::PART_COUNT);
+                )*
+                bits
+            };
+
             fn encode_key(&self, out: &mut Vec<u8>) {
                 $(self.$index.encode_key(out);)*
             }

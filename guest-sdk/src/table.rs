@@ -5,7 +5,7 @@ use std::ops::RangeBounds;
 
 use quorate_wire::{Codec, DecodeError};
 
-use crate::key::{Key, StartsWith};
+use crate::key::{Key, StartsWith, encode_prefix};
 use crate::store::{self, Range, ReadStore, WriteStore};
 
 /// A map from `K` to `V` in the order of `K`. It uses all keys of the store that begin with its tag
@@ -181,7 +181,7 @@ impl<K: Key, V: Codec> Table<K, V> {
     pub fn prefix<P: Key>(&self, prefix: &P) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(KEY_BYTES);
         bytes.push(self.tag);
-        prefix.encode_key(&mut bytes);
+        encode_prefix::<K, P>(prefix, &mut bytes);
         bytes
     }
 

@@ -140,7 +140,7 @@ pub fn field(name: &str, doc: &str, shape: Shape) -> Field {
 /// Returns the whole number in JSON, which may be digits in a string.
 fn whole(json: &Json) -> Option<i128> {
     match json {
-        Json::String(digits) => digits.parse().ok(),
+        Json::String(digits) => digits.parse().ok().filter(|it: &i128| it.to_string() == *digits),
         _ => json.as_number()?.as_i128(),
     }
 }

@@ -4,6 +4,7 @@
 //! all its spellings. The search jumps from a stored key to the next spelling after it, and so
 //! passes only spellings that begin like a stored key.
 
+use quorate_wire::api::FROM_THE_END;
 use quorate_wire::{ColumnType, Constraint, Operator, Value};
 
 use crate::key::Key;
@@ -200,6 +201,9 @@ impl Lookup {
         if self.pattern.len() > KEY_BYTES_MAX {
             return Page::default();
         }
+        if let Some(end) = cursor.and_then(|cursor| cursor.strip_prefix(FROM_THE_END)) {
+            return self.page_before(store, end);
+        }
         let (mut from, end) = (cursor.unwrap_or_default().to_vec(), [self.pattern[0][0] + 1]);
         for _ in 0..SPELLINGS_MAX {
             let Some(spelling) = self.spelling_from(&from) else { return Page::default() };
@@ -215,6 +219,16 @@ impl Lookup {
             }
         }
         Page { pairs: Vec::new(), next: Some(from) }
+    }
+
+    /// Returns the keys before `end`, or the last keys if that is empty, in descending order. The
+    /// keys between the spellings of a text are among them.
+    fn page_before(&self, store: &dyn ReadStore, end: &[u8]) -> Page {
+        let spelling = |side: usize| Vec::from_iter(self.pattern.iter().map(|byte| byte[side]));
+        let (low, _) = self.range(&spelling(0));
+        let (_, high) = self.range(&spelling(1));
+        let page = store.scan(&low, if end.is_empty() { &high } else { end }, true, PAGE_ROWS);
+        Page { next: page.next.map(|next| [FROM_THE_END, &next].concat()), ..page }
     }
 
     /// Returns the first spelling of the pattern with which a key from `from` on can begin.

@@ -14,6 +14,11 @@ const NESTING_MAX: usize = 32;
 /// writes a larger one as a string.
 pub const EXACT_MAX: u64 = 1 << 53;
 
+/// The cursor with which the host begins to read a table of a service from its last key. Each
+/// service with a layout knows it. No other cursor begins so, because no table has this tag.
+#[doc(hidden)]
+pub const FROM_THE_END: &[u8] = &[u8::MAX];
+
 /// The services that a module asks of the host for its applications. Such a module needs level 7,
 /// and the host answers `GET /events` and `GET /openapi.json` for it. The attribute `service` of
 /// the SDK makes this value.

@@ -399,6 +399,10 @@ table! {
         "wait_lsn is a position of another generation of the cluster, which a restore or a recovery \
          has removed from the log.",
         "Run SET wait_lsn = DEFAULT, and read again what the client relies on.";
+    1815 "HY000" MODULE_ABORTED:
+        "A function of a service has panicked, or has met a stored row that it cannot decode. \
+         Nothing was changed.",
+        "Tell the author of the module. `quorate module logs` shows the reason.";
     1819 "HY000" UNUSABLE_PASSWORD:
         "MySQL clients cannot send the new password: it is too long, or has a character with the \
          code 0.",
@@ -475,24 +479,4 @@ pub const TRANSIENT: &[ErrorCode] =
     &[BUSY, INTERRUPTED, LAGGING, NO_LEADER, OUTCOME_UNKNOWN, SHUTTING_DOWN, TIMEOUT];
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    #[should_panic(expected = "five characters")]
-    fn a_sqlstate_of_another_length_is_a_mistake() {
-        let _ = ErrorCode::new(1, "4200");
-    }
-
-    #[test]
-    #[should_panic(expected = "upper-case")]
-    fn a_sqlstate_of_other_characters_is_a_mistake() {
-        let _ = ErrorCode::new(1, "42s01");
-    }
-
-    #[test]
-    fn each_pair_of_number_and_sqlstate_is_in_the_table_once_and_in_order() {
-        let pairs: Vec<_> = TABLE.iter().map(|e| (e.code.number, e.code.sqlstate)).collect();
-        assert!(pairs.is_sorted_by(|one, next| one < next));
-    }
-}
+mod tests;

@@ -155,6 +155,19 @@ pub mod second {
         cents
     }
 
+    /// Returns the seats of a user in a show. Panics if there is none.
+    #[command]
+    fn claim(store: &mut dyn WriteStore, user: u64, show: String) -> Vec<u32> {
+        seats_of(store, user, show)
+    }
+
+    #[query]
+    fn seats_of(store: &dyn ReadStore, user: u64, show: String) -> Vec<u32> {
+        let seats = Vec::from_iter(BY_USER.keys(store, &(user, show)).map(|(_, seat)| seat));
+        assert!(!seats.is_empty(), "the user has no seat");
+        seats
+    }
+
     #[query]
     fn taken(store: &dyn ReadStore, show: String, from: Option<u32>) -> Vec<u32> {
         let seats = SEATS.scan_prefix(store, &show).map(|((_, seat), _)| seat);
