@@ -15,4 +15,6 @@ pub mod rules;
 pub mod search;
 pub mod sql;
 #[doc(hidden)]
+pub mod upgrade;
+#[doc(hidden)]
 pub mod webhooks;

@@ -86,6 +86,7 @@ pub fn scan(
         _ => {}
     }
     match (name.schema.as_str(), name.name.as_str()) {
+        (SHOW, iceberg::front::upgrade::NAME) => Ok(iceberg::front::upgrade::scan(access, cursor)),
         (DATABASE, changes::NAME) => Ok(changes::scan(access, constraints, cursor)),
         (DATABASE, grants::relation::NAME) => grants::relation::scan(access, constraints, cursor),
         (DATABASE, colocation::relation::NAME) => Ok(colocation::relation::scan(access, cursor)),

@@ -11,6 +11,7 @@ use crate::state::rules::json::Further;
 use crate::state::rules::portrait::{DEPARTURES, Portrait};
 use crate::state::rules::rows::ROWS;
 use crate::state::rules::{FullCase, Operation, Side, Switches, bindings};
+use crate::state::steering;
 
 /// The number of databases with rules that one table or view has left.
 const DEPARTURES_MAX: usize = 64;
@@ -97,8 +98,15 @@ impl Change<'_> {
         let (object, summary) =
             (&Object { current, history, ..new.clone() }, before.summary(&after));
         let side = Side::of(levels, new, &after.definition);
+        // No successor can have a client setting, so its absence is not the writer's change.
+        let mut earlier = before.definition.clone();
+        for name in steering::found(&warehouse, &earlier.properties) {
+            if !after.definition.properties.contains_key(&name) {
+                earlier.properties.remove(&name);
+            }
+        }
         let case = FullCase {
-            before: Some(Side::of(levels, &before.object, &before.definition)),
+            before: Some(Side::of(levels, &before.object, &earlier)),
             summary: Some(&summary),
             is_replaced: history.0 != new.history.0,
             ..FullCase::of(self.store, operation, (&warehouse, object), side)

@@ -61,8 +61,8 @@ const OFF: &str = "off";
 /// The word before a value with which a rule only warns.
 const WARN: &str = "warn";
 /// The number of changed properties, and their size in bytes, from which a summary may lack some.
-const CHANGED_MAX: usize = 1000;
-const CHANGED_BYTES_MAX: usize = 197_000;
+pub(crate) const CHANGED_MAX: usize = 1000;
+pub(crate) const CHANGED_BYTES_MAX: usize = 197_000;
 
 /// A built-in rule with one value, which judges no drops.
 struct Rule {

@@ -25,7 +25,7 @@ use crate::state::rules::{
     FullCase, FullRule, Judge, Operation, PREFIX, Side, Switches, check_properties, json,
 };
 
-mod example;
+pub(in crate::front) mod example;
 mod past;
 pub(super) mod sample;
 

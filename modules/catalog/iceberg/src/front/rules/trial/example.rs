@@ -64,7 +64,7 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
 }
 
 /// Asks the rule about the creation of the imagined table, or about a commit that appends to it.
-pub fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -> Option<Heard> {
+pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -> Option<Heard> {
     let (store, &(warehouse, place)) = (trial.access.store, trial.places.first()?);
     let levels = bindings::locate(store, warehouse, place)?.levels;
     let levels = if levels.is_empty() { vec![NAME.to_owned()] } else { levels };

@@ -199,3 +199,30 @@ fn only_a_reader_gives_a_new_table_the_name_and_so_the_grants_of_another() {
     client.run_for_jack(&["GRANT READER ON DATABASE lake.shop TO jack"]);
     assert_eq!(rename(&mut client, "shop"), 204);
 }
+
+#[test]
+fn a_rebuilt_table_needs_no_client_setting_that_an_earlier_release_has_stored() {
+    use catalog_iceberg::state::keys::DEFINITIONS;
+    let mut client = Client::with_table();
+    let (id, mut definition) = DEFINITIONS.iter(&client.harness.store).next().unwrap();
+    definition.properties.insert("s3.endpoint".into(), "http://127.0.0.1:9".into());
+    DEFINITIONS.put(&mut client.harness.store, &id, &definition);
+    client.run_as_root(&[
+        "CREATE COMMIT RULE r ON CATALOG lake CHECK (before == null || after == null || \
+         before.properties.all(name, name in after.properties))",
+        "CREATE BRANCH dev ON CATALOG lake",
+    ]);
+    run(&mut client, "DROP TABLE @.shop.orders; CREATE TABLE @.shop.orders (id BIGINT)");
+    merge_all(&mut client);
+}
+
+#[test]
+fn a_rebuilt_table_must_spell_a_kept_column_as_its_readers_do() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[
+        "CREATE TABLE lake.shop.t (id BIGINT) PROPERTIES ('rule.columns' = 'keep')",
+        "CREATE BRANCH dev ON CATALOG lake",
+    ]);
+    run(&mut client, "DROP TABLE @.shop.t; CREATE TABLE @.shop.t (ID BIGINT)");
+    assert_refused(&mut client, errors::RULE_VIOLATED, "column id must stay");
+}

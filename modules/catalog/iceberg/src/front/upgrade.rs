@@ -1,0 +1,101 @@
+//! The tables whose next ordinary append this catalog would refuse or change. The host asks for
+//! this list before an upgrade, on the rows of the catalog that is still active.
+
+use quorate_guest::{RelationPage, Value};
+
+use super::rules::trial::example;
+use crate::format::metadata::checked::short;
+use crate::format::metadata::columns;
+use crate::format::names::dotted;
+use crate::shared::grants::Access;
+use crate::state::keys::{DEFINITIONS, OBJECTS, WAREHOUSES, live_namespace};
+use crate::state::model::{Kind, Object};
+use crate::state::rules::judge::plain;
+use crate::state::rules::{
+    CHANGED_BYTES_MAX, CHANGED_MAX, FullCase, FullRule, Judge, Operation, Side, Switches, rows,
+};
+use crate::state::steering::{self, CHECKED};
+
+/// The name of the list. Its columns are the table, the effect and the reason.
+pub const NAME: &str = "upgrade_effects";
+
+/// The number of tables that are read for a page.
+const PAGE_TABLES: u32 = 256;
+/// The size of the definitions and of the rules' input after which a page ends, in bytes.
+const PAGE_BYTES_MAX: usize = 512 << 10;
+
+/// The imagined append to one table.
+#[derive(Default)]
+struct Tried {
+    rows: Vec<Vec<Value>>,
+    /// The part of [`PAGE_BYTES_MAX`] that the table has taken.
+    bytes: usize,
+}
+
+/// Returns one page. The cursor is the stored key of the next table.
+pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
+    let objects = OBJECTS.page(access.store, cursor, PAGE_TABLES);
+    let mut rows = Vec::new();
+    let mut bytes = 0;
+    for (id, table) in objects.entries.iter().filter(|(_, it)| it.kind == Kind::Table) {
+        if bytes >= PAGE_BYTES_MAX {
+            return RelationPage { rows, next: Some(OBJECTS.stored_key(id)) };
+        }
+        let tried = try_append(access, table).unwrap_or_default();
+        rows.extend(tried.rows);
+        bytes += tried.bytes;
+    }
+    RelationPage { rows, next: objects.next }
+}
+
+/// Returns `None` for a table that is being dropped, or that the caller cannot see.
+fn try_append(access: &Access<'_>, table: &Object) -> Option<Tried> {
+    let store = access.store;
+    let namespace = live_namespace(store, table.namespace)?;
+    let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
+    let mut definition =
+        DEFINITIONS.get(store, &table.id).filter(|_| access.sees(table.securable(warehouse.id)))?;
+    let levels = namespace.levels.clone();
+    let name = format!("{}.{}", warehouse.name, dotted(&levels, Some(&table.name)));
+    let mut found = Vec::new();
+    let mut add = |effect: &str, reason: &str| {
+        found.push(vec![name.as_str().into(), effect.into(), plain(reason).into()]);
+    };
+
+    let properties = &mut definition.properties;
+    let mut bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
+    let may_have_more = properties.len() >= CHANGED_MAX || bytes >= CHANGED_BYTES_MAX;
+    if may_have_more && !CHECKED.contains(store, &table.id) {
+        add("not checked", "only its metadata file has all its properties");
+    }
+    for setting in steering::remove(&warehouse, properties) {
+        add("changed", &format!("the next append removes the client setting {}", short(&setting)));
+    }
+
+    let append = example::append(store, table);
+    let side = Side::of(&levels, table, &definition);
+    let case = FullCase::of(store, Operation::Commit, (&warehouse, table), side);
+    let case = FullCase { before: Some(side), summary: Some(&append), ..case };
+    let switches = Switches::of(store, &warehouse, Some(namespace));
+    let mut judge = Judge::default();
+    let objections = judge.objections_to(access.context, &case, (&switches, None));
+    let is_on = |rule: &FullRule| rule.value_for(&switches, &definition.properties).is_some();
+    let reads_rows = judge.has_rules && is_on(&rows::STATISTICS);
+    let is_strict = rows::is_strict(&switches, &definition.properties);
+    if reads_rows || is_strict && [rows::ROWS, rows::NOT_NULL].iter().any(is_on) {
+        add("not checked", "its rules depend on the statistics in the files of a real append");
+    }
+    for objection in objections {
+        // A rule that has failed may have used much time.
+        bytes += if objection.has_failed { PAGE_BYTES_MAX } else { 0 };
+        if !objection.warns && !reads_rows {
+            let verb = if objection.has_failed { "cannot judge" } else { "forbids" };
+            let reason = format!(
+                "commit rule {} {verb} an append by {}: {}",
+                objection.rule, access.context.caller.name, objection.reason
+            );
+            add("refused", &reason);
+        }
+    }
+    Some(Tried { rows: found, bytes: bytes + judge.bytes + columns::bytes(&definition.columns) })
+}
