@@ -78,6 +78,8 @@ pub struct Services {
     providers: Arc<Providers>,
     /// The sessions of this frontend, which are created after their backend.
     sessions: Arc<OnceLock<Weak<Sessions>>>,
+    /// The file of the module inside the program, if it has one.
+    builtin: Option<Bytes>,
 }
 
 impl Services {
@@ -115,7 +117,12 @@ impl Services {
             queues: module::Queues::default(),
             providers,
             sessions: Arc::default(),
+            builtin: None,
         })
+    }
+
+    pub(crate) fn with_builtin(self, builtin: Option<Bytes>) -> Self {
+        Self { builtin, ..self }
     }
 
     /// Returns the place for the sessions whose statements `SHOW PROC` lists.

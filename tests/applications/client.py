@@ -27,7 +27,9 @@ answer = taken.sync_detailed(client=client, body=TakenBody(show="python"))
 assert answer.parsed == [7] and "quorate-position" in answer.headers, answer
 
 part = Show(genre=Genre.PLAY, cents=ShowCents(), is_open=False, note=None, parts=[])
-cents = ShowCents.from_dict({"box": -(2**63)})
+cents = ShowCents.from_dict({"box": -(2**63), "stalls": 2**53})
 show = Show(genre=Genre.OPERA, cents=cents, is_open=True, note="late", parts=[part])
 assert announce.sync(client=client, body=AnnounceBody(name="python", show=show)) is None
+# A request may have any integer as a number. An answer has the digits of one beyond 2^53.
+cents["box"] = str(-(2**63))
 assert announce.sync(client=client, body=AnnounceBody(name="python", show=part)) == show

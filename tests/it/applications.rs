@@ -168,6 +168,7 @@ fn a_module_that_was_written_by_hand_keeps_its_rows_and_each_incompatible_call_i
 
     let named = [
         "call reserve: the argument guest is gone",
+        "call reserve: the argument cents is new and no Option",
         "call announce: it is gone",
         "live topic tickets: it is gone",
         "table shows: it is gone",
@@ -206,4 +207,32 @@ fn only_an_allowed_page_calls_a_secured_module_from_a_browser() {
     assert_eq!(call(&ann, "https://evil.test"), (403, false));
     assert_eq!(call(&ann, "https://app.test"), (200, true));
     assert_eq!(client.ask("GET", "openapi.json", "").error(), (401, "ACCESS_DENIED"));
+}
+
+#[test]
+fn a_command_waits_for_the_index_that_it_needs_and_a_panic_has_status_500() {
+    let cluster = Cluster::start(1);
+    let frontend = &cluster.frontends[0];
+    let client = seats(frontend);
+    publish(frontend, modules::SEATS, "1.0.0");
+    let fill = (0..100).map(|part| format!("CALL fill('tosca', {}, 200);", part * 200));
+    let fill: String = fill.collect();
+    frontend.mariadb().ok(&format!("SET module = 'seats'; CALL fill('aida', 7, 1); {fill}"));
+    publish(frontend, modules::SEATS_2, "2.0.0");
+    assert_eq!(client.call("claim", &json!({"user": 0, "show": "aida"})).body, json!([7]));
+    for call in ["claim", "seats_of"] {
+        let answer = client.call(call, &json!({"user": 9, "show": "aida"}));
+        assert_eq!(answer.error(), (500, "MODULE_ABORTED"), "{call}");
+    }
+}
+
+#[test]
+fn a_page_on_another_port_of_this_machine_runs_no_command() {
+    let cluster = Cluster::start_with(1, Some(modules::SEATS));
+    let client = seats(&cluster.frontends[0]);
+    let page = client.with("Origin", "http://localhost:3000");
+    assert_eq!(page.call("reserve", &seat(1)).error(), (403, "DENIED"));
+    let through_its_server = page.with("Sec-Fetch-Site", "same-origin");
+    assert_eq!(through_its_server.call("reserve", &seat(2)).status, 200);
+    assert_eq!(taken(&client), json!([2]));
 }

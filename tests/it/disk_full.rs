@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use quorate_tests::builds::numbered;
 use quorate_tests::disk::Disk;
 use quorate_tests::files::files;
-use quorate_tests::{Cluster, Frontend, Mariadb, eventually};
+use quorate_tests::{Cluster, Frontend, Mariadb, eventually, modules};
 
 const MIB: u64 = 1 << 20;
 /// Size of the disk. The log preallocates 70 MiB.
@@ -166,4 +167,52 @@ fn rights_and_state_can_be_taken_away_while_all_disks_are_full() {
         client.ok(&format!("DROP BRANCH b{at} ON CATALOG lake"));
     }
     assert_eq!(cluster.frontends[2].mariadb().ok("SHOW BRANCHES FROM lake").text, "");
+}
+
+#[test]
+fn a_module_that_would_stop_the_writes_of_another_frontend_is_refused_before_it_is_logged() {
+    let dir = crate::folder();
+    let mut disk = None;
+    let mut cluster = Cluster::start_with(1, Some(modules::KV));
+    cluster.add_prepared("OBSERVER", 0, |observer| {
+        prepare(observer);
+        disk = Some(Disk::mount(&observer.meta_dir(), DISK_BYTES));
+    });
+    cluster.wait_whole();
+    let disk = disk.as_ref().expect("the observer has a disk");
+    let [leader, observer] = &cluster.frontends[..] else { panic!("there are two") };
+    eventually("the reserved file exists", || {
+        observer.meta_dir().join("ballast").exists().then_some(())
+    });
+    disk.leave(LOW_BYTES + 12 * MIB);
+    let publish = ["publish", "--stamp", &numbered(modules::KV, 1, 8 << 20, dir.path())];
+    let applied = || leader.mariadb().ok("SHOW FRONTENDS").position().0;
+    let before = applied();
+    leader
+        .module(&publish)
+        .expect(1, &[&observer.address(), "MiB in ballast", "nothing was changed"]);
+    assert!(applied() < before + 8, "the file has 33 chunks");
+    disk.clear();
+    leader.module(&publish).expect(0, &["activated"]);
+}
+
+#[test]
+fn the_log_gives_way_to_swaps_and_a_version_whose_code_was_dropped_comes_back() {
+    const SWAPS: usize = 20;
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, Some(modules::KV));
+    // The files of all swaps have more than the room above the default of `min_free_disk_bytes`.
+    let _disk = Disk::mount(&frontend.meta_dir(), 860 * MIB);
+    frontend.start_and_wait();
+    let client = frontend.mariadb();
+    for number in 0..SWAPS {
+        let file = numbered(modules::KV, number, 12 << 20, dir.path());
+        frontend.module(&["publish", "--stamp", &file]).expect(0, &["activated"]);
+    }
+    let first =
+        client.ok("SELECT min(Version) AS v FROM quorate.modules WHERE Version LIKE '%dev%'");
+    let module = format!("kv@{}", first.column("v")[0]);
+    frontend.module(&["activate", &module]).expect(0, &["activated"]);
+    assert!(!frontend.log().contains("writes are refused"), "{}", frontend.log());
+    frontend.stop();
 }

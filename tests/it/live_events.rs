@@ -194,3 +194,33 @@ fn the_events_of_a_purged_module_do_not_reach_the_next_one_with_its_name() {
     assert_eq!(last.expect("the stream tells why it ends").name, "quorate.error");
     client.follow(&format!("after={position}")).expect("it is of the new module");
 }
+
+#[test]
+fn the_position_of_a_command_lies_between_its_event_and_the_next_one() {
+    const CALLERS: usize = 16;
+    const CALLS: usize = 8;
+    let cluster = Cluster::start_with(1, Some(modules::SEATS));
+    let client = &seats(&cluster.frontends[0]);
+    let follow = |after: &str| client.follow(&format!("after={after}")).expect("it is kept");
+    let mut stream = follow(&notify(client, "first"));
+    let call = |number: usize| {
+        let text = number.to_string();
+        if number.is_multiple_of(2) {
+            return notify(client, &text);
+        }
+        let keyed = client.with("Idempotency-Key", &text);
+        let position = notify(&keyed, &text);
+        assert_eq!(notify(&keyed, &text), position);
+        position
+    };
+    let positions: Vec<String> = thread::scope(|scope| {
+        let calls = |at: usize| Vec::from_iter((at * CALLS..).take(CALLS).map(call));
+        let callers = Vec::from_iter((0..CALLERS).map(|at| scope.spawn(move || calls(at))));
+        callers.into_iter().flat_map(|it| it.join().expect("each call is answered")).collect()
+    });
+    notify(client, "last");
+    for pair in data(&mut stream, CALLERS * CALLS + 1).windows(2) {
+        let number: usize = pair[0].as_str().and_then(|it| it.parse().ok()).expect("a number");
+        assert_eq!(data(&mut follow(&positions[number]), 1), pair[1..], "after {number}");
+    }
+}

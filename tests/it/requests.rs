@@ -114,6 +114,14 @@ impl Client {
     }
 }
 
+/// Returns a promise with the parts that lines `REQUEST: OLD is now NEW` of the exceptions replace.
+fn amended(request: &str, promised: &str, exceptions: &str) -> String {
+    let own = exceptions.lines().filter_map(|line| line.strip_prefix(request)?.strip_prefix(": "));
+    let changes: Vec<_> = own.filter_map(|change| change.split_once(" is now ")).collect();
+    let now = |part| changes.iter().find(|(old, _)| *old == part).map_or(part, |(_, new)| *new);
+    Vec::from_iter(promised.split(' ').map(now)).join(" ")
+}
+
 /// Returns whether a client that expects one outcome works with another.
 fn keeps(promised: &str, found: &str) -> bool {
     if promised.starts_with(char::is_numeric) {
@@ -138,7 +146,9 @@ fn run(list: &Path, records: bool) -> Vec<String> {
         text += line;
         if let Some((request, promised)) = line.split_once(ARROW) {
             let found = client.send(request);
-            if !keeps(promised, &found) && !exceptions.lines().any(|known| known == line) {
+            if !keeps(&amended(request, promised, &exceptions), &found)
+                && !exceptions.lines().any(|known| known == line)
+            {
                 broken.push(format!("{line}\n    now: {found}"));
             }
         } else if !line.is_empty() && !line.starts_with('#') {

@@ -61,7 +61,7 @@ fn the_same_behaviour_shows_no_difference_and_the_frontend_goes_on_applying_mean
         let figures: Vec<u64> = words.iter().filter_map(|word| word.parse().ok()).collect();
         assert!(figures.len() == 4 && figures[0] > 100, "{}", shown.text);
         assert_eq!(figures[..2], figures[2..], "{}", shown.text);
-        for subject in ["fuel", "time", "check after"] {
+        for subject in ["fuel", "time", "check before", "check after"] {
             assert_eq!(one(&shown, subject).0, "INFO", "{}", shown.text);
         }
     });
@@ -73,7 +73,7 @@ fn the_same_behaviour_shows_no_difference_and_the_frontend_goes_on_applying_mean
     let checked = frontend.module(&["check", "kv@1.0.1", "--limit", "9"]);
     checked.expect(0, &["INFO   outcomes: 0 of 9 commands"]);
     let shown = client.ok("CHECK MODULE 'kv@1.0.1' LIMIT 0");
-    assert!(!shown.column("Subject").contains(&"replay"), "{}", shown.text);
+    assert_eq!(one(&shown, "replay").1, "none: the limit is 0");
     assert!(!frontend.meta_dir().join("shadow").exists(), "copies were left behind");
 }
 

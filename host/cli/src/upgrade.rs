@@ -64,7 +64,8 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let signature = arguments.signature.as_deref().map(module::read_signature).transpose()?;
     let mut client = arguments.endpoints.connect().await?;
     let plan = Plan::read(&mut client, arguments.replace_catalog).await?;
-    table::print_table(["Property", "Value"], plan.rows())?;
+    let effects = plan.effects(&mut client, Duration::from_secs(arguments.check_timeout)).await;
+    table::print_table(["Property", "Value"], [plan.rows(), effects].concat())?;
     if let Some(obstacle) = plan.obstacle() {
         return Err(anyhow!("nothing was changed: {obstacle}").into());
     }

@@ -50,6 +50,8 @@ enum Ended {
     Again(Lsn, Failure),
     /// The command has surely changed nothing.
     Refused(Failure),
+    /// The same, because it has used up its fuel.
+    OutOfFuel(Failure),
 }
 
 /// Returns whether a request takes something away, in any module, and so works on a full disk.
@@ -285,10 +287,12 @@ impl Services {
                     lsn = lsn.0, ?rejection, statement, "a command was rejected"
                 );
                 let failure = self.rejected(context, rejection, (lsn, payload));
-                Ok(Ended::Refused(Failure {
-                    message: failure.message,
-                    ..rejected(request, rejection)
-                }))
+                let failure = Failure { message: failure.message, ..rejected(request, rejection) };
+                Ok(match rejection {
+                    Rejection::OutOfFuel => Ended::OutOfFuel(failure),
+                    Rejection::Aborted => Ended::Refused(self.aborted(context, request, failure)),
+                    _ => Ended::Refused(failure),
+                })
             }
         }
     }

@@ -81,6 +81,7 @@ pub fn of_cluster(statement: &ClusterStatement) -> &'static [OneOf] {
         | ClusterStatement::TakeOverWarehouse(_)
         | ClusterStatement::SetEngineEpoch(_) => &[&[Node]],
         ClusterStatement::CreateImage | ClusterStatement::ShowFrontends => &[&[Operate, Node]],
+        ClusterStatement::ShowProc(path) if super::proc::runs_module(path) => &[&[Plugin]],
         ClusterStatement::ShowProc(_) | ClusterStatement::ShowConfig(_) => &[&[Operate]],
         // The privileges depend on the keys: see `check_command`.
         ClusterStatement::SetConfig(_) => &[],

@@ -5,6 +5,7 @@
 //! | `/` | the names of the entries below |
 //! | `/frontends` | the rows of `SHOW FRONTENDS` |
 //! | `/backups` | the scheduled backups, and the failure since the last one |
+//! | `/upgrade` | what the program's own module would refuse or change: see [`upgrade`] |
 //! | `/current_queries`, `/current_queries/<id>/sql` | the statements that this frontend runs |
 //! | `/backends` and others of [`absent`] | an empty list with StarRocks' columns, or error 1235 |
 //! | `/catalog` | the rows of `SHOW CATALOGS` |
@@ -19,6 +20,7 @@ mod absent;
 mod backups;
 mod queries;
 mod schema;
+mod upgrade;
 
 use quorate_sql::quote_ident;
 use quorate_wire::{Column, Failure, Rows, Value, errors};
@@ -38,6 +40,7 @@ enum Place<'a> {
     Root,
     Frontends,
     Backups,
+    Upgrade,
     /// A list that is always empty.
     Empty(&'static str),
     /// The running statements of this frontend, or of all.
@@ -72,6 +75,7 @@ impl Services {
         let place = find(path)?;
         match place {
             Place::Frontends => return self.show_frontends(context).await,
+            Place::Upgrade => return self.upgrade_effects(&context).await,
             Place::Backups => {
                 self.barrier.wait(&context).await?;
                 return Ok(self.here(backups::rows(&self.cluster).await));
@@ -114,6 +118,7 @@ impl Services {
             }
             Place::Frontends
             | Place::Backups
+            | Place::Upgrade
             | Place::Empty(_)
             | Place::Queries { .. }
             | Place::Query { .. } => return Err(unknown()),
@@ -160,6 +165,11 @@ enum Found {
     Table(String),
 }
 
+/// Returns whether a path runs a module that is not active.
+pub(super) fn runs_module(path: &str) -> bool {
+    find(path) == Ok(Place::Upgrade)
+}
+
 /// Parses a path. Does not check whether the database or the table exists.
 fn find(path: &str) -> Result<Place<'_>, Failure> {
     let trimmed = path.trim();
@@ -179,6 +189,7 @@ fn find(path: &str) -> Result<Place<'_>, Failure> {
     match *names {
         [] => Ok(Place::Root),
         ["frontends", ..] => file(Place::Frontends, 1),
+        ["upgrade", ..] => file(Place::Upgrade, 1),
         ["backups", ..] => file(Place::Backups, 1),
         [name @ ("current_queries" | "global_current_queries")] => {
             Ok(Place::Queries { global: name != "current_queries" })

@@ -256,6 +256,12 @@ impl Relations for Snapshot {
         };
         if constrained.iter().any(begins_index) { 0 } else { table.key.len() }
     }
+
+    fn descending_cursor(&self, relation: &Relation) -> Option<&'static [u8]> {
+        let found = self.found.lock();
+        let (_, active) = found.iter().find(|(name, _)| *name == relation.name)?;
+        active.module.api()?.layout.as_ref().map(|_| quorate_wire::api::FROM_THE_END)
+    }
 }
 
 fn relation(name: &RelationName, rows: &Rows, is_narrowed: bool) -> Relation {

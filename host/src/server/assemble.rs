@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use tokio::sync::watch;
 use tonic::service::Routes;
 
@@ -24,6 +25,7 @@ use crate::cluster::membership::announce::AddressRecord;
 use crate::cluster::membership::peer_access::PeerAccess;
 use crate::cluster::membership::standing::{Expelled, Expulsion};
 use crate::cluster::membership::start_check;
+use crate::cluster::modules::room;
 use crate::cluster::{
     self, Cluster, Environment, Health, KillConnection, Operations, VERSION, service,
 };
@@ -146,6 +148,7 @@ impl Assembly {
     pub fn peer_services(&self) -> Routes {
         let peers = Routes::new(self.cluster.node().service()).add_service(self.copies.service());
         let peers = peers.add_service(self.cluster.node().probe_service());
+        let peers = peers.add_service(room::service(self.cluster.clone()));
         peers.add_service(service::service(self.operations.clone(), self.kill()))
     }
 
@@ -154,6 +157,7 @@ impl Assembly {
         let peers = Routes::new(access.guard_consensus(self.cluster.node().service()));
         let peers = peers.add_service(access.guard(self.cluster.node().probe_service()));
         let peers = peers.add_service(access.identify(self.copies.service()));
+        let peers = peers.add_service(access.identify(room::service(self.cluster.clone())));
         peers.add_service(access.identify(service::service(self.operations.clone(), self.kill())))
     }
 
@@ -169,6 +173,21 @@ impl Assembly {
 /// # Errors
 /// A state that cannot be used, or a Raft node that does not start.
 pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
+    assemble_with(parts, None).await
+}
+
+/// Returns the addresses of the other members, as long as the registry has no frontend.
+fn unregistered(cluster: &Cluster, members: &[(NodeId, String)]) -> Vec<String> {
+    let is_empty = cluster.machine().view().frontends().is_empty();
+    let others = members.iter().filter(|(node, _)| is_empty && *node != cluster.identity().node);
+    others.map(|(_, address)| address.clone()).collect()
+}
+
+/// Works as [`assemble`], for a program that has the file of a module in it.
+pub(super) async fn assemble_with(
+    parts: Parts,
+    builtin: Option<Bytes>,
+) -> Result<Assembly, StartError> {
     let Parts { identity, frontend, environment, log, snapshots, runtime, decorator, .. } = parts;
     let (machine, applier) = Machine::open(parts.state, runtime.clone())?;
     if let Some(reason) = machine.quarantine() {
@@ -227,7 +246,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
         Arc::clone(logins.providers()),
     )?;
     let (own_sessions, copies) = (services.sessions(), services.copies.clone());
-    let backend = decorator.backend(services);
+    let backend = decorator.backend(services.with_builtin(builtin));
     let settings = Settings {
         sessions_max: config.qe_max_connection,
         trusted: config.trusted.clone(),
@@ -241,11 +260,7 @@ pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
     let replicated = cluster.machine().clone();
     let sessions = Sessions::new(backend, logins, settings, move || replicated.view().settings());
     own_sessions.get_or_init(|| Arc::downgrade(&sessions));
-    let mut helpers = parts.helpers.clone();
-    if cluster.machine().view().frontends().is_empty() {
-        let others = parts.members.iter().filter(|(node, _)| *node != identity.node);
-        helpers.extend(others.map(|(_, address)| address.clone()));
-    }
+    let helpers = [parts.helpers.clone(), unregistered(&cluster, &parts.members)].concat();
     let (latest, report) = watch::channel(None);
     let (removed, expelled) = watch::channel(None);
     let tasks = Tasks::of(TaskParts {

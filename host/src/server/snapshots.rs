@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -27,6 +28,8 @@ const PURGE_ENTRIES_MIN: u64 = 1000;
 const LOW_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of applied log entries that are kept while the disk is nearly full.
 const LOW_KEEP_ENTRIES: u64 = 1000;
+/// The size of the log that is kept on a tight disk: the files of two large modules.
+const TIGHT_LOG_BYTES: u64 = 32 << 20;
 /// A snapshot is taken for a frontend that is about to join, if it saves at least so many entries.
 const JOIN_ENTRIES_MIN: u64 = 10_000;
 
@@ -34,15 +37,19 @@ const JOIN_ENTRIES_MIN: u64 = 10_000;
 pub(super) struct SnapshotKeeper {
     pub cluster: Cluster,
     pub log: Log,
+    /// True while the disk is close to being nearly full.
+    pub is_tight: watch::Receiver<bool>,
 }
 
 impl SnapshotKeeper {
     /// Runs until `stop` is cancelled. Finishes the snapshot that is being taken at that time.
     pub async fn run(self, stop: CancellationToken) {
         let (mut last_taken, mut age) = (Instant::now(), self.age());
+        let mut settled = Lsn::default();
+        let mut reclaimed = None;
         while !stop.is_cancelled() {
             let mut pause = LOOK_INTERVAL;
-            if self.is_due(age + last_taken.elapsed()) {
+            if self.is_due(age + last_taken.elapsed(), &mut settled) {
                 match self.cluster.node().take_snapshot().await {
                     Ok(lsn) => {
                         tracing::info!(%lsn, "took a snapshot");
@@ -61,12 +68,36 @@ impl SnapshotKeeper {
                 }
                 self.forget_changes(upto).await;
             }
+            let purged = self.log.positions().purged;
+            if *self.is_tight.borrow() && purged != reclaimed {
+                reclaimed = purged;
+                let log = self.log.clone();
+                // A frontend that stops has no use for the room.
+                let _ = self.cluster.blocking(move || log.reclaim()).await;
+            }
             stop.run_until_cancelled(sleep(pause)).await;
         }
     }
 
     fn rules(&self) -> SnapshotConfig {
-        self.cluster.config().get().snapshots
+        let mut rules = self.cluster.config().get().snapshots;
+        if *self.is_tight.borrow() {
+            rules.log_bytes = rules.log_bytes.min(TIGHT_LOG_BYTES);
+            rules.keep_bytes = rules.keep_bytes.min(TIGHT_LOG_BYTES);
+        }
+        rules
+    }
+
+    /// Returns whether a replay from the newest snapshot would compile a large module again, for
+    /// example in each `CHECK MODULE`. `settled` is the last activation for which it would not.
+    fn has_dear_replay(&self, newest: Lsn, settled: &mut Lsn) -> bool {
+        let view = self.cluster.machine().view();
+        let latest = view.active_modules().map(|active| active.since).max().unwrap_or_default();
+        let is_dear = latest > *settled && view.must_compile_to_replay(newest).unwrap_or(false);
+        if !is_dear {
+            *settled = latest;
+        }
+        is_dear
     }
 
     /// Returns the time since the newest snapshot or, if there is none, since this frontend was
@@ -91,7 +122,7 @@ impl SnapshotKeeper {
         }
     }
 
-    fn is_due(&self, since_last: Duration) -> bool {
+    fn is_due(&self, since_last: Duration, settled: &mut Lsn) -> bool {
         let machine = self.cluster.machine();
         let applied = machine.lsn();
         // A majority may still outvote this state, so it must not be kept or sent to others.
@@ -111,6 +142,7 @@ impl SnapshotKeeper {
                 || entries >= node.stagger(rules.log_entries)
                 || self.log.bytes_after(newest) >= node.stagger(rules.log_bytes)
                 || (entries >= JOIN_ENTRIES_MIN && self.awaits_frontend(status.snapshot_time_us))
+                || self.has_dear_replay(newest, settled)
                 || since_last >= rules.interval)
     }
 

@@ -12,6 +12,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -37,6 +38,11 @@ pub trait DiskSpace: Send + Sync + 'static {
     /// block.
     fn look(&self, low_bytes: u64) -> Option<FreeSpace>;
 }
+
+/// The log gets shorter when the room for writes is less than this part of `min_free_disk_bytes`.
+const TIGHT_MARGIN_PART: u64 = 2;
+/// Compiled modules leave this part of it as room for writes.
+const CODE_MARGIN_PART: u64 = 8;
 
 /// The disk of a data directory, and the reserved file on it.
 #[derive(Debug, Clone)]
@@ -108,16 +114,28 @@ impl DiskSpace for Disk {
 }
 
 /// Refuses writes while the disk is nearly full, and transfers leadership away if this frontend
-/// leads. Returns after `stop` is cancelled and a running check of the disk has ended.
-pub(super) async fn watch_space(health: Health, disk: Arc<dyn DiskSpace>, stop: CancellationToken) {
+/// leads. Before that, the log and the compiled modules give way. Returns after `stop` is cancelled
+/// and a running check of the disk has ended.
+pub(super) async fn watch_space(
+    health: Health,
+    disk: Arc<dyn DiskSpace>,
+    is_tight: watch::Sender<bool>,
+    stop: CancellationToken,
+) {
     let cluster = health.cluster();
     let proposer = cluster.node().proposer();
     let mut handed_over: Option<Instant> = None;
     while !stop.is_cancelled() {
         let low_bytes = cluster.config().get().min_free_disk_bytes;
         let (disk, mut pause) = (Arc::clone(&disk), LOOK_INTERVAL);
-        let room = cluster.blocking(move || disk.look(low_bytes)).await;
-        if let Ok(Some(room)) = room {
+        let machine = cluster.machine().clone();
+        let look = move || {
+            machine.leave_free(low_bytes.saturating_add(low_bytes / CODE_MARGIN_PART));
+            disk.look(low_bytes)
+        };
+        if let Ok(Some(room)) = cluster.blocking(look).await {
+            let margin_bytes = room.free_bytes.saturating_sub(low_bytes);
+            is_tight.send_replace(margin_bytes < low_bytes / TIGHT_MARGIN_PART);
             if room.free_bytes / AMPLE > low_bytes {
                 pause = AMPLE_LOOK_INTERVAL;
             }

@@ -16,7 +16,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use self::probes::Probes;
 use super::accounts::warn_of_open_access;
-use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble};
+use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble_with};
 use super::backups::Holds;
 use super::client_runtime::ClientRuntime;
 use super::enter::{Entered, pid_file, refuse_second, warn_of_exposure};
@@ -132,8 +132,7 @@ impl Frontend {
         let (log, state) = open_databases(&directory, identity.node)?;
         let state_failure = state.failure();
         let snapshots = open_snapshots(&directory, &log, &state)?;
-        let (copies, modules) = (directory.shadow(), directory.modules());
-        let runtime = engine::runtime(config, &modules)?;
+        let runtime = engine::runtime(config, &directory.modules())?;
         probes.step("recovering the state");
         recover_state(&log, &state, &runtime);
         let parts = Parts {
@@ -147,7 +146,7 @@ impl Frontend {
             runtime,
             documents: Arc::new(Stores::of_frontend(config)),
             disk: Arc::new(disk),
-            check_folders: Some(CheckFolders { copies, modules }),
+            check_folders: Some(check_folders(&directory)),
             members: directory.members()?,
             helpers,
             first_module,
@@ -156,7 +155,8 @@ impl Frontend {
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),
         };
-        let assembly = assemble(parts).await.map_err(|error| cause(error, &log, &state_failure))?;
+        let assembled = assemble_with(parts, Some(options.default_module.clone())).await;
+        let assembly = assembled.map_err(|error| cause(error, &log, &state_failure))?;
 
         let stop_peers = CancellationToken::new();
         let access = serve_peers(&assembly, listeners.edit_log, &limits, &tls, &stop_peers);
@@ -475,6 +475,10 @@ fn registered(config: &Config) -> Registered {
         Ports { query: config.query_port, rpc: config.rpc_port, http: config.http_port };
     frontend.version = VERSION.to_owned();
     frontend
+}
+
+fn check_folders(directory: &DataDirectory) -> CheckFolders {
+    CheckFolders { copies: directory.shadow(), modules: directory.modules() }
 }
 
 async fn first_module(options: &StartOptions) -> Result<Bytes, StartError> {

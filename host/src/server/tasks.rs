@@ -112,14 +112,15 @@ impl Tasks {
         tasks.add_loop("artefacts", remove_artefacts(cluster.clone(), parts.runtime));
         tasks.add_loop("document-folders", watch_folders(health.clone()));
         tasks.add_loop("rejections", log_rejections(cluster.machine().clone()));
-        let snapshots = SnapshotKeeper { cluster: cluster.clone(), log: log.clone() };
+        let (tells_tight, is_tight) = tokio::sync::watch::channel(false);
+        let snapshots = SnapshotKeeper { cluster: cluster.clone(), log: log.clone(), is_tight };
         tasks.add("snapshots", |stop| snapshots.run(stop));
         tasks.add_loop("slow-log", watch_sync_time(log.clone(), parts.timing));
         tasks.add_loop("time", keep_time(health.clone()));
         tasks.add_loop("backlog", watch_backlog(health.clone()));
         tasks.add_loop("moved", watch_address(health.clone()));
         tasks.add_loop("hung-log", watch_log(health.clone(), log));
-        tasks.add("disk-space", |stop| watch_space(health, parts.disk, stop));
+        tasks.add("disk-space", |stop| watch_space(health, parts.disk, tells_tight, stop));
         let (sessions, set_log_level) = (parts.sessions, parts.set_log_level);
         tasks.add_loop("providers", Arc::clone(sessions.logins().providers()).keep());
         tasks.add_loop("tuning", Tuning { cluster, sessions, set_log_level }.run());

@@ -5,6 +5,7 @@
 
 pub mod application;
 pub mod author;
+pub mod builds;
 mod ca;
 mod cluster;
 pub mod daemon;

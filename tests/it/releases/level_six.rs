@@ -21,6 +21,30 @@ fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
     assert_lake_and_merge(release);
 }
 
+#[test]
+fn the_plan_of_an_upgrade_names_the_tables_whose_next_append_is_refused_or_changed() {
+    let mut release = Release::with_archive(&FIRST, "0.3.0/data.tar.xz");
+    release.frontend.start_and_wait();
+    release.quorate(&["upgrade", "--plan"]).expect(0, &["no table loses a property"]);
+    release.frontend.mariadb().ok(
+        "ALTER TABLE lake.shop.events SET ('s3.endpoint' = 'http://127.0.0.1:9', \
+         'client_region' = 'EMEA'); \
+         ALTER TABLE lake.shop.report SET ('rule.row-statistics' = 'on'); \
+         CREATE COMMIT RULE frozen ON TABLE lake.shop.orders CHECK (operation != 'commit')",
+    );
+    let named = [
+        "changed: lake.shop.events: the next append removes the client setting s3.endpoint",
+        "refused: lake.shop.orders: commit rule frozen forbids",
+        "not checked: lake.shop.report: its rules depend on the statistics",
+    ];
+    let modules = release.sql("root", "SELECT Version FROM quorate.modules");
+    let plan = release.quorate(&["upgrade", "--plan"]).expect(0, &named);
+    assert_eq!(plan.matches("NextAppend").count(), named.len(), "{plan}");
+    assert_eq!(release.sql("root", "SELECT Version FROM quorate.modules"), modules);
+    let analyst = release.frontend.mariadb().login("analyst", &password("analyst"));
+    analyst.error("SHOW PROC '/upgrade'", "PLUGIN");
+}
+
 /// Replays the log of an archive, and starts its frontend with today's level and catalog.
 pub(super) fn verify_and_upgrade(archive: &str) -> Release {
     let mut release = Release::with_archive(&FIRST, archive);
@@ -29,7 +53,7 @@ pub(super) fn verify_and_upgrade(archive: &str) -> Release {
     // A later release must also migrate the rows in the layer of the branch.
     let catalog = "SELECT Version FROM quorate.modules WHERE Name = 'catalog' AND State = 'ACTIVE'";
     if release.sql("root", catalog) != [VERSION] {
-        release.quorate(&["upgrade", "--yes"]).expect(0, &[]);
+        release.quorate(&["upgrade", "--yes"]).expect(0, &["no table loses a property"]);
     }
     release
 }

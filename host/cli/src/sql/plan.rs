@@ -63,6 +63,7 @@ mod tests {
                 "\\u lake.shop\nuse 'a b'\nuse a-b;\nconnect c\n",
                 "USE lake.shop|USE `a b`|USE `a-b`|USE c",
             ),
+            ("USE lake\n  .d;\nUSE lake.\nd;", "USE lake\n.d|USE lake.\nd"),
             ("use\nshop;\nuse a\n;", "use\nshop|use a"),
             ("SELECT a,\nstatus\nFROM t\nUSE x;", "SELECT a,\nstatus\nFROM t\nUSE x"),
             ("warnings\nnowarning;\n\\W\n\\#\ncharset utf8mb4\nprompt it's\nb;", "b"),

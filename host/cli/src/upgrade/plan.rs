@@ -1,5 +1,7 @@
 //! Finds out what an upgrade would do, and whether it can be undone.
 
+use std::time::Duration;
+
 use anyhow::Context;
 use quorate::cluster::VERSION;
 use quorate::cluster::upgrade::compare_release;
@@ -12,6 +14,9 @@ use crate::client::{Client, latest_rows, rows};
 use crate::module::TIMEOUT;
 use crate::start::CATALOG;
 use crate::table;
+
+/// Lists the tables whose next append the program's catalog would refuse or change.
+const EFFECTS: &str = "SHOW PROC '/upgrade'";
 
 /// The steps that a cluster lacks.
 pub struct Plan {
@@ -120,6 +125,29 @@ impl Plan {
                 active.schema, active.module
             )
         })
+    }
+
+    /// Returns further rows of the plan, about the next append to each table.
+    pub async fn effects(&self, client: &mut Client, timeout: Duration) -> Vec<[String; 2]> {
+        let is_replaced = matches!(self.catalog, Catalog::Replaced) && self.active.is_catalog();
+        if !is_replaced || self.obstacle().is_some() {
+            return Vec::new();
+        }
+        table::print_error(&format!("trying {} on each table", carried::MODULE));
+        let told = match latest_rows(client, EFFECTS, timeout).await {
+            Err(error) => vec![format!("not checked: {error:#}")],
+            Ok(found) if found.rows.is_empty() => {
+                vec!["no rule refuses one, and no table loses a property".to_owned()]
+            }
+            Ok(found) => {
+                let lines = found.rows.iter().map(|row| {
+                    let cell = |column| table::cell(&found, row, column).unwrap_or_default();
+                    format!("{}: {}: {}", cell("Effect"), cell("Object"), cell("Reason"))
+                });
+                lines.collect()
+            }
+        };
+        told.into_iter().map(|value| ["NextAppend".to_owned(), value]).collect()
     }
 
     /// Returns the plan as properties and values.

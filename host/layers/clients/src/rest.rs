@@ -114,6 +114,11 @@ async fn reply(
     if let Some(reason) = web::refusal(services, peer.address, checked) {
         return Err(Failure::of(errors::DENIED, reason));
     }
+    if origin.is_none()
+        && let Some(reason) = origins::refusal_of_unlisted(&services.config(), &parts)
+    {
+        return Err(Failure::of(errors::DENIED, reason));
+    }
     if let Some(preflight) = origin.and_then(|_| origins::preflight(&parts)) {
         return Ok((preflight, None));
     }

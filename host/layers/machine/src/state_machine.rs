@@ -27,12 +27,14 @@ mod activation_check;
 mod apply;
 mod breaking;
 mod changes;
+mod command_indexes;
 mod compare;
 mod digest_barriers;
 mod idempotency;
 mod jobs;
 mod keys;
 mod layout;
+mod machine_code;
 mod mark;
 mod modules;
 mod place;
@@ -77,6 +79,8 @@ pub use changes::{
     BEFORE_BYTES_MAX, BEFORE_KEYS_MAX, BEFORE_READS_MAX, Before, CHANGE_FEED, Change, ChangeBody,
     ChangeCursor, ChangesError, EntryChanges, OFF,
 };
+#[doc(hidden)]
+pub use command_indexes::AnsweredCommand;
 pub use compare::{Compared, DIFFERENCES_MAX, Difference, compare};
 use digest_barriers::DigestBarriers;
 pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
@@ -117,8 +121,8 @@ pub use work::{Tried, UserWork, excess};
 
 use crate::storage::state::{StateError, StateStore};
 use crate::types::{
-    BatchReply, Entry, Levels, LogId, Lsn, ModuleDigest, ModuleManifest, Outcome, Rejection,
-    StateDigest, StoredMembership, View, ViewError,
+    BatchReply, Entry, Levels, LogId, Lsn, ModuleDigest, Outcome, Rejection, StateDigest,
+    StoredMembership, View, ViewError,
 };
 use crate::wasm::{CompilePriority, Module, Runtime};
 
@@ -391,25 +395,10 @@ impl Machine {
     /// Fails if the activation history cannot be read.
     pub fn keep_ready(&self) -> Result<BTreeSet<ModuleDigest>, ViewError> {
         let view = self.view();
-        let mut kept = BTreeSet::new();
-        for (at, place) in view.places() {
-            kept.extend(place.scheduled.as_ref().map(|scheduled| scheduled.order.to));
-            if let Some(active) = place.digest() {
-                kept.insert(active);
-                kept.extend(view.previous_at(at)?);
-            }
-        }
+        let kept = view.needed_modules()?;
         self.shared.modules.keep(kept.clone());
         self.shared.modules.drop_before(view.level());
         Ok(kept)
-    }
-
-    /// Returns whether frontends may have dropped the machine code of a module, although they have
-    /// acknowledged it. Its activation would then stop their writes for a long compilation.
-    #[doc(hidden)]
-    pub fn is_cold(&self, manifest: &ModuleManifest) -> bool {
-        manifest.size_bytes >= modules::LARGE_FILE_BYTES
-            && !self.shared.modules.is_ready(self.view().level(), manifest.digest)
     }
 
     /// Compiles a module file, which need not be installed, to find out whether this frontend can

@@ -62,11 +62,12 @@ mod tracer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 pub use abi::{ClientSession, Request, Verdict};
 pub use accounts::{AccountLookup, CallAccounts};
-use arc_swap::ArcSwapOption;
 pub use artefact::attach_artefacts;
+use artefact::limit::{Cache, CacheLimits};
 pub use call::{Effects, EntryContext, Event, JobChange};
 pub use call_error::{Fault, ReadError};
 use compiler::start_compiler;
@@ -122,8 +123,7 @@ pub struct Runtime {
     engines: BTreeMap<Level, Arc<Engines>>,
     levels: Levels,
     artefacts: Option<Arc<Path>>,
-    /// The modules whose artefacts must stay. The directory has no limit until they are known.
-    needed: Arc<ArcSwapOption<BTreeSet<ModuleDigest>>>,
+    cache_limits: Arc<CacheLimits>,
     /// The threads that compile modules with [`CompilePriority::Background`]. If `None`, the thread
     /// that loads a module compiles it.
     compiler: Option<Arc<rayon::ThreadPool>>,
@@ -213,7 +213,7 @@ impl Runtime {
             engines: BTreeMap::new(),
             levels: Levels::KNOWN,
             artefacts: None,
-            needed: Arc::default(),
+            cache_limits: Arc::default(),
             compiler: None,
             natives: BTreeMap::new(),
             dialect: None,
@@ -281,17 +281,38 @@ impl Runtime {
     /// Names the modules that may be needed at once. From now on, the artefacts of other modules
     /// have a limit in bytes.
     pub(crate) fn keep_compiled(&self, needed: BTreeSet<ModuleDigest>) {
-        self.needed.store(Some(Arc::new(needed)));
+        self.cache_limits.needed.store(Some(Arc::new(needed)));
         self.trim();
     }
 
+    /// Makes the artefacts leave this much of their disk free, now and from now on.
+    pub(crate) fn leave_free(&self, bytes: u64) {
+        self.cache_limits.free_bytes_min.store(bytes, Ordering::Relaxed);
+        if let Some(cache) = self.cache() {
+            cache.make_room(0);
+        }
+    }
+
+    /// Returns the size of the artefacts that give way on a low disk.
+    pub(crate) fn removable_bytes(&self) -> u64 {
+        self.cache().map_or(0, |cache| cache.removable_bytes())
+    }
+
+    /// Obeys the limits of another runtime that has the same directory.
+    pub(crate) fn with_limits_of(self, other: &Self) -> Self {
+        Self { cache_limits: Arc::clone(&other.cache_limits), ..self }
+    }
+
+    fn cache(&self) -> Option<Cache<'_>> {
+        let directory = self.artefacts.as_deref()?;
+        let rules = self.engines.values().map(|all| artefact::settings(&all.rule.engine));
+        Some(Cache { directory, limits: &self.cache_limits, rule_settings: rules.collect() })
+    }
+
     fn trim(&self) {
-        let Some(needed) = self.needed.load_full() else { return };
-        let engines = self.engines.values();
-        let targets: Vec<_> =
-            engines.flat_map(|all| [&all.apply.target, &all.read.target]).collect();
-        let spare_bytes = artefact::limit::SPARE_BYTES;
-        self.tidy(|directory| artefact::limit::trim(directory, &targets, &needed, spare_bytes));
+        if let Some(cache) = self.cache() {
+            self.tidy(|_| cache.trim());
+        }
     }
 
     fn tidy(&self, remove: impl FnOnce(&Path) -> std::io::Result<usize>) {
@@ -384,11 +405,12 @@ impl Runtime {
             return Err(LoadError::Fault(Fault("this runtime has no engine".to_owned())));
         };
         let Engines { apply, read, rule, limiter } = &**engines;
-        let artefacts = self.artefacts.as_deref();
+        let cache = self.cache();
+        let artefacts = cache.as_ref();
         let is_rule = structure::is_rule(bytes);
         // A thread of the compiler must not wait for the lock: it may be the one that has it.
         let targets: &[_] = if is_rule { &[rule] } else { &[&apply.target, &read.target] };
-        let _lock = artefacts.and_then(|directory| artefact::lock(targets, digest, directory));
+        let _lock = artefacts.and_then(|cache| artefact::lock(targets, digest, cache.directory));
         let load = || {
             if is_rule {
                 return Module::load_rule(rule, bytes, artefacts).map(Arc::new);

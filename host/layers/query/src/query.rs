@@ -115,6 +115,12 @@ pub trait Relations: Send + Sync {
     fn sorted_columns(&self, _relation: &Relation, _constrained: &[usize]) -> usize {
         0
     }
+
+    /// Returns the cursor from which such a scan has its rows in the opposite order, if it can.
+    #[doc(hidden)]
+    fn descending_cursor(&self, _relation: &Relation) -> Option<&'static [u8]> {
+        None
+    }
 }
 
 /// A part of a relation's rows.

@@ -56,6 +56,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     );
     rows.add("TakesEffect", time(view, order.when));
     add_changes(&mut rows, &plan, &of_rows.changes);
+    of_rows.warnings.iter().for_each(|text| rows.add("Warning", text));
     let refusal = wanted.command().check_level(view.level()).err().or(plan.refusal);
     let verdict = refusal.map_or_else(
         || "it would be activated".to_owned(),

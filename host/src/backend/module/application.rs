@@ -1,17 +1,23 @@
-//! The host's part in the HTTP requests of a module for applications: idempotency keys, and the
-//! position that each answer carries.
+//! The host's part in the requests of a module for applications: idempotency keys, the position
+//! that each answer carries, and the errors for which the client is not to blame.
 
-use quorate_wire::{Body, Codec, Failure, HttpRequest, Reply, errors};
+use std::time::Duration;
+
+use quorate_wire::{Body, Codec, Failure, HttpAnswer, HttpRequest, Reply, errors};
+use tokio::time::{Instant, sleep};
 
 use super::Services;
+use super::stages::PendingCommand;
 use crate::backend::choice::chosen;
 use crate::session::{Answer, Request, StatementContext};
-use crate::state_machine::{KeptAnswer, MachineView};
+use crate::state_machine::{AnsweredCommand, KeptAnswer, MachineView};
 use crate::types::{EventPosition, IdempotencyKey, Level, Lsn, Outcome};
 
 const HEADER: &str = "idempotency-key";
 /// Maximum length of a key, in bytes.
 const KEY_BYTES_MAX: usize = 255;
+/// Pause between two looks at an index that a command waits for.
+const INDEX_LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Returns the key of a request that may change something.
 fn key_of(request: &HttpRequest) -> Result<Option<IdempotencyKey>, Failure> {
@@ -101,7 +107,11 @@ impl Services {
         }
         match outcome {
             Outcome::Applied(packed) => match Reply::unpack(&packed) {
-                Ok(reply) => Ok(Some((reply, lsn))),
+                Ok(mut reply) => {
+                    let index = view.index_of_key(active.name(), context.caller.id, &key.text, lsn);
+                    self.add_command_position(context, &mut reply, lsn, |_| index);
+                    Ok(Some((reply, lsn)))
+                }
                 Err(error) => Err(unreadable(format!("the first answer cannot be read: {error}"))),
             },
             Outcome::Refused(failure) => Err(failure),
@@ -109,15 +119,101 @@ impl Services {
         }
     }
 
-    /// Adds the position from which a client can follow the events that its answer lacks.
+    /// Adds the position from which a client can follow the events that its answer lacks, unless
+    /// the answer has that of its command.
     pub(super) fn add_position(&self, context: &StatementContext, answer: &mut Answer) {
         if let Body::Http(http) = &mut answer.reply.body
             && self.has_api(context)
+            && http.headers.iter().all(|header| header.name != EventPosition::HEADER)
             && let Some(history) = self.cluster.machine().view().cluster()
         {
-            let position = EventPosition::after_entry(history, Lsn(answer.lsn)).to_string();
-            let name = EventPosition::HEADER.to_owned();
-            http.headers.push(quorate_wire::Header { name, value: position });
+            set_position(http, EventPosition::after_entry(history, Lsn(answer.lsn)));
         }
     }
+
+    /// Adds the position of a command that has just run.
+    pub(super) fn add_position_of(
+        &self,
+        context: &StatementContext,
+        command: &PendingCommand,
+        reply: &mut Reply,
+        lsn: Lsn,
+    ) {
+        let machine = self.cluster.machine();
+        let user = context.caller.id;
+        self.add_command_position(context, reply, lsn, |reply| match &command.key {
+            // A repetition gets the same position in this way.
+            Some(key) => {
+                let view = machine.view();
+                view.index_of_key(&view.description(command.digest)?.name, user, &key.text, lsn)
+            }
+            None => machine.command_index(&AnsweredCommand::new(
+                lsn,
+                user,
+                &command.payload,
+                &reply.pack(),
+            )),
+        });
+    }
+
+    /// Later commands of the same entry can have events. `index` finds the command in its entry.
+    fn add_command_position(
+        &self,
+        context: &StatementContext,
+        reply: &mut Reply,
+        lsn: Lsn,
+        index: impl FnOnce(&Reply) -> Option<u32>,
+    ) {
+        let view = self.cluster.machine().view();
+        let api = view.module(context.module.as_deref()).and_then(|active| active.module.api());
+        if api.is_none_or(|api| api.topics.is_empty()) {
+            return;
+        }
+        let index = index(reply).unwrap_or(0);
+        if let Body::Http(http) = &mut reply.body {
+            set_position(http, view.position_after_command(lsn, index));
+        }
+    }
+
+    /// Gives the failure of a trapped call a code of its own, for an HTTP client of a service.
+    pub(super) fn aborted(
+        &self,
+        context: &StatementContext,
+        request: &Request,
+        failure: Failure,
+    ) -> Failure {
+        let view = self.cluster.machine().view();
+        let api = view.module(context.module.as_deref()).and_then(|active| active.module.api());
+        match matches!(request, Request::Http(_)) && api.is_some_and(|api| !api.calls.is_empty()) {
+            true => Failure::of(errors::MODULE_ABORTED, failure.message),
+            false => failure,
+        }
+    }
+
+    /// Returns whether an index of the chosen module is being built. A read of that index scans its
+    /// table meanwhile.
+    pub(super) fn builds_index(&self, context: &StatementContext) -> bool {
+        self.cluster.machine().view().builds_index(context.module.as_deref())
+    }
+
+    /// Waits until the indexes of the chosen module are complete.
+    pub(super) async fn wait_for_indexes(&self, context: &StatementContext) -> Result<(), Failure> {
+        // The answer must reach the client before its deadline, which says less.
+        let now = Instant::now();
+        let end = now + context.deadline.saturating_duration_since(now) / 2;
+        while self.builds_index(context) {
+            if Instant::now() >= end {
+                let message = "the command needs an index that is still being built; nothing was \
+                               changed. Try again later";
+                return Err(Failure::of(errors::BUSY, message));
+            }
+            sleep(INDEX_LOOK_INTERVAL).await;
+        }
+        Ok(())
+    }
+}
+
+fn set_position(answer: &mut HttpAnswer, position: EventPosition) {
+    let name = EventPosition::HEADER.to_owned();
+    answer.headers.push(quorate_wire::Header { name, value: position.to_string() });
 }

@@ -253,7 +253,8 @@ impl Services {
                     target: "quorate::server::backend::module::decide",
                     lsn, statement, "a statement trapped: {why}"
                 );
-                return Err(lasting(request, self.unevaluated(context, error)));
+                let failure = lasting(request, self.unevaluated(context, error));
+                return Err(self.aborted(context, request, failure));
             }
             Err(error) => return Err(passing(request, error.failure())),
         };
@@ -306,7 +307,9 @@ impl Services {
             {
                 let tried = gauge.weigh(|| Tried::run(active, call(), command));
                 work = tried.work;
-                if let Some((rejection, reason)) = tried.exceeded {
+                if let Some((rejection, reason)) = tried.exceeded
+                    && !view.builds_index(module.as_deref())
+                {
                     result = Err(ReadError::Failure(exceeded(&request, rejection, &reason)));
                 }
             }
@@ -345,6 +348,10 @@ impl Services {
         let rendering = move |deadline| {
             let view = machine.view();
             let Some(active) = view.module(module.as_deref()) else { return Ok(None) };
+            // The SDK of release 0.4.0 does not know this code.
+            if errors::MODULE_ABORTED.is(&failure) && active.module.api().is_some() {
+                return Ok(Some(HttpAnswer::json(500, quorate_wire::api::failure_json(&failure))));
+            }
             let call = view.read_call_of(active, Caller::root(), deadline, &Cancel::default());
             let rendered = active.module.http_failure(call, &failure);
             rendered.map(Some).map_err(|error| error.failure())

@@ -96,7 +96,7 @@ pub(super) struct PendingCommand {
     work: u64,
     /// True if a conflict leads to another evaluation.
     may_repeat: bool,
-    key: Option<IdempotencyKey>,
+    pub key: Option<IdempotencyKey>,
 }
 
 impl PendingCommand {
@@ -350,6 +350,7 @@ impl<'a> StagedRequest<'a> {
     async fn propose(&mut self, command: PendingCommand) -> NextStage {
         let Self { services, context, progress, .. } = *self;
         progress.set_proposed(true);
+        let builds_index = services.builds_index(context);
         let ended = match self.turn.as_mut().filter(|_| !command.served.is_empty()) {
             Some(turn) => {
                 Box::pin(services.propose_together(context, &self.request, turn, &command)).await?
@@ -372,7 +373,13 @@ impl<'a> StagedRequest<'a> {
                 }
                 Ok(RequestStage::CatchUp { command, lsn })
             }
-            Some(Ended::Refused(failure)) => Err(failure.into()),
+            // The command may have scanned a table in place of the index.
+            Some(Ended::OutOfFuel(_)) if builds_index => {
+                drop(command);
+                services.wait_for_indexes(context).await?;
+                Ok(RequestStage::Evaluate)
+            }
+            Some(Ended::Refused(failure) | Ended::OutOfFuel(failure)) => Err(failure.into()),
             // A companion has left, or may have caused a refusal.
             None => Ok(RequestStage::Evaluate),
         }
@@ -385,13 +392,14 @@ impl<'a> StagedRequest<'a> {
         Ok(RequestStage::Evaluate)
     }
 
-    async fn finish(&mut self, command: PendingCommand, reply: Reply, lsn: Lsn) -> NextStage {
+    async fn finish(&mut self, command: PendingCommand, mut reply: Reply, lsn: Lsn) -> NextStage {
         let Self { services, context, .. } = *self;
         // The next request of this client, or the next turn, may be at another frontend.
         services.send_copies(context, &command.written).await;
         if let Some(turn) = self.turn.take() {
             turn.end(lsn);
         }
+        services.add_position_of(context, &command, &mut reply, lsn);
         let answer = services.answer(context, &self.request, reply, lsn, &command.written).await;
         services.clean_up(command.written);
         self.stop_with(answer?)

@@ -139,7 +139,9 @@ impl Services {
                     let answer = self.answer(context, request, reply, lsn, &share.written);
                     return Ok(Waited::Served(Box::new(answer.await?)));
                 }
-                Ended::Again(..) | Ended::Refused(_) => place.waiter.clear(&share),
+                Ended::Again(..) | Ended::Refused(_) | Ended::OutOfFuel(_) => {
+                    place.waiter.clear(&share)
+                }
             }
         }
         let at_leader =
@@ -186,7 +188,7 @@ impl Services {
             // The companions do this too, but maybe not before the next evaluation.
             companions.iter().for_each(|waiter| waiter.clear(&share));
         }
-        if matches!(ended, Ended::Refused(_)) {
+        if matches!(ended, Ended::Refused(_) | Ended::OutOfFuel(_)) {
             turn.is_alone = true;
             return Ok(None);
         }

@@ -32,7 +32,7 @@ pub(super) fn document(Application { name, version, api }: &Application, config:
         schemas[&named.name] = described(definition(named, is_closed), &named.doc);
     }
     if api.layout.is_some() {
-        [&mut paths, &mut schemas].into_iter().for_each(mention_digits);
+        [&mut paths, &mut schemas].into_iter().for_each(allow_digits);
     }
     let public = config.public_url(Port::Rest).map(String::from).unwrap_or_default();
     json!({
@@ -149,22 +149,39 @@ fn received(api: &Api) -> BTreeSet<&str> {
     names
 }
 
-/// Tells the readers of each wide integer about its form as a string. Its type stays, so a client
-/// that is generated again keeps its types.
-fn mention_digits(schema: &mut Value) {
+/// Gives each wide integer its second form: the digits in a string.
+fn allow_digits(schema: &mut Value) {
     const DIGITS: &str = "Beyond 2^53, which JavaScript would round, a string has the digits.";
+    if let Some(max) = schema["maximum"].as_u64().filter(|max| *max > EXACT_MAX) {
+        let own = schema["description"].as_str();
+        schema["description"] =
+            own.map_or(DIGITS.to_owned(), |it| format!("{it}\n\n{DIGITS}")).into();
+        let min = schema["minimum"].as_i64().filter(|min| *min < 0);
+        let negative = min.map(|min| format!("|-({})", digits_up_to(min.unsigned_abs())));
+        let pattern = format!("^(0|{}{})$", digits_up_to(max), negative.unwrap_or_default());
+        schema["pattern"] = pattern.into();
+        schema["type"] = json!(["integer", "string"]);
+    }
     match schema {
-        Value::Object(members)
-            if members.get("maximum").and_then(Value::as_u64) > Some(EXACT_MAX) =>
-        {
-            let own = members.get("description").and_then(Value::as_str);
-            let text = own.map_or(DIGITS.to_owned(), |own| format!("{own}\n\n{DIGITS}"));
-            members.insert("description".to_owned(), text.into());
-        }
-        Value::Object(members) => members.values_mut().for_each(mention_digits),
-        Value::Array(items) => items.iter_mut().for_each(mention_digits),
+        Value::Object(members) => members.values_mut().for_each(allow_digits),
+        Value::Array(items) => items.iter_mut().for_each(allow_digits),
         _ => {}
     }
+}
+
+/// Returns a regular expression for the numbers from 1 to `max`, which has several digits.
+fn digits_up_to(max: u64) -> String {
+    let digits = max.to_string();
+    let mut forms = vec![format!("[1-9][0-9]{{0,{}}}", digits.len() - 2)];
+    for (at, digit) in digits.bytes().map(|digit| digit - b'0').enumerate() {
+        let lowest = u8::from(at == 0);
+        if digit > lowest {
+            let rest = digits.len() - at - 1;
+            forms.push(format!("{}[{lowest}-{}][0-9]{{{rest}}}", &digits[..at], digit - 1));
+        }
+    }
+    forms.push(digits);
+    forms.join("|")
 }
 
 fn definition(NamedType { name, kind, .. }: &NamedType, is_closed: bool) -> Value {

@@ -152,7 +152,7 @@ fn check(
 }
 
 /// Returns the host of a `Host` header, without port, brackets and final dot.
-fn host(named: &str) -> Option<String> {
+pub(crate) fn host(named: &str) -> Option<String> {
     let authority: Authority = named.parse().ok()?;
     let host = authority.host();
     let plain = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);

@@ -12,6 +12,7 @@ pub mod install;
 pub mod jobs;
 pub mod migration;
 pub mod purge;
-mod room;
+#[doc(hidden)]
+pub mod room;
 pub mod schedule;
 pub mod shares;

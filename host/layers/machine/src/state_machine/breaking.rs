@@ -99,6 +99,21 @@ pub(super) fn noticed_with_api(
     found
 }
 
+/// Returns what some clients of `tried` would get wrong. No outcome depends on it.
+pub(super) fn warnings(active: Option<&Api>, tried: Option<&Api>) -> Vec<String> {
+    let Some(tried) = tried else { return Vec::new() };
+    let clashing = ["error", "open"].into_iter().filter(|name| tried.topic(name).is_some());
+    let mut found = Vec::from_iter(clashing.map(|name| {
+        format!("live topic {name}: EventSource has an event of its own with this name; rename it")
+    }));
+    if active.is_some_and(|active| active.layout.is_none()) && tried.layout.is_some() {
+        let text = "JSON has integers beyond 2^53 as strings from now on; if the module has such \
+                    values, generate its clients again";
+        found.push(text.to_owned());
+    }
+    found
+}
+
 /// Returns the keywords with which a statement begins: all words before the first word that has a
 /// lower-case letter. For `GET key` this is `GET`.
 fn words(syntax: &str) -> impl Iterator<Item = &str> {
@@ -158,6 +173,17 @@ mod tests {
             notice("fuel of a command: 99999999, until now 100000000"),
         ];
         assert_eq!(found(&active, &without), expected);
+    }
+
+    #[test]
+    fn a_topic_with_a_name_of_event_source_gets_a_warning() {
+        use quorate_wire::api::{Field, Shape};
+        let topic =
+            |name: &str| Field { name: name.into(), doc: String::new(), shape: Shape::Text };
+        let mut api = Api::default();
+        api.topics = ["errors", "open"].map(topic).into();
+        let found = warnings(None, Some(&api));
+        assert!(matches!(&found[..], [one] if one.starts_with("live topic open:")), "{found:?}");
     }
 
     #[test]

@@ -90,6 +90,17 @@ impl MachineView {
     ) -> Result<Option<KeptAnswer>, ViewError> {
         rows::find(self.store(), &Layout(keys::idempotency(module)).answer(user, key))
     }
+
+    /// Returns the place in the entry `lsn` of the command that had a key. Blocks.
+    #[doc(hidden)]
+    pub fn index_of_key(&self, module: &str, user: u64, key: &str, lsn: Lsn) -> Option<u32> {
+        let layout = Layout(keys::idempotency(module));
+        let of = |lsn: u64| layout.key(BY_USER, &[&user.to_be_bytes(), &lsn.to_be_bytes()]);
+        let range = Range { low: &of(lsn.0), high: &of(lsn.0 + 1), reverse: false };
+        let rows = self.store().scan(range, usize::MAX, usize::MAX).ok()?.pairs;
+        let mut records = rows.iter().filter_map(|(_, row)| Record::unpack(row).ok());
+        records.find(|record| record.key == key).map(|record| record.index)
+    }
 }
 
 /// Returns whether an outcome of the module is the answer for good. A failure that passes is not:

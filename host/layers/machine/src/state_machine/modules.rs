@@ -12,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use super::command_indexes::CommandIndexes;
 use super::keys;
 use super::rows;
 use super::traps::Traps;
@@ -66,9 +67,10 @@ pub enum LoadError {
 /// The modules that are ready to run. Clones share them.
 #[derive(Clone)]
 pub struct Modules {
-    runtime: Runtime,
+    pub(super) runtime: Runtime,
     ready: Arc<Mutex<Ready>>,
     pub traps: Traps,
+    pub command_indexes: CommandIndexes,
     /// The work that the calls of modules have caused.
     pub work: Work,
 }
@@ -94,7 +96,13 @@ struct Loaded {
 impl Modules {
     /// Returns an empty set.
     pub fn new(runtime: Runtime) -> Self {
-        Self { runtime, ready: Arc::default(), traps: Traps::default(), work: Work::default() }
+        Self {
+            runtime,
+            ready: Arc::default(),
+            traps: Traps::default(),
+            command_indexes: CommandIndexes::default(),
+            work: Work::default(),
+        }
     }
 
     /// Returns the latest traces and traps.

@@ -2,11 +2,12 @@
 
 use quorate_wire::{Description, Failure, errors};
 
+use super::breaking::warnings;
 use super::layout::{RowChange, Weight};
 use super::{MachineView, Plan};
 use crate::types::{ActivationRequest, ViewError};
 
-/// The part of a plan that is about the stored rows.
+/// The part of a plan that is about the stored rows, and its warnings.
 #[derive(Debug, Clone, Default)]
 #[doc(hidden)]
 pub struct RowPlan {
@@ -15,6 +16,8 @@ pub struct RowPlan {
     pub misread_on_rollback: Option<String>,
     /// The changes by which later writes can end the way back.
     pub unreadable_on_rollback: Option<String>,
+    /// The things that some clients get wrong, and that need no approval.
+    pub warnings: Vec<String>,
 }
 
 impl MachineView {
@@ -50,6 +53,7 @@ impl MachineView {
             changes: review.changes,
             misread_on_rollback: back.summary(Weight::Misread),
             unreadable_on_rollback: back.summary(Weight::Unreadable),
+            warnings: warnings(previous.and_then(|it| it.api.as_deref()), target.api.as_deref()),
         };
         Ok((plan, rows))
     }

@@ -23,6 +23,7 @@ use wasmtime::Engine;
 use wasmtime::component::Component;
 
 use self::functions::CompiledFunctions;
+use self::limit::Cache;
 use super::attempts::Attempt;
 use super::call_error::Fault;
 use super::depth;
@@ -43,8 +44,8 @@ const LARGE_MODULE_BYTES: usize = 256 << 10;
 /// The maximum number of a directory's files whose functions one compilation holds in memory.
 const FUNCTION_FILES_MAX: usize = 3;
 
-/// Loads the compiled component from the program's own file, or from its file in `directory`. If
-/// neither is usable, compiles the component and writes the file. Without a directory, it writes
+/// Loads the compiled component from the program's own file, or from its file in the cache. If
+/// neither is usable, compiles the component and writes the file. Without a cache, it writes
 /// nothing.
 ///
 /// # Errors
@@ -53,10 +54,10 @@ pub(super) fn component(
     target: &Target,
     digest: ModuleDigest,
     bytes: &[u8],
-    directory: Option<&Path>,
+    cache: Option<&Cache<'_>>,
 ) -> Result<Component, LoadError> {
     let engine = &target.engine;
-    let Some(directory) = directory else {
+    let Some(cache @ &Cache { directory, .. }) = cache else {
         let name = path(engine, digest, Path::new(""));
         let shared = || compile_cache::shared_path(&name).ok_or(io::ErrorKind::NotFound);
         let carried = of_program(&name).or_else(|_| fs::read(shared()?));
@@ -80,12 +81,15 @@ pub(super) fn component(
     let _attempt = Attempt::begin(&path)?;
     let functions = earlier_functions(engine, bytes, directory);
     let compiled = compile(target, bytes, functions.as_ref())?;
-    let written = write(&path, &compiled).and_then(|()| {
-        let Some(functions) = functions else { return Ok(()) };
+    let written = write(cache, &path, &compiled).map(|()| {
+        let Some(functions) = functions else { return };
         let (new, all) = (functions.count_new(), functions.count());
         crate::logging::info!("compiled {new} of the {all} functions of module {}", digest.short());
         let path = path.with_extension(FUNCTIONS);
-        write(&path, &functions.pack()).map(|()| compile_cache::share_compiled(&path))
+        // Without this file, the next version only takes longer to compile.
+        if write(cache, &path, &functions.pack()).is_ok() {
+            compile_cache::share_compiled(&path);
+        }
     });
     match written {
         Ok(()) => compile_cache::share_compiled(&path),
@@ -203,7 +207,7 @@ fn path(engine: &Engine, digest: ModuleDigest, directory: &Path) -> PathBuf {
 }
 
 /// Returns a hash of an engine's release and settings.
-fn settings(engine: &Engine) -> String {
+pub(super) fn settings(engine: &Engine) -> String {
     let mut hasher = Settings(blake3::Hasher::new());
     engine.precompile_compatibility_hash().hash(&mut hasher);
     format!("{:016x}", hasher.finish())
@@ -264,7 +268,10 @@ fn remove(
 
 /// Writes the artefact atomically: after a crash, at most a partial file is left, which is never
 /// read.
-fn write(path: &Path, compiled: &[u8]) -> io::Result<()> {
+fn write(cache: &Cache<'_>, path: &Path, compiled: &[u8]) -> io::Result<()> {
+    if !cache.make_room(compiled.len() as u64) {
+        return Err(io::ErrorKind::StorageFull.into());
+    }
     let mut file = MAGIC.to_vec();
     file.extend_from_slice(blake3::hash(compiled).as_bytes());
     file.extend_from_slice(compiled);

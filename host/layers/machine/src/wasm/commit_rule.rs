@@ -4,8 +4,6 @@
 //! get the verdict that a command would get. A verdict becomes part of outcomes. Therefore all
 //! limits and texts here belong to level 4, and no text comes from the engine.
 
-use std::path::Path;
-
 use quorate_wire::Description;
 use wasmtime::component::{
     Component, ComponentExportIndex, Instance, InstancePre, Linker, TypedFunc, WasmList,
@@ -13,6 +11,7 @@ use wasmtime::component::{
 use wasmtime::{Store, Trap};
 
 use super::abi::Verdict;
+use super::artefact::limit::Cache;
 use super::call::MemoryLimit;
 use super::call_error::{CallError, Fault, panic_in};
 use super::engine::{RULE_MEMORY_BYTES, Stack, Target};
@@ -56,7 +55,7 @@ impl CommitRule {
     pub fn load(
         target: &Target,
         bytes: &[u8],
-        artefacts: Option<&Path>,
+        artefacts: Option<&Cache<'_>>,
     ) -> Result<(Self, Description, Needs), LoadError> {
         let component = artefact::component(target, ModuleDigest::of(bytes), bytes, artefacts)?;
         let needs = interfaces::check(&component)?;

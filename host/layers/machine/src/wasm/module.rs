@@ -1,6 +1,6 @@
 //! Loads a component as a module: checks it, compiles it and reads its description.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,6 +9,7 @@ use quorate_wire::{Api, Codec, Description, Limits};
 use wasmtime::component::Linker;
 
 use super::artefact;
+use super::artefact::limit::Cache;
 use super::call::{Call, EntryContext, Mode};
 use super::call_error::{CallError, Fault};
 use super::commit_rule::CommitRule;
@@ -235,7 +236,7 @@ impl Module {
     pub(super) fn load_rule(
         target: &Target,
         bytes: &[u8],
-        artefacts: Option<&Path>,
+        artefacts: Option<&Cache<'_>>,
     ) -> Result<Self, LoadError> {
         check_preamble(bytes)?;
         let imports: Vec<_> = structure::names(bytes).0.into_iter().map(str::to_owned).collect();
@@ -255,7 +256,7 @@ impl Module {
         read: &Host,
         limiter: &Arc<ReadLimiter>,
         bytes: &[u8],
-        artefacts: Option<&Path>,
+        artefacts: Option<&Cache<'_>>,
         dialect: Option<&'static dyn Dialect>,
     ) -> Result<Self, LoadError> {
         check_preamble(bytes)?;

@@ -11,6 +11,7 @@ mod expression;
 mod having;
 mod name;
 mod set;
+mod wide;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;

@@ -131,6 +131,9 @@ struct Kept {
     pages: Vec<Arc<Loaded>>,
 }
 
+/// The last word in the plan of a scan that begins at the last row.
+const DESCENDING: &str = "desc";
+
 #[repr(C)]
 struct Table {
     /// SQLite's part of the structure. It must come first.
@@ -199,11 +202,16 @@ unsafe impl VTab<'_> for Table {
         let is_number =
             |at: &usize| matches!(columns[*at].column_type, ColumnType::Int | ColumnType::UInt);
         let mut order = (0..sorted).take_while(is_number).filter(|at| !fixed.contains(at));
+        let descends = info.order_bys().all(|wanted| wanted.is_order_by_desc())
+            && self.source.relations.descending_cursor(&self.source.relation).is_some();
         let is_sorted = info.order_bys().all(|wanted| {
             let column = usize::try_from(wanted.column()).unwrap_or(usize::MAX);
-            !wanted.is_order_by_desc() && order.next() == Some(column)
+            wanted.is_order_by_desc() == descends && order.next() == Some(column)
         });
-        info.set_order_by_consumed(is_sorted && !has_list && info.num_of_order_by() > 0);
+        if is_sorted && !has_list && info.num_of_order_by() > 0 {
+            info.set_order_by_consumed(true);
+            chosen.push_str(if descends { DESCENDING } else { "" });
+        }
         info.set_idx_str(&chosen);
         info.set_estimated_cost(START_COST + rows);
         info.set_estimated_rows((rows as i64).max(1));
@@ -339,6 +347,11 @@ impl Scan {
             if let Some(value) = fitting(value(argument), definition.column_type) {
                 self.constraints.push(Constraint { column, operator, value });
             }
+        }
+        if plan.is_some_and(|plan| plan.ends_with(DESCENDING)) {
+            // Kept pages ascend, so this scan neither uses them nor leaves any.
+            self.fetch(self.source.relations.descending_cursor(&self.source.relation), false)?;
+            return self.settle();
         }
         let kept =
             self.kept.lock().as_ref().and_then(|kept| {

@@ -68,6 +68,9 @@ impl Relations for Fake {
         if cursor.is_none() {
             self.scans.lock().push((key.clone(), constraints.to_vec()));
         }
+        if cursor == Some(b"end") {
+            return Ok(Page { rows: self.rows[&key].iter().rev().cloned().collect(), next: None });
+        }
         let start = cursor.map_or(0, |cursor| usize::from(cursor[0]) << 8 | usize::from(cursor[1]));
         let all = &self.rows[&key];
         let end = (start + PAGE_ROWS).min(all.len());
@@ -77,6 +80,10 @@ impl Relations for Fake {
 
     fn sorted_columns(&self, relation: &Relation, _: &[usize]) -> usize {
         (relation.name.name == "numbers").into()
+    }
+
+    fn descending_cursor(&self, _: &Relation) -> Option<&'static [u8]> {
+        Some(b"end")
     }
 }
 

@@ -178,6 +178,10 @@ impl Relations for LocalTimes {
     fn sorted_columns(&self, relation: &Relation, constrained: &[usize]) -> usize {
         self.relations.sorted_columns(relation, constrained)
     }
+
+    fn descending_cursor(&self, relation: &Relation) -> Option<&'static [u8]> {
+        self.relations.descending_cursor(relation)
+    }
 }
 
 #[cfg(test)]

@@ -219,6 +219,12 @@ impl Log {
         Lsn(self.state().sizes.start_of_tail(bytes))
     }
 
+    /// Gives the space of purged entries back to the disk now, if that is much. Blocks.
+    #[doc(hidden)]
+    pub fn reclaim(&self) {
+        self.hold.shared.device.reclaim(self.bytes_after(Lsn(0)));
+    }
+
     /// Checks that the log still accepts operations.
     ///
     /// # Errors

@@ -88,7 +88,9 @@ impl Space {
 }
 
 impl Watermarks {
-    fn level(&self, free_bytes: u64) -> SpaceLevel {
+    /// Returns the level of a disk with so much free space.
+    #[doc(hidden)]
+    pub fn level(&self, free_bytes: u64) -> SpaceLevel {
         if free_bytes < self.low_bytes / CRITICAL_PART {
             SpaceLevel::Critical
         } else if free_bytes < self.low_bytes {

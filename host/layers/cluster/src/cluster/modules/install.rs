@@ -143,10 +143,6 @@ pub async fn install(
         return Err(Failure::of(errors::UNUSABLE_MODULE, message));
     }
     let began = Instant::now();
-    if caller.id != Caller::HOST.id {
-        let (own, file_bytes) = (cluster.clone(), component.len() as u64);
-        cluster.blocking(move || super::room::check(&own, file_bytes)).await.unwrap_or(Ok(()))?;
-    }
     let manifest = inspect(cluster, component.clone()).await?;
     let deadline = deadline + began.elapsed();
     upload(cluster, caller, manifest.digest, &component, deadline).await?;
@@ -203,6 +199,9 @@ async fn upload(
     }
     let (chunks, sent) = view.uploaded(digest);
     drop(view);
+    if caller.id != Caller::HOST.id {
+        super::room::check(cluster, (component.len() as u64).saturating_sub(sent)).await?;
+    }
     let rest = (sent as usize..component.len()).step_by(CHUNK_BYTES);
     for (index, from) in (chunks..).zip(rest) {
         let bytes = component.slice(from..component.len().min(from + CHUNK_BYTES));

@@ -125,12 +125,15 @@ pub fn run(parts: &Parts, options: ShadowOptions, bounds: Bounds) -> Result<Repo
     let beside = name.filter(|_| options.beside);
     // Views are released early: they keep old versions of rows in the frontend's storage.
     drop(view);
-    let runtime =
-        Runtime::new(RuntimeOptions { read_slots: 1 })?.with_artefact_directory(&parts.modules);
+    let runtime = Runtime::new(RuntimeOptions { read_slots: 1 })?
+        .with_artefact_directory(&parts.modules)
+        .with_limits_of(parts.machine.runtime());
     let mut attempt = Attempt { parts, runtime, file, beside, bounds, report: Report::default() };
     let may_compare = attempt.try_present()?;
     if options.entries > 0 {
         attempt.try_log(options.entries, may_compare)?;
+    } else {
+        attempt.report.info("replay", "none: the limit is 0");
     }
     Ok(attempt.report)
 }
@@ -173,7 +176,9 @@ impl Attempt<'_> {
         let activates = self.activate(&mut shadow, &tried)?;
         let is_sound = activates && self.check_tried("check after", &shadow)?;
         // Tells whether the rows had their faults before. A large state takes long to check.
-        if let Some(active) = active.filter(|_| !is_sound) {
+        if is_sound && active.is_some() {
+            self.report.info("check before", "not needed: the check after has no findings");
+        } else if let Some(active) = active {
             let cancel = Cancel::default();
             let call = before.read_call_of(&active, Caller::HOST, self.bounds.deadline, &cancel);
             self.check("check before", &active.module, call)?;

@@ -9,6 +9,7 @@ use quorate_wire::{Codec, DecodeError};
 use super::host::{Host, outcome};
 use super::observer::CommandResult;
 use super::{Run, jobs};
+use crate::state_machine::command_indexes::AnsweredCommand;
 use crate::state_machine::digest_barriers::DigestBarrier;
 use crate::state_machine::idempotency::{KeptAnswers, is_final};
 use crate::state_machine::keys;
@@ -338,7 +339,16 @@ impl Run<'_> {
         };
         let at = (context.lsn, context.time_us);
         let (fuel, user) = (run.fuel_left(), context.caller.id);
+        let index = context.index;
         let (outcome, effects) = run.apply(&mut self.overlay, context, payload)?;
+        // A command that is not noted counts as the first of its entry.
+        if let Outcome::Applied(reply) = &outcome
+            && index > 0
+            && active.module.api().is_some_and(|api| !api.topics.is_empty())
+        {
+            let command = AnsweredCommand::new(at.0, user, payload, reply);
+            self.machine.shared.modules.command_indexes.note(command, index);
+        }
         let bytes = work::bytes_of(payload, &self.overlay, &outcome, &effects);
         let (fuel, has_trapped) = (fuel - run.fuel_left(), matches!(outcome, Outcome::Rejected(_)));
         let (modules, users) = (&self.machine.shared.modules.work, self.machine.user_work());

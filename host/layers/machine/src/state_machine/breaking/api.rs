@@ -33,26 +33,26 @@ pub(super) fn breaks(
         add("calls", "the header Idempotency-Key is not honoured any more".to_owned());
     }
     for call in &old.calls {
-        if let Err(change) = compare_call((old, new), call) {
+        for change in compare_call((old, new), call) {
             add("calls", format!("call {}: {change}", call.name));
         }
     }
     for topic in &old.topics {
-        let compared =
-            new.topic(&topic.name).ok_or_else(|| "it is gone".to_owned()).and_then(|kept| {
-                Comparison::run(
-                    (old, new),
-                    Flow::Received,
-                    "the event",
-                    (&topic.shape, &kept.shape),
-                )
-            });
-        if let Err(change) = compared {
+        let changes = match new.topic(&topic.name) {
+            None => vec!["it is gone".to_owned()],
+            Some(kept) => Comparison::run(
+                (old, new),
+                Flow::Received,
+                "the event",
+                (&topic.shape, &kept.shape),
+            ),
+        };
+        for change in changes {
             add("topics", format!("live topic {}: {change}", topic.name));
         }
     }
     for table in old.tables.iter().filter(|table| is_compared(table.tag) && !is_gone) {
-        if let Err(change) = compare_table((old, new), table) {
+        for change in compare_table((old, new), table) {
             let advice = "the stored rows need a migration to a new schema";
             add("tables", format!("table {}: {change}, so {advice}", table.name));
         }
@@ -60,38 +60,45 @@ pub(super) fn breaks(
     found
 }
 
-fn compare_call(apis: (&Api, &Api), old: &Call) -> Result<(), String> {
-    let new = apis.1.call(&old.name).ok_or("it is gone")?;
+fn compare_call(apis: (&Api, &Api), old: &Call) -> Vec<String> {
+    let Some(new) = apis.1.call(&old.name) else { return vec!["it is gone".to_owned()] };
+    let mut changes = Vec::new();
     if old.is_command != new.is_command {
-        return Err(format!("it is a {} now", if new.is_command { "command" } else { "query" }));
+        changes.push(format!("it is a {} now", if new.is_command { "command" } else { "query" }));
     }
     let mut arguments = Comparison::new(apis, Flow::Sent);
-    arguments.fields("the argument ", &old.arguments, &new.arguments)?;
-    arguments.finish()?;
-    if old.arguments.iter().zip(&new.arguments).any(|(old, new)| old.name != new.name) {
-        return Err("its arguments have another order, on which the statement CALL relies".into());
+    arguments.fields("the argument ", &old.arguments, &new.arguments);
+    changes.extend(arguments.finish());
+    let has_moved = |(at, old): (usize, &Field)| {
+        new.arguments.iter().position(|new| new.name == old.name).is_some_and(|now| now != at)
+    };
+    if old.arguments.iter().enumerate().any(has_moved) {
+        changes.push("its arguments have another order, on which the statement CALL relies".into());
     }
     // Nobody has used a result that was nothing.
-    if old.result == Shape::Nothing {
-        return Ok(());
+    if old.result != Shape::Nothing {
+        let results = (&old.result, &new.result);
+        changes.extend(Comparison::run(apis, Flow::Received, "the result", results));
     }
-    Comparison::run(apis, Flow::Received, "the result", (&old.result, &new.result))
+    changes
 }
 
-fn compare_table(apis: (&Api, &Api), old: &StoredTable) -> Result<(), String> {
+fn compare_table(apis: (&Api, &Api), old: &StoredTable) -> Vec<String> {
     let Some(new) = apis.1.tables.iter().find(|new| new.tag == old.tag) else {
         let is_moved = apis.1.tables.iter().any(|new| new.name == old.name);
-        return if is_moved { Err("it has another tag".into()) } else { Ok(()) };
+        return Vec::from_iter(is_moved.then(|| "it has another tag".to_owned()));
     };
+    let mut changes = Vec::new();
     if old.key != new.key {
-        return Err("its key has another type".into());
+        changes.push("its key has another type".into());
     }
     // The host builds the indexes of a module with a layout.
     let is_missing = |index: &&_| apis.1.layout.is_none() && !old.indexes.contains(index);
-    if let Some((_, columns)) = new.indexes.iter().find(is_missing) {
-        return Err(format!("its index on {} is new", columns.join(", ")));
+    for (_, columns) in new.indexes.iter().filter(is_missing) {
+        changes.push(format!("its index on {} is new", columns.join(", ")));
     }
-    Comparison::run(apis, Flow::Stored, "the row", (&old.row, &new.row))
+    changes.extend(Comparison::run(apis, Flow::Stored, "the row", (&old.row, &new.row)));
+    changes
 }
 
 /// Compares shapes. Named types wait in a list, because they can contain themselves.
@@ -100,11 +107,12 @@ struct Comparison<'a> {
     flow: Flow,
     waiting: Vec<(&'a str, &'a str)>,
     seen: BTreeSet<(&'a str, &'a str)>,
+    changes: Vec<String>,
 }
 
 impl<'a> Comparison<'a> {
     fn new(apis: (&'a Api, &'a Api), flow: Flow) -> Self {
-        Self { apis, flow, waiting: Vec::new(), seen: BTreeSet::new() }
+        Self { apis, flow, waiting: Vec::new(), seen: BTreeSet::new(), changes: Vec::new() }
     }
 
     fn run(
@@ -112,49 +120,51 @@ impl<'a> Comparison<'a> {
         flow: Flow,
         place: &str,
         (old, new): (&'a Shape, &'a Shape),
-    ) -> Result<(), String> {
+    ) -> Vec<String> {
         let mut comparison = Self::new(apis, flow);
-        comparison.value(place, old, new)?;
+        comparison.value(place, old, new);
         comparison.finish()
     }
 
-    fn finish(mut self) -> Result<(), String> {
+    fn finish(mut self) -> Vec<String> {
         while let Some((name, new)) = self.waiting.pop() {
             let kinds = self.apis.0.named(name).zip(self.apis.1.named(new));
             match kinds.map(|(old, new)| (&old.kind, &new.kind)) {
                 Some((TypeKind::Struct(old), TypeKind::Struct(new))) => {
-                    self.fields(&format!("the field {name}."), old, new)?;
+                    self.fields(&format!("the field {name}."), old, new);
                 }
                 Some((TypeKind::Choice(old), TypeKind::Choice(new))) => {
-                    self.variants(name, old.iter().collect(), new.iter().collect())?;
+                    self.variants(name, old.iter().collect(), new.iter().collect());
                 }
                 Some((TypeKind::Variants(old), TypeKind::Variants(new))) => {
                     let names = |all: &'a [(String, _)]| all.iter().map(|it| &it.0).collect();
-                    self.variants(name, names(old), names(new))?;
+                    self.variants(name, names(old), names(new));
                     for (variant, fields) in old {
                         if let Some((_, kept)) = new.iter().find(|it| it.0 == *variant) {
-                            self.fields(&format!("the field {name}::{variant}."), fields, kept)?;
+                            self.fields(&format!("the field {name}::{variant}."), fields, kept);
                         }
                     }
                 }
-                _ => return Err(format!("{name} is another kind of type")),
+                _ => self.changes.push(format!("{name} is another kind of type")),
             }
         }
-        Ok(())
+        self.changes
     }
 
-    fn variants(&self, name: &str, old: Vec<&String>, new: Vec<&String>) -> Result<(), String> {
+    fn variants(&mut self, name: &str, old: Vec<&String>, new: Vec<&String>) {
         let (written, read, word) =
             if self.flow == Flow::Received { (new, old, "new") } else { (old, new, "gone") };
-        let unknown = written.into_iter().find(|variant| !read.contains(variant));
-        unknown.map_or(Ok(()), |variant| Err(format!("the variant {name}::{variant} is {word}")))
+        for variant in written.into_iter().filter(|variant| !read.contains(variant)) {
+            self.changes.push(format!("the variant {name}::{variant} is {word}"));
+        }
     }
 
-    fn fields(&mut self, place: &str, old: &'a [Field], new: &'a [Field]) -> Result<(), String> {
+    fn fields(&mut self, place: &str, old: &'a [Field], new: &'a [Field]) {
         for Field { name, shape, .. } in old {
-            let kept = new.iter().find(|kept| kept.name == *name);
-            let kept = kept.ok_or_else(|| format!("{place}{name} is gone"))?;
-            self.value(&format!("{place}{name}"), shape, &kept.shape)?;
+            match new.iter().find(|kept| kept.name == *name) {
+                Some(kept) => self.value(&format!("{place}{name}"), shape, &kept.shape),
+                None => self.changes.push(format!("{place}{name} is gone")),
+            }
         }
         let is_needed = |field: &&Field| match self.flow {
             Flow::Sent => !field.shape.is_optional(),
@@ -163,12 +173,15 @@ impl<'a> Comparison<'a> {
             Flow::Stored => matches!(field.shape, Shape::Named(_)),
         };
         let added = new.iter().filter(|field| old.iter().all(|it| it.name != field.name));
-        let needed = added.into_iter().find(is_needed);
-        needed.map_or(Ok(()), |it| Err(format!("{place}{} is new and no Option", it.name)))
+        for Field { name, .. } in added.filter(is_needed) {
+            self.changes.push(format!("{place}{name} is new and no Option"));
+        }
     }
 
-    fn value(&mut self, place: &str, old: &'a Shape, new: &'a Shape) -> Result<(), String> {
-        if self.fits(old, new) { Ok(()) } else { Err(format!("{place} has another type")) }
+    fn value(&mut self, place: &str, old: &'a Shape, new: &'a Shape) {
+        if !self.fits(old, new) {
+            self.changes.push(format!("{place} has another type"));
+        }
     }
 
     fn fits(&mut self, old: &'a Shape, new: &'a Shape) -> bool {

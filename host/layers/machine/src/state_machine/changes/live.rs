@@ -35,6 +35,24 @@ impl MachineView {
         Ok(new.or(attempts.first()).map(|attempt| attempt.lsn.min(active.since)))
     }
 
+    /// Returns the position after the command at `index` in the entry `lsn`. If this view lacks the
+    /// changes of the entry, returns the position before the entry, which skips no event. Blocks.
+    #[doc(hidden)]
+    pub fn position_after_command(&self, lsn: Lsn, index: u32) -> EventPosition {
+        let history = self.cluster().unwrap_or_default();
+        let before = EventPosition::after_entry(history, Lsn(lsn.0.saturating_sub(1)));
+        let mut cursor = ChangeCursor::at(lsn);
+        while cursor.complete() < Some(lsn) {
+            let read = self.parts(&mut cursor, 1, usize::MAX).unwrap_or_default();
+            let Some((part, events)) = read.first() else { return before };
+            if let Some((at, _)) = events.iter().find(|(at, _)| part.changes[*at].index > index) {
+                let last = (part.ordinal + *at as u32).checked_sub(1);
+                return last.map_or(before, |last| EventPosition::after_change(history, lsn, last));
+            }
+        }
+        EventPosition::after_entry(history, lsn)
+    }
+
     /// Works as [`changes`](Self::changes), and returns only the live events of a module.
     ///
     /// # Errors

@@ -15,6 +15,23 @@ fn parts(nodes: &[Node], id: NodeId) -> &[Part] {
     }
 }
 
+/// Returns whether the source of an index says all about its keys, as `|_,row|Some(row.a.clone())`
+/// does. Any other function or constant can change while this source stays the same.
+fn only_reads_fields(source: &str) -> bool {
+    let [_, parameters, body] = source.split('|').collect::<Vec<_>>()[..] else { return false };
+    let is_sign = |sign: char| "(),*&{}:".contains(sign);
+    let is_name = |word: &str| word.chars().all(|sign| sign.is_alphanumeric() || sign == '_');
+    let is_field = |path: &str| {
+        let first = path.split('.').next();
+        parameters.split(is_sign).any(|name| Some(name) == first) && path.split('.').all(is_name)
+    };
+    let body = body.replace(".clone()", "");
+    body.split_inclusive(is_sign).all(|part| match part.trim_end_matches(is_sign) {
+        "" | "Some" => true,
+        path => !part.ends_with(['(', ':']) && is_field(path),
+    })
+}
+
 impl Reviewer<'_> {
     /// Weighs the indexes of a table, and returns them for the next record.
     pub(super) fn indexes(
@@ -31,7 +48,9 @@ impl Reviewer<'_> {
             }
             let mut copy = Merge::new(&[], &self.version.layout.nodes, false, &mut self.next.nodes);
             let columns = copy.run(Pair { old: None, new: Some(index.columns) }, "");
-            if index.source.is_some() || !copy.changes.is_empty() && !self.version.is_assumed {
+            if index.source.is_some() && is_current
+                || !copy.changes.is_empty() && !self.version.is_assumed
+            {
                 let text = format!("index {} has a function or an encoding by hand", index.tag);
                 self.add(table, RowChange::new(Weight::NotChecked, text));
             }
@@ -93,6 +112,7 @@ impl Reviewer<'_> {
         };
         has_same_parts
             && known.source == index.source
+            && index.source.as_deref().is_none_or(only_reads_fields)
             && stored(old_nodes, &old.layout, known) == stored(new_nodes, table, index)
     }
 }

@@ -7,7 +7,7 @@ use quorate_wire::{Codec, codec, versioned};
 
 use super::review::Version;
 use crate::state_machine::registry::{Activation, Registry};
-use crate::state_machine::{keys, rows};
+use crate::state_machine::{MachineView, keys, rows};
 use crate::types::{ModuleDigest, Range, ViewError};
 use crate::wasm::Overlay;
 
@@ -57,6 +57,18 @@ impl Record {
 
     pub fn table(&self, tag: u8) -> Option<&RecordedTable> {
         self.tables.iter().find(|table| table.layout.tag == tag)
+    }
+}
+
+impl MachineView {
+    /// Returns whether steps are under way that complete an index of a module. Blocks.
+    #[doc(hidden)]
+    pub fn builds_index(&self, module: Option<&str>) -> bool {
+        let Some(active) = self.module(module) else { return false };
+        let steps = self.place(active.place()).migration.as_ref();
+        let list = || [&keys::space(active.name()), INCOMPLETE_INDEXES].concat();
+        steps.is_some_and(|steps| steps.stopped.is_none())
+            && matches!(self.store().get(&list()), Ok(Some(_)))
     }
 }
 

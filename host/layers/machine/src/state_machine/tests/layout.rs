@@ -1,6 +1,8 @@
 //! Tests of the check of a version against the layout of the stored rows.
 
 mod bank;
+mod random_types;
+mod random_versions;
 mod sequences;
 mod service;
 mod versions;
@@ -177,4 +179,14 @@ fn an_unknown_layout_is_said_to_be_not_checked() {
     assert_eq!(bank.changes("small of 0.4.0", Weight::NotChecked).len(), 1);
     bank.activate("plain", Approval::None).unwrap();
     bank.assert_refused("signed", "row.cents changes from u64 to i64");
+}
+
+#[test]
+fn an_index_is_built_again_if_code_outside_its_source_can_have_changed() {
+    let mut bank = Bank::with("by_other_helper", ANN);
+    bank.activate("by_helper", Approval::None).unwrap();
+    assert_eq!(bank.call("members(7)"), Accounts::from([(1, ANN)]));
+    let mut bank = Bank::with("by_field", ANN);
+    bank.deactivate();
+    assert_eq!(bank.changes("by_field", Weight::Harmless), [""; 0]);
 }

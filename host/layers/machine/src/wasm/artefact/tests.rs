@@ -21,7 +21,8 @@ fn multiplying_by(factors: &[u32]) -> Vec<u8> {
 /// Compiles a component into a directory. Returns the file of its functions.
 fn keep(target: &Target, bytes: &[u8], directory: &Path) -> PathBuf {
     let digest = ModuleDigest::of(bytes);
-    component(target, digest, bytes, Some(directory)).unwrap();
+    let cache = Cache { directory, limits: &Default::default(), rule_settings: Vec::new() };
+    component(target, digest, bytes, Some(&cache)).unwrap();
     path(&target.engine, digest, directory).with_extension(FUNCTIONS)
 }
 

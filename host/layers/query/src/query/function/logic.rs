@@ -25,6 +25,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::loose("elt", (2, MANY), Fixed(Text), elt),
     Function::loose("field", (2, MANY), Fixed(Int), field),
     Function::loose("exclusive or", (2, 2), Fixed(Int), exclusive_or),
+    Function::new("in wide order", (1, 1), Observed, Body::Strict(in_wide_order)),
     Function::new("sleep", (1, 1), Fixed(Int), Body::Guarded(sleep)),
     Function::native("count", (0, MANY), Fixed(Int), "count"),
     Function::native("sum", (1, 1), Arguments(0), "sum"),
@@ -63,6 +64,18 @@ fn extreme(arguments: &[Value], wanted: Ordering) -> Answer {
     let best =
         arguments.iter().reduce(|best, next| if order(next, best) == wanted { next } else { best });
     Ok(best.cloned().unwrap_or(Value::Null))
+}
+
+/// Returns a number, or from 2^63 on its padded digits. SQLite orders texts after numbers.
+fn in_wide_order(arguments: &[Value]) -> Answer {
+    let value = &arguments[0];
+    let exact = if matches!(value, Value::Double(_)) { None } else { string(value).parse().ok() };
+    let whole: i128 = exact.unwrap_or_else(|| double(value) as i128);
+    Ok(match i64::try_from(whole) {
+        Err(_) if whole > 0 => format!("{whole:040}").into(),
+        Ok(small) if exact.is_some() => Value::Int(small),
+        _ => Value::Double(double(value)),
+    })
 }
 
 fn elt(arguments: &[Value]) -> Answer {

@@ -79,7 +79,7 @@ fn call(name: &str, arguments: Vec<Expr>) -> Expr {
     })
 }
 
-fn take(expr: &mut Expr) -> Expr {
+pub(super) fn take(expr: &mut Expr) -> Expr {
     std::mem::replace(expr, Expr::value(Literal::Null))
 }
 
@@ -110,12 +110,12 @@ fn take_separator(list: &mut FunctionArgumentList) -> ControlFlow<Box<Failure>, 
 
 impl Rewriter<'_> {
     /// Returns a call of the function `name` of [`function`], and adds the function to the plan.
-    fn apply(&mut self, name: &'static str, arguments: Vec<Expr>) -> Expr {
+    pub(super) fn apply(&mut self, name: &'static str, arguments: Vec<Expr>) -> Expr {
         self.plan.functions.insert(name);
         call(name, arguments)
     }
 
-    fn text(&mut self, text: &str) -> Expr {
+    pub(super) fn text(&mut self, text: &str) -> Expr {
         self.bound(Value::from(text))
     }
 
@@ -190,6 +190,7 @@ impl Rewriter<'_> {
     }
 
     pub(super) fn translate(&mut self, expr: &mut Expr) -> Step {
+        self.compare_wide_numbers(expr);
         let new = match take(expr) {
             Expr::BinaryOp { left, op, right } => self.binary(*left, op, *right)?,
             Expr::UnaryOp { op, expr } => {

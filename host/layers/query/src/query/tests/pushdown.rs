@@ -140,10 +140,25 @@ fn a_long_list_needs_a_few_scans_and_one_pass() {
 
 #[test]
 fn a_page_in_the_order_of_the_relation_ends_the_scan() {
-    for (order, first, pages) in [("n", -4, 1), ("n DESC", 4, 4), ("-ratio", 4, 4)] {
+    for (order, first, pages) in [("n", -4, 1), ("n DESC", 4, 1), ("-ratio", 4, 4)] {
         let fake = fake();
         let sql = format!("SELECT n FROM test.numbers WHERE n > -5 ORDER BY {order} LIMIT 1");
         assert_eq!(run_on(&fake, &sql).rows, [[Value::Int(first)]], "{order}");
         assert_eq!(*fake.pages.lock(), pages, "{order}");
+    }
+}
+
+#[test]
+fn a_literal_beyond_the_signed_numbers_finds_no_neighbour() {
+    for (condition, wanted) in [
+        ("u = 18446744073709551614", &[1][..]),
+        ("18446744073709551613 < u", &[0, 1]),
+        ("u IN (7, 18446744073709551613)", &[2]),
+        ("u BETWEEN 18446744073709551613 AND 18446744073709551614", &[1, 2]),
+        ("u > 9223372036854775808 AND n < 9223372036854775808 AND n < -4", &[0]),
+    ] {
+        let sql = format!("SELECT u FROM test.numbers WHERE {condition} ORDER BY n");
+        let wanted = Vec::from_iter(wanted.iter().map(|below| Value::UInt(u64::MAX - below)));
+        assert_eq!(run_on(&fake(), &sql).rows.concat(), wanted, "{condition}");
     }
 }

@@ -107,6 +107,11 @@ pub trait LogDevice: Send + Sync + 'static {
     /// When the write or the fsync fails. It is then unknown what is durable.
     fn write(&self, changes: Vec<Change>, sync: bool) -> Result<(), DiskError>;
 
+    /// Gives the space of purged entries back, if that is worth a rewrite of the other entries,
+    /// which have about `kept_bytes`.
+    #[doc(hidden)]
+    fn reclaim(&self, _kept_bytes: u64) {}
+
     /// Reads the records of entries with these indexes in ascending order. Stops after the record
     /// with which the total size reaches `bytes_max`.
     ///

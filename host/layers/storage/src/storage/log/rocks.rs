@@ -26,6 +26,7 @@ use super::error::LogError;
 use crate::faults;
 use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, LOG_BUFFER_BYTES, StorageErrorKind, sync_directory};
+use crate::storage::{Space, Watermarks};
 
 /// Size of the cache for blocks that were read. It is small, because old entries are rarely read,
 /// and the log itself keeps the newest entries in memory.
@@ -38,6 +39,8 @@ const WAL_FILES_RECYCLED: usize = 4;
 /// entry. Files that contain only purged entries stay until then. One flush can write several write
 /// buffers to one file, so RocksDB also merges when the files have the size of this many buffers.
 const LEVEL0_FILES: usize = 32;
+/// The size of purged entries below which no merge is begun for them.
+const RECLAIM_BYTES_MIN: u64 = 16 << 20;
 /// Limit for flushes and compactions together, in bytes per second. It must exceed what the log can
 /// write, because writes wait when all write buffers are full.
 const BACKGROUND_BYTES: i64 = 256 << 20;
@@ -198,6 +201,18 @@ impl LogDevice for RocksLogDevice {
             faults::crash_point("purge-done");
         }
         Ok(())
+    }
+
+    fn reclaim(&self, kept_bytes: u64) {
+        let stored = self.db.property_int_value(rocksdb::properties::TOTAL_SST_FILES_SIZE);
+        let worth_bytes = 2 * kept_bytes + RECLAIM_BYTES_MIN;
+        // RocksDB refuses all writes after a merge has filled the disk.
+        let room = Space::new(self.db.path(), Watermarks::default()).check();
+        if stored.is_ok_and(|bytes| bytes > Some(worth_bytes))
+            && room.is_ok_and(|room| room.free_bytes > worth_bytes)
+        {
+            self.db.compact_range(None::<&[u8]>, None::<&[u8]>);
+        }
     }
 
     fn read(&self, range: Range<u64>, bytes_max: usize) -> Result<Vec<(u64, Bytes)>, DiskError> {

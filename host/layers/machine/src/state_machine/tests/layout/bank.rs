@@ -15,7 +15,7 @@ use crate::types::{
 };
 use crate::wasm::{ClientSession, Evaluation, Request, Runtime};
 
-const NAME: &str = "bank";
+pub const NAME: &str = "bank";
 const AT: Option<&str> = Some(NAME);
 /// The end of the name of a version as the SDK of release 0.4.0 has built it.
 const OLD: &str = " of 0.4.0";
@@ -52,12 +52,17 @@ fn done(outcome: Outcome) -> Result<(), String> {
 impl Bank {
     pub fn at(level: Level) -> Self {
         let mut runtime = Runtime::without_engine();
-        runtime = runtime.with_native(b"default", native("plain", "m", false));
         for name in NAMES {
             runtime = runtime.with_native(name.as_bytes(), native(name, NAME, true));
             let old = format!("{name}{OLD}");
             runtime = runtime.with_native(old.as_bytes(), native(name, NAME, false));
         }
+        Self::on(runtime, level)
+    }
+
+    /// Returns a bank whose versions are the native modules of a runtime.
+    pub fn on(runtime: Runtime, level: Level) -> Self {
+        let runtime = runtime.with_native(b"default", native("plain", "m", false));
         let disk = Disk::memory();
         let mut cluster = Cluster::empty_on(&disk, &runtime);
         cluster.push(voters(&[1]));
@@ -94,8 +99,9 @@ impl Bank {
         self.cluster.node.machine.view()
     }
 
-    pub fn is_active(&self) -> bool {
-        self.view().place(AT).active.is_some()
+    pub fn active(&self) -> Option<&str> {
+        let digest = self.view().place(AT).digest()?;
+        self.installed.iter().find(|(_, guest)| guest.digest() == digest).map(|(name, _)| &**name)
     }
 
     fn order(&mut self, version: &str, approval: Approval) -> ActivationRequest {
@@ -143,6 +149,30 @@ impl Bank {
             .host(HostCommand::ModuleCommand(ModuleCommand::Deactivate { name: NAME.into() }));
     }
 
+    pub fn cancel(&mut self) {
+        self.cluster.host(PlaceCommand::CancelScheduled.at(AT));
+    }
+
+    /// Retires all versions that are not in use.
+    pub fn retire(&mut self) {
+        self.installed.retain(|_, guest| {
+            let retire = ModuleCommand::Retire { digest: guest.digest() };
+            done(self.cluster.host(HostCommand::ModuleCommand(retire))).is_err()
+        });
+    }
+
+    /// Removes the module with its rows, and returns whether that was accepted.
+    pub fn purge(&mut self) -> bool {
+        self.deactivate();
+        self.retire();
+        let purge = ModuleCommand::Purge { name: NAME.into() };
+        let is_accepted = done(self.cluster.host(HostCommand::ModuleCommand(purge))).is_ok();
+        while let Some(since) = self.view().purge().map(|purge| purge.since) {
+            self.cluster.host(HostCommand::ModuleCommand(ModuleCommand::PurgeStep { since }));
+        }
+        is_accepted
+    }
+
     /// Takes a step of the migration or on an index, and returns false if there is none.
     pub fn step(&mut self) -> bool {
         let Some(Migration { since, steps: step, stopped, .. }) =
@@ -157,13 +187,16 @@ impl Bank {
 
     pub fn put(&mut self, id: u32, account: Account) -> Result<(), String> {
         let Account { cents, team, state, note } = account;
+        self.run(format!("CALL put({id}, {cents}, {team}, {state}, {note})").into())
+    }
+
+    pub fn run(&mut self, payload: bytes::Bytes) -> Result<(), String> {
         let digest = self.view().place(AT).digest().ok_or("no version is active")?;
-        let payload = format!("CALL put({id}, {cents}, {team}, {state}, {note})").into();
         let [outcome] = self.cluster.run([crate::types::Action::Module { digest, payload }]);
         done(outcome)
     }
 
-    fn rows(&self, request: &Request) -> Vec<Vec<Value>> {
+    pub fn rows(&self, request: &Request) -> Vec<Vec<Value>> {
         let view = self.view();
         let active = view.module(AT).unwrap();
         let deadline = Instant::now() + Duration::from_secs(60);

@@ -1,11 +1,14 @@
-//! Random statements on random versions, with writes between them: each row reads as it was written.
+//! Random statements on versions that the macro has made, with writes between them: each row reads
+//! as it was written, by call, scan, key and index.
+
+use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 
-use super::bank::{Accounts, Approval, Bank};
-use super::versions::{Account, NAMES};
+use super::bank::{Approval, Bank};
+use super::versions::{Account, NAMES, native};
 use crate::types::Level;
 
 const TEAMS: i64 = 3;
@@ -19,7 +22,10 @@ enum Step {
     Activate { version: &'static str, approval: Approval },
     Schedule { version: &'static str, approval: Approval },
     RunScheduled,
+    Cancel,
     Deactivate,
+    Retire,
+    Purge,
     Migrate,
     Restart,
 }
@@ -29,7 +35,8 @@ fn version() -> impl Strategy<Value = &'static str> {
     // Only its author knows which rows a migration by hand can read.
     let checked: Vec<_> = NAMES.iter().copied().filter(|name| *name != "rewritten").collect();
     let related = ["pausable", "noteless", "signed_note", "by_team", "by_cents", "stepped"];
-    prop_oneof![select(checked), select(related.to_vec())]
+    let fixed = ["fixed", "reordered", "shorter"];
+    prop_oneof![3 => select(checked), 4 => select(related.to_vec()), 1 => select(fixed.to_vec())]
 }
 
 fn step() -> impl Strategy<Value = Step> {
@@ -39,48 +46,80 @@ fn step() -> impl Strategy<Value = Step> {
         .prop_map(|(cents, team, state, note)| Account { cents, team, state, note });
     prop_oneof![
         6 => (0..ROWS, account).prop_map(|(id, account)| Step::Put { id, account }),
-        1 => (0..TEAMS).prop_map(|team| Step::Fill { team }),
+        2 => (0..TEAMS).prop_map(|team| Step::Fill { team }),
         10 => (version(), approval()).prop_map(|(version, approval)| Step::Activate { version, approval }),
         1 => (version(), approval()).prop_map(|(version, approval)| Step::Schedule { version, approval }),
         1 => Just(Step::RunScheduled),
-        1 => Just(Step::Deactivate),
+        2 => select(vec![Step::Cancel, Step::Deactivate, Step::Retire, Step::Purge]),
         3 => Just(Step::Migrate),
         1 => Just(Step::Restart),
     ]
 }
 
+/// Returns the name under which a version stores the cents.
+fn cents_field(version: &str) -> &'static str {
+    if version == "amount" { "amount" } else { "cents" }
+}
+
+/// Returns an account with only the fields that a version has.
+fn as_seen_by(version: &str, account: Account) -> Account {
+    let has_note = !["noteless", "shorter"].contains(&version);
+    Account { note: if has_note { account.note } else { 0 }, ..account }
+}
+
+#[derive(Clone, Copy)]
+struct Row {
+    account: Account,
+    cents_field: &'static str,
+}
+
+impl Row {
+    fn read_by(self, version: &str) -> Account {
+        let cents = if self.cents_field == cents_field(version) { self.account.cents } else { 0 };
+        as_seen_by(version, Account { cents, ..self.account })
+    }
+}
+
 /// The rows as they were written.
 #[derive(Default)]
 struct Written {
-    accounts: Accounts,
-    /// True once the loss of a field may have been approved. That field then reads as 0.
-    may_lack_field: bool,
+    rows: BTreeMap<u32, Row>,
+    /// The schema of the rows.
+    schema: u32,
 }
 
 impl Written {
     fn put(&mut self, bank: &mut Bank, id: u32, account: Account) {
         if bank.put(id, account).is_ok() {
-            let stored = bank.call(&format!("get({id})"))[&id];
-            assert!(stored == account || stored == Account { note: 0, ..account }, "{stored:?}");
-            self.accounts.insert(id, stored);
+            let version = bank.active().unwrap();
+            let account = as_seen_by(version, account);
+            self.rows.insert(id, Row { account, cents_field: cents_field(version) });
         }
     }
 
-    fn approve(&mut self, approval: Approval) {
-        self.may_lack_field |= approval != Approval::None;
+    /// A conversion writes each row again, with the fields that it has read.
+    fn follow(&mut self, version: &str, schema: u32) {
+        if std::mem::replace(&mut self.schema, schema) != schema && version.starts_with("converted")
+        {
+            for row in self.rows.values_mut() {
+                *row = Row { account: row.read_by(version), cents_field: cents_field(version) };
+            }
+        }
     }
 
-    fn assert_read_by(&self, bank: &Bank) {
+    /// Asserts that each value which one version reads is there for another one.
+    fn assert_no_loss(&self, before: &str, after: &str) {
+        for row in self.rows.values() {
+            let [old, new] = [before, after].map(|version| row.read_by(version));
+            assert!(old.cents <= new.cents && old.note <= new.note, "{before} to {after}");
+        }
+    }
+
+    fn assert_read_by(&self, bank: &Bank, version: &str) {
         let all = bank.call("all()");
-        assert!(all.keys().eq(self.accounts.keys()), "{all:?}");
+        assert!(all.keys().eq(self.rows.keys()), "{all:?}");
         for (id, read) in &all {
-            let mut expected = self.accounts[id];
-            if self.may_lack_field && read.cents == 0 {
-                expected.cents = 0;
-            }
-            if self.may_lack_field && read.note == 0 {
-                expected.note = 0;
-            }
+            let expected = self.rows[id].read_by(version);
             assert_eq!(*read, expected, "account {id}");
             assert_eq!(bank.call(&format!("get({id})"))[id], expected);
         }
@@ -97,7 +136,7 @@ impl Written {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: 100,
+        cases: 150,
         rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
         ..ProptestConfig::default()
@@ -108,6 +147,7 @@ proptest! {
         let mut bank = Bank::at(Level::EIGHTH);
         let mut written = Written::default();
         bank.activate(first, Approval::None).unwrap();
+        let mut last = first.to_owned();
         for step in steps {
             match step {
                 Step::Put { id, account } => written.put(&mut bank, id, account),
@@ -115,22 +155,24 @@ proptest! {
                     written.put(&mut bank, id, Account { cents: 1001, team, state: 1, note: 7 });
                 }),
                 Step::Activate { version, approval } => {
-                    if bank.activate(version, approval).is_ok() {
-                        written.approve(approval);
+                    if bank.activate(version, approval).is_ok() && approval == Approval::None {
+                        written.assert_no_loss(&last, version);
                     }
                 }
-                Step::Schedule { version, approval } => {
-                    if bank.schedule(version, approval).is_ok() {
-                        written.approve(approval);
-                    }
-                }
+                Step::Schedule { version, approval } => _ = bank.schedule(version, approval),
+                Step::Cancel => bank.cancel(),
+                Step::Retire => bank.retire(),
+                Step::Purge if bank.purge() => written.rows.clear(),
+                Step::Purge => {}
                 Step::RunScheduled => bank.run_scheduled(),
                 Step::Deactivate => bank.deactivate(),
                 Step::Migrate => _ = bank.step(),
                 Step::Restart => bank = bank.restart(),
             }
-            if bank.is_active() {
-                written.assert_read_by(&bank);
+            if let Some(version) = bank.active() {
+                version.clone_into(&mut last);
+                written.follow(version, native(version, "", true).describe().schema);
+                written.assert_read_by(&bank, version);
             }
         }
     }

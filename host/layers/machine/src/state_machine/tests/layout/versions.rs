@@ -224,6 +224,24 @@ versions! {
         #[table(id)]
         const ROWS: IndexedTable<u32, Plain> = IndexedTable::new(1, &[&BY_CENTS]);
     }
+    by_helper () ROWS BY_TEAM {
+        const BY_TEAM: Index<u32, Plain, u64> = Index::new(2, |_, row| Some(group(row)));
+        const ROWS: IndexedTable<u32, Plain> = IndexedTable::new(1, &[&BY_TEAM]);
+        fn group(row: &Plain) -> u64 {
+            row.team
+        }
+    }
+    by_other_helper () ROWS {
+        const BY_TEAM: Index<u32, Plain, u64> = Index::new(2, |_, row| Some(group(row)));
+        const ROWS: IndexedTable<u32, Plain> = IndexedTable::new(1, &[&BY_TEAM]);
+        fn group(row: &Plain) -> u64 {
+            row.cents
+        }
+    }
+    by_field () ROWS BY_TEAM {
+        const BY_TEAM: Index<u32, Plain, u64> = Index::new(2, |_, row| Some(row.team));
+        const ROWS: IndexedTable<u32, Plain> = IndexedTable::new(1, &[&BY_TEAM]);
+    }
     idle_migration (schema = 2, migrates_from = [1]) ROWS {
         const ROWS: Table<u32, Signed> = Table::new(1);
         #[migrate]
