@@ -139,11 +139,11 @@ test-quick: test-build  ## the tests that start no cluster
 test-long: compile-tests  ## the dear tests of each feature: crashes at each point, random histories, dbt, load
 	@$(nextest) --test-threads $(threads) -E '$(long_tests)'
 
-test-team: compile-tests  ## a team's cluster, set up by the manual: logins, a bucket, small disks; needs root and micromamba
+test-team: compile-tests  ## a team's cluster, set up by the manual: logins, a bucket, small disks; SWAPS=n adds builds and swaps; needs root and micromamba
 ifneq ($(shell [ "$$(id -u)" = 0 ] && command -v micromamba >/dev/null && echo yes),yes)
 	@echo 'test-team did not run: it needs root for its machines, and micromamba, which installs MinIO'
 else
-	@xtask/setup.sh package wheel engines >/dev/null
+	@xtask/setup.sh package wheel engines $(if $(SWAPS),component) >/dev/null
 	@$(nextest) --no-capture -E '$(team_tests)'
 endif
 

@@ -1,6 +1,8 @@
 //! Runs the commands of the guides for authors of modules and rules, compiles their code, and
 //! compares the output with the guides.
 
+mod versions;
+
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

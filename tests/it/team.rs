@@ -8,7 +8,7 @@ mod setting;
 mod writer;
 
 use quorate_tests::daemon::process_of;
-use quorate_tests::{modules, send_signal};
+use quorate_tests::{Ended, author, modules, send_signal};
 use rustix::process::Signal;
 
 use self::machines::JOBS;
@@ -24,6 +24,9 @@ fn a_team_works_as_the_manual_says() {
     team.play("the tasks of the quickstart", rows_are_read_deleted_restored_and_compacted);
     team.play("a killed leader", writes_go_on_after_the_leader_is_killed);
     team.play("a hot swap", no_write_fails_while_the_catalog_is_swapped);
+    if further_swaps() > 0 {
+        team.play("many builds and swaps", the_catalog_is_built_and_swapped_again_and_again);
+    }
     team.finish();
 }
 
@@ -65,8 +68,43 @@ fn writes_go_on_after_the_leader_is_killed(team: &mut Team) {
 }
 
 fn no_write_fails_while_the_catalog_is_swapped(team: &mut Team) {
+    swap_and_roll_back(team, modules::CATALOG_2);
+}
+
+/// Returns the number in `make test-team SWAPS=20`.
+fn further_swaps() -> usize {
+    std::env::var("SWAPS").map_or(0, |count| count.parse().expect("SWAPS is a number"))
+}
+
+/// Changes a limit in a copy of the sources before each build.
+fn the_catalog_is_built_and_swapped_again_and_again(team: &mut Team) {
+    let copy = author::folder("team");
+    let shell = |script: &str| {
+        let mut bash = xtask::author_shell(&copy).expect("a compiler for guests is here");
+        bash.env("SOURCES", xtask::workspace()).env("CARGO_TARGET_DIR", author::target("team"));
+        Ended::of(bash.args(["-c", script])).expect(0, &[]);
+    };
+    shell(
+        r#"cd "$SOURCES" && git ls-files -zco --exclude-standard | xargs -0 cp -a --parents -t "$OLDPWD""#,
+    );
+    let built = author::target("team").join("wasm32-wasip1/debug/catalog.wasm");
+    for number in 1..=further_swaps() {
+        shell(&format!(
+            "sed -i '/^const PAGE_TABLES/s/= .*/= {};/' modules/catalog/iceberg/src/front/upgrade.rs",
+            300 + number
+        ));
+        shell(&block("README.md", "cargo component build").text);
+        swap_and_roll_back(team, &built.display().to_string());
+        eprintln!("    swap {number}: {} MiB free", team.machines.least_free_bytes() >> 20);
+    }
+    let builds =
+        team.values("SELECT Version FROM quorate.modules WHERE Version LIKE '%+local%dev%'");
+    assert!(builds.len() >= further_swaps(), "{builds:?}");
+}
+
+fn swap_and_roll_back(team: &Team, file: &str) {
     let swap = block("README.md", "quorate module publish").text;
-    let swap = swap.replace("target/wasm32-wasip1/debug/catalog.wasm", modules::CATALOG_2);
+    let swap = swap.replace("target/wasm32-wasip1/debug/catalog.wasm", file);
     let shown = team.machines.shell(JOBS, &swap);
     assert_eq!(shown.matches("activated at LSN").count(), 2, "{shown}");
     assert!(shown.contains("no write has failed"), "{shown}");

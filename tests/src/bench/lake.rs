@@ -8,6 +8,7 @@ mod far;
 mod large;
 mod long;
 mod many;
+mod publish;
 mod site;
 mod swap;
 mod table;
@@ -47,6 +48,10 @@ pub enum Part {
     Rules,
     /// The change to a catalog with a few other lines
     Swap,
+    /// `publish --limit 0` of the catalog, in lakes of many tables
+    Publish,
+    /// Fifty swaps of a small module, and then of the catalog
+    Swaps,
     /// Work on one table, searches and a restore, in lakes of many tables
     Large,
     /// Commits with 100 open branches beside those without, and a merge of all tables
@@ -123,6 +128,8 @@ async fn measure(dir: &Path, options: &Options, part: Part) -> Result<()> {
         Part::Rules => many::rules(&site(Store::Folder, alone).await?, options).await,
         Part::Branches => many::branches::run(&site(Store::Folder, alone).await?, options).await,
         Part::Swap => swap::run(dir, &options.module, rounds).await,
+        Part::Publish => publish::in_large_lakes(dir, options).await,
+        Part::Swaps => publish::again_and_again(dir, &options.module).await,
         Part::Large => large::run(dir, &options.sizes, rounds).await,
     }
 }

@@ -99,6 +99,11 @@ pub async fn run(dir: &Path, sizes: &[usize], rounds: usize) -> Result<()> {
     failures.end()
 }
 
+/// Returns one frontend with so many tables.
+pub async fn filled(dir: &Path, size: usize) -> Result<Cluster> {
+    Ok(Lake::build(dir, size, 0).await?.cluster)
+}
+
 /// One frontend with its worker, and a warehouse in a folder.
 struct Lake {
     cluster: Cluster,
