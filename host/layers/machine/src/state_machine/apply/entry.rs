@@ -341,9 +341,7 @@ impl Run<'_> {
         let (fuel, user) = (run.fuel_left(), context.caller.id);
         let index = context.index;
         let (outcome, effects) = run.apply(&mut self.overlay, context, payload)?;
-        // A command that is not noted counts as the first of its entry.
         if let Outcome::Applied(reply) = &outcome
-            && index > 0
             && active.module.api().is_some_and(|api| !api.topics.is_empty())
         {
             let command = AnsweredCommand::new(at.0, user, payload, reply);
