@@ -25,11 +25,12 @@ CODECS_WITH_LEVELS = ("brotli", "gzip", "zstd")
 PROPERTIES = (
     "schema.name-mapping.default",
     "write.data.path",
+    "write.format.default",
     "write.metadata.metrics.",
     "write.metadata.path",
     "write.object-storage.enabled",
     "write.object-storage.partitioned-paths",
-    "write.parquet.compression-",
+    "write.parquet.",
     "write.target-file-size-bytes",
 )
 

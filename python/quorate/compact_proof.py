@@ -99,4 +99,20 @@ def new_sums(rows: Rows, file: Local) -> dict[int | str, int]:
     totals = {key: next(results) or 0 for key in sums}
     measured = {id: [next(results) for _ in some] for id, some in asked.items()}
     check_metrics(file.entry, rows, totals[COUNT], measured)
+    check_footer(rows, file, {id for id, (_, nans, *_) in measured.items() if nans})
     return totals
+
+
+def check_footer(rows: Rows, file: Local, ids_with_nan: set[int]) -> None:
+    """Declines bounds in the file itself by which a reader would skip a NaN."""
+    if not ids_with_nan:
+        return
+    path = [str(file.path)]
+    fields = rows.duck.execute("SELECT field_id, type FROM parquet_schema(?)", path).fetchall()
+    ids = [id for id, physical_type in fields if physical_type is not None]
+    bounds = "coalesce(stats_min_value, stats_max_value, stats_min, stats_max)"
+    bounded = f"SELECT column_id FROM parquet_metadata(?) WHERE {bounds} IS NOT NULL"
+    for [at] in rows.duck.execute(bounded, path).fetchall():
+        if ids[at] in ids_with_nan:
+            name = rows.columns.schema.find_column_name(ids[at])
+            raise Refused(f"the column {name} would get bounds in its file that hide a NaN")

@@ -21,6 +21,11 @@ from quorate.compact_pipe import Refused
 from quorate.compact_scratch import Local
 
 BATCH_ROWS = 1 << 15
+# The size in memory at which batches aim. A file does not tell how large its decoded rows are, so
+# the first batch of a large row group has few rows, and later ones grow by at most this factor.
+BATCH_BYTES = 16 << 20
+FIRST_BATCH_ROWS = 64
+BATCH_GROWTH_MAX = 32
 NANOS_PER_MICRO = 1000
 LISTS = (pa.ListArray, pa.LargeListArray, pa.FixedSizeListArray)
 LIST_VIEWS = (pa.ListViewArray, pa.LargeListViewArray)
@@ -101,7 +106,13 @@ def opened(old: Local, int96_unit: str) -> parquet.ParquetFile:
 def batches_of(file: parquet.ParquetFile, columns: list[str]) -> Iterator[pa.RecordBatch]:
     """Arrow cannot read a nested dictionary across row groups."""
     for group in range(file.num_row_groups):
-        yield from file.iter_batches(BATCH_ROWS, [group], columns)
+        stored_bytes = file.metadata.row_group(group).total_byte_size
+        rows = min(max(BATCH_BYTES // max(stored_bytes, 1), FIRST_BATCH_ROWS), BATCH_ROWS)
+        for batch in file.iter_batches(rows, [group], columns):
+            yield batch
+            fitting = BATCH_BYTES * len(batch) // max(batch.nbytes, 1) + 1
+            rows = min(fitting, rows * BATCH_GROWTH_MAX, BATCH_ROWS)
+            file.reader.set_batch_size(rows)
 
 
 def decoded(
@@ -278,7 +289,8 @@ class Projection:
             return convert(values, self._name(field), kind, to)
 
         def items(given: pa.Array, item: types.NestedField, to: pa.DataType) -> pa.Array:
-            return self._required(self._values(given, item, to, [], path), item, 0)
+            below = next((one.fields for one in mapping if one.field_id == item.field_id), [])
+            return self._required(self._values(given, item, to, below, path), item, 0)
 
         mask = values.is_null()
         if isinstance(kind, types.StructType) and isinstance(values, pa.StructArray):

@@ -6,14 +6,12 @@ from dataclasses import dataclass
 from typing import cast
 
 import pyarrow as pa
-import pyarrow.parquet as parquet
-from pyiceberg.io.pyarrow import _get_parquet_writer_kwargs
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.partitioning import PartitionKey, PartitionSpec
-from pyiceberg.schema import index_by_id
 from pyiceberg.table import Table
 from pyiceberg.typedef import Record
 
+from quorate._compact_parquet import leaf_ids, write
 from quorate.compact_arrange import arranged
 from quorate.compact_metrics import metrics
 from quorate.compact_pipe import Refused
@@ -22,7 +20,6 @@ from quorate.compact_scratch import Local, Scratch
 
 # The size of the rows of one new file in memory. The worker takes files of up to 256 MiB.
 ROWS_BYTES_MAX = 128 << 20
-ROW_GROUP_ROWS = 1 << 20
 
 
 @dataclass
@@ -70,13 +67,10 @@ def halved(batch: pa.RecordBatch) -> Iterator[pa.RecordBatch]:
 
 
 def written(table: Table, partition: Record, rows: pa.Table, to: Scratch) -> Local:
-    path, options = to.new_path(), _get_parquet_writer_kwargs(table.properties)
-    parquet.write_table(rows, path, ROW_GROUP_ROWS, store_decimal_as_integer=True, **options)
-    footer = parquet.read_metadata(path)
+    path = to.new_path()
+    footer = write(table, rows, path)
     groups = [footer.row_group(at) for at in range(footer.num_row_groups)]
     firsts = [group.column(0) for group in groups]
-    # The index has the primitive fields in the order of the file.
-    ids = [id for id, field in index_by_id(table.schema()).items() if field.field_type.is_primitive]
     entry = DataFile.from_args(
         content=DataFileContent.DATA,
         file_path=location(table, partition),
@@ -86,7 +80,7 @@ def written(table: Table, partition: Record, rows: pa.Table, to: Scratch) -> Loc
         file_size_in_bytes=path.stat().st_size,
         column_sizes={
             id: sum(group.column(at).total_compressed_size for group in groups)
-            for at, id in enumerate(ids)
+            for at, id in enumerate(leaf_ids(table.schema()))
         },
         split_offsets=[one.dictionary_page_offset or one.data_page_offset for one in firsts],
         sort_order_id=table.sort_order().order_id or None,

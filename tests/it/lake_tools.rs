@@ -55,7 +55,7 @@ fn the_compactor_keeps_all_rows_or_refuses_the_table() {
 
 #[test]
 fn the_compactor_keeps_values_and_layout_or_names_the_column() {
-    run_alone(&["test_compaction_values", "test_compaction_layout"]);
+    run_alone(&["test_compaction_values", "test_compaction_layout", "test_compaction_files"]);
 }
 
 #[test]
