@@ -11,7 +11,7 @@ with quorate.start(sample=True) as lake:
 from quorate.branch import Branch
 from quorate.connection import Connection, connect
 from quorate.diff import Change, Diff, DiffLimits, RowChange, TableDiff
-from quorate.errors import QuorateError
+from quorate.errors import OutcomeUnknown, QuorateError, Unreachable
 from quorate.lake import Lake, start
 from quorate.results import MergePlan, Moment, Outcome, PlannedChange, Rows, Tag
 from quorate.warehouse import Warehouse
@@ -26,12 +26,14 @@ __all__ = [
     "MergePlan",
     "Moment",
     "Outcome",
+    "OutcomeUnknown",
     "PlannedChange",
     "QuorateError",
     "RowChange",
     "Rows",
     "TableDiff",
     "Tag",
+    "Unreachable",
     "Warehouse",
     "connect",
     "start",

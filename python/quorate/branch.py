@@ -8,7 +8,7 @@ from quorate import quoting
 from quorate.clients import Clients, has_open_transaction, require
 from quorate.diff import Diff, DiffLimits, Keys
 from quorate.errors import QuorateError
-from quorate.frontend import Frontend, log
+from quorate.frontend import ALL_ROWS, Frontend, log
 from quorate.results import MergePlan, Outcome, Rows
 from quorate.warehouse import Warehouse
 
@@ -94,4 +94,4 @@ class Branch(Warehouse):
         self._in_lake(f"DROP BRANCH IF EXISTS {quoting.name(self.name)} ON CATALOG {self._lake}")
 
     def _in_lake(self, statement: str) -> Rows:
-        return self._frontend.run(self._clients.name, statement)
+        return self._frontend.run(self._clients.name, statement, ALL_ROWS)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
-from datetime import datetime
+from datetime import datetime, timedelta
 from os import PathLike
 from pathlib import Path
 from typing import TypeVar
@@ -14,7 +15,7 @@ from quorate.branch import Branch
 from quorate.clients import Clients, require
 from quorate.diff import Diff, DiffLimits, Keys
 from quorate.errors import ALREADY_EXISTS, QuorateError
-from quorate.frontend import Frontend, parsed
+from quorate.frontend import IN_UTC, Frontend, parsed
 from quorate.login import Login
 from quorate.results import Moment, Outcome, Rows, Tag, moment_text
 from quorate.warehouse import Warehouse
@@ -51,7 +52,7 @@ class Connection(Warehouse):
         *,
         replace: bool = False,
         at: Moment | None = None,
-        expire_after: str | None = None,
+        expire_after: str | timedelta | None = None,
         with_appends: bool = False,
     ) -> Branch:
         """Creates a branch. As a `with` block, it merges on success and stays on failure.
@@ -62,6 +63,8 @@ class Connection(Warehouse):
         """
         verb = "CREATE OR REPLACE" if replace else "CREATE"
         statement = f"{verb} BRANCH {self._on_catalog(name)}{_as_of(at)}"
+        if isinstance(expire_after, timedelta):
+            expire_after = f"{math.ceil(expire_after.total_seconds())}s"
         if expire_after is not None:
             statement += f" PROPERTIES ('expire-after' = {quoting.text(expire_after)})"
         try:
@@ -81,7 +84,8 @@ class Connection(Warehouse):
 
     def branches(self) -> list[str]:
         """Returns the names of the branches."""
-        return [row["Name"] for row in self.sql(f"SHOW BRANCHES FROM {quoting.name(self.name)}")]
+        rows = self._all_rows(f"SHOW BRANCHES FROM {quoting.name(self.name)}")
+        return [row["Name"] for row in rows]
 
     def tag(self, name: str, *, at: Moment | None = None) -> Tag:
         """Keeps the present state of all tables, or that `at` a moment, until `drop_tag`."""
@@ -95,7 +99,7 @@ class Connection(Warehouse):
         """Returns the tags of the catalog."""
         return [
             Tag(row["Tag"], row["Position"], datetime.fromisoformat(f"{row['Time']}+00:00"))
-            for row in self.sql(f"SHOW TAGS FROM {quoting.name(self.name)}")
+            for row in self._all_rows(f"SHOW TAGS FROM {quoting.name(self.name)}", IN_UTC)
         ]
 
     def drop_tag(self, name: str) -> None:
@@ -135,13 +139,13 @@ class Connection(Warehouse):
         The table is "shop.orders", or only its own name if the database is given too. The restore
         drops tables that were created since.
         """
-        return Outcome.of(self.sql(self._restore(moment, database, table)))
+        return Outcome.of(self._all_rows(self._restore(moment, database, table)))
 
     def plan_restore(
         self, moment: Moment, *, database: str | None = None, table: str | None = None
     ) -> Rows:
         """Returns the rows of `EXPLAIN RESTORE`, and changes nothing."""
-        return self.sql(f"EXPLAIN {self._restore(moment, database, table)}")
+        return self._all_rows(f"EXPLAIN {self._restore(moment, database, table)}")
 
     def _restore(self, moment: Moment, database: str | None, table: str | None) -> str:
         if table is not None and database is None:

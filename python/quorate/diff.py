@@ -65,20 +65,20 @@ class TableDiff:
     #: The name with its database, such as "shop.orders".
     name: str
     kind: Literal["table", "view"]
-    #: "replaced" is a new object under the name of an old one, with which it is compared.
+    #: "replaced" is another object under the name of an old one, with which it is compared.
     change: Literal["created", "dropped", "renamed", "replaced", "changed"]
     renamed_from: str | None = None
     columns: tuple[Change, ...] = ()
     properties: tuple[Change, ...] = ()
-    #: Partitioning, sort order, primary key, order of columns, format version, a view's query.
+    #: All other metadata, such as partitioning, sort order, a table's tags, or a view's query.
     definition: tuple[Change, ...] = ()
-    #: The sizes are None if delete files apply to files that do not differ.
+    #: The sizes can be None under equality deletes or beyond a limit, unless all rows have gone.
     rows_before: int | None = None
     rows_after: int | None = None
     #: An updated row counts as added and as deleted.
     added: int | None = None
     deleted: int | None = None
-    #: The keys with exactly one deleted and one added row. None without a key.
+    #: The pairs of a deleted and an added row with one key. None without a key.
     updated: int | None = None
     key: tuple[str, ...] = ()
     sample: tuple[RowChange, ...] = ()

@@ -125,6 +125,9 @@ def compared(options: argparse.Namespace) -> Diff:
         if options.branch is not None:
             branch = lake.open_branch(options.branch)
             return compare(lake.at(branch.base()), branch, keys, limits, lake, only)
+        if options.until is None and options.since in lake.branches():
+            hint = f"for the changes on that branch, write --branch {options.since}"
+            tell(f"this diff leads from the branch {options.since} to main; {hint}")
         after = lake if options.until is None else lake.at(options.until)
         return compare(lake.at(options.since), after, keys, limits, only=only)
 
@@ -138,9 +141,13 @@ def show(text: str) -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
-def fail(code: int, reason: str) -> int:
-    inert = (one if one.isprintable() else repr(one)[1:-1] for one in reason)
+def tell(text: str) -> None:
+    inert = (one if one.isprintable() else repr(one)[1:-1] for one in text)
     print("quorate:", "".join(inert), file=sys.stderr)
+
+
+def fail(code: int, reason: str) -> int:
+    tell(reason)
     return code
 
 

@@ -2,7 +2,7 @@
 
 import zlib
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import chain
 
@@ -15,6 +15,7 @@ from pyiceberg.schema import Schema
 from pyiceberg.transforms import VoidTransform
 from pyroaring import BitMap64
 
+from quorate._diff_forms import with_nanoseconds
 from quorate.compact_pipe import Refused
 from quorate.compact_read import batches_of
 from quorate.diff_files import Entry, Files
@@ -43,15 +44,32 @@ class Deletes:
         self._by_scope: dict[object, list[Entry]] = defaultdict(list)
         self._positions: dict[str, dict[str, BitMap64]] = {}
         self._keys: dict[frozenset[int], Keys] = {}
+        # The position deletes that name a data file without a `target`, by both locations.
+        self._naming: dict[str, dict[str, Entry]] = defaultdict(dict)
         self.all = list(files.entries(files.manifests(ManifestContent.DELETES)))
         specs = files.table.specs()
         for one in self.all:
             if one.file.content == DataFileContent.POSITION_DELETES:
                 self._by_scope[one.target or one.partition].append(one)
+                if one.duckdb_target and not one.target:
+                    self._naming[one.duckdb_target][one.file.file_path] = one
             else:
                 fields = specs[one.file.spec_id].fields
                 is_global = all(isinstance(field.transform, VoidTransform) for field in fields)
                 self._by_scope[None if is_global else one.partition].append(one)
+
+    def find_targets(self, deletes: Iterable[Entry]) -> None:
+        """Reads those position deletes whose entries do not tell which data files they name."""
+        for one in deletes:
+            if not (is_equality(one) or one.target or one.duckdb_target):
+                for path in self._listed(one):
+                    self._naming[path][one.file.file_path] = one
+
+    def disputed(self, data: Entry) -> list[Entry]:
+        """Returns the deletes in other partitions that name a data file. Only some engines obey."""
+        naming = self._naming.get(data.file.file_path, {}).values()
+        later = (one for one in naming if one.sequence >= data.sequence)
+        return [one for one in later if one.partition != data.partition]
 
     def applying(self, data: Entry) -> list[Entry]:
         """Returns the delete files for a data file, by the specification's "scan planning"."""
@@ -64,6 +82,11 @@ class Deletes:
 
     def live(self, data: Entry) -> BitMap64:
         """Returns the positions of the rows that are not deleted."""
+        for one in self.disputed(data):
+            raise Refused(
+                f"engines disagree on the delete file {one.file.file_path}, because it names rows "
+                "of another partition; write these rows again"
+            )
         live = BitMap64()
         live.add_range(0, data.file.record_count)
         by_columns: dict[frozenset[int], list[Entry]] = defaultdict(list)
@@ -171,4 +194,4 @@ def leaves(values: pa.Array) -> Iterator[pa.Array]:
         for part in values.flatten():
             yield from leaves(part)
     else:
-        yield values
+        yield with_nanoseconds(values)

@@ -15,8 +15,9 @@ from pyiceberg.manifest import DataFile, FileFormat, ManifestContent, ManifestFi
 from pyiceberg.schema import Schema
 from pyiceberg.table import Table
 
+from quorate._diff_projection import DiffProjection
 from quorate.compact_pipe import Refused
-from quorate.compact_read import Projection, Reader, batches_of
+from quorate.compact_read import Reader, batches_of
 from quorate.compact_scratch import Local
 from quorate.diff import DiffLimits
 
@@ -24,6 +25,8 @@ from quorate.diff import DiffLimits
 FORMAT: Final = 3
 PLACES = {field.name: at for at, field in enumerate(manifest.DATA_FILE_TYPE[FORMAT].fields)}
 PATH_FIELD_ID = 2147483546
+# DuckDB stores the bounds of the path under this id, where other engines do not look.
+DUCKDB_PATH_FIELD_ID = 2147483646
 UNUSED = ("column_sizes", "value_counts", "null_value_counts", "nan_value_counts", "split_offsets")
 
 
@@ -55,6 +58,10 @@ class Entry:
     target: str | None
     #: The offset and the length of a deletion vector in its file.
     span: tuple[int, int] | None
+    #: The same as `target`, if only DuckDB sees it.
+    duckdb_target: str | None = None
+    #: A hash of the bounds of all columns.
+    bounds: int = 0
 
     @property
     def partition(self) -> tuple[int, str]:
@@ -113,7 +120,7 @@ class Files:
         """
         reader = Reader(self.table, columns)
         reader.schema = schema_to_pyarrow(columns, include_field_ids=False)
-        projection = Projection(reader, Local(file, Path()))
+        projection = DiffProjection(reader, Local(file, Path()))
         with self.parquet(file) as opened:
             for batch in batches_of(opened, list(projection.needed(opened.schema_arrow))):
                 yield projection.rows(batch)
@@ -122,15 +129,18 @@ class Files:
 def entry_of(row: manifest.ManifestEntry, owner: ManifestFile) -> Entry:
     file = row.data_file
     file.spec_id = owner.partition_spec_id
-    lower, upper = (
-        (one or {}).get(PATH_FIELD_ID) for one in (file.lower_bounds, file.upper_bounds)
-    )
-    target = file[PLACES["referenced_data_file"]]
-    if target is None and lower and lower == upper:
-        target = lower.decode()
+    lower = dict(file.lower_bounds or {})
+    upper = dict(file.upper_bounds or {})
+
+    def only_path(id: int) -> str | None:
+        return lower[id].decode() if lower.get(id) and lower[id] == upper.get(id) else None
+
+    target = file[PLACES["referenced_data_file"]] or only_path(PATH_FIELD_ID)
+    bounds = hash((frozenset(lower.items()), frozenset(upper.items())))
     offset, length = file[PLACES["content_offset"]], file[PLACES["content_size_in_bytes"]]
     # The statistics of the columns would take most of the memory.
     for name in (*UNUSED, "lower_bounds", "upper_bounds"):
         file[PLACES[name]] = None
     sequence = owner.sequence_number if row.sequence_number is None else row.sequence_number
-    return Entry(file, sequence, target, None if offset is None else (offset, length))
+    span = None if offset is None else (offset, length)
+    return Entry(file, sequence, target, span, only_path(DUCKDB_PATH_FIELD_ID), bounds)

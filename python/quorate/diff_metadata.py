@@ -55,7 +55,7 @@ def of_views(found: TableDiff, old: View | None, new: View | None) -> TableDiff:
         found,
         columns=tuple(columns(had[0].as_struct(), has[0].as_struct(), False)),
         properties=properties(had[1], has[1]),
-        definition=changes(had[2], has[2]),
+        definition=changes(had[2], has[2]) + order(had[0], has[0], False),
     )
 
 
@@ -87,12 +87,18 @@ def identity(field: types.NestedField, by_id: bool) -> int | str:
     return field.field_id if by_id else field.name
 
 
-def order(old: Schema, new: Schema, by_id: bool) -> tuple[Change, ...]:
+def order(
+    old: Schema | types.StructType, new: Schema | types.StructType, by_id: bool, *path: str
+) -> tuple[Change, ...]:
     had, has = ({identity(one, by_id): one.name for one in side.fields} for side in (old, new))
     before, after = ([has[one] for one in side if one in had and one in has] for side in (had, has))
-    if before == after:
-        return ()
-    return (Change("order of columns", ", ".join(before), ", ".join(after)),)
+    label = f"order of fields in {'.'.join(path)}" if path else "order of columns"
+    found = [] if before == after else [Change(label, ", ".join(before), ", ".join(after))]
+    earlier = {identity(one, by_id): one.field_type for one in old.fields}
+    for now in new.fields:
+        if (was := earlier.get(identity(now, by_id))) is not None:
+            found += order(inner(was), inner(now.field_type), by_id, *path, now.name)
+    return tuple(found)
 
 
 def columns(
@@ -115,6 +121,9 @@ def column(
     old, new = was.field_type, now.field_type
     is_whole = type(old) is not type(new)
     before, after = described(was, is_whole), described(now, is_whole)
+    if was.initial_default != now.initial_default:
+        before += f" initial default {was.initial_default!r}"
+        after += f" initial default {now.initial_default!r}"
     if was.name != now.name:
         before, after = f"{was.name} {before}", f"{now.name} {after}"
     if before != after:

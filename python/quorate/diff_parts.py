@@ -10,6 +10,8 @@ from pyiceberg.manifest import ManifestContent, ManifestFile
 from pyiceberg.schema import Schema
 from pyroaring import BitMap64
 
+from quorate._diff_meaning import Meaning
+from quorate.compact_pipe import Refused
 from quorate.diff_deletes import Deletes
 from quorate.diff_files import Entry, Files
 
@@ -18,6 +20,13 @@ from quorate.diff_files import Entry, Files
 class Side:
     files: Files
     deletes: Deletes
+
+    def entries(self) -> Iterator[Entry]:
+        self.deletes.find_targets(self.deletes.all)
+        return self.files.entries(self.files.manifests(ManifestContent.DATA))
+
+    def marks_for(self, data: Entry) -> set[object]:
+        return marks(self.deletes.applying(data) + self.deletes.disputed(data))
 
 
 @dataclass(frozen=True)
@@ -52,24 +61,45 @@ class Split:
     shared: int | None
 
 
-def split(old: Side | None, new: Side | None, is_same_table: bool) -> Split:
-    if old and new and is_same_table:
-        return differing(old, new)
-    return Split(all_of(old), all_of(new), 0)
+def split(old: Side | None, new: Side | None, meaning: Meaning | None) -> Split:
+    """Only two states of one table have a `meaning` to compare."""
+    if old and new and meaning:
+        return differing(old, new, meaning)
+    found = Split(all_of(old), all_of(new), 0)
+    earlier = {part.entry.file.file_path: part.entry for part in found.gone}
+    for part in found.come:
+        check_content(earlier.get(part.entry.file.file_path, part.entry), part.entry)
+    return found
+
+
+def check_content(was: Entry, now: Entry) -> None:
+    """Refuses two entries of one location that describe different files."""
+    sizes = {(one.file.record_count, one.file.file_size_in_bytes) for one in (was, now)}
+    if len(sizes) > 1:
+        raise overwritten(now)
+
+
+def overwritten(entry: Entry) -> Refused:
+    return Refused(
+        f"the file {entry.file.file_path} was written again, so its earlier rows are lost; give "
+        "each new file a new name"
+    )
 
 
 def all_of(side: Side | None) -> list[Part]:
     if side is None:
         return []
-    entries = side.files.entries(side.files.manifests(ManifestContent.DATA))
-    parts = (Part(side.files, one, side.deletes.live(one)) for one in entries)
+    parts = (Part(side.files, one, side.deletes.live(one)) for one in side.entries())
     return [part for part in parts if part.positions]
 
 
-def differing(old: Side, new: Side) -> Split:
+def differing(old: Side, new: Side, meaning: Meaning) -> Split:
     had_manifests, has_manifests = (one.files.manifests(ManifestContent.DATA) for one in (old, new))
     shared: list[int | None] = []
-    if marks(old.deletes.all) == marks(new.deletes.all):
+    changed_deletes = marks(old.deletes.all) ^ marks(new.deletes.all)
+    for side in old, new:
+        side.deletes.find_targets(one for one in side.deletes.all if mark(one) in changed_deletes)
+    if meaning.is_equal_for_all and not changed_deletes:
         own = without(had_manifests, has_manifests)
         shared += [None if old.deletes.all else rows_in(one) for one in without(had_manifests, own)]
         had_manifests, has_manifests = own, without(has_manifests, had_manifests)
@@ -80,17 +110,23 @@ def differing(old: Side, new: Side) -> Split:
             by_path[entry.file.file_path][at].append(entry)
     gone, come = [], []
     for was, now in (pair for both in by_path.values() for pair in zip_longest(*both)):
+        is_shared = False
         if was and now:
-            deletes = marks(old.deletes.applying(was))
-            if deletes == marks(new.deletes.applying(now)):
+            check_content(was, now)
+            is_shared = meaning.is_equal(new.files, was, now)
+            if is_shared and was.sequence != now.sequence and was.bounds != now.bounds:
+                raise overwritten(now)
+            deletes = old.marks_for(was)
+            if is_shared and deletes == new.marks_for(now):
                 shared.append(None if deletes else was.file.record_count)
                 continue
         had = old.deletes.live(was) if was else BitMap64()
         has = new.deletes.live(now) if now else BitMap64()
-        shared.append(len(had & has))
-        if was and (only := had - has):
+        both = had & has if is_shared else BitMap64()
+        shared.append(len(both))
+        if was and (only := had - both):
             gone.append(Part(old.files, was, only))
-        if now and (only := has - had):
+        if now and (only := has - both):
             come.append(Part(new.files, now, only))
     return Split(gone, come, None if None in shared else sum(one or 0 for one in shared))
 
@@ -102,7 +138,14 @@ def rows_in(manifest: ManifestFile) -> int | None:
 
 
 def marks(deletes: list[Entry]) -> set[object]:
-    return {(one.file.file_path, one.span, one.sequence) for one in deletes}
+    return set(map(mark, deletes))
+
+
+def mark(delete: Entry) -> object:
+    """Returns all that decides which rows a delete file removes."""
+    file = delete.file
+    scope = delete.sequence, delete.partition, delete.target, tuple(file.equality_ids or ())
+    return file.file_path, delete.span, scope
 
 
 def without(own: list[ManifestFile], others: list[ManifestFile]) -> list[ManifestFile]:

@@ -12,11 +12,15 @@ import pyarrow as pa
 from duckdb import DuckDBPyConnection
 from pyiceberg import types
 from pyiceberg.io.pyarrow import schema_to_pyarrow
+from pyiceberg.schema import index_by_id
 from pyiceberg.table import Table
 
+from quorate._diff_forms import Structs, form_of
+from quorate._diff_meaning import Meaning
+from quorate._diff_types import VariantType
 from quorate.compact_pipe import Refused
 from quorate.diff import DiffLimits, RowChange, TableDiff
-from quorate.diff_deletes import Deletes
+from quorate.diff_deletes import Deletes, is_equality
 from quorate.diff_files import Budget, Files
 from quorate.diff_metadata import is_same_table
 from quorate.diff_parts import Part, Side, Split, split
@@ -40,11 +44,16 @@ def with_rows(
     elif unknown := [name for name in key if name not in known]:
         raise ValueError(f"{found.name} has no column {unknown[0]!r}; correct the key")
     notes = [f"column {name} is compared as {kind}" for name, kind in shaped.casts.items()]
+    notes += [
+        f"column {shaped.after.find_column_name(id)} is compared by its stored bytes"
+        for id, field in index_by_id(shaped.after).items()
+        if isinstance(field.field_type, VariantType)
+    ]
     found, budget = replace(found, key=key, notes=tuple(notes)), Budget(limits)
     try:
         with scratch(limits) as database:
             sides = side(old, budget, database, "old"), side(new, budget, database, "new")
-            parts = split(*sides, is_same)
+            parts = split(*sides, Meaning(tables[0], tables[-1], shaped) if is_same else None)
             found = with_sizes(found, parts)
             rows = Comparison(database, shaped, [known[name] for name in key], limits.sample)
             if found.added is None:
@@ -53,11 +62,16 @@ def with_rows(
                 rows.load(parts.gone, parts.come)
                 added, deleted, updated = rows.counts()
                 found = replace(found, added=added, deleted=deleted, updated=updated)
+                if repeated := rows.repeated_keys():
+                    note = f"the key is not unique: {repeated:,} of its values pair rows by chance"
+                    found = replace(found, notes=(*found.notes, note))
+                found = replace(found, sample=rows.sample())
             elif (found.added or found.deleted) and limits.sample:
                 rows.load(parts.gone, parts.come, limits.sample)
-            else:
-                return found
-            return replace(found, sample=rows.sample())
+                found = replace(found, sample=rows.sample())
+            if found.rows_after is None and sides[1]:
+                return with_totals(found, sides[1])
+            return found
     except Refused as refusal:
         reason = str(refusal)
     except duckdb.OutOfMemoryException:
@@ -84,6 +98,23 @@ def with_sizes(found: TableDiff, parts: Split) -> TableDiff:
         # A row may only have moved into another file.
         return found
     return replace(found, added=come, deleted=gone, updated=0 if found.key else None)
+
+
+def with_totals(found: TableDiff, new: Side) -> TableDiff:
+    """Counts the rows under delete files. An emptied table gets its total, or else a problem."""
+    assert found.added is not None and found.deleted is not None
+    rows = 0
+    try:
+        for entry in new.entries():
+            if (rows or found.added) and any(map(is_equality, new.deletes.applying(entry))):
+                # That would read the key of each row of the table.
+                return found
+            rows += len(new.deletes.live(entry))
+    except Refused as refusal:
+        if rows or found.added or not found.deleted:
+            return found
+        return replace(found, problem=f"the table may be empty: {refusal}")
+    return replace(found, rows_before=rows - found.added + found.deleted, rows_after=rows)
 
 
 def side(
@@ -116,6 +147,7 @@ def scratch(limits: DiffLimits) -> Iterator[DuckDBPyConnection]:
             "temp_directory": folder,
             "max_temp_directory_size": f"{limits.disk_bytes}B",
             "preserve_insertion_order": False,
+            "arrow_large_buffer_size": True,
         }
         with duckdb.connect(config=settings) as database:
             yield database.execute("SET TimeZone = 'UTC'; SET enable_progress_bar = false")
@@ -124,26 +156,29 @@ def scratch(limits: DiffLimits) -> Iterator[DuckDBPyConnection]:
 class Comparison:
     """Subtracts rows from each other as EXCEPT ALL does: duplicates count, and NULL equals NULL.
 
-    DuckDB knows the columns only by number, since it ignores the case of names.
+    DuckDB gets the values in their forms, and so knows the columns only by number.
     """
 
     def __init__(
         self, database: DuckDBPyConnection, shaped: Shapes, key: list[str], sample_rows: int
     ) -> None:
         self._database, self._shaped, self._sample_rows = database, shaped, sample_rows
-        self._names = [field.name for field in shaped.after.fields]
-        self._numbered = [f"c{at}" for at in range(len(self._names))]
+        form = form_of(shaped.before.as_struct(), shaped.after.as_struct(), database)
+        assert isinstance(form, Structs)
+        self._form = form
+        self._numbered = [f"c{at}" for at in range(len(form.fields))]
         self._all, self._key = ", ".join(self._numbered), ", ".join(key)
 
     def load(self, gone: list[Part], come: list[Part], rows_max: int | None = None) -> None:
         """Makes the table `net` with the surplus `n` of each row, and `pairs` with the updates."""
         run, shaped = self._database.execute, self._shaped
-        empty = schema_to_pyarrow(shaped.after, include_field_ids=False)
-        run(f"CREATE TABLE signed AS {self._select(pa.Table.from_batches([], empty), 0)}")
+        row = pa.struct(schema_to_pyarrow(shaped.after, include_field_ids=False))
+        empty = pa.RecordBatch.from_struct_array(pa.nulls(0, row))
+        run(f"CREATE TABLE signed AS {self._select(empty, 0)}")
         for sign, parts, columns in (-1, gone, shaped.before), (1, come, shaped.after):
             batches = chain.from_iterable(part.batches(columns) for part in parts)
             for batch in batches if rows_max is None else first(batches, rows_max):
-                run(f"INSERT INTO signed {self._select(pa.table(batch), sign)}")
+                run(f"INSERT INTO signed {self._select(batch, sign)}")
         run(
             f"CREATE TABLE net AS SELECT {self._all}, sum(sign)::BIGINT AS n FROM signed "
             f"GROUP BY {self._all} HAVING sum(sign) <> 0; DROP TABLE signed"
@@ -152,6 +187,26 @@ class Comparison:
         is_pair = "count(*) = 2 AND min(n) = -1 AND max(n) = 1"
         rule = f"GROUP BY {self._key} HAVING {is_pair}" if self._key else "LIMIT 0"
         run(f"CREATE TABLE pairs AS SELECT {ends} FROM net {rule}")
+        if self.repeated_keys():
+            self._pair_by_rank()
+
+    def repeated_keys(self) -> int:
+        """Returns the number of keys with deleted and added rows, and over two rows in all."""
+        if not self._key:
+            return 0
+        keys = f"SELECT 1 FROM net GROUP BY {self._key} HAVING min(n) < 0 AND max(n) > 0"
+        query = f"SELECT count(*) FROM ({keys} AND sum(abs(n)) > 2)"
+        return int(self._database.execute(query).fetchall()[0][0])
+
+    def _pair_by_rank(self) -> None:
+        """Pairs as many rows of each key as both sides have, so that no update goes uncounted."""
+        copies = "SELECT rowid AS id, *, unnest(range(abs(n))) FROM net"
+        rank = f"row_number() OVER (PARTITION BY {self._key}, n < 0 ORDER BY {self._all})"
+        self._database.execute(
+            "CREATE OR REPLACE TABLE pairs AS SELECT arg_min(id, n) AS was, arg_max(id, n) AS now "
+            f"FROM (SELECT *, {rank} AS rank FROM ({copies})) GROUP BY {self._key}, rank "
+            "HAVING count(*) = 2"
+        )
 
     def counts(self) -> tuple[int, int, int | None]:
         """Returns the numbers of added, deleted and updated rows."""
@@ -164,15 +219,20 @@ class Comparison:
     def sample(self) -> tuple[RowChange, ...]:
         """Returns updated, deleted and added rows, with an equal share for each kind."""
         most = self._sample_rows
-        first_ones = f"ORDER BY {self._key or self._all} LIMIT {most}"
+        first_ones = f"ORDER BY {self._key or 'c0'}, {self._all} LIMIT {most}"
         ends = self._database.execute(
             f"SELECT was, now FROM pairs JOIN net ON net.rowid = now {first_ones}"
         ).fetchall()
         wanted = ", ".join(str(end) for pair in ends for end in pair) or "NULL"
-        by_id = {id: row for id, _, row in self._rows(f"rowid IN ({wanted})")}
+        paired = self._rows("n", f"WHERE net.rowid IN ({wanted})")
+        by_id = {id: row for id, _, row in paired}
         kinds = [[RowChange(by_id[was], by_id[now]) for was, now in ends]]
         for test, end in ("n < 0", "was"), ("n > 0", "now"):
-            single = self._rows(f"{test} AND rowid NOT IN (SELECT {end} FROM pairs) {first_ones}")
+            uses = f"SELECT {end}, count(*) AS uses FROM pairs GROUP BY {end}"
+            single = self._rows(
+                "n - sign(n) * coalesce(uses, 0)",
+                f"LEFT JOIN ({uses}) ON {end} = net.rowid WHERE {test} AND times <> 0 {first_ones}",
+            )
             repeated = (
                 RowChange(row, None) if n < 0 else RowChange(None, row)
                 for _, n, row in single
@@ -183,31 +243,16 @@ class Comparison:
         chosen = [at for turn in turns for at in turn if at is not None][:most]
         return tuple(row for at, kind in enumerate(kinds) for row in kind[: chosen.count(at)])
 
-    def _select(self, rows: pa.Table, sign: int) -> str:
-        self._database.register("batch", rows.rename_columns(self._numbered))
-        casts = self._shaped.casts
-        values = (
-            f"{own}::{casts[name]} AS {own}" if name in casts else own
-            for name, own in zip(self._names, self._numbered, strict=True)
-        )
-        return f"SELECT {', '.join(values)}, {sign} AS sign FROM batch"
+    def _select(self, rows: pa.RecordBatch, sign: int) -> str:
+        encoded = self._form.encode(rows.to_struct_array())
+        self._database.register("batch", pa.Table.from_struct_array(encoded))
+        return f"SELECT *, {sign} AS sign FROM batch"
 
-    def _rows(self, condition: str) -> Iterator[tuple[int, int, dict[str, Any]]]:
-        # Python has no dates after the year 9999, and no nanoseconds, so each value has its text.
-        texts = ", ".join(f"{own}::VARCHAR AS text_{own}" for own in self._numbered)
-        chosen = f"SELECT rowid AS id, * FROM net WHERE {condition}"
-        rows = self._database.execute(f"SELECT *, {texts} FROM ({chosen})").to_arrow_table()
-        for at in range(len(rows)):
-            values = (value(rows[own][at], rows[f"text_{own}"][at]) for own in self._numbered)
-            row = dict(zip(self._names, values, strict=True))
-            yield rows["id"][at].as_py(), rows["n"][at].as_py(), row
-
-
-def value(own: pa.Scalar, text: pa.Scalar) -> object:
-    try:
-        return own.as_py()
-    except (OverflowError, ValueError):
-        return text.as_py()
+    def _rows(self, times: str, clauses: str) -> Iterator[tuple[int, int, dict[str, Any]]]:
+        query = f"SELECT {self._all}, net.rowid AS id, {times} AS times FROM net {clauses}"
+        for batch in self._database.execute(query).to_arrow_table().to_batches():
+            for row in batch.to_struct_array():
+                yield row["id"].as_py(), row["times"].as_py(), self._form.decode(row)
 
 
 def first(batches: Iterator[pa.RecordBatch], rows: int) -> Iterator[pa.RecordBatch]:

@@ -10,6 +10,8 @@ from pyiceberg.catalog import Catalog
 from pyiceberg.typedef import Identifier
 
 from quorate import diff_metadata, quoting
+from quorate._diff_load import Loaded, load
+from quorate._diff_members import further_changes
 from quorate.branch import Branch
 from quorate.diff import Diff, DiffLimits, Keys, TableDiff
 from quorate.diff_rows import with_rows
@@ -64,7 +66,7 @@ def compare(
         pairs = [pair for pair in pairs if {pair[0].name, pair[0].renamed_from} & only]
     hidden = replaced_on(after) if any(now is None for _, _, now in pairs) else set()
     for number, (found, was, now) in enumerate(pairs):
-        if was is not None and in_lake.get(was.id) != was:
+        if any(in_lake.get(one.id) != old[one.id] for one in (was, now) if one and one.id in old):
             found = replace(found, changed_in_lake=True)
         if now is None and found.name in hidden:
             problem = "not compared: you may not see the table that replaces it"
@@ -94,7 +96,7 @@ def listed(state: Warehouse) -> dict[int, Listed]:
             row["TABLE_ID"],
             row["CHANGE_LSN"],
         )
-        for row in state.sql(f"SELECT {columns} FROM {relation}")
+        for row in state._all_rows(f"SELECT {columns} FROM {relation}")
     }
 
 
@@ -106,18 +108,21 @@ def replaced_on(state: Warehouse) -> set[str]:
 
 
 def databases(state: Warehouse) -> set[str]:
-    return {row["Database"] for row in state.sql("SHOW DATABASES")}
+    return {row["Database"] for row in state._all_rows("SHOW DATABASES")}
 
 
 def paired(old: dict[int, Listed], new: dict[int, Listed]) -> Iterator[Pair]:
-    """Matches objects by their ids, and a new one with the earlier holder of its name."""
+    """Matches an object with the earlier holder of its name, whose readers it gets, or by id."""
     holders = {one.place: one for one in old.values()}
     replaced = set()
     for now in new.values():
-        if (was := old.get(now.id)) is None:
-            if (was := holders.get(now.place)) is not None:
-                replaced.add(was.id)
-            yield TableDiff(now.name, now.kind, "replaced" if was else "created"), was, now
+        was = old.get(now.id)
+        holder = holders.get(now.place)
+        if holder is not None and (was is None or was.place != now.place):
+            replaced.add(holder.id)
+            yield TableDiff(now.name, now.kind, "replaced", was.name if was else None), holder, now
+        elif was is None:
+            yield TableDiff(now.name, now.kind, "created"), None, now
         elif was.place != now.place:
             yield TableDiff(now.name, now.kind, "renamed", was.name), was, now
         elif was != now:
@@ -137,10 +142,9 @@ def compared(
     """Loads both sides with the user's login, so the catalog decides who sees rows."""
     sides = [(state.catalog, one) for state, one in (before, after)]
     try:
-        if found.kind == "view":
-            views = [side.load_view(identifier(side, one)) if one else None for side, one in sides]
-            return diff_metadata.of_views(found, *views)
-        old, new = (side.load_table(identifier(side, one)) if one else None for side, one in sides)
+        old, new = (
+            load(side, identifier(side, one), one.kind) if one else Loaded() for side, one in sides
+        )
     except exceptions.ForbiddenError as error:
         return replace(found, problem=f"not compared: {error}")
     except GONE:
@@ -150,7 +154,12 @@ def compared(
         return replace(found, problem=f"not compared, because PyIceberg cannot load it: {why}")
     except (ValueError, exceptions.ValidationError) as error:
         return replace(found, problem=f"not compared, because it cannot be loaded: {error}")
-    return with_rows(diff_metadata.of_tables(found, old, new), old, new, key, limits)
+    if found.kind == "view":
+        found = diff_metadata.of_views(found, old.view, new.view)
+    else:
+        found = diff_metadata.of_tables(found, old.table, new.table)
+        found = with_rows(found, old.table, new.table, key, limits)
+    return replace(found, definition=found.definition + further_changes(old.metadata, new.metadata))
 
 
 def identifier(catalog: Catalog, one: Listed) -> Identifier:

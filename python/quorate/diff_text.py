@@ -1,4 +1,4 @@
-"""Prints a diff for people."""
+"""Prints a diff, or the plan of a merge, for people."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from quorate.diff import Change, Diff, RowChange, TableDiff
+    from quorate.results import MergePlan
 
 VALUE_CHARS_MAX = 60
 # A long value that was updated is shown from this many characters before its first difference.
@@ -26,8 +27,22 @@ def of_diff(diff: Diff) -> Iterator[str]:
 
 def of_table(table: TableDiff) -> Iterator[str]:
     change = f"renamed from {table.renamed_from}" if table.renamed_from else table.change
+    if table.renamed_from and table.change == "replaced":
+        change = f"replaced by {table.renamed_from}"
     yield _inert(f"{table.kind} {table.name}: {', '.join([change, *_numbers(table)])}")
     yield from (f"  {_inert(line)}" for line in _details(table))
+
+
+def of_plan(plan: MergePlan) -> Iterator[str]:
+    rows = [["Object", "Change", "Rows in main", "Rows on branch", "Verdict", "Details"]]
+    for one in plan.changes:
+        name = one.database if one.name is None else f"{one.database}.{one.name}"
+        verdict = f"conflict: {one.conflict}" if one.conflict else one.rules
+        cells = name, one.change, one.rows_in_lake, one.rows_on_branch, verdict, one.details
+        rows.append(["" if cell is None else _inert(str(cell)) for cell in cells])
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    yield from ("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
+    yield from (_inert(f"warning: {warning}") for warning in plan.warnings)
 
 
 def _numbers(table: TableDiff) -> Iterator[str]:

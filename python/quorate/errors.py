@@ -3,6 +3,8 @@
 ALREADY_EXISTS = 1007
 ACCESS_DENIED = 1045
 UNSUPPORTED = 1235
+# An unknown outcome or error, a killed statement, and a time limit.
+MAY_HAVE_RUN = (1105, 1317, 3024)
 
 
 class QuorateError(Exception):
@@ -18,3 +20,7 @@ class QuorateError(Exception):
 
 class Unreachable(QuorateError):
     """The request could not be sent to the frontend."""
+
+
+class OutcomeUnknown(QuorateError):
+    """The statement may have run. Look at its effect before you repeat it."""

@@ -7,7 +7,7 @@ import logging
 import ssl
 from collections.abc import Sequence
 from http import HTTPStatus
-from http.client import HTTPException
+from http.client import BadStatusLine, HTTPException, RemoteDisconnected
 from ipaddress import ip_address
 from typing import Any
 from urllib import request
@@ -15,7 +15,7 @@ from urllib.error import URLError
 from urllib.parse import SplitResult, urlsplit
 
 from quorate import quoting
-from quorate.errors import ACCESS_DENIED, QuorateError, Unreachable
+from quorate.errors import ACCESS_DENIED, MAY_HAVE_RUN, OutcomeUnknown, QuorateError, Unreachable
 from quorate.login import Login
 from quorate.results import Rows
 
@@ -24,6 +24,9 @@ STATEMENT_SECONDS_MAX = 310
 GREETING_SECONDS_MAX = 30
 ANSWER_BYTES_MAX = 256 << 20
 EXAMPLE = "https://fe1.example:8030"
+# Global variables must not change the answers that this package reads itself.
+ALL_ROWS = f"SET sql_select_limit = {(1 << 64) - 1}"
+IN_UTC = "SET time_zone = '+00:00'"
 
 log = logging.getLogger("quorate")
 
@@ -35,18 +38,19 @@ def parsed(url: str) -> SplitResult:
         is_valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
     except ValueError:
         is_valid = False
-    if not is_valid or parts.query or parts.fragment:
+    if not is_valid or parts.query or parts.fragment[:1] not in ("", "/"):
         raise ValueError(f"the address is no plain URL of HTTP or HTTPS; write it as {EXAMPLE}")
     if "@" in parts.netloc:
         raise ValueError("the address has a login; give that as user and password instead")
-    return parts
+    # The browser shows the console's page after a "#".
+    return parts._replace(fragment="")
 
 
 class Frontend:
     """The HTTP port of a frontend, or a load balancer before several. Threads can share it."""
 
     def __init__(self, url: str, login: Login) -> None:
-        self.url, self.login, self._parts = url.rstrip("/"), login, parsed(url)
+        self.url, self.login, self._parts = url.partition("#")[0].rstrip("/"), login, parsed(url)
         # Without a handler for redirections, the login goes to no other address.
         self._opener = request.OpenerDirector()
         if self._parts.scheme == "https":
@@ -73,11 +77,14 @@ class Frontend:
             )
         return url
 
-    def run(self, catalog: str, statement: str) -> Rows:
-        """Runs a statement in a new session, once. Its warnings also go to the log."""
+    def run(self, catalog: str, statement: str, *further: str) -> Rows:
+        """Runs a statement in a new session, once, after `further` settings.
+
+        Its warnings also go to the log.
+        """
         # An engine may have committed through another frontend just before.
         settings = ["SET read_consistency = 'linearizable'", f"SET CATALOG {quoting.name(catalog)}"]
-        asked = {"statement": statement, "settings": settings, "typed": True}
+        asked = {"statement": statement, "settings": [*settings, *further], "typed": True}
         answer = self._call("/api/v1/console/statement", json.dumps(asked).encode())
         for warning in answer["warnings"]:
             log.warning("%s", warning)
@@ -89,6 +96,8 @@ class Frontend:
         headers = {"Content-Type": "application/json", **self.login.headers()} if body else {}
         seconds = STATEMENT_SECONDS_MAX if body else GREETING_SECONDS_MAX
         doubt = "; the statement may have run, so look before you repeat it" if body else ""
+        unanswered = OutcomeUnknown if body else QuorateError
+        other_port = f"; give the address of the console (http_port), such as {EXAMPLE}"
         try:
             asked = request.Request(self.url + path, body, headers)
             with self._opener.open(asked, timeout=seconds) as response:
@@ -98,7 +107,9 @@ class Frontend:
             cure = "give the file of the cluster's CA" if is_doubted else "check the address"
             raise Unreachable(f"cannot reach {self.url}: {error.reason}; {cure}") from None
         except (OSError, HTTPException) as error:
-            raise QuorateError(f"{self.url} has not answered: {error!r}{doubt}") from None
+            if isinstance(error, BadStatusLine) and not isinstance(error, RemoteDisconnected):
+                raise unanswered(f"{self.url} does not speak HTTP{doubt or other_port}") from None
+            raise unanswered(f"{self.url} has not answered: {error!r}{doubt}") from None
         if len(content) > ANSWER_BYTES_MAX:
             raise QuorateError(f"the answer has over {ANSWER_BYTES_MAX >> 20} MiB; add a LIMIT")
         try:
@@ -109,11 +120,14 @@ class Frontend:
             if status == HTTPStatus.UNAUTHORIZED:
                 cure = "log in with a valid token, or with user and password"
                 raise QuorateError(f"{reason}; {cure}", ACCESS_DENIED)
-            raise QuorateError(reason, answer.get("code"))
+            code = answer.get("code")
+            # A proxy answers so when it has given up waiting.
+            if status >= HTTPStatus.INTERNAL_SERVER_ERROR and code in (None, status):
+                raise unanswered(f"{reason}{doubt}")
+            raise (OutcomeUnknown if code in MAY_HAVE_RUN else QuorateError)(reason, code)
         if isinstance(answer, dict) and ("rows" if body else "rest_port") in answer:
             return answer
-        cure = f"; give the address of the console (http_port), such as {EXAMPLE}"
-        raise QuorateError(f"{self.url} has answered with status {status}{doubt or cure}")
+        raise unanswered(f"{self.url} has answered with status {status}{doubt or other_port}")
 
 
 def _is_loopback(host: str) -> bool:

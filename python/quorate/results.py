@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from quorate import diff_text
+
 
 class Rows(list[dict[str, Any]]):
     """The rows of a statement: a list of dictionaries that also has the warnings."""
@@ -99,6 +101,9 @@ class MergePlan:
         """Tells whether each change was judged and has passed, without any warning."""
         own = (one for one in self.changes if one.change != "none")
         return not self.warnings and all(not one.conflict and one.rules == "passed" for one in own)
+
+    def __str__(self) -> str:
+        return "\n".join(diff_text.of_plan(self))
 
     @classmethod
     def of(cls, rows: Rows) -> MergePlan:

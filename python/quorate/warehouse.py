@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from quorate import _alias
 from quorate.clients import Clients
-from quorate.frontend import Frontend
+from quorate.frontend import ALL_ROWS, Frontend
 from quorate.results import Rows
 
 if TYPE_CHECKING:
@@ -51,6 +51,10 @@ class Warehouse:
         if self.warehouse != self._clients.name:
             statement = _alias.redirected(statement, self._clients.name, self.warehouse)
         return self._frontend.run(self.warehouse, statement)
+
+    def _all_rows(self, statement: str, *settings: str) -> Rows:
+        """Runs a statement whose answer this package reads itself."""
+        return self._frontend.run(self.warehouse, statement, ALL_ROWS, *settings)
 
     def close(self) -> None:
         """Closes the DuckDB connection. Changes nothing in the cluster."""

@@ -78,8 +78,8 @@ class History:
         self.append()
 
     def add_column(self):
-        """Takes the name of a dropped column if there is one."""
-        name = min(COLUMNS.keys() - self.columns.keys() or {f"new{self.random.getrandbits(32)}"})
+        """A column with the name of a dropped one would be compared with that one."""
+        name = f"new{self.random.getrandbits(32)}"
         self.columns[name] = COLUMNS["word"]
         self.alter(lambda update: update.add_column(name, StringType()), f"ADD {name} VARCHAR")
 

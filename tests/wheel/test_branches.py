@@ -1,6 +1,6 @@
 """Branches, tags and restores as methods."""
 
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 import pyarrow as pa
 import pytest
@@ -23,13 +23,14 @@ def append(state, table, n):
 
 
 def test_a_block_publishes_the_writes_of_both_clients_at_its_end(lake, db, table):
-    with lake.branch(f"{db}-run") as b:
+    with lake.branch(f"{db}-run", expire_after=timedelta(days=1)) as b:
         b.duckdb.sql(f"INSERT INTO lake.{table} VALUES (2)")
         append(b, table, 3)
         assert (numbers(b, table), numbers(lake, table)) == ([1, 2, 3], [1])
         plan = b.plan_merge()
         assert [(one.name, one.rows_on_branch) for one in plan.changes] == [("t", 3)]
         assert plan.is_clean
+        assert str(plan).splitlines()[1].split()[:5] == [table, "change", "1", "3", "passed"]
     assert (numbers(lake, table), b.merged.changed) == ([1, 2, 3], 1)
     assert b.name not in lake.branches()
     lake.sql(b.merged.undo)

@@ -148,23 +148,30 @@ def test_wrong_arguments_get_a_cure_without_the_secret(url, more, cure):
 
 
 def test_the_address_of_iceberg_or_an_unknown_catalog_is_explained(lake):
-    with pytest.raises(QuorateError, match="address of the console"):
-        quorate.connect(lake.uri)
+    for url in lake.uri, f"http://127.0.0.1:{lake.mysql_port}":
+        with pytest.raises(QuorateError, match="address of the console"):
+            quorate.connect(url)
     with pytest.raises(QuorateError, match="pond"):
         quorate.connect(lake.console, "pond")
 
 
-def test_a_lost_answer_says_that_the_statement_may_have_run():
+def test_the_address_from_a_browser_works(lake):
+    assert quorate.connect(f"{lake.console}/#/lake?at=monday").console == lake.console
+
+
+@pytest.mark.parametrize("answer", [b"", b'HTTP/1.1 504 Timeout\r\n\r\n{"error": "too slow"}'])
+def test_a_lost_answer_says_that_the_statement_may_have_run(answer):
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def hang_up():
             with server.accept()[0] as client, client.makefile("rb") as request:
                 while request.read(1) not in (b"}", b""):
                     pass
+                client.sendall(answer)
 
         threading.Thread(target=hang_up, daemon=True).start()
         url = f"http://127.0.0.1:{server.getsockname()[1]}"
-        with pytest.raises(QuorateError, match="may have run") as failure:
+        with pytest.raises(quorate.OutcomeUnknown, match="may have run") as failure:
             quorate.connect(url, catalog_url=url)
     assert failure.value.code is None
 

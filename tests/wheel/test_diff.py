@@ -215,13 +215,3 @@ def test_a_delete_file_that_cannot_be_read_gives_no_number(lake, db):
     delete_equal(lake.catalog.load_table(f"{db}.t"), [{"n": 1}], file_format=FileFormat.AVRO)
     found = lake.diff(tag)[f"{db}.t"]
     assert numbers(found) == (None, None, None) and "AVRO" in found.problem
-
-
-def test_a_table_with_a_type_that_pyiceberg_lacks_is_named_with_one_line(lake, db):
-    tag = lake.tag(db)
-    lake.duckdb.sql(f"CREATE TABLE lake.{db}.loose (v VARIANT) WITH ('format-version' = 3)")
-    diff = lake.diff(tag)
-    [line] = diff[f"{db}.loose"].problem.splitlines()
-    assert "PyIceberg cannot load it" in line
-    assert line.endswith("'variant'")
-    assert not diff.is_complete

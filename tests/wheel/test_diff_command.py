@@ -67,6 +67,11 @@ def test_the_second_point_in_time_is_now_by_default(diff):
         assert shown.count("\n") == 1
 
 
+def test_a_branch_as_the_earlier_state_gets_a_hint(diff):
+    code, _, errors = diff("idle")
+    assert code == 0 and "write --branch idle" in errors
+
+
 def test_exit_code_tells_whether_the_chosen_tables_differ(diff):
     assert diff("--exit-code", "--branch=idle")[0] == 0
     assert diff("--exit-code", "--table=shop.items", "monday")[0] == 0

@@ -22,7 +22,8 @@ def check(history, diff, copy):
     assert sorted(repr(row.after) for row in found.sample if row.after) == wanted[0]
     assert sorted(repr(row.before) for row in found.sample if row.before) == wanted[1]
     ((rows,),) = history.run(f"SELECT count(*) FROM {history.table}").fetchall()
-    assert found.rows_after in (rows, None)
+    may_be_unknown = history.delete_by_value in history.steps and rows > 0
+    assert found.rows_after == rows or (may_be_unknown and found.rows_after is None)
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))
