@@ -11,6 +11,7 @@ from pyiceberg.partitioning import PartitionKey, PartitionSpec
 from pyiceberg.table import Table
 from pyiceberg.typedef import Record
 
+from quorate._compact_parquet import ROW_GROUP_ROWS as ROW_GROUP_ROWS
 from quorate._compact_parquet import leaf_ids, write
 from quorate.compact_arrange import arranged
 from quorate.compact_metrics import metrics
