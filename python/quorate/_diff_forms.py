@@ -18,7 +18,7 @@ from pyiceberg import types
 
 from quorate.compact_read import as_list, offsets
 from quorate.diff_metadata import inner
-from quorate.diff_schemas import DOUBLE, FLOATING, have_one_nesting, meeting
+from quorate.diff_schemas import DOUBLE, FLOATING, TEXT, digits, have_one_nesting, meeting
 
 # All bits of a double but its sign.
 MAGNITUDE = (1 << 63) - 1
@@ -47,6 +47,8 @@ def form_of(old: types.IcebergType, new: types.IcebergType, database: DuckDBPyCo
         return Structs(parts)
     if str(old) != str(new):
         common = meeting(old, new)
+        if common == TEXT and digits(old) and digits(new):
+            return WideNumbers(database)
         return MixedNumbers() if common == DOUBLE else Cast(database, common)
     if isinstance(new, FLOATING):
         return Floats()
@@ -97,6 +99,21 @@ class Cast:
     def encode(self, values: pa.Array) -> pa.Array:
         zone = " || '+00'" if values.type == ZONED_NANOS else ""
         return _computed(self.database, f"v::{self.to}{zone}", with_nanoseconds(values))
+
+    def decode(self, value: pa.Scalar) -> object:
+        return value.as_py()
+
+
+@dataclass(frozen=True)
+class WideNumbers:
+    """Exact numbers of two types that no decimal holds both, as text without needless zeros."""
+
+    database: DuckDBPyConnection
+
+    def encode(self, values: pa.Array) -> pa.Array:
+        texts = _computed(self.database, "v::VARCHAR", values)
+        texts = compute.replace_substring_regex(texts, r"^(-?)\.", r"\10.")
+        return compute.replace_substring_regex(texts, r"\.0*$|(\.\d*[1-9])0+$", r"\1")
 
     def decode(self, value: pa.Scalar) -> object:
         return value.as_py()

@@ -9,20 +9,25 @@ from pyiceberg.table.name_mapping import MappedField
 
 from quorate.diff_files import Entry, Files
 from quorate.diff_metadata import inner
-from quorate.diff_schemas import ABSENT_IDS, Shapes
+from quorate.diff_schemas import ABSENT_IDS, shapes
 
 
 class Meaning:
     """The things besides its bytes and its deletes that give a file its rows."""
 
-    def __init__(self, old: Table, new: Table, shaped: Shapes) -> None:
+    def __init__(self, old: Table, new: Table) -> None:
+        shaped = shapes(old.schema(), new.schema(), True)
         mappings = (table.name_mapping() for table in (old, new))
         self._mappings = [mapping.root if mapping else [] for mapping in mappings]
-        self._ids = shaped.after.field_ids
-        self._has_equal_columns = _read_alike(
+        self._ids = shaped.before.field_ids, shaped.after.field_ids
+        self._has_equal_columns = _have_equal_specs(old, new) and _read_alike(
             shaped.before.as_struct(), shaped.after.as_struct(), old.metadata.last_column_id
         )
-        self.is_equal_for_all = self._has_equal_columns and self._mappings[0] == self._mappings[1]
+        self.is_equal_for_all = (
+            self._has_equal_columns
+            and self._mappings[0] == self._mappings[1]
+            and not _maps_any(self._mappings[1], self._ids[1] - self._ids[0])
+        )
 
     def is_equal(self, files: Files, was: Entry, now: Entry) -> bool:
         if was.partition != now.partition or not self._has_equal_columns:
@@ -32,15 +37,26 @@ class Meaning:
         files.budget.spend(files=1)
         with files.parquet(now.file) as opened:
             stored = pa.struct(opened.schema_arrow)
-        before, after = (list(_field_ids(stored, one, self._ids)) for one in self._mappings)
+        sides = zip(self._mappings, self._ids, strict=True)
+        before, after = (list(_field_ids(stored, *side)) for side in sides)
         return before == after
+
+
+def _have_equal_specs(old: Table, new: Table) -> bool:
+    """The id of a removed partitioning can come back with other fields."""
+    had = old.specs()
+    return all(had.get(id, spec) == spec for id, spec in new.specs().items())
+
+
+def _maps_any(mapping: list[MappedField], ids: Set[int]) -> bool:
+    return any(one.field_id in ids or _maps_any(one.fields, ids) for one in mapping)
 
 
 def _read_alike(old: types.IcebergType, new: types.IcebergType, last_old_id: int) -> bool:
     """No shared file has a value for a field that is younger than the old state."""
     for was, now in zip(inner(old).fields, inner(new).fields, strict=False):
         is_younger = was.field_id >= ABSENT_IDS and now.field_id > last_old_id
-        if was.initial_default != now.initial_default:
+        if repr(was.initial_default) != repr(now.initial_default):
             return False
         if not is_younger and (
             was.field_id != now.field_id

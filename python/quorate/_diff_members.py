@@ -1,6 +1,7 @@
 """Compares all members of the metadata of a table or view, except those that this file names."""
 
 import json
+from collections.abc import Iterator
 
 from quorate._diff_types import Json
 from quorate.diff import Change
@@ -21,6 +22,8 @@ HISTORY = frozenset(
 # Branches and points in time do not show the table's own values for these.
 FENCED = frozenset(["location", "partition-statistics", "statistics"])
 LEFT_OUT = SHOWN_ELSEWHERE | HISTORY | FENCED
+# The columns of a diff show these members of a field.
+OF_COLUMNS = frozenset("doc id initial-default name required type write-default".split())
 # The catalog pins snapshots with tags whose names begin so.
 PIN_PREFIX = "quorate-moment-"
 
@@ -33,6 +36,8 @@ def further_changes(old: Json | None, new: Json | None) -> tuple[Change, ...]:
 
 def _members(metadata: Json) -> dict[str, str]:
     found = metadata | _current(metadata, "versions", "version-id", "current-version-id")
+    pointer = "current-schema-id" if "current-schema-id" in found else "schema-id"
+    found.update(_attributes(_current(found, "schemas", "schema-id", pointer)))
     for name, ref in found.pop("refs", {}).items():
         if name.startswith(PIN_PREFIX):
             continue
@@ -45,6 +50,18 @@ def _members(metadata: Json) -> dict[str, str]:
         for name, value in found.items()
         if name not in LEFT_OUT and value not in (None, [], {})
     }
+
+
+def _attributes(kind: str | Json, *path: str) -> Iterator[tuple[str, object]]:
+    """Yields the members that a writer has added to the fields of a type."""
+    if isinstance(kind, str):
+        return
+    items = [{"name": one, "type": kind[one]} for one in ("element", "key", "value") if one in kind]
+    for field in kind.get("fields", items):
+        names = *path, field["name"]
+        for key in field.keys() - OF_COLUMNS:
+            yield f"{key} of column {'.'.join(names)}", field[key]
+        yield from _attributes(field["type"], *names)
 
 
 def _current(metadata: Json, among: str, id_name: str, pointer: str) -> Json:

@@ -47,11 +47,6 @@ class DiffProjection(Projection):
             return pa.StructArray.from_arrays(parts, fields=list(to))
         if not kind.is_primitive and field.initial_default is not None:
             raise Refused(f"the column {self._name(field)} has a nested value as its default")
-        if pa.types.is_float64(to) and self._constants.get(field.field_id) is not None:
-            raise Refused(
-                f"a file has the column {self._name(field)} only in its partition, where PyIceberg "
-                "rounds a double"
-            )
         return super()._absent(field, to, rows)
 
     def _has_constant(self, struct: types.StructType) -> bool:
@@ -65,9 +60,6 @@ class DiffProjection(Projection):
 
 def _is_all(values: pa.Array, one: pa.Array) -> bool:
     both = pa.concat_arrays([one, values])
-    if pa.types.is_float64(both.type):
-        # PyIceberg reads a double in a manifest with the precision of a float.
-        both = both.cast(pa.float32())
     return len((both.storage if isinstance(both, pa.ExtensionArray) else both).unique()) == 1
 
 

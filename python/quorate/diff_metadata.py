@@ -121,7 +121,7 @@ def column(
     old, new = was.field_type, now.field_type
     is_whole = type(old) is not type(new)
     before, after = described(was, is_whole), described(now, is_whole)
-    if was.initial_default != now.initial_default:
+    if repr(was.initial_default) != repr(now.initial_default):
         before += f" initial default {was.initial_default!r}"
         after += f" initial default {now.initial_default!r}"
     if was.name != now.name:

@@ -4,6 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import zip_longest
+from operator import attrgetter
 
 import pyarrow as pa
 from pyiceberg.manifest import ManifestContent, ManifestFile
@@ -61,10 +62,9 @@ class Split:
     shared: int | None
 
 
-def split(old: Side | None, new: Side | None, meaning: Meaning | None) -> Split:
-    """Only two states of one table have a `meaning` to compare."""
-    if old and new and meaning:
-        return differing(old, new, meaning)
+def split(old: Side | None, new: Side | None, is_same_table: bool) -> Split:
+    if old and new and is_same_table:
+        return differing(old, new)
     found = Split(all_of(old), all_of(new), 0)
     earlier = {part.entry.file.file_path: part.entry for part in found.gone}
     for part in found.come:
@@ -93,7 +93,8 @@ def all_of(side: Side | None) -> list[Part]:
     return [part for part in parts if part.positions]
 
 
-def differing(old: Side, new: Side, meaning: Meaning) -> Split:
+def differing(old: Side, new: Side) -> Split:
+    meaning = Meaning(old.files.table, new.files.table)
     had_manifests, has_manifests = (one.files.manifests(ManifestContent.DATA) for one in (old, new))
     shared: list[int | None] = []
     changed_deletes = marks(old.deletes.all) ^ marks(new.deletes.all)
@@ -145,13 +146,14 @@ def mark(delete: Entry) -> object:
     """Returns all that decides which rows a delete file removes."""
     file = delete.file
     scope = delete.sequence, delete.partition, delete.target, tuple(file.equality_ids or ())
-    return file.file_path, delete.span, scope
+    return file.file_path, file.record_count, file.file_size_in_bytes, delete.span, scope
 
 
 def without(own: list[ManifestFile], others: list[ManifestFile]) -> list[ManifestFile]:
-    shared, kept = Counter((one.manifest_path, one.sequence_number) for one in others), []
+    key = attrgetter("manifest_path", "manifest_length", "sequence_number", "partition_spec_id")
+    shared, kept = Counter(map(key, others)), []
     for one in own:
-        shared[one.manifest_path, one.sequence_number] -= 1
-        if shared[one.manifest_path, one.sequence_number] < 0:
+        shared[key(one)] -= 1
+        if shared[key(one)] < 0:
             kept.append(one)
     return kept

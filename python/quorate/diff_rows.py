@@ -15,13 +15,13 @@ from pyiceberg.io.pyarrow import schema_to_pyarrow
 from pyiceberg.schema import index_by_id
 from pyiceberg.table import Table
 
+from quorate._diff_exact import ExactFiles
 from quorate._diff_forms import Structs, form_of
-from quorate._diff_meaning import Meaning
 from quorate._diff_types import VariantType
 from quorate.compact_pipe import Refused
 from quorate.diff import DiffLimits, RowChange, TableDiff
 from quorate.diff_deletes import Deletes, is_equality
-from quorate.diff_files import Budget, Files
+from quorate.diff_files import Budget
 from quorate.diff_metadata import is_same_table
 from quorate.diff_parts import Part, Side, Split, split
 from quorate.diff_schemas import Shapes, shapes
@@ -53,7 +53,7 @@ def with_rows(
     try:
         with scratch(limits) as database:
             sides = side(old, budget, database, "old"), side(new, budget, database, "new")
-            parts = split(*sides, Meaning(tables[0], tables[-1], shaped) if is_same else None)
+            parts = split(*sides, is_same)
             found = with_sizes(found, parts)
             rows = Comparison(database, shaped, [known[name] for name in key], limits.sample)
             if found.added is None:
@@ -62,7 +62,7 @@ def with_rows(
                 rows.load(parts.gone, parts.come)
                 added, deleted, updated = rows.counts()
                 found = replace(found, added=added, deleted=deleted, updated=updated)
-                if repeated := rows.repeated_keys():
+                if repeated := rows.repeated_keys:
                     note = f"the key is not unique: {repeated:,} of its values pair rows by chance"
                     found = replace(found, notes=(*found.notes, note))
                 found = replace(found, sample=rows.sample())
@@ -122,7 +122,7 @@ def side(
 ) -> Side | None:
     if table is None:
         return None
-    files = Files(table, budget)
+    files = ExactFiles(table, budget)
     return Side(files, Deletes(files, database, name))
 
 
@@ -166,6 +166,7 @@ class Comparison:
         form = form_of(shaped.before.as_struct(), shaped.after.as_struct(), database)
         assert isinstance(form, Structs)
         self._form = form
+        self.repeated_keys = 0
         self._numbered = [f"c{at}" for at in range(len(form.fields))]
         self._all, self._key = ", ".join(self._numbered), ", ".join(key)
 
@@ -187,10 +188,11 @@ class Comparison:
         is_pair = "count(*) = 2 AND min(n) = -1 AND max(n) = 1"
         rule = f"GROUP BY {self._key} HAVING {is_pair}" if self._key else "LIMIT 0"
         run(f"CREATE TABLE pairs AS SELECT {ends} FROM net {rule}")
-        if self.repeated_keys():
+        self.repeated_keys = self._count_repeated_keys()
+        if self.repeated_keys:
             self._pair_by_rank()
 
-    def repeated_keys(self) -> int:
+    def _count_repeated_keys(self) -> int:
         """Returns the number of keys with deleted and added rows, and over two rows in all."""
         if not self._key:
             return 0
@@ -253,6 +255,14 @@ class Comparison:
         for batch in self._database.execute(query).to_arrow_table().to_batches():
             for row in batch.to_struct_array():
                 yield row["id"].as_py(), row["times"].as_py(), self._form.decode(row)
+
+
+def value(own: pa.Scalar, text: pa.Scalar) -> object:
+    """Returns a value, or its text if Python has no such value. Programs may import this."""
+    try:
+        return own.as_py()
+    except (OverflowError, ValueError):
+        return text.as_py()
 
 
 def first(batches: Iterator[pa.RecordBatch], rows: int) -> Iterator[pa.RecordBatch]:

@@ -20,6 +20,7 @@ DECIMAL_DIGITS_MAX = 38
 INTEGER_DIGITS = {types.IntegerType: 10, types.LongType: 19}
 FLOATING = (types.FloatType, types.DoubleType)
 DOUBLE = "DOUBLE"
+TEXT = "VARCHAR"
 PROMOTIONS = (
     (types.IntegerType, types.LongType),
     FLOATING,
@@ -123,7 +124,7 @@ def meeting(old: types.IcebergType, new: types.IcebergType) -> str:
             return f"DECIMAL({whole + scale}, {scale})"
     elif exact and (isinstance(old, FLOATING) or isinstance(new, FLOATING)):
         return DOUBLE
-    return "VARCHAR"
+    return TEXT
 
 
 def digits(kind: types.IcebergType) -> tuple[int, int] | None:
