@@ -21,18 +21,20 @@ copy uplot/dist/uPlot.esm.js uplot.js
 copy uplot/dist/uPlot.min.css uplot.css
 copy fflate/esm/browser.js fflate.js
 copy fzstd/esm/index.mjs fzstd.js
+copy hyparquet-compressors/src/lz4.js lz4.js
 mkdir "$copies/hyparquet"
 cp node_modules/hyparquet/src/*.js "$copies/hyparquet"
 rm "$copies/hyparquet/node.js"
 echo 'export * from "fflate";' >"$copies/fflate.d.ts"
 echo 'export * from "fzstd";' >"$copies/fzstd.d.ts"
+echo 'export { decompressLz4, decompressLz4Raw } from "hyparquet-compressors";' >"$copies/lz4.d.ts"
 echo 'export * from "hyparquet";' >"$copies/hyparquet/index.d.ts"
 echo 'export * from "hyparquet/src/column.js";' >"$copies/hyparquet/column.d.ts"
 echo 'export * from "preact";' >"$copies/preact.d.ts"
 echo 'export * from "preact/hooks";' >"$copies/hooks.d.ts"
 echo 'export { default } from "htm";' >"$copies/htm.d.ts"
 echo 'export { default } from "uplot";' >"$copies/uplot.d.ts"
-for name in preact htm uplot hyparquet fflate fzstd; do
+for name in preact htm uplot hyparquet hyparquet-compressors fflate fzstd; do
     printf '======== %s %s\n\n' "$name" "$(node -p "require('./node_modules/$name/package.json').version")"
     cat "node_modules/$name/LICENSE"
     echo

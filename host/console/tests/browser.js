@@ -162,10 +162,11 @@ export class Tab {
   async settle() {
     await this.page.locator("h1").waitFor();
     const frame = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done, 50)));
+    const busy = this.page.locator(".loading, [aria-busy=true]");
     do {
-      await this.page.locator(".loading").first().waitFor({ state: "detached" });
+      await busy.first().waitFor({ state: "detached" });
       await this.page.evaluate(frame);
-    } while ((await this.page.locator(".loading").count()) > 0);
+    } while ((await busy.count()) > 0);
   }
 
   /**

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SCREENS } from "./browser.js";
 import { Cluster, eventually } from "./cluster.js";
 import { engines } from "./engines.js";
 import { HOSTILE, HOSTILE_TEXT } from "./lake.js";
@@ -71,6 +72,15 @@ test("the review of a branch shows old and new prices, without later rows of mai
   await tab.sees("Updated: price in 8 rows.", tab.card("shop.products"));
 });
 
+test("the list of changes and the plan of a merge count added and deleted rows", async () => {
+  await review();
+  await tab.sees("+8 −8", tab.row("shop.products"));
+  await tab.press("Merge…");
+  await tab.sees("+8 −8", tab.dialog);
+  await tab.sees("+0 −120", tab.dialog);
+  await tab.press("Cancel");
+});
+
 test("an emptied table comes first, and a compaction shows no difference", async () => {
   await tab.sees("seems emptied", tab.row("shop.customers"));
   await tab.sees("120 rows before, none after", tab.card("shop.customers").getByRole("alert"));
@@ -90,6 +100,7 @@ test("changed columns and properties are listed, and the user chooses a key", as
     `added | Property owner | ${HOSTILE}`,
   ]);
   await tab.sees("No key pairs the deleted rows", stock);
+  await tab.sees("Their values differ in: units.", stock);
   await stock.getByText("Choose the key columns").click();
   await stock.getByLabel("site").check();
   await tab.sees("Paired by site.", stock);
@@ -111,7 +122,7 @@ test("a point in time, a snapshot and a restore have diffs", async () => {
   await tab.go("lake", "lake@last_week", "shop", "orders", "diff");
   await shows(tally("shop.orders"), grown);
   await follow("Compare");
-  await tab.card("Differences").waitFor();
+  await tab.sees("+1,050 −0", tab.card("Differences"));
   await shows(tally("shop.orders"), grown);
 
   await tab.go("lake", "lake", "shop", "products", "snapshots");
@@ -143,6 +154,57 @@ lake.rename_table("shop.fresh", "shop.stock")`);
   ]);
   await shows(sample("shop.stock"), ["deleted | 1 | south"]);
   await tab.shoot("diff-replaced");
+});
+
+test("names and global limits hide no change, and an incomplete diff says so", async () => {
+  await write(`rows = lambda count: pa.table({"n": range(count)})
+for levels in ("s",), ("s", "eu"), ("s.eu",), ("s.eu", "x"):
+    lake.create_namespace(levels)
+twins, mixed = [("s", "eu", "t"), ("s.eu", "t")], ("s.eu", "x", "t")
+for count, name in enumerate(["s.small", *twins, mixed, "s.large"], 1):
+    lake.create_table(name, rows(1).schema).append(rows(count))
+post = lambda path, body: lake._session.post(lake.url(path), json=body).raise_for_status()
+version = {"version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {},
+    "representations": [{"type": "sql", "sql": "SELECT n FROM t", "dialect": "spark"}]}
+within = lambda name: {"view-version": version | {"default-namespace": [name]}}
+schema = lake.load_table("s.small").schema().model_dump()
+post("namespaces/s/views", {"name": "it's", "schema": schema, "properties": {}} | within("a"))
+tag("named")
+post("namespaces/s/views/it's", {"updates": [{"action": "add-view-version"} | within("b"),
+    {"action": "set-current-view-version", "view-version-id": -1}]})
+for name in twins[1], mixed:
+    lake.load_table(name).delete()
+lake.rename_table("s.large", "s.backup")
+lake.rename_table("s.small", "s.large")`);
+  await cluster.sql("SET GLOBAL sql_select_limit = 1");
+  try {
+    await tab.page.goto(`${tab.url}#/changes/compare?catalog=lake&from=named`);
+    await shows(tally("s.large"), ["Rows | 5 → 1", "Added | 0", "Deleted | 4"]);
+    await tab.sees("It was s.small.", tab.card("s.large"));
+    await tab.sees("No row differs.", tab.card("s.backup"));
+    await tab.sees("+0 −4", tab.row("s.eu.x.t"));
+    await tab.sees("incomplete", tab.row("s.eu.t"));
+    await tab.sees("2 namespaces have", tab.card("s.eu.t"));
+    await tab.sees("This diff is incomplete.", tab.card("s.it's"));
+    await tab.sees(String.raw`--table='s.it'\''s' named`, tab.card("s.it's"));
+    await tab.go("lake", "lake@named", "s", "large", "diff");
+    await tab.sees("From named to now.");
+    await shows(tally("s.large"), ["Rows | 5 → 1", "Added | 0", "Deleted | 4"]);
+  } finally {
+    await cluster.sql("SET GLOBAL sql_select_limit = DEFAULT");
+  }
+});
+
+test("the buttons of a snapshot are in sight on a laptop", async () => {
+  await write(`orders = table("orders")
+orders.manage_snapshots().create_tag(orders.current_snapshot().snapshot_id, "audit_" * 9).commit()`);
+  await tab.page.setViewportSize({ width: 1366, height: 768 });
+  await tab.go("lake", "lake", "shop", "orders", "snapshots");
+  await tab.sees("audit_", tab.card("Snapshots"));
+  const list = tab.card("Snapshots").locator(".grid");
+  const hidden = await list.evaluate((one) => one.scrollWidth - one.clientWidth);
+  await tab.page.setViewportSize(SCREENS.wide);
+  assert.equal(hidden, 0);
 });
 
 test("partitions have their values, files and rows, and lead to their files", async () => {
@@ -214,6 +276,7 @@ test("without the setting console_rows, a diff has the columns and no row", asyn
   await tab.go("lake", "lake@dev", "shop", "stock", "diff");
   await tab.sees(/The rows are not compared: .* console_rows is false/);
   await tab.sees("shelf");
+  await tab.sees(/^quorate diff --console=\S+ --catalog=lake --table=shop.stock --branch=dev$/);
   await shows(tally("shop.stock"), []);
   await allow(true);
   tab.assertQuiet(/status of 403/);

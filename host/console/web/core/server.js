@@ -244,6 +244,16 @@ export const read = (statement, signal) => run(statement, { repeatable: true, si
 export const rows = async (statement, signal) => objects(await read(statement, signal));
 
 /**
+ * Works as {@link rows}, but no global `sql_select_limit` cuts the answer.
+ * @param {string} query
+ * @param {AbortSignal} signal
+ */
+export async function allRows(query, signal) {
+  const settings = [`SET sql_select_limit = ${2n ** 64n - 1n}`];
+  return objects(await run(query, { settings, repeatable: true, signal }));
+}
+
+/**
  * Works as {@link rows}, also while the catalog of an earlier release is active.
  * @param {string} statement
  * @param {string} earlier the statement for a catalog that lacks a column of `statement`

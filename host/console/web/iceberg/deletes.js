@@ -17,7 +17,7 @@ const POSITION = { id: 2147483545, name: "pos", type: "long" };
  * @param {Entry} one
  * @param {Entry} data
  */
-export function applies(one, data) {
+function applies(one, data) {
   const isNear = one.partition === data.partition;
   if (one.content === EQUALITY)
     return one.sequence > data.sequence && (isNear || !one.isPartitioned);
@@ -73,12 +73,33 @@ export class Deletes {
   }
 
   /**
+   * Reads those position deletes that could name files of other partitions, unseen by a manifest.
+   * @param {Entry[]} deletes
+   */
+  async findTargets(deletes) {
+    if (this.table["partition-specs"].every((spec) => spec.fields.length === 0)) return;
+    for (const one of deletes) {
+      if (one.content === POSITIONS && !one.target) await this.#positionsIn(one);
+    }
+  }
+
+  /**
+   * Returns the delete files that may delete rows of a data file, in at least one query engine.
+   * @param {Entry} data
+   */
+  applying(data) {
+    const names = (/** @type {Entry} */ one) =>
+      !one.target && one.sequence >= data.sequence && this.#positions.get(one)?.has(data.path);
+    return this.all.filter((one) => applies(one, data) || names(one));
+  }
+
+  /**
    * Returns the test whether a position of a data file is deleted.
    * @param {Entry} data
    * @returns {Promise<(position: number) => boolean>}
    */
   async byPosition(data) {
-    const own = this.all.filter((one) => one.content === POSITIONS && applies(one, data));
+    const own = this.applying(data).filter((one) => one.content === POSITIONS);
     const [vector, second] = own.filter((one) => one.format === "PUFFIN");
     if (second) throw new Error(`${data.path} has two deletion vectors`);
     // A vector contains all earlier position deletes.

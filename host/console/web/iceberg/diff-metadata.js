@@ -1,5 +1,6 @@
 // Compares the columns, the properties and the definitions of two tables.
 
+import { canonical, members, partitionNames } from "./diff-members.js";
 import { allFields, inner } from "./table.js";
 
 /** @import { State } from "./diff.js" */
@@ -45,7 +46,7 @@ export function typeName(type) {
 }
 
 /** @param {Type} type */
-const kindOf = (type) => (typeof type === "string" ? "" : type.type);
+export const kindOf = (type) => (typeof type === "string" ? "" : type.type);
 
 /**
  * @param {Field} field
@@ -55,7 +56,7 @@ function described({ type, required, doc, "write-default": preset }, isWhole) {
   const words = [
     (!isWhole && kindOf(type)) || typeName(type),
     required && "not null",
-    preset !== undefined && preset !== null && `default ${JSON.stringify(preset)}`,
+    preset !== undefined && preset !== null && `default ${canonical(preset)}`,
     doc && `comment ${JSON.stringify(doc)}`,
   ];
   return words.filter(Boolean).join(" ");
@@ -77,8 +78,14 @@ function columns(old, fresh, byId, path = "") {
     const [was, name] = [had.get(identity(now, byId)), path + now.name];
     if (!was) return [{ name, after: described(now, true) }];
     const isWhole = kindOf(was.type) !== kindOf(now.type);
+    const initial = [was, now].map(
+      (one) => ` initial default ${canonical(one["initial-default"])}`,
+    );
     const [before, after] = [was, now].map(
-      (one) => (was.name === now.name ? "" : `${one.name} `) + described(one, isWhole),
+      (one, at) =>
+        (was.name === now.name ? "" : `${one.name} `) +
+        described(one, isWhole) +
+        (initial[0] === initial[1] ? "" : initial[at]),
     );
     return [
       ...(before === after ? [] : [{ name, before, after }]),
@@ -137,20 +144,31 @@ function definition({ metadata: table, schema }) {
  * @param {Field[]} old
  * @param {Field[]} fresh
  * @param {boolean} byId
+ * @param {string[]} [path]
  * @returns {Change[]}
  */
-function reordering(old, fresh, byId) {
-  const [had, has] = [old, fresh].map(
-    (all) => new Map(all.map((one) => [identity(one, byId), one.name])),
-  );
+function reordering(old, fresh, byId, path = []) {
+  const [had, has] = [old, fresh].map((all) => new Map(all.map((it) => [identity(it, byId), it])));
   const [before, after] = [had, has].map((side) =>
-    [...side.keys()]
-      .filter((one) => had.has(one) && has.has(one))
-      .map((one) => has.get(one))
-      .join(", "),
+    [...side.keys()].filter((one) => had.has(one) && has.has(one)).map((one) => has.get(one)?.name),
   );
-  return before === after ? [] : [{ name: "order of columns", before, after }];
+  const within = fresh.flatMap((now) => {
+    const was = had.get(identity(now, byId));
+    return was ? reordering(inner(was.type), inner(now.type), byId, [...path, now.name]) : [];
+  });
+  if (before.every((one, at) => one === after[at])) return within;
+  const name = path.length > 0 ? `order of fields in ${path.join(".")}` : "order of columns";
+  return [{ name, before: before.join(", "), after: after.join(", ") }, ...within];
 }
+
+/**
+ * @param {State} old
+ * @param {State} fresh
+ */
+const further = (old, fresh) => [
+  ...changes(members(old), members(fresh)),
+  ...changes(partitionNames(old), partitionNames(fresh)).filter((one) => one.before && one.after),
+];
 
 /**
  * Returns what differs besides the rows. A dropped table has no such changes.
@@ -167,6 +185,10 @@ export function metadataDiff(old, fresh) {
   return {
     columns: columns(had, has, byId),
     properties: properties.filter((one) => !FENCE.includes(one.name)),
-    definition: [...changes(was, definition(fresh)), ...reordering(had, has, byId)],
+    definition: [
+      ...changes(was, definition(fresh)),
+      ...reordering(had, has, byId),
+      ...(old ? further(old, fresh) : []),
+    ],
   };
 }

@@ -1,13 +1,14 @@
 // Finds the rows that only one of two snapshots has in its files, without comparing any rows.
 
 import { Columns } from "./columns.js";
-import { applies, Deletes } from "./deletes.js";
+import { Deletes } from "./deletes.js";
 import { Files } from "./files.js";
 import { entries, manifests } from "./manifests.js";
 import { Parquet } from "./parquet.js";
-import { primitive } from "./values.js";
 
 /** @import { State } from "./diff.js" */
+/** @import { Cast } from "./diff-casts.js" */
+/** @import { Meaning } from "./diff-meaning.js" */
 /** @import { Budget } from "./limits.js" */
 /** @import { Entry } from "./manifests.js" */
 /** @import { Field } from "./table.js" */
@@ -24,9 +25,6 @@ import { primitive } from "./values.js";
 
 /** The most rows that are decoded at once. */
 const BATCH_ROWS_MAX = 65_536;
-
-/** @type {typeof primitive} As in SQL, -0 equals 0. */
-const comparable = (value, type, stored) => primitive(value === 0 ? 0 : value, type, stored);
 
 /** The files of one side of a diff. */
 export class Side {
@@ -69,7 +67,7 @@ export class Side {
    */
   applying(data) {
     this.deletes.files.spend("pairs of a data file and a delete file", this.deletes.all.length);
-    return this.deletes.all.filter((one) => applies(one, data));
+    return this.deletes.applying(data);
   }
 
   /**
@@ -135,14 +133,14 @@ async function* batches(file, keys, count, flags, size = BATCH_ROWS_MAX) {
 /**
  * Passes on the texts of the rows of some parts, up to a number of rows.
  * @param {Part[]} parts
- * @param {{fields: Field[], rowsMax: number}} wanted
+ * @param {{fields: Field[], casts: Map<number, Cast>, rowsMax: number}} wanted
  * @param {(cells: (string | null)[]) => void} take
  */
-export async function readParts(parts, { fields, rowsMax }, take) {
+export async function readParts(parts, { fields, casts, rowsMax }, take) {
   let left = rowsMax;
   for (const { side, entry, flags } of parts) {
     const file = await Parquet.open(side.deletes.files, entry);
-    const columns = new Columns(side.deletes.table, entry.constants, comparable);
+    const columns = new Columns(side.deletes.table, entry.constants, casts);
     const [keys, cells] = [columns.keys(file.root, fields), columns.cells(file.root, fields)];
     const size = flags ? BATCH_ROWS_MAX : Math.min(left, BATCH_ROWS_MAX);
     for await (const { start, rows } of batches(file, keys, entry.count, flags, size)) {
@@ -155,12 +153,28 @@ export async function readParts(parts, { fields, rowsMax }, take) {
   }
 }
 
+/**
+ * Returns all that decides which rows a delete file removes.
+ * @param {Entry} entry
+ */
+const mark = ({ place, constants, bounds, sequence, ...rest }) => sequence + JSON.stringify(rest);
+
 /** @param {Entry[]} deletes */
-const marks = (deletes) =>
-  deletes
-    .map((one) => JSON.stringify([one.path, one.offset, `${one.sequence}`]))
-    .sort()
-    .join();
+const marks = (deletes) => deletes.map(mark).sort().join();
+
+/** @param {Entry} entry */
+const overwritten = ({ path }) =>
+  new Error(`the file ${path} was written again, so its earlier rows are lost`);
+
+/**
+ * Refuses two entries of one location that describe different files.
+ * @param {Entry} was
+ * @param {Entry} now
+ */
+function checkContent(was, now) {
+  if (was.count !== now.count || was.bytes !== now.bytes || was.format !== now.format)
+    throw overwritten(now);
+}
 
 /**
  * Returns the manifests that another list lacks, and those that it has too.
@@ -168,7 +182,8 @@ const marks = (deletes) =>
  * @param {any[]} others
  */
 function divided(own, others) {
-  const key = (/** @type {any} */ one) => `${one.sequence_number} ${one.manifest_path}`;
+  const key = (/** @type {any} */ one) =>
+    `${[one.sequence_number, one.partition_spec_id, one.manifest_length, one.manifest_path]}`;
   const left = new Map();
   for (const one of others) left.set(key(one), (left.get(key(one)) ?? 0) + 1);
   const [only, both] = /** @type {any[][]} */ ([[], []]);
@@ -204,11 +219,16 @@ function without({ side, entry, flags }, other) {
 /**
  * @param {Side} old
  * @param {Side} fresh
+ * @param {Meaning} meaning
  * @returns {Promise<Split>}
  */
-async function differing(old, fresh) {
+async function differing(old, fresh, meaning) {
+  for (const own of [old, fresh]) {
+    const known = new Set((own === old ? fresh : old).deletes.all.map(mark));
+    await own.deletes.findTargets(own.deletes.all.filter((one) => !known.has(mark(one))));
+  }
   let [had, has, shared] = [old.data, fresh.data, 0];
-  if (marks(old.deletes.all) === marks(fresh.deletes.all)) {
+  if (meaning.isEqualForAll && marks(old.deletes.all) === marks(fresh.deletes.all)) {
     const { only, both } = divided(had, has);
     for (const one of both) shared += old.deletes.all.length > 0 ? NaN : rowsIn(one);
     [had, has] = [only, divided(has, had).only];
@@ -222,10 +242,13 @@ async function differing(old, fresh) {
   const [gone, come] = /** @type {Part[][]} */ ([[], []]);
   for await (const now of fresh.entries(has)) {
     const was = earlier.get(now.path)?.pop();
-    if (!was) {
+    if (was) checkContent(was, now);
+    if (!was || !(await meaning.isEqual(fresh.deletes.files, was, now))) {
+      if (was) gone.push(await old.live(was));
       come.push(await fresh.live(now));
       continue;
     }
+    if (was.sequence !== now.sequence && was.bounds !== now.bounds) throw overwritten(now);
     const deletes = marks(old.applying(was));
     if (deletes === marks(fresh.applying(now))) {
       shared += deletes ? NaN : was.count;
@@ -244,22 +267,33 @@ async function differing(old, fresh) {
 /** @param {Side} [side] */
 async function allOf(side) {
   const parts = [];
+  await side?.deletes.findTargets(side.deletes.all);
   if (side) for await (const entry of side.entries()) parts.push(await side.live(entry));
   return parts;
+}
+
+/**
+ * @param {Side} [old]
+ * @param {Side} [fresh]
+ * @returns {Promise<Split>}
+ */
+async function unrelated(old, fresh) {
+  const [gone, come] = [await allOf(old), await allOf(fresh)];
+  const earlier = new Map(gone.map(({ entry }) => [entry.path, entry]));
+  for (const { entry } of come) checkContent(earlier.get(entry.path) ?? entry, entry);
+  return { gone, come, shared: 0 };
 }
 
 /**
  * Divides the rows of two sides by their places in the files.
  * @param {Side | undefined} old
  * @param {Side | undefined} fresh
- * @param {boolean} isSameTable two tables may read different columns from one file
+ * @param {Meaning} [meaning] only two states of one table have one
  * @returns {Promise<Split>}
  */
-export async function split(old, fresh, isSameTable) {
+export async function split(old, fresh, meaning) {
   const { gone, come, shared } =
-    old && fresh && isSameTable
-      ? await differing(old, fresh)
-      : { gone: await allOf(old), come: await allOf(fresh), shared: 0 };
+    old && fresh && meaning ? await differing(old, fresh, meaning) : await unrelated(old, fresh);
   const hasRows = (/** @type {Part} */ part) => part.count > 0;
   return { gone: gone.filter(hasRows), come: come.filter(hasRows), shared };
 }

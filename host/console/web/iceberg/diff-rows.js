@@ -1,11 +1,15 @@
 // Subtracts rows from each other as EXCEPT ALL does, pairs them by a key, and takes a sample.
 
+import { hash } from "./values.js";
+
 /** @import { Budget } from "./limits.js" */
 /** @typedef {(string | null)[]} Cells */
 /** @typedef {{before?: Cells, after?: Cells}} RowChange an updated row has both */
 
 /** The rows between two chances for the page to draw. */
 const ROWS_PER_PAUSE = 4096;
+/** The number of counters over which the values of a column are spread. It is a prime. */
+const BUCKETS = 8191;
 /** The marks in a packed row. JSON escapes all three. */
 const [END, NULL, QUOTED] = ["\x1f", "\x00", "\x01"];
 
@@ -152,6 +156,19 @@ export class Surplus {
       if (was && now) partners.set(was, now).set(now, was);
     }
     return { partners, isUnique };
+  }
+
+  /**
+   * Tells for each column whether both sides have a value there more often than the other. Values
+   * are counted by their hashes, so a column can be missed, but none is named wrongly.
+   * @param {number} width
+   */
+  async differingColumns(width) {
+    const counters = Array.from({ length: width }, () => new Int32Array(BUCKETS));
+    await this.#each((cells, times) => {
+      for (const [at, cell] of cells.entries()) counters[at][hash(cell ?? NULL) % BUCKETS] += times;
+    });
+    return counters.map((all) => all.some((net) => net < 0) && all.some((net) => net > 0));
   }
 
   /**

@@ -1,9 +1,11 @@
 // Chooses the columns and types in which the rows of both sides of a diff are compared.
 //
 // The columns are those of the later side. So a column that was dropped, renamed or widened changes
-// no row, and a new one changes only the rows that have a value in it.
+// no row, and a new one changes only the rows that have a value in it. A column that takes the name
+// of a dropped one is compared with that one.
 
-import { identity, typeName } from "./diff-metadata.js";
+import { castOf, digits } from "./diff-casts.js";
+import { identity, kindOf, typeName } from "./diff-metadata.js";
 import { inner } from "./table.js";
 import { isNumeric } from "./values.js";
 
@@ -16,22 +18,11 @@ import { isNumeric } from "./values.js";
  * @property {Field} before
  * @property {Field} after
  * @property {boolean} numeric
- * @property {{as: string, convert: (text: string) => string}} [cast] for types that do not fit
  */
 
 /** The id of a field that reads as NULL, because no file has it. */
-const ABSENT_ID = -1;
-const WIDER = new Map(Object.entries({ int: "long", float: "double", date: "timestamp" }));
-
-/**
- * Returns the precision and the scale of a decimal.
- * @param {Type} type
- */
-const digits = (type) =>
-  `${type}`
-    .match(/^decimal\((\d+), *(\d+)\)$/)
-    ?.slice(1)
-    .map(Number);
+export const ABSENT_ID = -1;
+const PROMOTIONS = ["int long", "float double", "date timestamp", "date timestamp_ns"];
 
 /**
  * @param {Type} narrow
@@ -40,7 +31,7 @@ const digits = (type) =>
 function widens(narrow, wide) {
   const [few, many] = [digits(narrow), digits(wide)];
   if (few && many) return few[1] === many[1] && few[0] <= many[0];
-  return WIDER.get(`${narrow}`) === wide;
+  return (narrow === "unknown" && !kindOf(wide)) || PROMOTIONS.includes(`${narrow} ${wide}`);
 }
 
 /**
@@ -55,12 +46,12 @@ function common(old, fresh, byId) {
     if (widens(old, fresh)) return [fresh, fresh];
     return widens(fresh, old) ? [old, old] : [old, fresh];
   }
-  const pairs = matched(inner(old), inner(fresh), byId && fresh.type === "struct", byId);
+  const pairs = matched(inner(old), inner(fresh), byId);
   return [0, 1].map((side) => {
     const fields = pairs.map((pair) => pair[side]);
     if (fresh.type === "struct") return { type: "struct", fields };
-    if (fresh.type === "list") return { type: "list", element: fields[0].type };
-    return { type: "map", key: fields[0].type, value: fields[1].type };
+    const parts = fields.map(({ id, name, type }) => ({ [name]: type, [`${name}-id`]: id }));
+    return Object.assign({ type: fresh.type }, ...parts);
   });
 }
 
@@ -69,15 +60,16 @@ function common(old, fresh, byId) {
  * @param {Field[]} old
  * @param {Field[]} fresh
  * @param {boolean} byId
- * @param {boolean} [innerById] the same for the fields within these
  * @returns {Field[][]}
  */
-function matched(old, fresh, byId, innerById = byId) {
+function matched(old, fresh, byId) {
   const had = new Map(old.map((field) => [identity(field, byId), field]));
+  const kept = new Set(fresh.map((field) => identity(field, byId)));
+  const dropped = old.filter((field) => !kept.has(identity(field, byId)));
   return fresh.map((now) => {
-    const absent = byId ? now : { id: ABSENT_ID, name: now.name, type: now.type };
-    const was = had.get(identity(now, byId)) ?? absent;
-    const [before, after] = common(was.type, now.type, innerById);
+    const was = had.get(identity(now, byId)) ?? dropped.find((one) => one.name === now.name);
+    if (!was) return [{ id: ABSENT_ID, name: now.name, type: "unknown" }, now];
+    const [before, after] = common(was.type, now.type, byId);
     return [
       { ...was, name: now.name, type: before },
       { ...now, type: after },
@@ -86,27 +78,44 @@ function matched(old, fresh, byId, innerById = byId) {
 }
 
 /**
- * Compares numbers as numbers, and all other values of different types as text.
  * @param {Field[]} pair
  * @returns {Shape}
  */
 function shape([before, after]) {
-  const types = [before.type, after.type];
-  const plain = { name: after.name, before, after, numeric: types.every(isNumeric) };
-  if (typeName(before.type) === typeName(after.type)) return plain;
-  if (!plain.numeric) return { ...plain, cast: { as: "text", convert: (text) => text } };
-  if (types.includes("float") || types.includes("double")) {
-    const wide = (/** @type {Field} */ one) =>
-      one.type === "float" ? { ...one, type: "double" } : one;
-    const convert = (/** @type {string} */ text) => `${Number(text)}`;
-    return { ...plain, before: wide(before), after: wide(after), cast: { as: "double", convert } };
-  }
-  const scale = Math.max(...types.map((type) => digits(type)?.[1] ?? 0));
-  const convert = (/** @type {string} */ text) => {
-    const [whole, fraction = ""] = text.split(".");
-    return scale ? `${whole}.${fraction.padEnd(scale, "0")}` : whole;
-  };
-  return { ...plain, cast: { as: "decimal", convert } };
+  const numeric = isNumeric(after.type) && (before.id === ABSENT_ID || isNumeric(before.type));
+  return { name: after.name, before, after, numeric };
+}
+
+/**
+ * Returns the two fields of a column, and each pair of fields within them.
+ * @param {{name: string, before: Field, after: Field}} column
+ * @returns {(typeof column)[]}
+ */
+export function fieldPairs(column) {
+  const { name, before, after } = column;
+  if (kindOf(before.type) !== kindOf(after.type)) return [column];
+  const had = inner(before.type);
+  const within = inner(after.type).flatMap((now, at) =>
+    fieldPairs({ name: `${name}.${now.name}`, before: had[at], after: now }),
+  );
+  return [column, ...within];
+}
+
+/**
+ * Returns the pairs of fields whose types have no common one, with the cast of each side.
+ * @param {Shape[]} columns
+ */
+export function mismatches(columns) {
+  const outline = (/** @type {Field} */ { type }) => kindOf(type) || typeName(type);
+  return columns
+    .flatMap(fieldPairs)
+    .filter(({ before, after }) => before.id !== ABSENT_ID && outline(before) !== outline(after))
+    .map(({ name, before, after }) => ({
+      name,
+      isNested: Boolean(kindOf(before.type) || kindOf(after.type)),
+      before: { id: before.id, ...castOf(before.type, after.type) },
+      after: { id: after.id, ...castOf(after.type, before.type) },
+    }));
 }
 
 /**
@@ -127,7 +136,7 @@ export function narrowed(all, path) {
   if (!column || path.length === 1) return column;
   /** @type {(field: Field, names: string[]) => Field | undefined} */
   const only = (field, [name, ...rest]) => {
-    if (name === undefined) return field;
+    if (name === undefined || field.id === ABSENT_ID) return field;
     if (typeof field.type === "string" || field.type.type !== "struct") return undefined;
     const child = field.type.fields.find((one) => one.name === name);
     const kept = child && only(child, rest);

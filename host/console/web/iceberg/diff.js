@@ -1,9 +1,10 @@
 // Compares the rows of two states of a table. Each number of the result is exact, or is missing.
 
+import { Meaning } from "./diff-meaning.js";
 import { isSameTable, primaryKey } from "./diff-metadata.js";
 import { readParts, Side, split } from "./diff-parts.js";
 import { Surplus } from "./diff-rows.js";
-import { narrowed, shapes } from "./diff-shapes.js";
+import { mismatches, narrowed, shapes } from "./diff-shapes.js";
 import { Budget, Exceeded } from "./limits.js";
 import { hasVariant } from "./table.js";
 
@@ -21,8 +22,10 @@ import { hasVariant } from "./table.js";
  * @property {Snapshot} [snapshot]
  *
  * @typedef {object} RowDiff
- * @property {{name: string, numeric: boolean, comparedAs?: string, updates?: number}[]} columns
- *   `updates` is the number of updated rows that differ in the column
+ * @property {{name: string, numeric: boolean, differs?: boolean, updates?: number}[]} columns
+ *   `updates` is the number of updated rows that differ in the column. Without a key, `differs`
+ *   tells that the deleted and the added rows each have a value there that the others lack
+ * @property {{name: string, as: string}[]} casts the fields whose two types have no common one
  * @property {string[]} omitted the columns that the console cannot read
  * @property {string[]} key the columns that pair a deleted row with an added one
  * @property {"chosen" | "primary" | "first column"} [keySource]
@@ -32,6 +35,7 @@ import { hasVariant } from "./table.js";
  * @property {number} [deleted]
  * @property {number} [updated] the keys with exactly one deleted and one added row
  * @property {RowChange[]} sample
+ * @property {boolean} [mayBeEmptied] rows were only deleted, and a limit hides whether any remain
  * @property {unknown} [problem] the error because of which a part is missing
  *
  * @typedef {{key?: string[], sampleRows: number}} Options `key` replaces the primary key
@@ -65,26 +69,24 @@ function keyOf(states, columns, chosen) {
  */
 async function subtract({ gone, come }, columns, rowsMax, budget) {
   const surplus = new Surplus(budget);
-  const casts = columns.flatMap(({ cast }, at) => (cast ? [{ at, convert: cast.convert }] : []));
-  for (const sign of [-1, 1]) {
-    const fields = columns.map((one) => (sign < 0 ? one.before : one.after));
-    await readParts(sign < 0 ? gone : come, { fields, rowsMax }, (cells) => {
-      for (const { at, convert } of casts) cells[at] &&= convert(cells[at]);
-      surplus.add(cells, sign);
-    });
+  for (const side of /** @type {const} */ (["before", "after"])) {
+    const [parts, sign] = side === "before" ? [gone, -1] : [come, 1];
+    const fields = columns.map((one) => one[side]);
+    const casts = new Map(mismatches(columns).map((one) => [one[side].id, one[side]]));
+    await readParts(parts, { fields, casts, rowsMax }, (cells) => surplus.add(cells, sign));
   }
   return surplus;
 }
 
 /**
- * Tells whether a side surely has no row. A limit leaves that open.
+ * Tells whether a side has no row. Returns undefined if a limit leaves that open.
  * @param {Side} [side]
  */
 async function isEmpty(side) {
   try {
     return (await side?.isEmpty()) ?? true;
   } catch (error) {
-    if (error instanceof Exceeded) return false;
+    if (error instanceof Exceeded) return undefined;
     throw error;
   }
 }
@@ -93,21 +95,24 @@ async function isEmpty(side) {
  * Finds the differing parts of the files, and adds the numbers that need no look at their rows.
  * @param {RowDiff} found
  * @param {(State | undefined)[]} states
+ * @param {Shape[]} columns
  * @param {Budget} budget
  */
-async function addSizes(found, [old, fresh], budget) {
-  const isSame = isSameTable(old, fresh);
+async function addSizes(found, [old, fresh], columns, budget) {
+  const meaning =
+    old && fresh && isSameTable(old, fresh) ? new Meaning(old, fresh, columns) : undefined;
   const [had, has] = [old, fresh].map((one) => one?.snapshot?.["manifest-list"]);
-  if (isSame && had && had === has) {
+  if (meaning?.isEqualForAll && had && had === has) {
     Object.assign(found, { added: 0, deleted: 0 });
     return { gone: [], come: [] };
   }
   const [before, after] = [await Side.open(old, budget), await Side.open(fresh, budget)];
-  const parts = await split(before, after, isSame);
+  const parts = await split(before, after, meaning);
   const [gone, come] = [rowsOf(parts.gone), rowsOf(parts.come)];
   // If both sides have rows of their own, a row may only have moved into another file.
   if (!gone || !come) Object.assign(found, { added: come, deleted: gone });
   const isEmptied = Number.isNaN(parts.shared) && gone > 0 && !come && (await isEmpty(after));
+  found.mayBeEmptied = isEmptied === undefined;
   const shared = isEmptied ? 0 : parts.shared;
   if (shared >= 0) Object.assign(found, { rowsBefore: shared + gone, rowsAfter: shared + come });
   return parts;
@@ -140,6 +145,9 @@ async function addSample(found, surplus, { columns, key }, options) {
   if (places.length > 0) {
     found.updated = partners.size / 2;
     for (const [at, column] of found.columns.entries()) column.updates = updates[at];
+  } else if (found.added && found.deleted) {
+    const differs = await surplus.differingColumns(columns.length);
+    for (const [at, column] of found.columns.entries()) column.differs = differs[at];
   }
   const shown = found.columns.length;
   found.sample = sample.map(({ before, after }) => ({
@@ -163,7 +171,8 @@ export async function rowDiff(old, fresh, options, signal) {
   const key = keyOf(states, readable, options.key);
   /** @type {RowDiff} */
   const found = {
-    columns: readable.map(({ name, numeric, cast }) => ({ name, numeric, comparedAs: cast?.as })),
+    columns: readable.map(({ name, numeric }) => ({ name, numeric })),
+    casts: mismatches(readable).map(({ name, after }) => ({ name, as: after.as })),
     omitted: all.filter((one) => !readable.includes(one)).map((one) => one.name),
     key: key.map((one) => one.name),
     keySource: key.length === 0 ? undefined : options.key ? "chosen" : "primary",
@@ -171,12 +180,14 @@ export async function rowDiff(old, fresh, options, signal) {
   };
   const budget = new Budget(signal);
   try {
-    const parts = await addSizes(found, [old, fresh], budget);
+    const parts = await addSizes(found, [old, fresh], all, budget);
     // A key within a struct is read as a further column.
     const columns = [...new Set([...readable, ...key])];
     const isCounted = found.added !== undefined;
     if (!isCounted) {
       if (found.omitted.length > 0) throw new Error("the console cannot read the type variant");
+      const nested = mismatches(readable).find((one) => one.isNested);
+      if (nested) throw new Error(`${nested.name} is nested in another way than before`);
       const rows = rowsOf(parts.gone) + rowsOf(parts.come);
       budget.spend("compared rows", rows);
       budget.expect("decoded values", rows * columns.length);

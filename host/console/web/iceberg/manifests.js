@@ -1,7 +1,7 @@
 // Lists the data files and the delete files of a snapshot.
 
 import { records } from "./avro.js";
-import { utf8 } from "./values.js";
+import { hash, utf8 } from "./values.js";
 
 /** @import { Files } from "./files.js" */
 /** @import { Metadata, PartitionField, Snapshot } from "./table.js" */
@@ -28,10 +28,15 @@ const PATH_BOUNDS = [FILE_PATH.id, 2147483646];
  * @property {{fields: PartitionField[], values: unknown[]}} place the partition, as it is stored
  * @property {Map<number, unknown>} constants the values of identity partitions, by column
  * @property {string | undefined} target the only data file that the deletes concern
+ * @property {string} bounds a hash of the bounds of all columns
  * @property {number[]} equalityIds
  * @property {number} offset the beginning of a deletion vector
  * @property {number} length the size of a deletion vector
  */
+
+/** @param {{key: number, value: Uint8Array}[] | null} [bounds] in any order */
+const hashOfBounds = (bounds) =>
+  (bounds ?? []).reduce((sum, one) => sum + hash(one.value, one.key), 0);
 
 /** @param {any} file */
 function targetOf(file) {
@@ -99,6 +104,7 @@ export async function* entries(files, table, listed) {
         place: { fields, values },
         constants,
         target: targetOf(file),
+        bounds: `${[file.lower_bounds, file.upper_bounds].map(hashOfBounds)}`,
         equalityIds: (file.equality_ids ?? []).map(Number),
         offset: Number(file.content_offset),
         length: Number(file.content_size_in_bytes),

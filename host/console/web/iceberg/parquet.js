@@ -9,6 +9,7 @@ import {
   parquetReadObjects,
   parquetSchema,
 } from "../vendor/hyparquet/index.js";
+import { decompressLz4, decompressLz4Raw } from "../vendor/lz4.js";
 import { viewOf } from "./files.js";
 
 /** @import { ColumnChunk, FileMetaData, SchemaTree } from "hyparquet" */
@@ -142,6 +143,10 @@ export class Parquet {
       groups.push({ ...group, columns: await Promise.all(chunks) });
       first = next;
     }
+    const counted = (/** @type {number} */ size) => {
+      files.spend("decompressed bytes", size);
+      return size;
+    };
     const found = await parquetReadObjects({
       file,
       metadata: { ...this.metadata, row_groups: groups },
@@ -154,6 +159,8 @@ export class Parquet {
       compressors: {
         GZIP: (bytes) => files.decompress("gzip", bytes),
         ZSTD: (bytes) => files.decompress("zstandard", bytes),
+        LZ4: (bytes, size) => decompressLz4(bytes, counted(size)),
+        LZ4_RAW: (bytes, size) => decompressLz4Raw(bytes, counted(size)),
         SNAPPY: (bytes, size) => files.unsnappy(bytes, size),
       },
     });

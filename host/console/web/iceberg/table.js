@@ -17,7 +17,7 @@ import { callForText, Refusal } from "../core/server.js";
  * @typedef {{
  *   "format-version": number, "table-uuid"?: string, location: string,
  *   properties?: Record<string, string>,
- *   schemas: Schema[], "current-schema-id": number,
+ *   schemas: Schema[], "current-schema-id": number, "last-column-id": number,
  *   "partition-specs": {"spec-id": number, fields: PartitionField[]}[], "default-spec-id": number,
  *   "sort-orders": {"order-id": number, fields: Source[]}[], "default-sort-order-id": number,
  *   snapshots?: Snapshot[], "current-snapshot-id"?: Id | null,
@@ -25,6 +25,10 @@ import { callForText, Refusal } from "../core/server.js";
  * }} Metadata
  * @typedef {{snapshot: string, ref: string}} Version both are empty for the current one
  */
+
+/** As in SQL, only so many dots of a database's name may belong to a level of its namespace. */
+const DOTS_MAX = 6;
+const [FORBIDDEN, NOT_FOUND] = [403, 404];
 
 /**
  * Parses JSON. Whole numbers that JavaScript could round become strings.
@@ -42,7 +46,7 @@ function exact(json) {
  * @param {"all" | "refs"} snapshots
  * @param {AbortSignal} signal
  */
-export function loadTable([catalog, database, table], snapshots, signal) {
+export async function loadTable([catalog, database, table], snapshots, signal) {
   const load = async (/** @type {string} */ namespace) => {
     const address = { catalog, namespace, table };
     const query = new URLSearchParams({ ...address, snapshots });
@@ -52,11 +56,31 @@ export function loadTable([catalog, database, table], snapshots, signal) {
     if (error) throw new Refusal(error.message ?? error, error.code ?? code);
     return { address, metadata: /** @type {Metadata} */ (metadata) };
   };
-  // A dot separates nested namespaces, or else belongs to the name.
-  return load(database.replaceAll(".", "\x1f")).catch((error) => {
-    if (error instanceof Refusal && database.includes(".")) return load(database);
-    throw error;
-  });
+  const refusals = [];
+  for (const namespace of namespaces(database)) {
+    try {
+      return await load(namespace);
+    } catch (error) {
+      if (!(error instanceof Refusal && [FORBIDDEN, NOT_FOUND].includes(error.code))) throw error;
+      refusals.push(error);
+    }
+  }
+  throw refusals.find((one) => one.code === FORBIDDEN) ?? refusals[0];
+}
+
+/**
+ * Returns the namespaces that a name can mean, in the order in which SQL tries them. A dot separates
+ * two levels, or else belongs to one.
+ * @param {string} database
+ */
+function namespaces(database) {
+  const [first, ...rest] = database.split(".");
+  let all = [first];
+  for (const [at, part] of rest.entries()) {
+    const signs = at < DOTS_MAX ? ["\x1f", "."] : ["\x1f"];
+    all = signs.flatMap((sign) => all.map((one) => one + sign + part));
+  }
+  return new Set([...all, database]);
 }
 
 /**
@@ -68,12 +92,12 @@ export function loadTable([catalog, database, table], snapshots, signal) {
 export function choose(table, version) {
   const ref = new Map(Object.entries(table.refs ?? {})).get(version.ref);
   if (!ref && !["", "main"].includes(version.ref)) {
-    throw new Refusal(`The table has no branch or tag ${version.ref}.`, 404);
+    throw new Refusal(`The table has no branch or tag ${version.ref}.`, NOT_FOUND);
   }
   const id = version.snapshot || `${ref?.["snapshot-id"] ?? table["current-snapshot-id"] ?? -1}`;
   const snapshot = table.snapshots?.find((one) => `${one["snapshot-id"]}` === id);
   if (!snapshot && (version.snapshot || id !== "-1")) {
-    throw new Refusal(`The table has no snapshot ${id}. It may have expired.`, 404);
+    throw new Refusal(`The table has no snapshot ${id}. It may have expired.`, NOT_FOUND);
   }
   const past = version.snapshot || ref?.type === "tag" ? snapshot?.["schema-id"] : undefined;
   const wanted = past ?? table["current-schema-id"];

@@ -22,6 +22,21 @@ const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2,
 /** @param {Uint8Array} bytes in two's complement, the highest first */
 export const signed = (bytes) => BigInt.asIntN(8 * bytes.length, BigInt(`0x0${hex(bytes)}`));
 
+/**
+ * Returns 32 bits that are equal for equal values, by FNV-1a.
+ * @param {string | Uint8Array} value
+ */
+export function hash(value, seed = 0) {
+  let bits = 0x811c9dc5 ^ (seed << 8);
+  for (let at = 0; at < value.length; at++) {
+    bits = Math.imul(
+      bits ^ (typeof value === "string" ? value.charCodeAt(at) : value[at]),
+      0x01000193,
+    );
+  }
+  return bits >>> 0;
+}
+
 /** @param {unknown} type */
 export const isNumeric = (type) => /^(int|long|float|double|decimal)/.test(`${type}`);
 
@@ -50,10 +65,13 @@ function date(days) {
 function time(nanos, type) {
   const [days, rest] = divided(nanos, DAY_NS);
   const seconds = new Date(Number(rest / UNITS.MILLIS)).toISOString().slice(11, 19);
-  const fraction = `${rest % SECOND_NS}`.padStart(9, "0").slice(0, type.endsWith("_ns") ? 9 : 6);
+  // A file can have finer times than its column.
+  const digits = type.endsWith("_ns") || rest % UNITS.MICROS ? 9 : 6;
+  const fraction = `${rest % SECOND_NS}`.padStart(9, "0").slice(0, digits);
   const clock = Number(fraction) ? `${seconds}.${fraction}` : seconds;
   // DuckDB has the time 24:00:00.
-  if (type === "time") return nanos === DAY_NS ? "24:00:00" : clock;
+  if (type === "time" && nanos === DAY_NS) return "24:00:00";
+  if (type === "time" && days === 0n) return clock;
   return `${date(days)} ${clock}${type.includes("tz") ? "+00:00" : ""}`;
 }
 
@@ -99,7 +117,9 @@ export function primitive(value, type, stored = {}) {
   } else if (type === "int" || type === "long") {
     if (isWhole && !stored.scale) return `${value}`;
   } else if (type === "float" || type === "double") {
-    if (typeof value === "number" && !stored.scale) return floating(value, type);
+    const fits =
+      typeof value === "number" && (type === "double" || Object.is(Math.fround(value), value));
+    if (fits && !stored.scale) return floating(value, type);
   } else if (type === "boolean") {
     if (typeof value === "boolean") return `${value}`;
   } else if (type === "date") {
@@ -132,7 +152,9 @@ export function defaultValue(value, type) {
   if (type === "uuid") return text.toLowerCase();
   if (/^(binary|fixed)/.test(type)) return `0x${text.toLowerCase()}`;
   if (!type.startsWith("time")) return text;
-  const parts = text.match(/^(?:(.+)[T ])?([\d:]+)(?:\.(\d{1,9}))?(?:Z|\+00(?::00)?)?$/);
+  // A date may have become a timestamp.
+  const full = text.includes(":") ? text : `${text}T00:00:00`;
+  const parts = full.match(/^(?:(.+)[T ])?([\d:]+)(?:\.(\d{1,9}))?(?:Z|\+00(?::00)?)?$/);
   if (!parts) throw new Error(`the default value ${text} is no time in UTC`);
   const [, day = "1970-01-01", clock, fraction = ""] = parts;
   const seconds = BigInt(Date.parse(`${day}T${clock}Z`)) * UNITS.MILLIS;

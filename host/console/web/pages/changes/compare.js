@@ -10,6 +10,7 @@ import { grid } from "../../parts/grid.js";
 import { atMoment, icebergCatalogs, lakeLink } from "../lake/names.js";
 import { pickMoment } from "../lake/travel.js";
 import { Definitions, Diffs } from "./diff.js";
+import { countsColumn } from "./diff-counts.js";
 import { KINDS, nameOf, pairs, seemsEmptied } from "./pairs.js";
 
 /** @import { Pair, Side } from "./pairs.js" */
@@ -19,6 +20,9 @@ function content(side) {
   if (!side?.row.TABLE_ROWS) return "–";
   return anchor(rowCount(side.row.TABLE_ROWS, side.row.ROWS_EXACT), lakeLink(...side.names));
 }
+
+/** @param {Pair} pair */
+const isTable = ({ sides }) => sides.some((one) => one?.row.TABLE_TYPE === "BASE TABLE");
 
 /** @param {Pair} pair */
 const object = ({ name, sides: [old, fresh] }) =>
@@ -31,12 +35,13 @@ const change = (pair) => [
 ];
 
 /** @param {Pair} pair */
-function remarks({ kind, sides: [old, fresh] }) {
+function remarks({ kind, formerName, sides: [old, fresh] }) {
   const side = old ?? fresh;
   const parts = [
     side?.names.length === 2 && "a database",
     side?.row.TABLE_TYPE === "VIEW" && "a view",
     kind === "Renamed" && `was ${nameOf(old)}`,
+    formerName && `was ${formerName}`,
     old && fresh && old.row.SNAPSHOT_ID !== fresh.row.SNAPSHOT_ID && "another snapshot",
   ];
   return parts.filter(Boolean).join(" · ");
@@ -66,13 +71,14 @@ function Differences({ catalogs }) {
           ["Change", change],
           ["Rows before", (one) => content(one.sides[0]), "number"],
           ["Rows after", (one) => content(one.sides[1]), "number"],
+          countsColumn(all.filter(isTable), (data) => ({ data })),
           ["Details", (one) => muted(remarks(one)), "wide"],
           ["", (one) => button("Definition", () => open(one), "small"), "actions"],
         ],
         "Nothing that you may see differs.",
       ),
     ),
-    html`<${Diffs} pairs=${all} />`,
+    html`<${Diffs} pairs=${all} scope=${{ states: catalogs }} />`,
   ]);
 }
 

@@ -37,9 +37,9 @@ function cell({ before, after }, at) {
 
 /** @param {RowDiff} found */
 function table({ columns, key, sample }) {
-  // The key and the updated columns come first, so that they are in sight in a wide table.
-  const rank = (/** @type {RowDiff["columns"][0]} */ { name, updates }) =>
-    key.includes(name) ? 0 : updates ? 1 : 2;
+  // The key and the differing columns come first, so that they are in sight in a wide table.
+  const rank = (/** @type {RowDiff["columns"][0]} */ { name, updates, differs }) =>
+    key.includes(name) ? 0 : updates || differs ? 1 : 2;
   const shown = columns.map((one, at) => ({ ...one, at })).sort((a, b) => rank(a) - rank(b));
   const kind = (/** @type {{numeric: boolean}} */ one) => (one.numeric ? "number" : "raw");
   const line = (/** @type {RowChange} */ change) => {
@@ -64,6 +64,7 @@ function table({ columns, key, sample }) {
 /** @param {RowDiff} found */
 function remarks({
   columns,
+  casts,
   omitted,
   key,
   keySource,
@@ -76,6 +77,7 @@ function remarks({
   const updates = columns.flatMap((one) =>
     one.updates ? `${one.name} in ${counted(one.updates, "row")}` : [],
   );
+  const differing = columns.flatMap((one) => (one.differs ? one.name : []));
   const pairing = {
     chosen: `Paired by ${key.join(", ")}.`,
     primary: `Paired by the primary key ${key.join(", ")}.`,
@@ -86,7 +88,8 @@ function remarks({
     sample.length < all && `This is a sample: ${sample.length} of ${count(all)} differing rows.`,
     added > 0 && deleted > 0 && pairing[keySource ?? "none"],
     updates.length > 0 && `Updated: ${updates.join(", ")}.`,
-    ...columns.map((one) => one.comparedAs && `${one.name} is compared as ${one.comparedAs}.`),
+    differing.length > 0 && `Their values differ in: ${differing.join(", ")}.`,
+    ...casts.map((one) => `${one.name} is compared as ${one.as}.`),
     omitted.length > 0 && `Columns of the type variant are left out: ${omitted.join(", ")}.`,
   ];
   return sentences.filter(Boolean).join(" ");

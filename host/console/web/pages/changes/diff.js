@@ -6,55 +6,20 @@ import { Refusal, reason } from "../../core/server.js";
 import { html, useState } from "../../core/view.js";
 import { neededIn } from "../../core/wording.js";
 import { metadataDiff } from "../../iceberg/diff-metadata.js";
-import { Exceeded } from "../../iceberg/limits.js";
-import { choose, loadTable } from "../../iceberg/table.js";
 import { badge, button, card, empty, loaded, mono, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { definition } from "../lake/definition.js";
 import { definitionDifference } from "./change.js";
+import { incomplete } from "./diff-incomplete.js";
+import { DIFFS_PER_STEP, inTurn, statesOf, versionOf } from "./diff-load.js";
 import { RowChanges } from "./diff-sample.js";
 import { KINDS, nameOf, seemsEmptied } from "./pairs.js";
 
 /** @import { RowDiff, State } from "../../iceberg/diff.js" */
-/** @import { Pair, Side } from "./pairs.js" */
+/** @import { Scope } from "./diff-incomplete.js" */
+/** @import { Pair } from "./pairs.js" */
 
-/** The number of differing rows that are shown for a table. */
-const SAMPLE_ROWS = 10;
-/** The number of diffs that a page computes at first, and after each click. */
-const DIFFS_PER_STEP = 10;
 const FORBIDDEN = 403;
-
-/** The end of the last diff that was started. One runs at a time, which bounds the memory. */
-let last = /** @type {Promise<unknown>} */ (Promise.resolve());
-
-/**
- * @param {(State | undefined)[]} states
- * @param {string[] | undefined} key
- * @param {AbortSignal} signal
- */
-function inTurn([old, fresh], key, signal) {
-  const mine = last.then(async () => {
-    signal.throwIfAborted();
-    // Only diffs and rows need the libraries for Parquet.
-    const { rowDiff } = await import("../../iceberg/diff.js");
-    return rowDiff(old, fresh, { key, sampleRows: SAMPLE_ROWS }, signal);
-  });
-  last = mine.catch(() => {});
-  return mine;
-}
-
-/**
- * Loads a table with the user's login, so the catalog decides who sees its rows.
- * @param {Side | undefined} side
- * @param {AbortSignal} signal
- * @returns {Promise<State | undefined>}
- */
-export async function stateOf(side, signal) {
-  if (!side) return undefined;
-  const { names, snapshot = "" } = side;
-  const table = await loadTable(names, snapshot ? "all" : "refs", signal);
-  return { ...table, ...choose(table.metadata, { snapshot, ref: "" }) };
-}
 
 /** @param {{sides: Pair["sides"]}} props */
 export function Definitions({ sides }) {
@@ -66,13 +31,17 @@ export function Definitions({ sides }) {
   return loaded(state, ([old, fresh]) => definitionDifference(old, fresh));
 }
 
+/** @param {unknown} error */
+const clause = (error) => neededIn(reason(error)).replace(/\.$/, "");
+
 /** @param {RowDiff} found */
-function problemOf({ problem, added }) {
-  if (!problem) return null;
+function problemOf({ problem, added, mayBeEmptied }) {
   const missing = added === undefined ? "not compared" : "counted, but not shown";
-  const why = neededIn(reason(problem)).replace(/\.$/, "");
-  const advice = problem instanceof Exceeded ? " The Python package has higher limits." : "";
-  return notice("warn", `The rows are ${missing}: ${why}.${advice}`);
+  const sentences = [
+    problem && `The rows are ${missing}: ${clause(problem)}.`,
+    mayBeEmptied && "The table may be empty now: it has too many deletes to tell.",
+  ];
+  return sentences.filter(Boolean).join(" ");
 }
 
 /** @param {RowDiff} found */
@@ -121,20 +90,24 @@ function changeList(changes) {
   ]);
 }
 
-/** @param {{states: (State | undefined)[], isRenamed: boolean}} props */
-function Content({ states, isRenamed }) {
+/** @param {{states: (State | undefined)[], pair: Pair, scope: Scope}} props */
+function Content({ states, pair, scope }) {
   const [key, setKey] = useState(/** @type {string[] | undefined} */ (undefined));
-  const versions = states.map((one) => [one?.snapshot?.["manifest-list"], one?.schema]);
-  const state = useLoad(JSON.stringify([versions, key]), (signal) => inTurn(states, key, signal));
+  const state = useLoad(JSON.stringify([states, key]), (signal) => inTurn(states, key, signal));
   const changes = metadataChanges(states);
   const summary = (/** @type {RowDiff} */ found) => {
     if (found.added === 0 && found.deleted === 0 && !found.problem) {
-      const isAll = changes.length === 0 && !isRenamed && states.every(Boolean);
+      const isAll = changes.length === 0 && pair.kind !== "Renamed" && states.every(Boolean);
       return empty(isAll ? "No row, column or property differs." : "No row differs.");
     }
     const isEmptied = states[1] && found.rowsAfter === 0 && Number(found.rowsBefore) > 0;
     const lost = `The table is emptied: ${counted(found.rowsBefore, "row")} before, none after.`;
-    return [isEmptied && notice("bad", lost), problemOf(found), numbers(found)];
+    const problem = problemOf(found);
+    return [
+      isEmptied && notice("bad", lost),
+      problem && incomplete(problem, pair.name, scope),
+      numbers(found),
+    ];
   };
   return [
     loaded(state, summary),
@@ -143,35 +116,34 @@ function Content({ states, isRenamed }) {
   ];
 }
 
-/** @param {{pair: Pair}} props */
-function OfTable({ pair: { kind, sides } }) {
-  const key = JSON.stringify(sides.map((one) => [one?.names, one?.snapshot, one?.row.CHANGE_LSN]));
-  const state = useLoad(key, async (signal) => [
-    await stateOf(sides[0], signal),
-    await stateOf(sides[1], signal),
-  ]);
+/** @param {{pair: Pair, scope: Scope}} props */
+function OfTable({ pair, scope }) {
+  const state = useLoad(versionOf(pair), (signal) => statesOf(pair, signal));
   if (state.error instanceof Refusal && state.error.code === FORBIDDEN) {
     const needed = neededIn(state.error.message);
     return notice("info", [html`<b>You may not read this table, so it has no diff.</b> `, needed]);
   }
-  return loaded(state, (all) => html`<${Content} states=${all} isRenamed=${kind === "Renamed"} />`);
+  if (state.error) return notice("bad", `The table is not compared: ${clause(state.error)}.`);
+  return loaded(state, (all) => html`<${Content} states=${all} pair=${pair} scope=${scope} />`);
 }
 
-/** @param {{pair: Pair, note?: import("../../core/view.js").View}} props */
-export function Diff({ pair, note }) {
+/** @param {{pair: Pair, scope: Scope, note?: import("../../core/view.js").View}} props */
+export function Diff({ pair, scope, note }) {
   const [old, fresh] = pair.sides;
   const remarks = [
     pair.kind && badge(pair.kind.toLowerCase(), KINDS[pair.kind]),
     pair.kind === "Renamed" && `It was ${nameOf(old)}. `,
     pair.kind === "Replaced" &&
       !pair.isHidden &&
-      "A new object has this name. Columns are matched by name. ",
+      "Another object has this name now. Columns are matched by name. ",
+    pair.formerName && `It was ${pair.formerName}. `,
     note,
   ];
   const isView = (fresh ?? old)?.row.TABLE_TYPE === "VIEW";
+  const unseen = "The console sees one query of a view, but not its default namespace or the rest.";
   const content = isView
-    ? html`<${Definitions} sides=${pair.sides} />`
-    : html`<${OfTable} pair=${pair} />`;
+    ? [fresh && incomplete(unseen, pair.name, scope), html`<${Definitions} sides=${pair.sides} />`]
+    : html`<${OfTable} pair=${pair} scope=${scope} />`;
   const hidden = "You may not read the new object with this name, so it has no diff.";
   const body = pair.isHidden ? notice("info", hidden) : content;
   return html`<div class="diff">${card({ title: pair.name, note: remarks }, body)}</div>`;
@@ -179,9 +151,9 @@ export function Diff({ pair, note }) {
 
 /**
  * Shows the diffs of the tables and views among some pairs, beginning with emptied tables.
- * @param {{pairs: Pair[]}} props
+ * @param {{pairs: Pair[], scope: Scope}} props
  */
-export function Diffs({ pairs }) {
+export function Diffs({ pairs, scope }) {
   const [shown, setShown] = useState(DIFFS_PER_STEP);
   const all = pairs
     .filter(({ sides: [old, fresh] }) => (fresh ?? old)?.row.TABLE_ID)
@@ -192,7 +164,9 @@ export function Diffs({ pairs }) {
     ${button("Show more diffs", () => setShown(shown + DIFFS_PER_STEP), "small")}
   </div>`;
   return [
-    all.slice(0, shown).map((pair) => html`<${Diff} key=${keyOf(pair)} pair=${pair} />`),
+    all
+      .slice(0, shown)
+      .map((pair) => html`<${Diff} key=${keyOf(pair)} pair=${pair} scope=${scope} />`),
     all.length > shown && more,
   ];
 }

@@ -10,11 +10,14 @@ import { anchor, badge, button, card, loaded, muted, notice } from "../../parts/
 import { grid } from "../../parts/grid.js";
 import { atMoment, lakeLink } from "../lake/names.js";
 import { Definitions, Diffs } from "./diff.js";
+import { countsColumn } from "./diff-counts.js";
 import { actionBadge } from "./feed.js";
 import { pairs, statesOfBranch } from "./pairs.js";
 
 /** @import { Result, Row } from "../../core/server.js" */
 /** @import { Column } from "../../parts/grid.js" */
+/** @import { Pair } from "./pairs.js" */
+/** @typedef {import("../../core/load.js").Loaded<Pair[]>} Pairs */
 
 /** @type {Record<string, import("../../parts/basics.js").Tone>} */
 const TONES = { passed: "good", warning: "warn", refused: "bad", conflict: "bad" };
@@ -91,6 +94,43 @@ function columns(catalog, branch) {
  * @param {string} catalog
  * @param {string} branch
  */
+const usePairs = (catalog, branch) =>
+  useLoad(JSON.stringify([catalog, branch]), async (signal) =>
+    pairs(await statesOfBranch(catalog, branch, signal), signal),
+  );
+
+/**
+ * Returns the columns for the changes of a branch, with the numbers of their diffs.
+ * @param {ReturnType<typeof columns>} all
+ * @param {Row[]} planned
+ * @param {Pairs} paired
+ */
+function withCounts({ verdict, ...others }, planned, { data, error }) {
+  const pairOf = (/** @type {Row} */ row) => {
+    if (error || !data) return { error };
+    const [found, second] = data.filter(({ sides }) => {
+      const side = sides[row.Change === "drop" ? 0 : 1];
+      return side?.names[1] === row.Database && side.names[2] === row.Name;
+    });
+    return found && !second
+      ? { data: found }
+      : { error: "The table has no diff that you may see." };
+  };
+  const tables = planned.filter((row) => row.Kind === "table");
+  return [...Object.values(others), countsColumn(tables, pairOf), verdict];
+}
+
+/** @param {{catalog: string, branch: string, planned: Row[]}} props */
+function Planned({ catalog, branch, planned }) {
+  const all = withCounts(columns(catalog, branch), planned, usePairs(catalog, branch));
+  const none = "The branch has no change that you may see. A merge brings it up to date.";
+  return grid(planned, all, none);
+}
+
+/**
+ * @param {string} catalog
+ * @param {string} branch
+ */
 export function merge(catalog, branch) {
   ask({
     title: `Merge ${branch} into ${catalog}`,
@@ -109,10 +149,9 @@ export function merge(catalog, branch) {
       const plan = await read(`EXPLAIN ${statement}`, signal);
       const { ofBranch, ofLake } = sides(plan);
       const behind = `Main has changed ${counted(ofLake.length, "other object")} since the branch began.`;
-      const none = "The branch has no change that you may see. A merge brings it up to date.";
       const view = [
         warnings(plan),
-        grid(ofBranch, Object.values(columns(catalog, branch)), none),
+        html`<${Planned} catalog=${catalog} branch=${branch} planned=${ofBranch} />`,
         ofLake.length > 0 && notice("info", behind),
       ];
       return { view, allows: !ofBranch.some(stops) };
@@ -149,24 +188,21 @@ function definitionButton(catalogs, row) {
   return button("Definition", open, "small");
 }
 
-/** @param {{catalog: string, branch: string, planned: Row[]}} props */
-function BranchDiffs({ catalog, branch, planned }) {
-  const state = useLoad(JSON.stringify([catalog, branch]), async (signal) =>
-    pairs(await statesOfBranch(catalog, branch, signal), signal),
-  );
+/** @param {{place: string, paired: Pairs, planned: Row[]}} props */
+function BranchDiffs({ place, paired, planned }) {
   // A new table gets the grants of its name only with the merge. Until then, a reader of the old
   // table may not see it, and would take the old one for dropped.
   const replaced = new Set(
     planned.filter((row) => row.Change === "replace").map((row) => namesOf(row).join(".")),
   );
-  const marked = (/** @type {import("./pairs.js").Pair} */ pair) =>
+  const marked = (/** @type {Pair} */ pair) =>
     pair.kind === "Dropped" && replaced.has(pair.name)
       ? { ...pair, kind: "Replaced", isHidden: true }
       : pair;
   const note = "Each diff compares the branch with main as it was when the branch began.";
-  return loaded(state, (all) => [
+  return loaded(paired, (all) => [
     all.length > 0 && html`<p class="muted">${note}</p>`,
-    html`<${Diffs} pairs=${all.map(marked)} />`,
+    html`<${Diffs} pairs=${all.map(marked)} scope=${{ branch: place }} />`,
   ]);
 }
 
@@ -175,6 +211,7 @@ export function BranchDifferences({ catalog, branch }) {
   const [statement, place] = [`EXPLAIN ${mergeOf(catalog, branch)}`, atMoment(catalog, branch)];
   const state = useLoad(statement, (signal) => read(statement, signal));
   const all = columns(catalog, branch);
+  const paired = usePairs(catalog, branch);
   const actions = [
     html`<a class="button" href=${lakeLink(place)}>Browse</a>`,
     button("Merge…", () => merge(catalog, branch), "primary"),
@@ -188,7 +225,7 @@ export function BranchDifferences({ catalog, branch }) {
         grid(
           ofBranch,
           [
-            ...Object.values(all),
+            ...withCounts(all, ofBranch, paired),
             ["", (row) => definitionButton([catalog, place], row), "actions"],
           ],
           "The branch has no change that you may see.",
@@ -202,7 +239,7 @@ export function BranchDifferences({ catalog, branch }) {
           },
           grid(ofLake, [all.object, all.inLake, all.onBranch]),
         ),
-      html`<${BranchDiffs} catalog=${catalog} branch=${branch} planned=${ofBranch} />`,
+      html`<${BranchDiffs} place=${place} paired=${paired} planned=${ofBranch} />`,
     ];
   });
 }

@@ -1,6 +1,6 @@
 // Finds the databases, tables and views that differ between two states of a catalog.
 
-import { rows } from "../../core/server.js";
+import { allRows, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { atMoment, databases } from "../lake/names.js";
 
@@ -11,7 +11,9 @@ import { atMoment, databases } from "../lake/names.js";
  * @typedef {{names: string[], row: Row, snapshot?: string}} Side
  *
  * Two states of an object. `isHidden` tells that the user may not see the later one.
- * @typedef {{kind: string, name: string, sides: (Side | undefined)[], isHidden?: boolean}} Pair
+ * `formerName` is the earlier name of an object that has taken the name of another one.
+ * @typedef {{kind: string, name: string, sides: (Side | undefined)[], isHidden?: boolean,
+ *   formerName?: string}} Pair
  */
 
 /** @type {Record<string, import("../../parts/basics.js").Tone>} */
@@ -34,7 +36,7 @@ export const nameOf = (side) => side?.names.slice(1).join(".") ?? "";
  */
 async function tablesAt(catalog, where, signal) {
   const from = name(catalog, "information_schema", "iceberg_tables");
-  const found = await rows(`SELECT * FROM ${from} ${where}`, signal);
+  const found = await allRows(`SELECT * FROM ${from} ${where}`, signal);
   return found.map((row) => ({ names: [catalog, row.TABLE_SCHEMA, row.TABLE_NAME], row }));
 }
 
@@ -70,7 +72,7 @@ const pair = (old, fresh) => ({
 });
 
 /**
- * Matches objects by their ids, and a new one with the earlier holder of its name.
+ * Matches an object with the earlier holder of its name, whose readers it gets, or else by its id.
  * @param {string[]} catalogs the earlier state and the later one
  * @param {AbortSignal} signal
  */
@@ -81,11 +83,28 @@ export async function pairs(catalogs, signal) {
   ];
   const [old, fresh] = await Promise.all(catalogs.map(objectsAt));
   const [byId, byPlace] = [idOf, placeOf].map((key) => new Map(old.map((it) => [key(it), it])));
-  const present = fresh.map((now) => pair(byId.get(idOf(now)) ?? byPlace.get(placeOf(now)), now));
-  const matched = new Set(present.map((one) => one.sides[0]));
-  return [...present, ...old.filter((was) => !matched.has(was)).map((was) => pair(was))]
+  const present = fresh.map((now) => {
+    const [was, holder] = [byId.get(idOf(now)), byPlace.get(placeOf(now))];
+    if (!holder || (was && placeOf(was) === placeOf(now))) return pair(was, now);
+    return { ...pair(holder, now), formerName: nameOf(was) };
+  });
+  const matched = new Set(present.flatMap((one) => one.sides.map((side) => side && idOf(side))));
+  return [...present, ...old.filter((was) => !matched.has(idOf(was))).map((was) => pair(was))]
     .filter((one) => one.kind)
     .sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/**
+ * Returns the tables with a name. In SQL, the namespaces ["a.b"] and ["a", "b"] have the same one.
+ * @param {string[]} names
+ * @param {AbortSignal} signal
+ */
+export async function tablesNamed([catalog, database, table], signal) {
+  const where = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
+  return (await tablesAt(catalog, where, signal)).filter(
+    ({ row }) =>
+      row.TABLE_SCHEMA === database && row.TABLE_NAME === table && row.TABLE_TYPE !== "VIEW",
+  );
 }
 
 /**
@@ -95,19 +114,14 @@ export async function pairs(catalogs, signal) {
  * @param {AbortSignal} signal
  */
 export async function pairOf(catalogs, [own, database, table], signal) {
-  const named = async (/** @type {string} */ catalog) => {
-    const where = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
-    return (await tablesAt(catalog, where, signal)).find(
-      ({ row }) =>
-        row.TABLE_SCHEMA === database && row.TABLE_NAME === table && row.TABLE_TYPE !== "VIEW",
-    );
-  };
+  const named = async (/** @type {string} */ catalog) =>
+    (await tablesNamed([catalog, database, table], signal)).at(0);
   const known = await named(own);
   if (!known) throw new Error(`There is no table ${database}.${table} in ${own}.`);
   const find = async (/** @type {string} */ catalog) => {
     if (catalog === own) return known;
     const [same] = await tablesAt(catalog, `WHERE TABLE_ID = ${BigInt(idOf(known))}`, signal);
-    return same ?? named(catalog);
+    return (await named(catalog)) ?? same;
   };
   return pair(await find(catalogs[0]), await find(catalogs[1]));
 }

@@ -39,7 +39,7 @@ function RestoreDiffs({ states, planned }) {
     const [all, names] = [isOpen ? await pairs(states, signal) : [], new Set(planned)];
     return all.filter(({ sides }) => sides.some((one) => names.has(nameOf(one))));
   });
-  if (isOpen) return loaded(state, (all) => html`<${Diffs} pairs=${all} />`);
+  if (isOpen) return loaded(state, (all) => html`<${Diffs} pairs=${all} scope=${{ states }} />`);
   return html`<div class="more">${button("Show the diff", () => setOpen(true), "small")}</div>`;
 }
 

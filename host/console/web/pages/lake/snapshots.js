@@ -159,7 +159,7 @@ export function Snapshots({ names }) {
         ["Deleted", (row) => count(row.deleted_rows), "number"],
         ["Rows", total, "number"],
         ["Files", (row) => count(row.total_files), "number"],
-        ["User", (row) => row.user, "minor"],
+        ["User", (row) => row.user, "minor user"],
         ["", (row) => [back(row), " ", diff(row)], "actions"],
       ],
       "The table has no snapshot.",

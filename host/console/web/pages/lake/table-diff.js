@@ -5,7 +5,8 @@ import { momentOf } from "../../core/rights.js";
 import { link, route } from "../../core/route.js";
 import { html, useShared } from "../../core/view.js";
 import { button, empty, loaded, mono } from "../../parts/basics.js";
-import { Diff, stateOf } from "../changes/diff.js";
+import { Diff } from "../changes/diff.js";
+import { stateOf } from "../changes/diff-load.js";
 import { pairOf, statesOfBranch } from "../changes/pairs.js";
 import { atMoment } from "./names.js";
 import { pickMoment } from "./travel.js";
@@ -24,7 +25,11 @@ async function ofSnapshot(names, wanted, signal) {
   const sides = [parent, id].map((one) => (one ? { ...side, snapshot: `${one}` } : undefined));
   const rest = parent ? " against its parent." : " has no parent, so all its rows count as added.";
   const note = [wanted ? "The snapshot " : "The current snapshot ", mono(id), rest];
-  return { pair: { kind: "", name: names.slice(1).join("."), sides }, note };
+  return {
+    pair: { kind: "", name: names.slice(1).join("."), sides },
+    scope: { snapshotsIn: names[0] },
+    note,
+  };
 }
 
 /** @param {{names: string[], isBranch: boolean}} props the catalog may be a point in time */
@@ -36,6 +41,7 @@ export function TableDiff({ names, isBranch }) {
     if (snapshot || !(moment || from)) return ofSnapshot(names, snapshot, signal);
     const between = async (/** @type {string[]} */ states, /** @type {string} */ note) => ({
       pair: await pairOf(states, names, signal),
+      scope: isBranch && !from ? { branch: names[0] } : { states },
       note,
     });
     if (from)
@@ -49,7 +55,7 @@ export function TableDiff({ names, isBranch }) {
     html`<div class="actions">${button("Compare with a point in time…", pick)}</div>`,
     loaded(state, (one) =>
       one
-        ? html`<${Diff} pair=${one.pair} note=${one.note} />`
+        ? html`<${Diff} pair=${one.pair} scope=${one.scope} note=${one.note} />`
         : empty("The table has no snapshot."),
     ),
   ];
