@@ -52,7 +52,10 @@ export class Columns {
     if (this.mapping.length === 0 && children.every((child) => child.id === undefined)) {
       throw new Error("a file has no field ids, and the table has no name mapping");
     }
-    const names = mapping.filter((one) => one["field-id"] === id).flatMap((one) => one.names);
+    const names = mapping
+      .filter((one) => one["field-id"] === id)
+      .flatMap((one) => one.names)
+      .filter((own) => mapping.findLast((one) => one.names.includes(own))?.["field-id"] === id);
     const [found, second] = children.filter((child) =>
       child.id === undefined ? names.includes(child.name) : child.id === id,
     );

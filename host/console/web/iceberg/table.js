@@ -69,8 +69,8 @@ export async function loadTable([catalog, database, table], snapshots, signal) {
 }
 
 /**
- * Returns the namespaces that a name can mean, in the order in which SQL tries them. A dot separates
- * two levels, or else belongs to one.
+ * Returns the namespaces that a name can mean, in the order in which SQL tries them. A dot
+ * separates two levels, or else belongs to one.
  * @param {string} database
  */
 function namespaces(database) {
