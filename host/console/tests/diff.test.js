@@ -197,7 +197,8 @@ lake.rename_table("s.small", "s.large")`);
 
 test("the buttons of a snapshot are in sight on a laptop", async () => {
   await write(`orders = table("orders")
-orders.manage_snapshots().create_tag(orders.current_snapshot().snapshot_id, "audit_" * 9).commit()`);
+id = orders.current_snapshot().snapshot_id
+orders.manage_snapshots().create_tag(id, "audit_" * 9).commit()`);
   await tab.page.setViewportSize({ width: 1366, height: 768 });
   await tab.go("lake", "lake", "shop", "orders", "snapshots");
   await tab.sees("audit_", tab.card("Snapshots"));

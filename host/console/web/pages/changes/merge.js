@@ -83,7 +83,7 @@ function columns(catalog, branch) {
   };
   return {
     object: ["Object", object, "wide"],
-    change: ["Change", change],
+    change: ["Change", change, "badges"],
     inLake: ["Rows in main", rowsIn(catalog, "RowsInLake"), "number"],
     onBranch: ["On branch", rowsIn(atMoment(catalog, branch), "RowsOnBranch"), "number"],
     verdict: ["Result", verdict],
@@ -124,7 +124,7 @@ function withCounts({ verdict, ...others }, planned, { data, error }) {
 function Planned({ catalog, branch, planned }) {
   const all = withCounts(columns(catalog, branch), planned, usePairs(catalog, branch));
   const none = "The branch has no change that you may see. A merge brings it up to date.";
-  return grid(planned, all, none);
+  return html`<div class="merge">${grid(planned, all, none)}</div>`;
 }
 
 /**

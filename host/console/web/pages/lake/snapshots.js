@@ -160,7 +160,7 @@ export function Snapshots({ names }) {
         ["Rows", total, "number"],
         ["Files", (row) => count(row.total_files), "number"],
         ["User", (row) => row.user, "minor user"],
-        ["", (row) => [back(row), " ", diff(row)], "actions"],
+        ["", (row) => [back(row), " ", diff(row)], "actions wrapping"],
       ],
       "The table has no snapshot.",
     );
