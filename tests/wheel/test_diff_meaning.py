@@ -121,6 +121,15 @@ def test_the_tags_and_branches_of_a_table_are_compared(lake, db, prices):
         assert [one.name for one in lake.diff(tag)[f"{db}.t"].definition] == [name]
 
 
+def test_the_encryption_keys_of_a_branch_are_compared(lake, db, prices):
+    """A point in time shows the present keys, so only a branch can have others."""
+    branch = lake.branch(f"{db}-b")
+    prices.url = branch.catalog.url(f"namespaces/{db}/tables/t")
+    key = {"key-id": "k", "encrypted-key-metadata": "AA=="}
+    prices.update({"action": "add-encryption-key", "encryption-key": key})
+    assert branch.diff()[f"{db}.t"].definition == (Change("encryption-keys", None, '["k"]'),)
+
+
 def test_the_pins_and_fences_of_the_catalog_are_no_difference(lake, db, prices):
     prices.overwrite({"price": [11]})
     tag = lake.tag(f"{db}-pinned")
