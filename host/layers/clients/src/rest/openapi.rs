@@ -9,6 +9,9 @@ use serde_json::{Map, Value, json};
 use crate::config::{Config, Port};
 use crate::session::{Application, ERROR_EVENT, POSITION_EVENT};
 
+/// The end of the name of a type as a request has it: without unknown members.
+const CLOSED: &str = ".InRequest";
+
 pub(super) fn document(Application { name, version, api }: &Application, config: &Config) -> Value {
     let mut paths = json!({ "/events": { "get": events(&api.topics) } });
     for call in &api.calls {
@@ -26,10 +29,27 @@ pub(super) fn document(Application { name, version, api }: &Application, config:
         },
         "QuorateEvents": described(object(&api.topics, false), "The data of each topic's events."),
     });
-    let received = received(api);
+    // A later version may add fields to the types in results and events.
+    let results = api.calls.iter().map(|call| &call.result);
+    let received = types_in(api, results.chain(api.topics.iter().map(|topic| &topic.shape)));
     for named in &api.types {
         let is_closed = !received.contains(named.name.as_str());
         schemas[&named.name] = described(definition(named, is_closed), &named.doc);
+    }
+    for call in &api.calls {
+        let sent = types_in(api, call.arguments.iter().map(|argument| &argument.shape));
+        if !sent.is_disjoint(&received) {
+            let body = &mut paths[format!("/{}", call.name)]["post"]["requestBody"];
+            let body = &mut body["content"]["application/json"]["schema"];
+            // Validators obey a condition, and generators still make one class for each type.
+            body["then"] = with_closed_types(body.clone());
+            body["if"] = true.into();
+            for named in sent.iter().filter_map(|name| api.named(name)) {
+                let name = format!("{}{CLOSED}", named.name);
+                let closed = NamedType { name, ..named.clone() };
+                schemas[&closed.name] = with_closed_types(definition(&closed, true));
+            }
+        }
     }
     if api.layout.is_some() {
         [&mut paths, &mut schemas].into_iter().for_each(allow_digits);
@@ -127,10 +147,24 @@ fn described(mut item: Value, doc: &str) -> Value {
     item
 }
 
-/// Returns the names of the types in results and events. A later version may add fields to them.
-fn received(api: &Api) -> BTreeSet<&str> {
-    let results = api.calls.iter().map(|call| &call.result);
-    let mut waiting: Vec<_> = results.chain(api.topics.iter().map(|topic| &topic.shape)).collect();
+fn with_closed_types(mut schema: Value) -> Value {
+    let mut waiting = vec![&mut schema];
+    while let Some(part) = waiting.pop() {
+        if let Some(Value::String(target)) = part.get_mut("$ref") {
+            target.push_str(CLOSED);
+        }
+        match part {
+            Value::Object(members) => waiting.extend(members.values_mut()),
+            Value::Array(items) => waiting.extend(items),
+            _ => {}
+        }
+    }
+    schema
+}
+
+/// Returns the names of the types in some shapes, at any depth.
+fn types_in<'a>(api: &'a Api, shapes: impl Iterator<Item = &'a Shape>) -> BTreeSet<&'a str> {
+    let mut waiting: Vec<_> = shapes.collect();
     let mut names = BTreeSet::new();
     while let Some(shape) = waiting.pop() {
         match shape {
