@@ -53,9 +53,11 @@ impl<M: Machine> Harness<M> {
     /// Also panics if the follow-ups do not end.
     pub fn text_to_end(&mut self, statement: &str) -> Result<Reply, Failure> {
         let mut statement = statement.to_owned();
+        let mut joined = quorate_wire::joined::Joined::default();
         for _ in 0..PAGES_MAX {
             let reply = self.text(&statement)?;
-            let Some(next) = self.follow_up() else { return Ok(reply) };
+            let Some(next) = self.follow_up() else { return Ok(joined.finish(reply)) };
+            joined.add(reply)?;
             statement = next;
         }
         panic!("'{statement}' still follows after {PAGES_MAX} steps");

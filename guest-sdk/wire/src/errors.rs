@@ -472,6 +472,9 @@ table! {
     5703 "42000" NO_PARTITION_STEP:
         "The step after EVERY is 0.",
         "Give a positive step.";
+    9001 "01000" PARTIAL_ANSWER:
+        "A warning: the rows are only one part of an answer that takes several steps.",
+        "Send the statement to a frontend of release 0.5.0 or later, which joins the parts.";
 }
 
 /// The errors after which the same request may succeed, because the cluster was only busy or away.

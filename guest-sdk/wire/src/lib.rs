@@ -27,6 +27,8 @@ pub mod errors;
 pub mod fuel;
 mod http;
 #[doc(hidden)]
+pub mod joined;
+#[doc(hidden)]
 pub mod layout;
 mod listing;
 mod pack;

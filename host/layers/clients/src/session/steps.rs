@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use quorate_wire::joined::Joined;
 use quorate_wire::{Failure, errors};
 use tokio::time::{Instant, sleep};
 
@@ -69,15 +70,18 @@ impl Steps {
         mut statement: Statement,
     ) -> Result<Answer, Failure> {
         let mut pause = PAUSE_MIN;
+        let mut joined = Joined::default();
         for _ in 0..STEPS_MAX {
             let step = sessions.backend().execute_step(context.clone(), statement).await?;
             let Step { mut answer, has_written } = step;
             self.has_written |= has_written;
             self.lsn = self.lsn.max(answer.lsn);
-            let Some(follow_up) = answer.follow_up.take() else { return Ok(answer) };
-            drop(answer);
+            let Some(follow_up) = answer.follow_up.take() else {
+                return Ok(Answer { reply: joined.finish(answer.reply), ..answer });
+            };
+            drop(answer.documents);
             self.next = Some(follow_up.statement.clone());
-            if follow_up.is_after_command {
+            if joined.add(answer.reply)? || follow_up.is_after_command {
                 pause = PAUSE_MIN;
             } else {
                 sleep(pause.min(context.deadline.saturating_duration_since(Instant::now()))).await;
