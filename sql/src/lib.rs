@@ -77,6 +77,8 @@ pub use bind::{bind, placeholders};
 pub use error::{ErrorKind, ParseError};
 pub use lexer::tokens;
 pub use like::{LikePattern, like_match};
+#[doc(hidden)]
+pub use parser::{CREATE_BRANCH, branch_grant};
 pub use parser::{ClockStatement, clock_statement, place_grants, unset_properties};
 pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statement};
 pub use quote::{quote_ident, quote_string};

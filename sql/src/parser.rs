@@ -46,7 +46,7 @@ use crate::token::{Token, TokenKind};
 
 pub use catalog::{catalog_statement, catalog_statement_in};
 pub use cluster::{ClockStatement, clock_statement};
-pub use grant::place_grants;
+pub use grant::{CREATE_BRANCH, branch_grant, place_grants};
 pub use host::host_statement;
 pub use spark::unset_properties;
 pub use types::data_type;

@@ -13,8 +13,10 @@ use crate::limits::OBJECT_CHARS_MAX;
 use crate::parser::{Parser, Result};
 use crate::token::{Token, TokenKind};
 
+mod branches;
 mod places;
 
+pub use branches::{CREATE_BRANCH, branch_grant};
 pub use places::place_grants;
 
 /// The maximum number of parts of a name: `catalog.database.table`.

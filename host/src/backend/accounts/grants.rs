@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use quorate_sql::{
-    Account, AccountStatement, DatabaseName, GrantObject, GrantTarget, Grantee, ObjectName,
-    ObjectPrivilege, SystemPrivilege, quote_string,
+    Account, AccountStatement, CREATE_BRANCH, DatabaseName, GrantObject, GrantTarget, Grantee,
+    ObjectName, ObjectPrivilege, SystemPrivilege, quote_string,
 };
 use quorate_wire::{Constraint, Failure, Operator, RelationName, Value};
 
@@ -200,6 +200,11 @@ pub fn statements(
         // Without a known privilege, the statement would grant all.
         if !grant.privileges.is_empty() {
             statements.push((object.catalog.clone(), grant.to_string()));
+        }
+        if privileges.iter().any(|name| name == CREATE_BRANCH) {
+            let option = if *grantable { " WITH GRANT OPTION" } else { "" };
+            let text = format!("GRANT {CREATE_BRANCH} ON {} TO {grantee}{option}", grant.objects);
+            statements.push((object.catalog.clone(), text));
         }
     }
     statements
