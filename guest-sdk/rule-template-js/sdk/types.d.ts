@@ -15,6 +15,7 @@ export interface Change {
   time: string;
   user: string;
   via: string;
+  merge?: boolean;
   roles: string[];
   catalog: string;
   database: string[];

@@ -18,6 +18,8 @@ pub struct Change {
     pub user: String,
     /// The login that acts for the user, such as that of a shared Trino. Empty if there is none.
     pub via: String,
+    /// True if the change is a part of the merge of a branch.
+    pub merge: bool,
     /// The names of the user's active roles.
     pub roles: Vec<String>,
     /// The name of the catalog.
@@ -64,7 +66,7 @@ object!(Change {
     "snapshots": snapshots, "omitted-snapshots": omitted_snapshots,
     "removed-snapshots": removed_snapshots, "time": time, "changed": changed, "updates": updates,
     "totals": totals, "partial": partial, "refs": refs, "lost-rows": lost_rows,
-    "new-rows": new_rows, "via": via,
+    "new-rows": new_rows, "via": via, "merge": merge,
 });
 
 /// The operation of a change.

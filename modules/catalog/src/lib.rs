@@ -58,7 +58,10 @@ pub use shared::model::Ref;
 pub use starrocks::Target;
 
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 7;
+const SCHEMA: u32 = 8;
+/// The schema of the catalog 0.4.0. Its rows are read as they are, but it cannot read the lock of
+/// an undo, and would not protect main.
+const SEVENTH_SCHEMA: u32 = 7;
 /// The schema of the catalog 0.3.0. Its rows are read as they are, but it cannot read today's locks
 /// and branches.
 const SIXTH_SCHEMA: u32 = 6;
@@ -170,7 +173,7 @@ impl Machine for WholeCatalog {
         from_schema: u32,
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
-        if from_schema == SIXTH_SCHEMA {
+        if matches!(from_schema, SIXTH_SCHEMA | SEVENTH_SCHEMA) {
             return Ok(None);
         }
         if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA | FIFTH_SCHEMA) {

@@ -28,6 +28,7 @@ mod batch;
 mod check;
 mod choice;
 pub mod command;
+mod comments;
 pub mod grants;
 mod guesses;
 mod hints;

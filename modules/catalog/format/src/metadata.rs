@@ -50,6 +50,8 @@ mod order;
 pub mod outline;
 mod partition;
 pub mod properties;
+#[doc(hidden)]
+pub mod proven;
 mod replace;
 mod requirement;
 mod schema;

@@ -7,7 +7,61 @@ use crate::shared::calendar::parse_datetime;
 const NAME_BYTES_MAX: usize = 128;
 /// The characters of a name that a prefix does not have as they are, and their escapes. Clients
 /// differ in how they encode a prefix, so the escapes have only characters that no client encodes.
-const ESCAPES: [(char, &str); 4] = [('.', ".2e"), ('/', ".2f"), (':', ".3a"), ('+', ".2b")];
+const ESCAPES: [(char, &str); 5] =
+    [('.', ".2e"), ('/', ".2f"), (':', ".3a"), ('+', ".2b"), (PIN, ".7e")];
+/// The sign before the id in a pinned name such as `nightly~4711`. Such a name never means a later
+/// branch with the same name.
+pub const PIN: char = '~';
+/// The name of the catalog itself among its versions, unless a branch or tag has this name.
+pub const MAIN: &str = "main";
+/// The clause that limits a restore to the objects that have changed up to a position.
+pub const ONLY_UNTIL: &str = "ONLY CHANGES UNTIL";
+
+/// The name by which a client means a branch.
+#[derive(Clone, Copy)]
+pub struct BranchName<'a> {
+    pub name: &'a str,
+    /// The id in a pinned name.
+    pub id: Option<u64>,
+}
+
+impl<'a> BranchName<'a> {
+    /// Reads `name` or `name~id`.
+    pub fn of(text: &'a str) -> Self {
+        let pinned = text.split_once(PIN);
+        let pinned = pinned.and_then(|(name, id)| Some(Self { name, id: Some(id.parse().ok()?) }));
+        pinned.unwrap_or(Self { name: text, id: None })
+    }
+}
+
+/// One state of one branch, written as `4711.3`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BranchVersion {
+    pub id: u64,
+    /// The number of changes and merges of the branch so far.
+    pub changes: u64,
+}
+quorate_guest::codec!(struct BranchVersion { id, changes });
+
+impl BranchVersion {
+    /// Reads a version.
+    pub fn parse(text: &str) -> Result<Self, Refusal> {
+        let read = |(id, changes): (&str, &str)| {
+            Some(Self { id: id.parse().ok()?, changes: changes.parse().ok()? })
+        };
+        text.split_once('.').and_then(read).ok_or_else(|| {
+            let message = "Invalid version of a branch: write one such as '4711.3', from a diff, \
+                           EXPLAIN MERGE or SHOW BRANCHES";
+            Refusal::new(Reason::Invalid, message)
+        })
+    }
+}
+
+impl std::fmt::Display for BranchVersion {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}.{}", self.id, self.changes)
+    }
+}
 
 /// Checks the name of a tag or branch, which must differ from all times and positions.
 pub fn check_name(kind: &str, name: &str) -> Result<(), Refusal> {

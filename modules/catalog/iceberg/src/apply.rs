@@ -49,6 +49,7 @@ mod moments;
 mod names;
 mod objects;
 mod privileges;
+mod protection;
 #[doc(hidden)]
 pub mod publication;
 mod replacements;
@@ -59,7 +60,9 @@ mod rules;
 mod tenure;
 #[doc(hidden)]
 pub mod times;
+mod versions;
 mod warnings;
+mod weakening;
 #[doc(hidden)]
 pub mod webhooks;
 
@@ -96,7 +99,10 @@ fn observed(
         Action::Bind { name, .. } => Some(name.clone()),
         _ => None,
     };
-    let is_long = matches!(&command.action, Action::Restore(step) if step.last.is_some());
+    let is_long = match &command.action {
+        Action::Restore(step) | Action::Undo { step, .. } => step.last.is_some(),
+        _ => false,
+    };
     let is_commit = command.action.only_swap().is_some();
     let run =
         |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
@@ -175,9 +181,13 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
     }
     let is_engine = matches!(client, Client::Engine { .. });
     change.check_privileges(&action)?;
+    change.check_unprotected(&action)?;
     change.pass_gate(&action)?;
     if let Action::Restore(step) = action {
-        return change.restore(*step).map(|reply| change.warned(reply, true));
+        return change.restore(*step, None).map(|reply| change.warned(reply, true));
+    }
+    if let Action::Undo { step, until } = action {
+        return change.restore(*step, Some(until)).map(|reply| change.warned(reply, true));
     }
     if let Action::Maintain(step) = action {
         change.verdicts.get_mut().is_exempt = true;
@@ -299,7 +309,8 @@ impl<'a> Change<'a> {
             Action::Erase { warehouse, levels, name, tables } => {
                 self.erase(warehouse, (&levels, &name), &tables)?;
             }
-            Action::Restore(step) => _ = self.restore(*step)?,
+            Action::Restore(step) => _ = self.restore(*step, None)?,
+            Action::Undo { step, until } => _ = self.restore(*step, Some(until))?,
             Action::Maintain(step) => drop(self.maintain(*step)?),
             Action::Bind { name, edit } => self.bind(name, *edit)?,
             Action::CountConflict { table, refusal } => {

@@ -10,6 +10,9 @@ pub mod maintenance;
 #[doc(hidden)]
 pub mod merge;
 pub mod moments;
+#[doc(hidden)]
+pub mod pairs;
+mod parts;
 pub mod restore;
 pub mod rules;
 pub mod search;

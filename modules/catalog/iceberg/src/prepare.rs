@@ -38,6 +38,7 @@ pub mod graft;
 #[doc(hidden)]
 pub mod holds;
 mod load;
+mod meaning;
 pub(crate) mod merge;
 mod metadata;
 mod probe;
@@ -48,6 +49,7 @@ mod source;
 mod staging;
 mod transaction;
 pub(crate) mod unchecked;
+mod vectors;
 
 pub use documents::obsolete_documents;
 pub use load::SHOWN_BYTES_MAX;

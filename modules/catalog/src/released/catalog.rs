@@ -1,5 +1,6 @@
 //! The state machine for programs that link the catalog and know only [`Command`].
 
+use catalog_iceberg::front::restore::large::without_limit;
 use catalog_iceberg::released::twin;
 use quorate_guest::{
     CheckPage, Constraint, Context, Description, Document, Evaluation, Failure, HttpAnswer,
@@ -47,7 +48,15 @@ impl Machine for Catalog {
         store: &mut dyn WriteStore,
         command: Command,
     ) -> Result<Reply, Failure> {
-        WholeCatalog::apply(context, store, command.into())
+        let mut reply = WholeCatalog::apply(context, store, command.into())?;
+        // A `Command` cannot limit a restore, so the `Undo` must do without that clause.
+        if let quorate_guest::Body::Rows(rows) = &mut reply.body
+            && rows.columns.last().is_some_and(|column| column.name == "Undo")
+            && let Some(quorate_guest::Value::Text(undo)) = rows.rows[0].last_mut()
+        {
+            undo.truncate(without_limit(undo).trim_end().len());
+        }
+        Ok(reply)
     }
 
     fn run_job(

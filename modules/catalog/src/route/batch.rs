@@ -1,7 +1,7 @@
 //! Commands that take effect together, with the warnings that their evaluation has found.
 
 use quorate_guest::{Context, Evaluation, Failure, Reply, WriteStore, codec, errors};
-use quorate_sql::place_grants;
+use quorate_sql::{branch_grant, place_grants};
 
 use super::sql::unparsed;
 use super::{Command, grants, hints};
@@ -21,9 +21,13 @@ codec!(struct Batch { commands, warnings });
 /// # Errors
 /// Fails if the statement is invalid, or if one of its commands would be refused.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Batch>>, Failure> {
-    let Some(parts) = place_grants(text).map_err(unparsed)? else { return Ok(None) };
-    let mut batch =
-        grants::evaluate_all(scope, parts).map_err(|why| hints::explained(scope, text, why))?;
+    let mut batch = if let Some(parts) = place_grants(text).map_err(unparsed)? {
+        grants::evaluate_all(scope, parts).map_err(|why| hints::explained(scope, text, why))?
+    } else if let Some(grant) = branch_grant(text).map_err(unparsed)? {
+        grants::evaluate_branching(scope, grant)?
+    } else {
+        return Ok(None);
+    };
     batch.warnings.extend(hints::warnings(scope, text, &batch.commands));
     let mut draft = Draft::new(scope.store);
     let reply = apply(scope.context, &mut draft, batch.clone())?;

@@ -35,6 +35,8 @@ fn advice(scope: &Scope<'_>, text: &str, failure: &Failure) -> Option<String> {
         first if first.is_word("OPTIMIZE") => {
             "For a compaction, write ALTER TABLE t EXECUTE rewrite_data_files()".to_owned()
         }
+        first if first.is_word("UNDROP") => "Write RECOVER TABLE t".to_owned(),
+        _ if begins("SHOW RULES") => "Write SHOW COMMIT RULES".to_owned(),
         first if first.is_word("VACUUM") => {
             "For a cleanup, write ALTER TABLE t EXECUTE expire_snapshots(), and then ALTER TABLE t \
              EXECUTE remove_orphan_files()"

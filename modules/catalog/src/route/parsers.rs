@@ -5,7 +5,7 @@ use catalog_iceberg::front::maintenance::{engines, parts};
 use catalog_iceberg::front::restore::large;
 use catalog_iceberg::front::rules::admission;
 use catalog_iceberg::front::sql::rollback;
-use catalog_iceberg::front::{branches, holds, merge, webhooks};
+use catalog_iceberg::front::{branches, holds, merge, pairs, webhooks};
 use catalog_iceberg::state::holds::Care;
 use catalog_iceberg::state::restore::large::LargeStep;
 use catalog_iceberg::state::rules::refusals::Refused;
@@ -29,7 +29,7 @@ struct Parser {
 }
 
 /// The order is that of the description.
-const PARSERS: [Parser; 13] = [
+const PARSERS: [Parser; 14] = [
     Parser {
         keywords: &["EXPLAIN CREATE COMMIT RULE", "EXPLAIN ALTER COMMIT RULE"],
         forms: || admission::FORMS.map(StatementKind::reads).into(),
@@ -76,6 +76,14 @@ const PARSERS: [Parser; 13] = [
         },
     },
     Parser {
+        keywords: &[pairs::KEYWORDS],
+        forms: Vec::new,
+        evaluate: |scope, text| {
+            let scope = Scope { store: &Cached::new(scope.store), ..*scope };
+            Ok(Some(Evaluation::Reply(pairs::evaluate(&scope, text)?)))
+        },
+    },
+    Parser {
         keywords: &["READ TASK", "NOTE TASK"],
         forms: || parts::forms().into(),
         evaluate: |scope, text| of_family(parts::evaluate(scope, text)?, care),
@@ -91,7 +99,7 @@ const PARSERS: [Parser; 13] = [
         evaluate: |scope, text| of_plain(engines::commit(scope, text)?),
     },
     Parser {
-        keywords: &["RESTORE", "RESUME RESTORE", "CANCEL RESTORE"],
+        keywords: &["RESTORE", "EXPLAIN RESTORE", "RESUME RESTORE", "CANCEL RESTORE"],
         forms: || vec![StatementKind::writes(large::CANCEL)],
         evaluate: restore,
     },

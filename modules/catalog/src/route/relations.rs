@@ -8,7 +8,6 @@ use catalog_iceberg as iceberg;
 use catalog_iceberg::front::branches::relation as branches;
 use catalog_iceberg::front::holds::relations as holds;
 use catalog_iceberg::front::inventory;
-use catalog_iceberg::front::merge;
 use catalog_iceberg::front::moments as history;
 use catalog_iceberg::front::restore::{explain, relation as restores};
 use catalog_iceberg::front::sql::table_names;
@@ -72,9 +71,6 @@ pub fn scan(
     }
     if let Some(wanted) = name.name.strip_prefix(explain::LIST).filter(|_| name.schema == SHOW) {
         return explain::scan(access, wanted, cursor);
-    }
-    if let Some(id) = name.name.strip_prefix(merge::explain::LIST).filter(|_| name.schema == SHOW) {
-        return merge::explain::scan(access, id, cursor);
     }
     match (name.schema == SHOW).then(|| catalog_statement(&name.name)) {
         Some(Ok(CatalogStatement::Show(Show::RecycleBin(filter)))) => {

@@ -10,7 +10,7 @@ use quorate_guest::{Evaluation, Failure, Request, Then, Writing};
 use super::any::{AnyCommand, Family};
 use super::batch::Batch;
 use super::command::{Command, converted};
-use super::{guesses, hints, parsers};
+use super::{comments, guesses, hints, parsers};
 use crate::shared::sql::Scope;
 
 /// Evaluates any request.
@@ -22,15 +22,19 @@ pub fn evaluate(
     request: Request<'_>,
 ) -> Result<Evaluation<AnyCommand>, Failure> {
     routed(scope, request).map_err(|failure| match request {
-        Request::Text(text) => guesses::corrected(scope, text, failure),
+        Request::Text(text) => guesses::corrected(scope, &comments::blanked(text), failure),
         Request::Http(_) | Request::Bytes(_) => failure,
     })
 }
 
 fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyCommand>, Failure> {
+    let blanked = match request {
+        Request::Text(text) => comments::blanked(text),
+        Request::Http(_) | Request::Bytes(_) => "".into(),
+    };
     // The name of the catalog, and no keyword, says that a request may change a branch.
     let on_branch = match request {
-        Request::Text(text) => sql::branches::evaluate(scope, text)?,
+        Request::Text(text) => sql::branches::evaluate(scope, text, &blanked)?,
         Request::Http(request) => {
             http::branches::evaluate(&iceberg::prepare::Scope::of(scope), request)
         }
@@ -39,8 +43,8 @@ fn routed(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyComma
     if let Some(evaluation) = on_branch {
         return Ok(converted(evaluation, |command| AnyCommand::of(Family::Branch(command))));
     }
-    if let Request::Text(text) = request
-        && let Some(evaluation) = parsers::evaluate(scope, text)?
+    if let Request::Text(_) = request
+        && let Some(evaluation) = parsers::evaluate(scope, &blanked)?
     {
         return Ok(evaluation);
     }

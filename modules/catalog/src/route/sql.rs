@@ -95,6 +95,11 @@ fn pass_on(scope: &Scope<'_>, statement: CatalogStatement) -> Evaluated {
         }
         CatalogStatement::DropCatalog(ref drop) => {
             return match choose(scope, Some(&drop.name)) {
+                Ok(catalog) if drop.name.contains('@') && !catalog.identity().1.contains('@') => {
+                    Err(refusal::invalid(
+                        "This would drop the whole catalog: name it without @main",
+                    ))
+                }
                 Ok(catalog) => catalog.write(statement),
                 Err(unknown) => noted_if(drop.if_exists, unknown).map(Evaluation::Reply),
             };

@@ -56,7 +56,8 @@ impl Deletes {
         listed: None,
     };
 
-    fn of(facts: &SnapshotFacts) -> Self {
+    /// Reads the counts in the summary of a snapshot.
+    pub fn of(facts: &SnapshotFacts) -> Self {
         let none = facts.count("total-delete-files").filter(|files| *files == 0);
         Self {
             added_positions: facts.count("added-position-deletes").unwrap_or(0),

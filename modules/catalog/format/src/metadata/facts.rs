@@ -12,6 +12,7 @@ use super::annex::Annex;
 use super::checked::Checked;
 use super::evidence::Evidence;
 use super::long_values::LongValues;
+use super::proven::Proven;
 use super::stayed::Stayed;
 use super::structure::Structure;
 use crate::rows::Findings;
@@ -69,6 +70,7 @@ facts! {
     b'e' = Evidence,
     b'h' = Stayed,
     b'j' = Accepted,
+    b'p' = Proven,
     b'r' = Findings,
     b's' = Structure,
     b'v' = LongValues,

@@ -1,8 +1,8 @@
 //! Commands and jobs that create, renew and end branches. [`run`] runs a command on a branch.
 
 use quorate_guest::store::prefix_end;
-use quorate_guest::{Context, Job, Key, ReadStore, Reply, WriteStore};
-use quorate_sql::ObjectPrivilege::{Alter, Usage};
+use quorate_guest::{Context, Job, Key, ReadStore, Reply, WriteStore, errors};
+use quorate_sql::ObjectPrivilege::Usage;
 
 use super::Change;
 use crate::format::branches::{life, root};
@@ -10,9 +10,10 @@ use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::versions::check_name;
 use crate::shared::draft::Draft;
-use crate::shared::grants::{self, Grant, Securable};
+use crate::shared::grants::{self, Grant};
 use crate::shared::keys::{GRANTS, tag};
 use crate::shared::model::Stamp;
+use crate::shared::sql::answer::Columns;
 use crate::state::branches::command::BranchCommand;
 use crate::state::branches::layer::LAYERS;
 use crate::state::branches::{self, BRANCHES, Branch};
@@ -29,7 +30,7 @@ use crate::state::owners::{self, Part, migration};
 pub(crate) mod run;
 
 /// The number of branches of a catalog. `DROP CATALOG` ends all in one command.
-const BRANCHES_MAX: usize = 256;
+pub(super) const BRANCHES_MAX: usize = 256;
 /// The number of rows that one job removes from a layer.
 const STEP_ROWS: u32 = 1024;
 /// The time for which an expiry waits for a merge, in microseconds: one hour.
@@ -59,6 +60,14 @@ pub fn apply(
         BranchCommand::Drop { id } => {
             change.drop_branch(&change.own_branch(id)?)?;
         }
+        BranchCommand::DropAt(version) => {
+            let branch = change.own_branch(version.id)?;
+            if branch.state() != version {
+                return Err(Refusal::new(Reason::Conflict, "the branch has changed meanwhile"));
+            }
+            change.drop_branch(&branch)?;
+        }
+        BranchCommand::Returning(creation) => return returning(context, store, *creation),
         BranchCommand::Run { id, number, command } => {
             let branch = in_life(store, id, number)?;
             return run::logged(context, store, branch, *command, None);
@@ -68,7 +77,25 @@ pub fn apply(
             return run::logged(context, store, branch, *command, Some(asked));
         }
     }
-    Ok(Reply::done())
+    let warn = |reply: Reply, text| reply.with_warning(errors::UNSUPPORTED.number, text);
+    Ok(change.notes.into_iter().fold(Reply::done(), warn))
+}
+
+/// Creates a branch, and answers with its pinned name and its version.
+fn returning(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    creation: BranchCommand,
+) -> Result<Reply, Refusal> {
+    let (BranchCommand::Create { warehouse, name, .. }
+    | BranchCommand::Replace { warehouse, name, .. }) = creation.clone()
+    else {
+        return Err(Refusal::new(Reason::Invalid, "only a new branch returns its version"));
+    };
+    let warnings = apply(context, store, creation)?.warnings;
+    let branch = branches::find(store, warehouse, &name).expect("the command has created it");
+    let row = vec![branch.pinned(&name).into(), branch.state().to_string().into()];
+    Ok(Reply { warnings, ..Reply::rows(Columns::new(["PinnedName", "Version"]).0, vec![row]) })
 }
 
 /// Commits a document whose dates were mended, on the branch with this id and number. That needs no
@@ -133,15 +160,17 @@ impl Change<'_> {
         replaces: bool,
     ) -> Result<(), Refusal> {
         let lake = self.warehouse(warehouse)?;
-        self.access().check(Alter, Securable::catalog(warehouse), &lake.name)?;
+        self.check_naming(&lake, &name)?;
         check_name("branch", &name)?;
         // The old branch may be all that keeps the moment. Only a later job would remove its rows.
         at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
         if replaces && let Some(old) = branches::find(self.store, warehouse, &name) {
-            self.drop_branch(&old)?;
+            self.drop_branch(&self.own_branch(old.id)?)?;
         }
         self.check_untagged(warehouse, &name)?;
         self.check_branchable(&lake)?;
+        self.check_branch_share(&lake)?;
+        self.note_name(&lake, &name);
         let (caller, now) = (&self.context.caller, self.stamp);
         let branch = self.begin_life(Branch {
             id: 0,
@@ -203,7 +232,7 @@ impl Change<'_> {
         let branch = branches::by_id(self.store, id).ok_or_else(ended)?;
         if branch.creator != self.context.caller.id {
             let lake = branch.lake(self.store);
-            self.access().check(Alter, Securable::catalog(lake.id), &lake.name)?;
+            self.check_foreign(&lake, &format!("branch {}", branch.name), &branch.user)?;
         }
         Ok(branch)
     }

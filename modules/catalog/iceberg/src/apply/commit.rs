@@ -94,6 +94,13 @@ impl Change<'_> {
         };
         let on = object.securable(place.warehouse.id);
         self.note_rules(&place.warehouse, on, (before.map(|it| &it.properties), &after.properties));
+        self.check_weakening(place, &object, before.map(|it| &it.properties), &after, &summary)?;
+        // An engine shows no warning, so its commit leaves the warning in `quorate.changes`.
+        for text in effects.warnings.iter().filter(|_| !summary.added.is_empty()) {
+            let rule = Some(["deletion vectors", text.as_str()]);
+            let event = Event { action: "rule warning", rule, ..Event::default() };
+            self.tell(on, &place.warehouse, &place.namespace.levels, Some(&object.name), &event);
+        }
         for summary in &of_requests(&summary, &effects) {
             let (table, summary) = (Some(&object), Some(&**summary));
             let event = Event { action, object: table, summary, ..Event::default() };

@@ -1,6 +1,6 @@
 //! The commands of a merge.
 
-use quorate_guest::{Context, Reply, WriteStore};
+use quorate_guest::{Context, ReadStore, Reply, WriteStore};
 
 use super::folders::Claimant;
 use super::publication::edits::Mode;
@@ -8,7 +8,7 @@ use super::{Change, Event, tenure};
 use crate::format::metadata::Effects;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::draft::Draft;
-use crate::shared::grants::{self, Securable};
+use crate::shared::grants::{self, ALL, Securable};
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID};
 use crate::shared::model::Stamp;
 use crate::state::branches::{BRANCHES, Branch};
@@ -23,6 +23,7 @@ use crate::state::model::Object;
 use crate::state::moments::Recorder;
 use crate::state::owners::{Folder, Role};
 use crate::state::publication::Edit;
+use crate::state::publication::lease::Covers;
 use crate::state::restore;
 use crate::state::restore::model::{Reach, Restore};
 use crate::state::rules::refusals::Refused;
@@ -67,6 +68,33 @@ pub fn rehearse(
     attempt(Mode::Checked).inspect_err(|_| drop(attempt(Mode::Unchecked)))
 }
 
+/// Checks what a merge needs besides its edits: a way back and, with `is_large`, a lock.
+///
+/// # Errors
+/// Fails as the merge would.
+pub fn rehearse_frame(
+    context: &Context,
+    store: &dyn ReadStore,
+    branch: &Branch,
+    is_large: bool,
+) -> Result<(), Refusal> {
+    let mut draft = Draft::new(store);
+    let nothing = Observed::default();
+    let mut change = Change::new(context, &mut draft, &nothing);
+    change.verdicts.get_mut().is_merge = true;
+    if !change.retains_undo(branch.warehouse) {
+        change.check_undo_room(branch.warehouse)?;
+    }
+    let catalog = Securable::catalog(branch.warehouse);
+    if !is_large || change.check_locking(catalog).is_ok() {
+        return Ok(());
+    }
+    let levels = Plan::whole(store, branch).and_then(|plan| plan.reach()).unwrap_or_default();
+    let database = keys::namespace_id(store, branch.warehouse, &levels).unwrap_or(ALL);
+    let on = Securable::database(branch.warehouse, database);
+    change.check_locking(if levels.is_empty() { catalog } else { on })
+}
+
 impl Change<'_> {
     fn merge(&mut self, small: SmallMerge) -> Result<Reply, Refusal> {
         let SmallMerge { merge, plan, edits, changed, warnings, generation } = small;
@@ -109,7 +137,7 @@ impl Change<'_> {
         self.verdicts.get_mut().is_merge = true;
         let (reach, user) = (Reach::Below(levels), self.context.caller.id);
         let restore = Restore { warehouse, reach, at, user, repeats: 0 };
-        self.begin_large(number, Some(restore), Some(branch.number), lease_us)?;
+        self.begin_large(number, Some(restore), Some(Covers::Life(branch.number)), lease_us)?;
         MERGES.put(self.store, &number, merge);
         BRANCHES.put(self.store, &branch.key(), &Branch { merging: Some(number), ..branch });
         Ok(())

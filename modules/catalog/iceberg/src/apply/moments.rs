@@ -170,6 +170,7 @@ impl Change<'_> {
         let user = self.context.caller.name.clone();
         TAGS.put(self.store, &key, &Tag { at, user, created: self.stamp });
         self.keep_moment(warehouse.id, &name, at);
+        self.note_name(&warehouse, &name);
         self.tell_of_tag(warehouse, &name, "create tag");
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | create a catalog | `CREATE EXTERNAL CATALOG` on the system; for a folder on a disk also `FILE` |
 //! | change or drop a catalog or namespace | `ALTER` or `DROP` on it |
-//! | create or drop a tag | `ALTER` on the catalog |
+//! | create or drop a tag | see [`versions`](super::versions) |
 //! | erase a table from the history | the role `root` or `db_admin` |
 //! | create a namespace | `CREATE DATABASE` on the catalog |
 //! | create, register or recover a table or view | `CREATE TABLE` or `CREATE VIEW` on the namespace |
@@ -90,9 +90,8 @@ impl Change<'_> {
             // The tables and views in a namespace are dropped with it.
             Action::ForceDropWarehouse { warehouse } => self.on_catalog(Drop, warehouse.id),
             Action::ForceDropNamespace { namespace } => self.on_tree(*namespace),
-            Action::CreateTag { warehouse, .. } | Action::DropTag { warehouse, .. } => {
-                self.on_catalog(Alter, *warehouse)
-            }
+            Action::CreateTag { warehouse, name, .. } => self.check_new_tag(*warehouse, name),
+            Action::DropTag { warehouse, name } => self.check_own_tag(*warehouse, name),
             Action::Erase { .. } => {
                 let message = "Access denied; you need the role root or db_admin to erase a table";
                 Err(Refusal::new(Reason::Denied, message))
@@ -100,9 +99,11 @@ impl Change<'_> {
             // Only a writer of the table gets this far.
             Action::CountConflict { .. } => Ok(()),
             // These check each of their changes.
-            Action::Restore(_) | Action::Maintain(_) | Action::Bind { .. } | Action::Refuse(_) => {
-                Ok(())
-            }
+            Action::Restore(_)
+            | Action::Undo { .. }
+            | Action::Maintain(_)
+            | Action::Bind { .. }
+            | Action::Refuse(_) => Ok(()),
         }
     }
 

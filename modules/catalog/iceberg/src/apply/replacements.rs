@@ -117,7 +117,8 @@ impl Change<'_> {
             .filter(|_| new.kind == Kind::Table)
             .and_then(|it| before.lost_column(&after, it));
         let rows = lost.map(|name| Findings { rows: Verdict::lost(&name), ..Findings::default() });
-        self.verdicts.borrow_mut().judge.further = Further { totals: Some(totals), rows };
+        self.verdicts.borrow_mut().judge.further =
+            Further { totals: Some(totals), rows, ..Further::default() };
         self.hear(&case, (&switches, None))
     }
 }

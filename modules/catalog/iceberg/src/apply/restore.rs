@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use quorate_guest::roles::ROOT_ROLE;
 use quorate_guest::{Codec, Context, Reply, WriteStore};
-use quorate_sql::ObjectPrivilege;
 
 use super::moments::TAGS_MAX;
 use super::publication::edits::Mode;
@@ -33,7 +32,7 @@ const UNDO_TAGS_MAX: u64 = 200;
 
 impl Change<'_> {
     /// Runs a step of a restore. Only the last one changes tables, views and databases.
-    pub(super) fn restore(&mut self, step: Step) -> Result<Reply, Refusal> {
+    pub(super) fn restore(&mut self, step: Step, until: Option<u64>) -> Result<Reply, Refusal> {
         let Step { number, first, rewound, last } = step;
         let is_first = first.is_some();
         let mut restore = first.map_or_else(|| running(self.context, self.store, number), Ok)?;
@@ -41,7 +40,7 @@ impl Change<'_> {
         let ending = Ending::Restore { number };
         if let Some(end) = last {
             let stored = (!is_first).then_some(number);
-            let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end)?;
+            let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end, until)?;
             if !is_first {
                 self.forget_restore(number)?;
             }
@@ -93,9 +92,10 @@ impl Change<'_> {
         restore: &Restore,
         (stored, fresh): (Option<u64>, Vec<Rewound>),
         end: &End,
+        until: Option<u64>,
     ) -> Result<Reply, Refusal> {
         let outdated = || Refusal::new(Reason::Conflict, "a table has changed meanwhile");
-        let mut plan = Plan::of(self.store, restore)?;
+        let mut plan = Plan::until(self.store, restore, until)?;
         if plan.digest() != end.plan {
             return Err(outdated());
         }
@@ -143,19 +143,19 @@ impl Change<'_> {
     }
 
     /// Returns whether the retention keeps the moment before this log entry for [`UNDO_US`].
-    fn retains_undo(&self, warehouse: u64) -> bool {
+    pub(super) fn retains_undo(&self, warehouse: u64) -> bool {
         let journal = JOURNALS.get(self.store, &warehouse);
         journal.is_some_and(|it| it.retention_us >= UNDO_US && it.floor.lsn < self.stamp.lsn)
     }
 
     /// Checks that the caller can have one more tag for undo. None is dropped to make room, because
     /// it may be all that keeps some rows.
-    fn check_undo_room(&self, warehouse: u64) -> Result<(), Refusal> {
+    pub(super) fn check_undo_room(&self, warehouse: u64) -> Result<(), Refusal> {
         let caller = &self.context.caller;
         if caller.roles.contains(&ROOT_ROLE) {
             return Ok(());
         }
-        let may_tag = self.access().may(ObjectPrivilege::Alter, Securable::catalog(warehouse));
+        let may_tag = self.access().may_branch(warehouse);
         let max = if may_tag { TAGS_MAX } else { UNDO_TAGS_MAX };
         let own = RESTORE_TAGS.scan_prefix(self.store, &(warehouse, caller.name.clone()));
         if own.filter(|(_, is_undo)| *is_undo).nth(max as usize - 1).is_none() {

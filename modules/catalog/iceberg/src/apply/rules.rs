@@ -21,6 +21,7 @@ use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
 use crate::state::rules::counts::{self, Counted, RefusalCount};
 use crate::state::rules::json::Further;
 use crate::state::rules::judge::plain;
+use crate::state::rules::merge_only::Way;
 use crate::state::rules::refusals::Refused;
 use crate::state::rules::{
     FullCase, Judge, Objection, Operation, Side, Switches, expression, guards,
@@ -43,6 +44,9 @@ const CREATE: &str = "create commit rule";
 const DROP: &str = "drop commit rule";
 /// The size of the settings of a binding, in bytes.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
+/// The end of the error for a restore that a binding refuses.
+const RESTORE_ADVICE: &str = ". To restore anyway, let the rule only warn for that time, with ALTER \
+                              COMMIT RULE .. WARN";
 
 /// The verdicts of the rules on a command so far.
 #[derive(Default)]
@@ -68,6 +72,14 @@ pub(super) struct RuleVerdicts {
 }
 
 impl RuleVerdicts {
+    pub fn way(&self) -> Way {
+        match (self.is_merge, self.is_restore) {
+            (true, _) => Way::Merge,
+            (_, true) => Way::Restore,
+            _ => Way::Direct,
+        }
+    }
+
     /// Forgets the warnings.
     pub fn withdraw(&mut self) {
         self.warnings.clear();
@@ -87,6 +99,7 @@ impl Change<'_> {
             verdicts.judge.further = Further::default();
             return Ok(());
         }
+        verdicts.judge.further.way = verdicts.way();
         let objections = verdicts.judge.objections_to(self.context, case, switches);
         self.accepted.set(verdicts.judge.accepted);
         for mut objection in objections {
@@ -141,7 +154,13 @@ impl Change<'_> {
         let values = values.map_or(String::new(), |it| format!(". Values: {}", plain(it)));
         let may_read = self.access().may(ObjectPrivilege::Select, on)
             && (is_own || self.uses_tables(on.catalog, ALL));
-        let message = objection.message_on(case) + if may_read { &values } else { "" };
+        let mut message = objection.message_on(case) + if may_read { &values } else { "" };
+        if verdicts.is_restore
+            && !objection.has_failed
+            && BINDINGS.contains(self.store, &objection.rule)
+        {
+            message += RESTORE_ADVICE;
+        }
         let Objection { rule, reason, has_failed, .. } = objection;
         verdicts.refused = Some(Refused {
             by: RefusalCount { rule, has_failed },

@@ -9,6 +9,7 @@ use crate::state::branches::{Branch, Branched};
 use crate::state::command::Command;
 use crate::state::delegation::Ways;
 
+pub(crate) mod condition;
 pub mod relation;
 pub mod statements;
 

@@ -19,6 +19,7 @@ use crate::state::model::{
 use crate::state::outcome::Outcome;
 use crate::state::restore::model::{RESTORES, Restore, Stored};
 use crate::state::rules::refusals::Kept;
+use crate::state::steering::Mark;
 use crate::state::webhooks::Webhook;
 use crate::state::webhooks::parts::Run;
 
@@ -100,7 +101,8 @@ impl<'a> Check<'a> {
             tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<Run>(value)).map(drop),
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::REFUSALS => decoded_key::<u64>(key).and(decoded::<Kept>(value)).map(drop),
-            tag::CHECKED => decoded_key::<u64>(key).and(decoded::<bool>(value)).map(drop),
+            tag::DECLINED => decoded::<String>(value).map(drop),
+            tag::CHECKED => decoded_key::<u64>(key).and(decoded::<Mark>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
             tag::TABLE_REFS => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
             tag::BACKUPS..=tag::RETIRED

@@ -3,22 +3,24 @@
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
 
+use self::explain::Progress;
+use super::branches::condition::Wanted;
 use super::restore::large;
 use super::sql::Lake;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::BranchVersion;
 use crate::prepare::Scope;
 use crate::prepare::merge::Merger;
 use crate::prepare::restore::large::tried;
 use crate::shared::grants::Securable;
 use crate::shared::sql;
-use crate::state::branches;
 use crate::state::merge::plan::Plan;
 use crate::state::merge::{MERGES, Merge, SmallMerge, check_right};
 use crate::state::publication::Lock;
 use crate::state::publication::lease::latest;
 use crate::state::restore::large::{LargeStep, Stage};
 
-pub mod explain;
+mod explain;
 
 /// The evaluation of a statement.
 pub enum Way {
@@ -61,16 +63,16 @@ pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, F
     let name = tokens.text()?;
     tokens.expect("INTO")?;
     let (catalog, with_appends) = (tokens.name()?, tokens.accept("WITH APPENDS"));
+    let wanted = Wanted::parse(name, &mut tokens)?;
+    let progress = explains.then(|| Progress::parse(&mut tokens)).transpose()?;
     tokens.end()?;
     let warehouse = &Lake::open(statement, &catalog)?.warehouse;
     scope.access().check_seen(Securable::catalog(warehouse.id), &catalog)?;
-    let branch = &branches::find(scope.store, warehouse.id, &name)
-        .ok_or_else(|| branches::unknown(&catalog, &name))?;
+    let branch = &wanted.existing(scope.store, warehouse)?;
     let merger = Merger { scope, warehouse, branch, with_appends };
-    Ok(Some(match explains {
-        true => Way::Small(explain::evaluate(&merger)?.into()),
-        false => choose(&merger)?,
-    }))
+    let Some(progress) = progress else { return Ok(Some(choose(&merger, &wanted)?)) };
+    wanted.check(branch.state())?;
+    Ok(Some(Way::Small(explain::evaluate(&merger, progress)?.into())))
 }
 
 fn unknown(number: u64) -> Refusal {
@@ -79,7 +81,7 @@ fn unknown(number: u64) -> Refusal {
 }
 
 /// Merges with one command, or begins a publication if the merge is too large for that.
-fn choose(merger: &Merger<'_>) -> Result<Way, Refusal> {
+fn choose(merger: &Merger<'_>, wanted: &Wanted) -> Result<Way, Refusal> {
     let Merger { scope, warehouse, branch, with_appends } = *merger;
     check_right(&scope.access(), branch)?;
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
@@ -91,11 +93,14 @@ fn choose(merger: &Merger<'_>) -> Result<Way, Refusal> {
         // A branch can have changed since the lock has lapsed.
         let same = same.filter(|it| lock.visible.is_some() || it.branch(scope.store).is_ok());
         if let Some(merge) = same {
+            // A merge that is visible has given the branch its next version.
+            wanted.check(BranchVersion { id: branch.id, changes: merge.state.1 })?;
             return resume(scope, lock.number, &merge, false).map(Box::new).map(Way::Large);
         } else if lock.visible.is_some() {
             return Err(lock.refusal());
         }
     }
+    wanted.check(branch.state())?;
     let mut levels = Vec::new();
     if let Some(mut plan) = Plan::whole(scope.store, branch) {
         plan.check(&scope.access(), branch)?;

@@ -25,7 +25,7 @@ use super::finish::{Finished, Results};
 use super::metadata::Metadata;
 use super::rows::RowChange;
 use super::source::Source;
-use super::{Documents, Place, Prepared, Scope, obsolete_documents};
+use super::{Documents, Place, Prepared, Scope, meaning, obsolete_documents, vectors};
 use crate::format::folders;
 use crate::format::metadata::outline::Wanted;
 use crate::format::metadata::properties::deletes_old_documents;
@@ -325,11 +325,17 @@ impl<'r> Committing<'r> {
             assert_eq!(table.snapshot_count(), count, "each merged append becomes a snapshot");
             (merged.lists, Some(merged.appended))
         });
-        let findings = self.scope.check_rows(&self.row_change(old, table, &lists))?;
+        meaning::check_defaults(old, table)?;
+        let change = self.row_change(old, table, &lists);
+        let warnings = match table.format_version {
+            ..3 => Vec::new(),
+            _ => vectors::check(self.scope, &change, self.commit)?,
+        };
+        let findings = self.scope.check_rows(&change)?;
         lists.extend(self.copy_deletes(old, table, random)?);
         let earlier = self.keep(old, table)?;
         let stayed = stayed(self.object, self.commit, table)?;
-        let effects = Effects { appended, earlier, ..common };
+        let effects = Effects { appended, earlier, warnings, ..common };
         let results = Results { effects, findings, deletes: checked.deletes, documents: lists };
         let mut finished = self.write(source, &new, results, random)?;
         stayed.iter().for_each(|stayed| finished.swap.summary.carry(stayed));

@@ -10,7 +10,7 @@ use crate::state::command::{Action, Swap, Target};
 use crate::state::keys::{NAMESPACES, OBJECTS};
 use crate::state::model::Warehouse;
 use crate::state::rules::structures::STRUCTURES;
-use crate::state::rules::{Switches, bindings};
+use crate::state::rules::{Switches, bindings, merge_only};
 
 /// The size of the swaps of one command, in bytes, above which they leave out facts for rules.
 const SWAPS_BYTES_MAX: usize = COMMAND_BYTES_MAX - (16 << 10);
@@ -48,7 +48,17 @@ impl Scope<'_> {
             Cause::Restore => bindings::exist(self.store, warehouse.id),
             _ => self.is_bound(warehouse, target),
         };
-        if is_bound {
+        // `rule.merge-only` reads the names of the updates, and lets no append pass.
+        let is_protected = || {
+            let object = existing.filter(|_| summary.operation != "append");
+            let Some(object) = object.and_then(|id| OBJECTS.get(self.store, &id)) else {
+                return false;
+            };
+            let namespace = NAMESPACES.get(self.store, &object.namespace);
+            let switches = Switches::of(self.store, warehouse, namespace);
+            merge_only::to_direct(&switches, old.unwrap_or(new).properties()).is_some()
+        };
+        if is_bound || is_protected() {
             let mut evidence = match (old, new) {
                 (Some(Metadata::Table(old)), Metadata::Table(new)) => {
                     Evidence::of_table(Some(old), new, summary)

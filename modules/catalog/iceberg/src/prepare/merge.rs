@@ -117,12 +117,17 @@ impl Merger<'_> {
         Ok(Evaluation::Write(Writing { documents: self.documents(made), ..writing }))
     }
 
-    /// Returns the warning about the merge as a whole.
-    pub fn warning(&self, plan: &Plan) -> Option<String> {
-        keys::warning((self.scope.context, self.scope.store), (self.warehouse, self.branch), plan)
+    fn warning(&self, plan: &Plan) -> Option<String> {
+        self.open_keys(plan).map(|keys| keys.text)
     }
 
-    fn step_size(&self) -> usize {
+    /// Returns the note on keys that outlast the merge.
+    pub fn open_keys(&self, plan: &Plan) -> Option<keys::OpenKeys> {
+        keys::open((self.scope.context, self.scope.store), (self.warehouse, self.branch), plan)
+    }
+
+    /// Returns the number of objects in one command.
+    pub fn step_size(&self) -> usize {
         step_size(self.warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX)
     }
 

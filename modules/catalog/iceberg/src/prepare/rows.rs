@@ -29,6 +29,8 @@ pub(super) mod shelf;
 const DESCRIBED_MAX: usize = 100;
 /// The size of the statistics of all tables in a request, in bytes.
 const STATISTICS_BYTES_MAX: usize = 64 << 10;
+const REMAPPED: &str =
+    "the new name mapping may give stored rows other values. Only add names to it";
 
 /// The change of a table's document.
 pub(super) struct RowChange<'a> {
@@ -128,6 +130,11 @@ impl Scope<'_> {
             found.not_null = nulls;
             let bytes_max = STATISTICS_BYTES_MAX / change.tables;
             found.statistics = describes.then(|| statistics.json(bytes_max));
+        }
+        if old.is_some_and(|old| super::meaning::remaps(old, new)) {
+            let unknown = || Verdict::Unknown(REMAPPED.to_owned());
+            terms.iter().any(|it| it.field(&schema).is_some()).then(|| found.rows.add(unknown()));
+            not_null.then(|| found.not_null.add(unknown()));
         }
         let further = tests_of(next_terms.iter().filter(|it| !terms.contains(it)), &schema).0;
         let groups = [renamed, tightened, further, required(&|_| next_not_null && !not_null)];

@@ -10,8 +10,9 @@ use crate::format::random::Random;
 use crate::format::refusal::Refusal;
 use crate::format::{branches, folders};
 use crate::shared::digest::digest;
+use crate::state::keys::DEFINITIONS;
 use crate::state::model::{Object, Pointer};
-use crate::state::steering::{self, CHECKED};
+use crate::state::steering::{self, CHECKED, Mark};
 
 /// The document that a client gets.
 pub(crate) enum Served {
@@ -35,10 +36,15 @@ impl Scope<'_> {
             parts::read_anew(self.store, &object.metadata.location);
             return Ok(Served::Read(self.to_read(object)));
         }
-        if CHECKED.contains(self.store, &object.id) {
+        let mark = CHECKED.get(self.store, &object.id);
+        if mark == Some(Mark::Plain) {
             return Ok(Served::Stored);
         }
         let catalog = &self.warehouse(catalog)?;
+        let defined = mark.and_then(|_| DEFINITIONS.get(self.store, &object.id));
+        if defined.is_some_and(|it| steering::found(catalog, &it.properties).is_empty()) {
+            return Ok(Served::Stored);
+        }
         let outlined = self.outlined(object);
         let thin = outlined.and_then(|(outline, held)| outline.thin(&held, Wanted::default()));
         let thin = thin.as_ref().and_then(|thin| thin.table());

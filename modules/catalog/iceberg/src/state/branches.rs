@@ -20,7 +20,7 @@ use super::publication::Lock;
 use crate::format::branches as folders;
 use crate::format::folders::{is_in, resolve};
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::versions::escaped;
+use crate::format::versions::{BranchVersion, PIN, escaped};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::keys::{GRANTS, tag};
 use crate::state::records::branches::INFIX;
@@ -49,6 +49,16 @@ impl Branch {
     /// Returns the branch as the object of privileges.
     pub fn securable(&self) -> Securable {
         Securable::catalog(self.id)
+    }
+
+    /// Returns the present state of the branch.
+    pub fn state(&self) -> BranchVersion {
+        BranchVersion { id: self.id, changes: self.version }
+    }
+
+    /// Adds the id to the branch's name, or to `catalog@branch`.
+    pub fn pinned(&self, name: &str) -> String {
+        format!("{name}{PIN}{}", self.id)
     }
 
     /// Returns the folder for the tables and views that the branch creates.
@@ -120,9 +130,10 @@ pub fn of(store: &dyn ReadStore, warehouse: &Warehouse) -> Option<Branch> {
 
 /// Returns the refusal for a branch that does not exist.
 pub fn unknown(catalog: &str, name: &str) -> Refusal {
+    let replaced = if name.contains(PIN) { "replaced by another run, or " } else { "" };
     let message = format!(
-        "Unknown branch '{name}'. The branch may have been dropped or have expired: see SHOW \
-         BRANCHES FROM {catalog}"
+        "Unknown branch '{name}'. The branch may have been {replaced}dropped or have expired: \
+         see SHOW BRANCHES FROM {catalog}"
     );
     Refusal::new(Reason::NoWarehouse, message)
 }

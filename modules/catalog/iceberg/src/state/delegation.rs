@@ -19,6 +19,7 @@ use super::holds::UNREGISTERED;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
+use super::rules::{Switches, merge_only};
 use super::steering::PATH_STYLE;
 use super::{branches, creators};
 use crate::format::folders::{Spelling, is_in};
@@ -141,6 +142,7 @@ impl Keys {
         let place = Place { warehouse, namespace };
         let keys = Self::on(access, on, &place, &object.name, folders);
         let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
+        keys.writes = keys.writes && (keys.is_on_branch || !is_protected(access, &place, object));
         let branch = branches::of(access.store, &place.warehouse);
         let home = branch.map_or(place.warehouse.location, |branch| branch.home);
         keys.folders.extend(owners::own_paths(access.store, object.id, &home));
@@ -313,5 +315,15 @@ impl Keys {
         };
         let defaults = [(PATH_STYLE.1.to_owned(), path_style)];
         Delegation::KeysWithDefaults(self.scope(), defaults.into()).part()
+    }
+}
+
+/// Returns whether a table takes the caller's changes only by merge. Keys that write its files
+/// would be a way around that.
+fn is_protected(access: &Access<'_>, place: &Place, table: &Object) -> bool {
+    !access.maintains() && {
+        let switches = Switches::of(access.store, &place.warehouse, Some(place.namespace.clone()));
+        let own = super::keys::DEFINITIONS.get(access.store, &table.id).unwrap_or_default();
+        merge_only::to_direct(&switches, &own.properties).is_some_and(|it| !it.warns)
     }
 }

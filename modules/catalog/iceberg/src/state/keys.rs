@@ -42,6 +42,7 @@ use super::model::{
     Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
 };
 use crate::format::names::is_possible;
+use crate::format::versions::MAIN;
 use crate::shared::grants::Visible;
 pub use crate::shared::keys::CHANGES;
 use crate::shared::keys::{FIRST_ID, ID_COUNTER, NEXT_ID, Tail, tag};
@@ -127,12 +128,22 @@ pub(crate) fn dropped_below(warehouse: u64, levels: &[String]) -> Vec<u8> {
     prefix
 }
 
-/// Returns the id of the warehouse with exactly this name.
+/// Returns the id of the warehouse with exactly this name, or with that in `name@main`.
 pub fn warehouse_id(store: &dyn ReadStore, name: &str) -> Option<u64> {
     if !is_possible(&[], name) {
         return None;
     }
-    WAREHOUSE_NAMES.get(store, &(fold(name), name.to_owned()))
+    let exactly = |name: &str| WAREHOUSE_NAMES.get(store, &(fold(name), name.to_owned()));
+    exactly(name).or_else(|| {
+        let catalog = name.strip_suffix(MAIN)?.strip_suffix('@')?;
+        exactly(catalog).filter(|id| is_main(store, *id, MAIN))
+    })
+}
+
+/// Returns whether the name of a version means the warehouse itself. Each branch also has a tag.
+pub(crate) fn is_main(store: &dyn ReadStore, warehouse: u64, version: &str) -> bool {
+    const TAG_NAMES: Table<(u64, String), bool> = Table::new(tag::TAGS);
+    version == MAIN && !TAG_NAMES.contains(store, &(warehouse, MAIN.to_owned()))
 }
 
 /// Returns the warehouse with exactly this name.

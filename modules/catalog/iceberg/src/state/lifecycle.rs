@@ -91,7 +91,7 @@ pub fn committed(
         }
     }
     structures::record(store, id, summary);
-    steering::record(store, id, summary);
+    steering::record(store, id, summary, after);
     let none = Effects::default();
     let effects = summary.effects.as_ref().unwrap_or(&none);
     if old.is_some() && !is_replaced {

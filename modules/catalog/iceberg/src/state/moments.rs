@@ -36,8 +36,8 @@ mod tables;
 pub mod undo;
 
 pub use past::{Changed, Past, changed};
-pub(crate) use resolve::has_changed;
 pub use resolve::{Moment, is_kept, resolve};
+pub(crate) use resolve::{as_of, has_changed};
 pub(crate) use tables::{HEADS, NO_JOURNAL, REFS_TOLD_MAX, records_at, refs_at};
 pub use tables::{held_until, keep, may_remove, needed, newest, record_commit, table_at};
 pub use undo::Recorder;

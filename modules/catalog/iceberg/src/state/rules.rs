@@ -23,6 +23,7 @@ use crate::format::refusal::{Reason, Refusal};
 
 mod append_only;
 pub mod bindings;
+pub(crate) mod blinding;
 mod columns;
 #[doc(hidden)]
 pub mod counts;
@@ -34,6 +35,7 @@ pub mod guards;
 pub mod inherited_bindings;
 pub(crate) mod json;
 pub(crate) mod judge;
+pub(crate) mod merge_only;
 mod naming;
 mod no_drop;
 mod once;
@@ -53,7 +55,8 @@ pub use switches::Switches;
 /// The built-in rules that judge a [`Case`].
 const RULES: [Rule; 2] = [naming::RULE, columns::RULE];
 /// The built-in rules that judge a [`FullCase`].
-const FULL_RULES: [FullRule; 4] = [append_only::RULE, no_drop::RULE, format::RULE, required::RULE];
+const FULL_RULES: [FullRule; 5] =
+    [append_only::RULE, no_drop::RULE, format::RULE, required::RULE, merge_only::RULE];
 /// The beginning of the properties that switch rules on.
 pub const PREFIX: &str = "rule.";
 /// The value that switches a rule off.

@@ -6,9 +6,9 @@
 //!
 //! | tag | key | value |
 //! |---|---|---|
-//! | 69 | id of a table or view whose document was checked | true |
+//! | 69 | id of a table or view whose document was checked | [`Mark`] |
 
-use quorate_guest::{Table, WriteStore};
+use quorate_guest::{Table, WriteStore, codec};
 
 use super::given::given;
 use super::model::{Definition, Properties, Warehouse};
@@ -18,7 +18,17 @@ use crate::format::metadata::{PropertyChange, Summary};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::tag;
 
-pub const CHECKED: Table<u64, bool> = Table::new(tag::CHECKED);
+pub const CHECKED: Table<u64, Mark> = Table::new(tag::CHECKED);
+
+/// The result of the check of a document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mark {
+    /// It may have settings that the catalog had at that time. Release 0.4.0 wrote only this mark.
+    Allowed,
+    /// It has no setting, so the mark holds whatever becomes of the catalog's settings.
+    Plain,
+}
+codec!(enum Mark { 1 = Allowed, 2 = Plain });
 
 /// Properties of a catalog that say where the storage is, and their names in Iceberg. None is
 /// secret.
@@ -94,10 +104,15 @@ pub(crate) fn writers_change(
 }
 
 /// Notes after a commit whether its document was checked. An earlier release may have made it.
-pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary) {
-    match (CHECKED.contains(store, &id), summary.carries::<Checked>()) {
-        (false, true) => CHECKED.put(store, &id, &true),
-        (true, false) => CHECKED.delete(store, &id),
-        _ => {}
+pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary, after: &Definition) {
+    let old = CHECKED.get(store, &id);
+    let stays_plain = old == Some(Mark::Plain) && summary.properties.is_empty();
+    let is_plain = stays_plain || !after.properties.iter().any(|(name, value)| steers(name, value));
+    let new =
+        summary.carries::<Checked>().then_some(if is_plain { Mark::Plain } else { Mark::Allowed });
+    match new {
+        _ if new == old => {}
+        Some(mark) => CHECKED.put(store, &id, &mark),
+        None => CHECKED.delete(store, &id),
     }
 }

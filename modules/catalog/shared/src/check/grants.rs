@@ -28,7 +28,7 @@ impl Audit<'_> {
         }
         let Grant { privileges, grantable } = grant;
         let is_possible = !privileges.is_empty()
-            && on.object_type.privileges().contains(privileges.without(privileges.marks()))
+            && on.object_type.storable().contains(privileges.without(privileges.marks()))
             && privileges.contains(grantable);
         ensure(is_possible, || format!("a grant to {grantee} has impossible privileges"))?;
         self.indexed(&GRANTS_OF, &(on, grantee), &grant)

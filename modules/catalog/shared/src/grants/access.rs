@@ -2,7 +2,7 @@
 
 use quorate_guest::roles::{DB_ADMIN, PUBLIC, ROOT_ROLE};
 use quorate_guest::{Context, Failure, Key, ReadStore, errors};
-use quorate_sql::{ObjectPrivilege, SystemPrivilege};
+use quorate_sql::{CREATE_BRANCH, ObjectPrivilege, SystemPrivilege};
 
 use super::{ALL, Grant, INTERNAL, ObjectType, Privileges, Securable, advice};
 use crate::keys::{GRANTS, GRANTS_OF};
@@ -81,9 +81,29 @@ impl<'a> Access<'a> {
             true => Ok(()),
             false => {
                 let denied = self.denied(wanted.keyword(), &on.called(name));
-                Err(self.advised(denied, advice::on_object(self, Some(wanted), on, name)))
+                Err(self.advised(denied, advice::on_object(self, Some(wanted.keyword()), on, name)))
             }
         }
+    }
+
+    /// Returns whether the caller may create branches and tags in a catalog.
+    pub fn may_branch(&self, catalog: u64) -> bool {
+        let on = Securable::catalog(catalog);
+        self.may(ObjectPrivilege::Alter, on)
+            || self.has(on, |granted| granted.privileges.contains(Privileges::BRANCHING))
+    }
+
+    /// Checks [`may_branch`](Self::may_branch). `name` is that of the catalog.
+    ///
+    /// # Errors
+    /// Fails with the advice to grant the weaker of the two privileges.
+    pub fn check_branching(&self, catalog: u64, name: &str) -> Result<(), Denied> {
+        if self.may_branch(catalog) {
+            return Ok(());
+        }
+        let on = Securable::catalog(catalog);
+        let denied = self.denied(&format!("{CREATE_BRANCH}, ALTER"), &on.called(name));
+        Err(self.advised(denied, advice::on_object(self, Some(CREATE_BRANCH), on, name)))
     }
 
     /// Returns whether the caller sees an object: it has any privilege on it or, for a catalog or
@@ -138,12 +158,19 @@ impl<'a> Access<'a> {
     /// # Errors
     /// Fails if it has neither `GRANT` on the system nor all the privileges with the grant option.
     pub fn check_grant(&self, privileges: Privileges, on: Securable) -> Result<(), Denied> {
-        match self.may_system(SystemPrivilege::Grant)
-            || self.has(on, |granted| granted.grantable.contains(privileges))
-        {
+        let suffices = |Grant { grantable, .. }| match grantable.has(ObjectPrivilege::Alter) {
+            true => grantable.with(Privileges::BRANCHING).contains(privileges),
+            false => grantable.contains(privileges),
+        };
+        match self.may_system(SystemPrivilege::Grant) || self.has(on, suffices) {
             true => Ok(()),
             false => Err(self.denied(SystemPrivilege::Grant.keyword(), "SYSTEM")),
         }
+    }
+
+    /// Returns whether the caller may work on the tasks of maintenance.
+    pub fn maintains(&self) -> bool {
+        self.is_full || self.may_system(SystemPrivilege::Operate)
     }
 
     /// Returns whether the caller has a privilege on the cluster.

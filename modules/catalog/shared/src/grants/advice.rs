@@ -3,7 +3,7 @@
 use quorate_guest::ReadStore;
 use quorate_guest::roles::PUBLIC;
 use quorate_sql::limits::OBJECT_CHARS_MAX;
-use quorate_sql::{ObjectPrivilege, SystemPrivilege, quote_ident, quote_string};
+use quorate_sql::{SystemPrivilege, quote_ident, quote_string};
 
 use super::{Access, Denied, Names, ObjectType, Securable};
 
@@ -20,7 +20,7 @@ pub type Namer = fn(&dyn ReadStore, Securable) -> Option<Names>;
 /// privilege would do.
 pub(super) fn on_object(
     access: &Access<'_>,
-    wanted: Option<ObjectPrivilege>,
+    wanted: Option<&str>,
     on: Securable,
     name: &str,
 ) -> Option<String> {
@@ -41,7 +41,7 @@ pub(super) fn on_object(
     }
     let parts = [catalog, database, object].into_iter().flatten();
     let parts: Vec<_> = parts.map(|part| quoted(&part)).collect::<Option<_>>()?;
-    let privilege = wanted.map_or(least, ObjectPrivilege::keyword);
+    let privilege = wanted.unwrap_or(least);
     Some(format!("{privilege} ON {}", on.called(&parts.join("."))))
 }
 

@@ -1,7 +1,7 @@
 //! Sets of privileges.
 
 use quorate_guest::codec;
-use quorate_sql::ObjectPrivilege;
+use quorate_sql::{CREATE_BRANCH, ObjectPrivilege};
 
 /// The privileges on a database that also reach its tables, each with the bit of its mark.
 const MARKS: [(ObjectPrivilege, u32); 2] =
@@ -17,6 +17,14 @@ impl Privileges {
     /// A mark that is never stored. With the mark, a store says that these are all privileges of
     /// the caller on an object, whatever roles and sets have.
     pub const FINAL: Self = Self(1 << 29);
+    /// The privilege `CREATE BRANCH` on a catalog. The released [`ObjectPrivilege`] cannot grow.
+    pub const BRANCHING: Self = Self(1 << 28);
+
+    /// Returns each privilege as a set of its own, with its name in `GRANT`.
+    pub fn named(self) -> impl Iterator<Item = (&'static str, Self)> {
+        let branching = self.contains(Self::BRANCHING).then_some((CREATE_BRANCH, Self::BRANCHING));
+        self.iter().map(|one| (one.keyword(), one.into())).chain(branching)
+    }
 
     /// Returns whether the set has no privileges.
     pub fn is_empty(self) -> bool {

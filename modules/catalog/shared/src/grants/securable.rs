@@ -176,6 +176,14 @@ impl ObjectType {
         };
         privileges.iter().copied().collect()
     }
+
+    /// Returns these privileges, and those that `GRANT ALL` does not list.
+    pub(crate) fn storable(self) -> Privileges {
+        match self {
+            Self::Catalog => self.privileges().with(Privileges::BRANCHING),
+            _ => self.privileges(),
+        }
+    }
 }
 
 impl From<Kind> for ObjectType {

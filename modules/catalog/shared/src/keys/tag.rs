@@ -137,6 +137,7 @@ kinds! {
     46 = Maintenance, MAINTENANCE;
     47 = Switches, SWITCHES;
     48 = Plans, PLANS;
+    121 = Declined, DECLINED;
     49 = Tasks, TASKS;
     50 = TaskQueue, TASK_QUEUE;
     51 = EndedTasks, ENDED_TASKS;

@@ -160,3 +160,17 @@ fn the_path_style_of_the_catalog_comes_with_the_keys_of_a_table_branch_and_tag()
         assert_eq!(json!(defaults), json!({ "s3.path-style-access": "true" }));
     }
 }
+
+#[test]
+fn a_writer_gets_no_keys_that_write_a_protected_table_except_on_a_branch() {
+    let mut client = client();
+    client.run_for_jack(&[
+        "GRANT WRITER ON CATALOG lake TO jack",
+        "GRANT CREATE BRANCH ON CATALOG lake TO jack",
+        "ALTER CATALOG lake SET ('rule.merge-only' = 'on')",
+    ]);
+    client.harness.text("CREATE BRANCH dev ON CATALOG lake").unwrap();
+    assert_eq!(access(&ask(&mut client, "GET", ORDERS, &Value::Null)), "read");
+    let on_branch = ask(&mut client, "GET", &ORDERS.replace("lake", "lake@dev"), &Value::Null);
+    assert!(on_branch.text("/config/key").starts_with("write"));
+}

@@ -7,6 +7,7 @@ use super::client::{Client, LAKE, ORDERS, TABLES, cell_texts};
 
 mod ages;
 mod branches;
+mod compactions;
 mod execute;
 mod expiry;
 mod holds;

@@ -153,7 +153,7 @@ fn take_in(
     let changed: Vec<_> = names.filter(|name| now.get(*name) != shown.get(*name)).collect();
     for name in &changed {
         assert!(is_visible || before.get(*name) == after.get(*name), "{name} was not locked");
-        for state in [&mut *after, &mut *before].into_iter().take(if is_visible { 1 } else { 2 }) {
+        for state in [&mut *after, &mut *before] {
             match now.get(*name) {
                 Some(value) => state.insert((*name).clone(), value.clone()),
                 None => state.remove(*name),
@@ -201,7 +201,7 @@ fn the_answer_names_the_way_back_which_a_tag_keeps_for_seven_days() {
     let (before, lsn) = (client.content("lake"), client.harness.lsn);
     let restored = client.sql(CATALOG);
     let tag = format!("before_restore_{lsn}");
-    let undo = format!("RESTORE CATALOG `lake` TO '{tag}'");
+    let undo = format!("RESTORE CATALOG `lake` TO '{tag}' ONLY CHANGES UNTIL '1:{}'", lsn + 1);
     let row = &texts(&restored)[0];
     assert_eq!(row[..3], ["1".to_owned(), format!("1:{lsn}"), tag]);
     assert_eq!(row[3].replace('"', "'"), undo);

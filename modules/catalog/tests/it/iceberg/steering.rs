@@ -92,8 +92,9 @@ fn no_request_sets_a_property_that_steers_clients() {
 fn harmless_properties_with_such_beginnings_stay() {
     let mut client = Client::with_table();
     for name in HARMLESS.split_whitespace() {
-        client.done("POST", ORDERS, &set(json!({ name: "emea" })));
-        assert_eq!(metadata(&mut client, ORDERS)["properties"][name], "emea");
+        let value = if name.ends_with("-timeout") { "60" } else { "emea" };
+        client.done("POST", ORDERS, &set(json!({ name: value })));
+        assert_eq!(metadata(&mut client, ORDERS)["properties"][name], value);
     }
 }
 
@@ -260,4 +261,28 @@ fn many_properties_hide_no_guard_from_its_check() {
     let long = format!("{}1", "0".repeat(300));
     let body = set(json!({ "history.expire.max-snapshot-age-ms": long }));
     assert_eq!(client.refused("POST", ORDERS, &body).0, 400);
+}
+
+#[test]
+fn a_table_stops_naming_an_address_that_the_catalog_no_longer_has() {
+    let mut client = Client::with_table();
+    let endpoint = |client: &mut Client| {
+        client.get(ORDERS).body["metadata"]["properties"]["s3.endpoint"].take()
+    };
+    client.run_as_root(&[
+        "ALTER CATALOG lake SET ('aws.s3.endpoint' = 'http://old')",
+        "ALTER TABLE lake.shop.orders SET ('s3.endpoint' = 'http://old')",
+    ]);
+    assert_eq!(endpoint(&mut client), "http://old");
+    client.run_as_root(&["ALTER CATALOG lake SET ('aws.s3.endpoint' = 'http://new')"]);
+    assert!(endpoint(&mut client).is_null());
+}
+
+#[test]
+fn a_time_limit_that_would_stop_readers_is_refused() {
+    let mut client = Client::with_table();
+    let setting =
+        |value| format!("ALTER TABLE lake.shop.orders SET ('s3.connect-timeout' = '{value}')");
+    client.run_as_root(&[&setting("2.5")]);
+    assert!(client.sql_refused(&setting("soon")).contains("s3.connect-timeout"));
 }

@@ -85,9 +85,12 @@ const CONNECTION: &str = "allow_http allow_invalid_certificates proxy_url proxy_
 const VENDORS: &str = "aws_ azure_ google_";
 /// Settings that become a part of a host's name. People use them too, for plain words.
 const HOST_PARTS: &str = "region default_region account_name";
+/// The number of words in a name that are looked at. No setting has half as many.
+const WORDS_MAX: usize = 32;
 
 fn has(list: &str, item: &str) -> bool {
-    list.split(' ').any(|known| known == item)
+    // The search for a text is much faster than the split.
+    list.contains(item) && list.split(' ').any(|known| known == item)
 }
 
 /// Returns whether a client may take a property of a table for a setting of its own.
@@ -110,12 +113,17 @@ pub fn steers(name: &str, value: &str) -> bool {
         };
     }
     // Parquet's settings for one column end with its name.
-    let mut words = rest.split('#').next().unwrap_or_default().split(['.', '-', '_']);
+    let mut words =
+        rest.split('#').next().unwrap_or_default().split(['.', '-', '_']).take(WORDS_MAX);
     let is_tuning = || TUNING.split(' ').any(|start| rest.starts_with(start));
     if has(OPEN, first) {
         return !is_tuning();
     }
     if has(STORES, first) {
+        // PyIceberg reads no table whose time limit is not a number of seconds.
+        if is_tuning() && rest.ends_with("-timeout") {
+            return !value.trim().parse().is_ok_and(|seconds: f64| seconds.is_finite());
+        }
         // A later release of a client may add any name here.
         let is_known = words.next().is_some_and(|word| has(STORE_WORDS, word));
         return (is_known || is_address(value)) && !is_tuning();

@@ -80,6 +80,7 @@ impl Change<'_> {
         };
         if mode != Mode::Unchecked {
             self.check_privileges(&action)?;
+            self.check_unprotected(&action)?;
         }
         if mode == Mode::Whole {
             self.pass_gate(&action)?;

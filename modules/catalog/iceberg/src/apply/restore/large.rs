@@ -46,6 +46,10 @@ pub fn run(
     let mut change = Change::new(context, store, &nothing);
     let result = match stage {
         Stage::Begin(restore) => change.begin_large(number, restore, None, LEASE_US),
+        Stage::BeginUndo { restore, until } => {
+            let covers = Covers::of(&restore, Some(until));
+            change.begin_large(number, Some(restore), Some(covers), LEASE_US)
+        }
         Stage::BeginMerge { merge, levels } => change.begin_merge(number, &merge, levels, LEASE_US),
         Stage::BeginAgain { after } => change.begin_again(number, after),
         Stage::Prepare { from, to, edits, tally } => {
@@ -71,12 +75,12 @@ fn gone_on() -> Refusal {
 }
 
 impl Change<'_> {
-    /// Begins a restore, or the merge of the life of a branch.
+    /// Begins a restore. A merge and an undo name the rows that they cover.
     pub(in crate::apply) fn begin_large(
         &mut self,
         number: u64,
         first: Option<Restore>,
-        life: Option<u64>,
+        covers: Option<Covers>,
         lease_us: u64,
     ) -> Result<(), Refusal> {
         let restore = match first {
@@ -95,16 +99,7 @@ impl Change<'_> {
             true => Securable::catalog(warehouse),
             false => Securable::database(warehouse, database.unwrap_or(ALL)),
         };
-        if !self.may_alter(on) {
-            let message = "Access denied; a restore of so many objects stops other writers, so you \
-                           need ALTER on the catalog or the restored database. Ask an \
-                           administrator, or restore databases or tables one by one";
-            let of_merge = "Access denied; a merge of so many objects stops other writers, so you \
-                            need ALTER on the catalog, or on a database with all of them. Ask an \
-                            administrator, or merge more often";
-            let message = if self.verdicts.get_mut().is_merge { of_merge } else { message };
-            return Err(Refusal::new(Reason::Denied, message));
-        }
+        self.check_locking(on)?;
         let ending = Ending::Restore { number };
         self.store.delete_job(&ending.key());
         let tag = match ending.finish(self.store) {
@@ -112,7 +107,7 @@ impl Change<'_> {
             None => self.put_own_tag(warehouse, &ending, restore.at)?,
         };
         let (cursor, tally, before) = Default::default();
-        let covers = life.map_or(Covers::Changed(restore.at.lsn, self.stamp.lsn), Covers::Life);
+        let covers = covers.unwrap_or(Covers::Changed(restore.at.lsn, self.stamp.lsn));
         let large = Large { restore, on, cursor, tally, before };
         let (stepped_us, sequel) = (self.stamp.time_us, Sequel::None);
         LEASES.put(self.store, &number, &Lease { covers, stepped_us, length_us: lease_us, sequel });
@@ -128,10 +123,32 @@ impl Change<'_> {
             Some(merge) => {
                 self.begin_merge(number, &merge, restore.reach.levels().into(), lease_us)?
             }
-            None => self.begin_large(number, Some(restore), None, lease_us)?,
+            None => {
+                let covers = Some(old.covers).filter(|it| matches!(it, Covers::Undone { .. }));
+                self.begin_large(number, Some(restore), covers, lease_us)?;
+            }
         }
         LEASES.put(self.store, &after, &Lease { sequel: Sequel::Begun(number), ..old });
         Ok(())
+    }
+
+    /// Checks that the caller may stop the writers in a catalog or database.
+    pub(in crate::apply) fn check_locking(&self, on: Securable) -> Result<(), Refusal> {
+        let message = match self.verdicts.borrow().is_merge {
+            _ if self.may_alter(on) => return Ok(()),
+            true if self.access().may_branch(on.catalog) => return Ok(()),
+            true => {
+                "Access denied; a merge of so many objects stops other writers, so you need ALTER \
+                 on the catalog, or on a database with all of them, or CREATE BRANCH. Ask an \
+                 administrator, or merge more often"
+            }
+            false => {
+                "Access denied; a restore of so many objects stops other writers, so you need \
+                 ALTER on the catalog or the restored database. Ask an administrator, or restore \
+                 databases or tables one by one"
+            }
+        };
+        Err(Refusal::new(Reason::Denied, message))
     }
 
     fn may_alter(&self, on: Securable) -> bool {

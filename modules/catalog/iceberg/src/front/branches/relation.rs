@@ -22,7 +22,7 @@ pub const NAME: &str = "branches";
 /// The number of branches that are visited for one page.
 const PAGE_ROWS: u32 = 256;
 /// The columns after the catalog.
-const COLUMNS: [(&str, ColumnType); 8] = [
+const COLUMNS: [(&str, ColumnType); 9] = [
     ("Name", Text),
     ("Position", Text),
     ("Time", Timestamp),
@@ -31,6 +31,7 @@ const COLUMNS: [(&str, ColumnType); 8] = [
     ("Expires", Timestamp),
     ("ExpireAfter", Text),
     ("CreateTime", Timestamp),
+    ("Version", Text),
 ];
 
 /// Returns the description for the host.
@@ -82,5 +83,6 @@ fn row(store: &dyn ReadStore, branch: &Branch) -> Row {
         branch.expires_us().map(timestamp_text).into(),
         branch.expiry_us.map_or(NEVER.to_owned(), duration::text).into(),
         timestamp_text(branch.created.time_us).into(),
+        branch.state().to_string().into(),
     ]
 }

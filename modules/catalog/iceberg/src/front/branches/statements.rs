@@ -2,6 +2,7 @@
 
 use quorate_guest::{Evaluation, Failure, Tokens, errors};
 
+use super::condition::Wanted;
 use super::relation;
 use crate::apply::branches::apply;
 use crate::front::sql::Lake;
@@ -47,19 +48,19 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> Evaluat
     let as_of = tokens.accept("AS OF").then(|| tokens.string()).transpose()?;
     let expiry_us =
         if tokens.accept("PROPERTIES") { expiry(tokens)? } else { Some(DEFAULT_EXPIRY_US) };
+    let returns = !may_exist && tokens.accept("RETURNING VERSION");
     tokens.end()?;
     if may_exist && branches::find(scope.store, lake.id, &name).is_some() {
         let note = Failure::of(errors::ALREADY_EXISTS, format!("Branch '{name}' already exists"));
         return noted_if(true, note).map(Evaluation::Reply);
     }
-    let find = |text: String| moments::resolve(scope.context, scope.store, &lake, &text);
-    let at = as_of.map(find).transpose()?.map(|moment| moment.at);
+    let at = moments::as_of(scope.context, scope.store, &lake, as_of)?;
     let warehouse = lake.id;
     let command = match replaces {
         true => BranchCommand::Replace { warehouse, name, at, expiry_us },
         false => BranchCommand::Create { warehouse, name, at, expiry_us },
     };
-    propose(scope, command)
+    propose(scope, if returns { BranchCommand::Returning(Box::new(command)) } else { command })
 }
 
 fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
@@ -75,12 +76,15 @@ fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
 fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
     let may_lack = tokens.accept("IF EXISTS");
     let (name, lake) = names(scope, tokens)?;
+    let wanted = Wanted::parse(name, tokens)?;
     tokens.end()?;
-    let Some(branch) = branches::find(scope.store, lake.id, &name) else {
-        let unknown = branches::unknown(&lake.name, &name);
-        return noted_if(may_lack, unknown.into()).map(Evaluation::Reply);
-    };
-    propose(scope, BranchCommand::Drop { id: branch.id })
+    if may_lack && let Err(unknown) = wanted.namesake(scope.store, &lake) {
+        return noted_if(true, unknown.into()).map(Evaluation::Reply);
+    }
+    let branch = wanted.existing(scope.store, &lake)?;
+    wanted.check(branch.state())?;
+    let always = BranchCommand::Drop { id: branch.id };
+    propose(scope, wanted.version.map_or(always, BranchCommand::DropAt))
 }
 
 fn show(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {

@@ -7,6 +7,7 @@ use super::routes::{self, Operation};
 use super::{Call, Evaluated, answered, path};
 use crate::format::folders::empty_folders;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::unescaped;
 use crate::front::branches::confined;
 use crate::prepare::{SHOWN_BYTES_MAX, Scope};
 use crate::state::branches::command::BranchCommand;
@@ -48,7 +49,7 @@ impl Call<'_> {
         let (catalog, name) = branches::split(prefix)?;
         let id = keys::warehouse_id(store, catalog)?;
         (keys::warehouse_id(store, prefix).is_none() && !self.scope.is_stranger(id))
-            .then(|| branches::unknown(catalog, name))
+            .then(|| branches::unknown(catalog, &unescaped(name)))
     }
 
     /// Answers with a table or view that a branch has not written, and returns `None` for any

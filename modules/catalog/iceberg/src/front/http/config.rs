@@ -6,6 +6,7 @@ use super::{Call, Evaluated, reply, routes};
 use crate::format::folders;
 use crate::format::metadata::json::Output;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::unescaped;
 use crate::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
 use crate::shared::grants::Securable;
 use crate::state::branches::{self, Branched};
@@ -22,8 +23,11 @@ impl Call<'_> {
     pub(super) fn config(&self) -> Evaluated {
         let wanted = self.warehouse();
         let (context, store) = (self.scope.context, self.scope.store);
-        if let Some(Branched { warehouse, .. }) = Branched::open(context, store, wanted)? {
-            let name = branches::prefix(&warehouse.name);
+        if let Some(Branched { warehouse, branch, .. }) = Branched::open(context, store, wanted)? {
+            let name = match unescaped(wanted).ends_with(&branch.pinned("")) {
+                true => branches::prefix(&branch.pinned(&warehouse.name)),
+                false => branches::prefix(&warehouse.name),
+            };
             return Ok(reply(config(&Warehouse { name, ..warehouse }, None)));
         }
         if let Some(shown) = Shown::open(context, store, wanted)? {

@@ -7,13 +7,14 @@ use super::parts::items;
 use super::statements::{NAME_CHARS_MAX, check_worker};
 use crate::apply::holds::apply;
 use crate::format::metadata::Commit;
+use crate::format::metadata::proven::Proven;
 use crate::format::refusal::Refusal;
-use crate::prepare::{self, appends::Company};
+use crate::prepare::{self, Prepared, appends::Company};
 use crate::shared::draft::Draft;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
-use crate::state::command::{Client, Command};
+use crate::state::command::{Action, Client, Command};
 use crate::state::holds::Care;
 use crate::state::maintenance::leases;
 use crate::state::maintenance::model::{Lease, Work};
@@ -84,6 +85,9 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
     }
     let prepare = prepare::Scope::of(scope);
     let name = (warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
-    let prepared = prepare.prepare_commit(Kind::Table, name, &commit, &Company::of(1))?;
+    let mut prepared = prepare.prepare_commit(Kind::Table, name, &commit, &Company::of(1))?;
+    if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
+        swap.summary.carry(&Proven { task: lease.task });
+    }
     Ok(Some(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?))
 }

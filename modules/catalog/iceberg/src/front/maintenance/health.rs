@@ -11,7 +11,7 @@ use crate::state::appends::COUNTS;
 use crate::state::history;
 use crate::state::history::rows::Totals;
 use crate::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
-use crate::state::maintenance::model::{PLANS, State, TASKS, Task, Work};
+use crate::state::maintenance::model::{DECLINED, PLANS, State, TASKS, Task, Work};
 use crate::state::maintenance::queue::{FAILING, control};
 use crate::state::maintenance::settings::Settings;
 use crate::state::maintenance::{due, offers};
@@ -95,6 +95,9 @@ fn advice(
         });
         parts.extend(lacks_engine.then_some(offers::INSTALL));
     }
+    let declined = DECLINED.get(store, &(settings.warehouse.id, object.id, Work::Merge as u8));
+    let declined = declined.map(|why| format!("The last compaction has changed nothing: {why}."));
+    parts.extend(declined.as_deref());
     if is_long {
         parts.push(match is_on {
             _ if !may_delete_files(settings.own()) => {

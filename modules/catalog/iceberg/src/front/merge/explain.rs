@@ -1,85 +1,185 @@
-//! `EXPLAIN MERGE BRANCH`: lists what a merge would change, and what only the lake has changed.
+//! `EXPLAIN MERGE BRANCH`: judges what a merge would change, and lists what only the lake has
+//! changed. Each evaluation tries one page of the plan, always for one version of the branch.
 
 use std::collections::BTreeMap;
 
-use quorate_guest::{Codec, Evaluation, Failure, Listing, RelationName, RelationPage, Reply};
+use quorate_guest::{Evaluation, Failure, Reply, Tokens, Warning, codec};
+use quorate_sql::quote_ident;
 
 use self::rows::{Findings, Rows};
-use crate::apply::merge::rehearse;
+use crate::apply::merge::{rehearse, rehearse_frame};
 use crate::format::refusal::{Reason, Refusal};
+use crate::front::parts;
 use crate::prepare::merge::Merger;
 use crate::prepare::merge::batch::{Batch, Ready};
 use crate::shared::draft::Draft;
-use crate::shared::grants::{Access, Securable};
-use crate::shared::refusal::invalid;
-use crate::shared::sql::list::SHOW;
-use crate::state::branches;
-use crate::state::merge::plan::{Plan, Step};
-use crate::state::merge::{SmallMerge, check_right};
+use crate::shared::sql::page::Row;
+use crate::state::merge::plan::Step;
+use crate::state::merge::plan::page::Page;
+use crate::state::merge::{SmallMerge, check_right, edits};
 use crate::state::publication::Lock;
 use crate::state::restore::answer::with_warnings;
 use crate::state::restore::plan::parts::{Cursor, Pass};
 
 mod rows;
 
-/// The beginning of the name of a long list. The id of the branch follows.
-pub const LIST: &str = "merge ";
-/// The number of rows in a page of such a list.
-const PAGE_ROWS: usize = 256;
-/// The number of pages with changes of the lake in an answer that is no such list.
-const LAKE_PAGES_MAX: usize = 8;
+/// The number of the lake's changes that one evaluation lists.
+const LAKE_ROWS: usize = 512;
 
-/// Answers with a row for each changed table, view and database that the caller sees. Reads and
-/// judges the documents of one batch. Reads none if the objects are too many for one call: the host
-/// then gets the rows from [`scan`].
+/// The state that an evaluation leaves to the next one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Progress {
+    /// The beginning of the next page. The survey is that of the lake, and comes last.
+    cursor: Cursor,
+    /// The number of objects in the next page, if the last attempt had too many.
+    size: Option<u64>,
+    /// True if a warning has said why the merge would fail. That warning must stay the first one.
+    has_failed: bool,
+    has_noted_keys: bool,
+}
+codec!(struct Progress { cursor, size, has_failed, has_noted_keys });
+
+impl Progress {
+    const FIRST: Self = Self {
+        cursor: Cursor { pass: Pass::Databases, after: None },
+        size: None,
+        has_failed: false,
+        has_noted_keys: false,
+    };
+
+    /// Reads the end of the statement.
+    pub fn parse(tokens: &mut Tokens<'_>) -> Result<Self, Failure> {
+        Ok(parts::resumed(tokens)?.unwrap_or(Self::FIRST))
+    }
+}
+
+/// The results of a page.
+#[derive(Default)]
+struct Tried {
+    rows: Vec<Row>,
+    warnings: Vec<String>,
+    failure: Option<Refusal>,
+}
+
+/// Answers with a row for each changed table, view and database of a page that the caller sees.
 ///
 /// # Errors
 /// Fails while a publication is settled.
-pub fn evaluate(merger: &Merger<'_>) -> Result<Evaluation<SmallMerge>, Refusal> {
-    let (&Merger { scope, branch, .. }, access) = (merger, &merger.scope.access());
-    if let Some(lock) =
-        Lock::within(scope.store, branch.warehouse).filter(|it| it.visible.is_some())
-    {
+pub fn evaluate(merger: &Merger<'_>, from: Progress) -> Result<Evaluation<SmallMerge>, Refusal> {
+    let &Merger { scope, warehouse, branch, with_appends } = merger;
+    if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
         return Err(lock.refusal());
     }
-    let Some(mut plan) = Plan::whole(scope.store, branch) else {
-        let name = RelationName::new(SHOW, &format!("{LIST}{}", branch.id));
-        return Ok(Evaluation::Listing(Listing::new(name, rows::columns())));
+    let access = scope.access();
+    let shown = Rows::new(&access, branch);
+    let mut progress = from;
+    let Tried { mut rows, warnings, failure } = match from.cursor.pass {
+        Pass::Survey => Tried::default(),
+        _ => match try_page(merger, &shown, &mut progress) {
+            Ok(tried) => tried,
+            Err(unread) => return Ok(Evaluation::Read(unread)),
+        },
     };
-    let checked = check_right(access, branch).and(plan.check(access, branch));
-    let made = match merger.batch(scope.store, &plan.steps) {
-        Batch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
+    let cursor = match progress.cursor.pass {
+        Pass::End => shown.of_lake(Cursor::default(), LAKE_ROWS, &mut rows),
+        Pass::Survey => shown.of_lake(progress.cursor, LAKE_ROWS, &mut rows),
+        _ => Some(progress.cursor),
+    };
+    let mut reply = Reply::rows(rows::columns(), rows);
+    if !from.has_failed {
+        reply = with_warnings(reply, warnings);
+        if let Some(Failure { code, message, .. }) = failure.map(Failure::from) {
+            reply
+                .warnings
+                .insert(0, Warning { code, message: format!("MERGE would fail. {message}") });
+            progress.has_failed = true;
+        }
+    }
+    let statement = format!(
+        "EXPLAIN MERGE BRANCH {} INTO {}{} IF VERSION '{}'",
+        quote_ident(&branch.name),
+        quote_ident(&warehouse.name),
+        if with_appends { " WITH APPENDS" } else { "" },
+        branch.state()
+    );
+    let next = cursor.map(|cursor| Progress { cursor, ..progress });
+    Ok(Evaluation::Reply(parts::part(
+        scope.store,
+        reply,
+        from == Progress::FIRST,
+        &statement,
+        next,
+    )))
+}
+
+/// Tries as many objects as one request can read, and moves on. The error has the unread files.
+fn try_page(
+    merger: &Merger<'_>,
+    shown: &Rows<'_>,
+    progress: &mut Progress,
+) -> Result<Tried, Vec<String>> {
+    let &Merger { scope, warehouse, branch, .. } = merger;
+    let access = &scope.access();
+    let size = progress.size.unwrap_or(u64::MAX).clamp(1, merger.step_size() as u64);
+    let Page { mut plan, ground } = Page::of(scope.store, branch, progress.cursor, size as usize);
+    let checked = plan.check(access, branch);
+    let mut draft = Draft::new(scope.store);
+    for step in &ground {
+        // Another page has the verdict on this step.
+        _ = rehearse(scope.context, &mut draft, warehouse.id, &edits::of(step, None));
+    }
+    let made = match merger.batch(&draft, &plan.steps) {
+        Batch::Read { locations, .. } => return Err(locations),
         Batch::Made(made) => made,
     };
-    let mut warnings = Vec::from_iter(merger.warning(&plan));
-    if made.len() < plan.steps.len() {
-        warnings.push("The merge is large. Rows without a verdict may have conflicts, too".into());
+    // The files of other tables may have taken the room that the first table needs.
+    let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
+    let fitting = made.iter().take_while(|it| !it.as_ref().is_err_and(lacks_room)).count();
+    let count = plan.steps.iter().filter(|step| step.is_last()).count();
+    if fitting < plan.steps.len() && count > 1 {
+        let Some(last) = plan.steps[..fitting].iter().rposition(Step::is_last) else {
+            progress.size = Some(count as u64 / 2);
+            return Ok(Tried::default());
+        };
+        plan.shorten(last + 1);
     }
-    for (step, ready) in plan.steps.iter().zip(&made) {
-        let own = ready.iter().flat_map(|ready| &ready.warnings);
-        warnings.extend(own.map(|text| format!("{}: {text}", step.name())));
+    let (mut judged, refusal) = judge(merger, &mut draft, &plan.steps, made);
+    let mut tried = Tried::default();
+    if let Some(keys) = merger.open_keys(&plan).filter(|_| !progress.has_noted_keys)
+        && let Some((_, found)) = judged.iter_mut().find(|(_, found)| found.has_edits)
+    {
+        progress.has_noted_keys = true;
+        tried.warnings.extend((!keys.are_own).then(|| keys.text.clone()));
+        found.keys = Some(keys);
     }
-    let (judged, refusal) = judge(merger, &plan.steps, made);
-    let shown = Rows::new(access, branch);
-    let mut rows: Vec<_> = judged.iter().filter_map(|(step, it)| shown.of_step(step, it)).collect();
-    let mut cursor = Some(Cursor::default());
-    for _ in 0..LAKE_PAGES_MAX {
-        cursor = cursor.and_then(|from| shown.of_lake(from, PAGE_ROWS, &mut rows));
+    for (step, found) in &judged {
+        tried.warnings.extend(found.notes.iter().map(|text| format!("{}: {text}", step.name())));
+        tried.rows.extend(shown.of_step(step, found));
     }
-    warnings.extend(cursor.map(|_| "The lake may have changed more tables than these".to_owned()));
-    let failure = checked.err().or(refusal).map(|why| format!("MERGE would fail. {}", why.message));
-    warnings.splice(0..0, failure);
-    Ok(Evaluation::Reply(with_warnings(Reply::rows(rows::columns(), rows), warnings)))
+    let is_large = plan.next.pass != Pass::End;
+    let is_first = progress.cursor == Progress::FIRST.cursor;
+    let frame = match is_first && (is_large || !tried.rows.is_empty()) {
+        true => rehearse_frame(scope.context, scope.store, branch, is_large),
+        false => Ok(()),
+    };
+    let whole = check_right(access, branch).and(checked).and(frame).err();
+    // A conflict has the row of its object.
+    let denial = whole.iter().filter(|why| why.reason != Reason::Conflict && !progress.has_failed);
+    tried.rows.extend(denial.map(|why| shown.of_branch(&why.message)));
+    tried.failure = whole.or(refusal);
+    *progress = Progress { cursor: plan.next, size: None, ..*progress };
+    Ok(tried)
 }
 
 /// Runs the prepared steps on a draft. Returns the last step of each object with the findings of
 /// all its steps, and the first refusal.
 fn judge<'s>(
     Merger { scope, warehouse, .. }: &Merger<'_>,
+    draft: &mut Draft<'_>,
     steps: &'s [Step],
     made: Vec<Result<Ready, Refusal>>,
 ) -> (Vec<(&'s Step, Findings)>, Option<Refusal>) {
-    let (mut draft, mut made) = (Draft::new(scope.store), made.into_iter());
+    let mut made = made.into_iter();
     let (mut open, mut judged, mut refusal) = (BTreeMap::new(), Vec::new(), None);
     for step in steps {
         let id = step.item().and_then(|item| item.heir).or(step.at.after);
@@ -88,15 +188,16 @@ fn judge<'s>(
         let result = made.next().filter(|_| found.conflict.is_none()).map(|made| {
             let ready = made.map_err(|why| step.refusal(why.reason, &why.message))?;
             found.parts.extend(ready.parts);
+            found.notes.extend(ready.warnings);
             found.has_edits |= !ready.edits.is_empty();
-            rehearse(scope.context, &mut draft, warehouse.id, &ready.edits)
+            rehearse(scope.context, draft, warehouse.id, &ready.edits)
         });
         found.is_judged = result.is_some();
         match result.unwrap_or(Ok(Vec::new())) {
             Ok(warnings) => found.warnings.extend(warnings),
-            Err(why) if why.reason == Reason::TooLarge => found.is_judged = false,
             Err(why) => {
-                let is_verdict = matches!(why.reason, Reason::Forbidden | Reason::Denied);
+                let is_verdict =
+                    matches!(why.reason, Reason::Forbidden | Reason::Denied | Reason::TooLarge);
                 let slot = if is_verdict { &mut found.refusal } else { &mut found.conflict };
                 let reason = why.message.get(step.heading().len() + ": ".len()..);
                 slot.get_or_insert_with(|| reason.unwrap_or_default().to_owned());
@@ -109,34 +210,4 @@ fn judge<'s>(
         }
     }
     (judged, refusal)
-}
-
-/// Returns one page of a long list. `wanted` is its name after [`LIST`].
-///
-/// # Errors
-/// Fails if the name or the cursor is not one of this file.
-pub fn scan(
-    access: &Access<'_>,
-    wanted: &str,
-    cursor: Option<&[u8]>,
-) -> Result<RelationPage, Failure> {
-    let branch = wanted.parse().ok().and_then(|id| branches::by_id(access.store, id));
-    let branch = branch.filter(|it| access.sees(Securable::catalog(it.warehouse)));
-    let cursor = cursor.map_or(Ok(Cursor::default().next_pass()), Cursor::unpack).ok();
-    let (branch, from) =
-        branch.zip(cursor).ok_or_else(|| invalid("Unknown list. Use EXPLAIN MERGE BRANCH"))?;
-    let (shown, mut rows) = (Rows::new(access, &branch), Vec::new());
-    // The survey is that of the lake, and comes last.
-    let next = if from.pass == Pass::Survey {
-        shown.of_lake(from, PAGE_ROWS, &mut rows)
-    } else {
-        let mut plan = Plan::part(access.store, &branch, from, PAGE_ROWS);
-        plan.hide(access.context, access.store, &branch);
-        rows.extend(plan.steps.iter().filter(|step| step.is_last()).filter_map(|step| {
-            shown
-                .of_step(step, &Findings { conflict: step.conflict.clone(), ..Findings::default() })
-        }));
-        Some(if plan.next.pass == Pass::End { Cursor::default() } else { plan.next })
-    };
-    Ok(RelationPage { rows, next: next.map(|next| next.pack()) })
 }

@@ -35,7 +35,7 @@ use crate::state::rules::refusals::Refused;
 const NAMES_MAX: usize = 20;
 /// The number of rows in a page of a long list.
 const PAGE_ROWS: usize = 256;
-/// The beginning of the name of such a list. Warehouse, LSN and levels follow as JSON.
+/// The beginning of the name of such a list. Warehouse, LSN, levels and limit follow as JSON.
 pub const LIST: &str = "restore ";
 
 /// Answers with a row for each table, view and database that would change and that the caller sees.
@@ -49,15 +49,26 @@ pub fn evaluate(
     warehouse: &Warehouse,
     restore: Restore,
 ) -> Result<Evaluation<Command>, Refusal> {
+    limited(scope, warehouse, restore, None)
+}
+
+/// Works as [`evaluate`]. With `until`, leaves out what has changed only after that LSN.
+pub(super) fn limited(
+    scope: &Scope<'_>,
+    warehouse: &Warehouse,
+    restore: Restore,
+    until: Option<u64>,
+) -> Result<Evaluation<Command>, Refusal> {
     if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
         return Err(lock.refusal());
     }
     let columns =
         Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details", "Rules"]);
     let columns = columns.integers(&["RowsNow", "RowsThen"]).0;
-    let mut plan = match Plan::of(scope.store, &restore) {
+    let mut plan = match Plan::until(scope.store, &restore, until) {
         Err(why) if why.reason == Reason::TooLarge => {
-            let wanted = serde_json::json!([warehouse.id, restore.at.lsn, restore.reach.levels()]);
+            let wanted =
+                serde_json::json!([warehouse.id, restore.at.lsn, restore.reach.levels(), until]);
             let name = RelationName::new(SHOW, &format!("{LIST}{wanted}"));
             return Ok(Evaluation::Listing(Listing::new(name, columns)));
         }
@@ -91,7 +102,7 @@ pub fn evaluate(
         let can_grow = matches!(restore.reach, Reach::Below(_));
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
-        refusal = scope.log_action(Client::Sql, Action::Restore(Box::new(step)), Vec::new()).err();
+        refusal = scope.log_action(Client::Sql, Action::restoring(step, until), Vec::new()).err();
         Refused::withdraw(scope.store);
         if refusal.take_if(|why| can_grow && why.reason == Reason::TooLarge).is_some() {
             warnings.insert(0, "The restore is large. Not all rules were checked".to_owned());
@@ -113,16 +124,17 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let Access { store, context, .. } = *access;
-    let wanted = serde_json::from_str::<(u64, u64, Vec<String>)>(wanted).ok();
-    let wanted = wanted.filter(|(warehouse, lsn, _)| {
+    let wanted = serde_json::from_str::<(u64, u64, Vec<String>, Option<u64>)>(wanted).ok();
+    let wanted = wanted.filter(|(warehouse, lsn, ..)| {
         access.sees(Securable::catalog(*warehouse)) && moments::is_kept(store, *warehouse, *lsn)
     });
     let cursor = cursor.map_or(Ok(Cursor::default()), Cursor::unpack).ok();
-    let ((warehouse, lsn, levels), cursor) =
+    let ((warehouse, lsn, levels, until), cursor) =
         wanted.zip(cursor).ok_or_else(|| invalid("Unknown list. Use EXPLAIN RESTORE"))?;
     let (reach, at) = (Reach::Below(levels), Stamp { lsn, time_us: 0 });
     let restore = Restore { warehouse, reach, at, user: context.caller.id, repeats: 0 };
-    let (mut plan, mut next) = Plan::part(store, &restore, Covers::All, cursor, PAGE_ROWS);
+    let (mut plan, mut next) =
+        Plan::part(store, &restore, Covers::of(&restore, until), cursor, PAGE_ROWS);
     plan.hide(access);
     // The survey has listed the objects of these passes.
     while matches!(next.pass, Pass::InPlace | Pass::Arrivals) {

@@ -1,21 +1,23 @@
 //! Chooses between a restore in one command and one that is a publication, and leads the latter
 //! from step to step.
 
-use quorate_guest::requests::continue_with;
+use quorate_guest::requests::{continue_with, lsn_of};
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
-use quorate_sql::{CatalogStatement, RestoreStatement, catalog_statement_in};
+use quorate_sql::{CatalogStatement, RestoreStatement, RestoreTarget, catalog_statement_in};
 
-use super::steps;
+use super::{explain, steps};
 use crate::apply::restore::large::FailedStep;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::{ONLY_UNTIL, position};
 use crate::prepare::Scope;
 use crate::prepare::restore::large::{next, tried};
+use crate::shared::refusal::invalid;
 use crate::shared::sql;
 use crate::state::command::Command;
 use crate::state::keys::WAREHOUSES;
 use crate::state::merge::MERGES;
 use crate::state::model::Warehouse;
-use crate::state::publication::lease::{Lease, latest};
+use crate::state::publication::lease::{Covers, Lease, latest};
 use crate::state::publication::{Lock, PUBLICATIONS};
 use crate::state::restore::large::{Large, LargeStep, Stage, own, step_size};
 use crate::state::restore::model::{Reach, Restore};
@@ -31,7 +33,7 @@ pub enum Way {
     Large(Box<Evaluation<LargeStep>>),
 }
 
-/// Evaluates `RESTORE`, `RESUME RESTORE` or `CANCEL RESTORE`. Returns `None` for any other text.
+/// Evaluates a statement about a restore. Returns `None` for any other text.
 ///
 /// # Errors
 /// Fails if a name or the moment is unknown, or if a part of the restore is impossible.
@@ -45,22 +47,54 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failu
         let writing = tried(prepare, None, LargeStep { number, stage: Stage::Cancel(None) })?;
         return Ok(Some(Way::Large(Evaluation::Write(writing).into())));
     }
-    let is_restore = tokens.accept("RESTORE") || tokens.accept("RESUME RESTORE");
-    let parsed = is_restore.then(|| catalog_statement_in(scope.current().catalog_name(), text));
-    let Some(Ok(CatalogStatement::Restore(statement))) = parsed else { return Ok(None) };
+    let head = without_limit(text);
+    let parsed = catalog_statement_in(scope.current().catalog_name(), head);
+    let Ok(CatalogStatement::Restore(statement)) = parsed else { return Ok(None) };
+    let until = (head.len() < text.len()).then(|| limit(scope, &statement, &text[head.len()..]));
+    let until = until.transpose()?;
     Ok(Some(match statement {
         RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
             Way::Large(resume(prepare, latest(scope.store, number))?.into())
         }
         RestoreStatement::Resume(number) => {
             let restore = steps::running(prepare, number)?;
-            choose(prepare, &warehouse(prepare, number, &restore)?, number, restore, false)?
+            choose(prepare, &warehouse(prepare, number, &restore)?, number, restore, false, None)?
         }
-        RestoreStatement::Begin { target, moment, .. } => {
+        RestoreStatement::Begin { target, moment, explain } => {
             let (warehouse, restore) = steps::begin(scope, &target, &moment)?;
-            choose(prepare, &warehouse, scope.context.lsn, restore, true)?
+            match explain {
+                true => Way::Small(explain::limited(prepare, &warehouse, restore, until)?.into()),
+                false => choose(prepare, &warehouse, scope.context.lsn, restore, true, until)?,
+            }
         }
     }))
+}
+
+/// Returns a `RESTORE` without the clause [`ONLY_UNTIL`], which the main grammar lacks.
+pub fn without_limit(text: &str) -> &str {
+    let all = quorate_sql::tokens(text).unwrap_or_default();
+    let clause = all.iter().find(|token| Tokens::new(&text[token.start..]).accept(ONLY_UNTIL));
+    clause.map_or(text, |token| &text[..token.start])
+}
+
+/// Returns the LSN in that clause.
+fn limit(
+    scope: &sql::Scope<'_>,
+    statement: &RestoreStatement,
+    clause: &str,
+) -> Result<u64, Failure> {
+    let mut tokens = Tokens::new(clause);
+    let text = tokens.expect(ONLY_UNTIL).and_then(|()| tokens.string())?;
+    tokens.end()?;
+    let is_wide = matches!(statement, RestoreStatement::Begin { target, .. }
+        if !matches!(target, RestoreTarget::Table(_)));
+    let lsn = position(&text).and_then(|(generation, lsn)| lsn_of(scope.store, generation, lsn));
+    lsn.filter(|_| is_wide).ok_or_else(|| {
+        invalid(format!(
+            "{ONLY_UNTIL} follows the restore of a database or catalog, and takes an earlier \
+             catalog version such as '1:4711'"
+        ))
+    })
 }
 
 fn warehouse(scope: &Scope<'_>, number: u64, restore: &Restore) -> Result<Warehouse, Refusal> {
@@ -74,11 +108,17 @@ fn choose(
     number: u64,
     restore: Restore,
     is_first: bool,
+    until: Option<u64>,
 ) -> Result<Way, Refusal> {
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
         // A client that has lost its connection knows no number, and sends its statement again.
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
+        let limit = match Lease::of(scope.store, lock.number).covers {
+            Covers::Undone { until, .. } => Some(until),
+            Covers::All | Covers::Changed(..) | Covers::Life(_) => None,
+        };
         if is_first
+            && limit == until
             && !MERGES.contains(scope.store, &lock.number)
             && (user, &reach, at.lsn) == (restore.user, &restore.reach, restore.at.lsn)
         {
@@ -88,14 +128,18 @@ fn choose(
         }
     }
     let can_grow = matches!(restore.reach, Reach::Below(_));
-    let exceeds = |size| Plan::of(scope.store, &restore).is_ok_and(|plan| plan.len() > size);
+    let exceeds =
+        |size| Plan::until(scope.store, &restore, until).is_ok_and(|plan| plan.len() > size);
     if !can_grow || !step_size(warehouse).is_some_and(exceeds) {
-        match steps::step(scope, warehouse, number, &restore, is_first) {
+        match steps::step(scope, warehouse, number, &restore, is_first, until) {
             Err(why) if can_grow && why.reason == Reason::TooLarge => {}
             result => return result.map(Box::new).map(Way::Small),
         }
     }
-    let stage = Stage::Begin(is_first.then_some(restore));
+    let stage = match until {
+        Some(until) => Stage::BeginUndo { restore, until },
+        None => Stage::Begin(is_first.then_some(restore)),
+    };
     let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;
     continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
     Ok(Way::Large(Evaluation::Write(writing).into()))

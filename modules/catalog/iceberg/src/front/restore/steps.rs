@@ -44,14 +44,14 @@ pub fn evaluate(
             let number = scope.context.lsn;
             Ok(match explain {
                 true => explain::evaluate(&prepare, &warehouse, restore)?,
-                false => step(&prepare, &warehouse, number, &restore, true)?,
+                false => step(&prepare, &warehouse, number, &restore, true, None)?,
             })
         }
         RestoreStatement::Resume(number) => {
             let restore = running(&prepare, number)?;
             let warehouse = WAREHOUSES.get(scope.store, &restore.warehouse);
             let warehouse = warehouse.ok_or_else(|| unknown(number))?;
-            Ok(step(&prepare, &warehouse, number, &restore, false)?)
+            Ok(step(&prepare, &warehouse, number, &restore, false, None)?)
         }
     }
 }
@@ -127,8 +127,9 @@ pub(super) fn step(
     number: u64,
     restore: &Restore,
     is_first: bool,
+    until: Option<u64>,
 ) -> Result<Evaluation<Command>, Refusal> {
-    let mut plan = Plan::of(scope.store, restore)?;
+    let mut plan = Plan::until(scope.store, restore, until)?;
     plan.check(&scope.access())?;
     let (mut pending, mut changed) = (Vec::new(), plan.databases.len());
     for item in &plan.items {
@@ -158,6 +159,10 @@ pub(super) fn step(
         return Ok(Evaluation::Reply(answer::unchanged(plan.all_warnings(&drafts))));
     }
     if !is_last {
+        // Only a publication remembers the limit of an undo from step to step.
+        if until.is_some() {
+            return Err(too_large(drafts.len(), "have changed"));
+        }
         if restore.repeats >= REPEATS_MAX {
             let message = format!(
                 "Cannot restore: {} tables keep changing, and nothing was restored. Stop their \
@@ -171,7 +176,7 @@ pub(super) fn step(
     let (lsn, generation) = (scope.context.lsn, generation(scope.store));
     let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
     let (first, rewound) = (is_first.then(|| restore.clone()), drafts.into_values().collect());
-    let action = Action::Restore(Box::new(Step { number, first, rewound, last }));
+    let action = Action::restoring(Step { number, first, rewound, last }, until);
     let mut evaluation = scope.log_action(Client::Sql, action, documents)?;
     if let Evaluation::Write(writing) = &mut evaluation {
         writing.owned = vec![warehouse.location.clone()];

@@ -13,16 +13,17 @@ use crate::state::branches::{Branched, only_in_lake};
 use crate::state::command::Command;
 
 /// Evaluates a statement that changes a database, table or view on a branch. Returns `None` for any
-/// other.
+/// other. `blanked` is the text without comments, which the query of a view keeps.
 pub fn evaluate(
     scope: &Scope<'_>,
     text: &str,
+    blanked: &str,
 ) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
     let current = scope.current().catalog_name();
     if !text.contains('@') && !current.contains('@') {
         return Ok(None);
     }
-    if let Some((table, id)) = rollback::parse(text)? {
+    if let Some((table, id)) = rollback::parse(blanked)? {
         return change(scope, table.catalog.as_deref(), |lake| lake.roll_back(&table, id));
     }
     if let Ok(Some(unset)) = unset_properties(text) {

@@ -48,10 +48,7 @@ impl Lake<'_> {
                 noted_if(true, note).map(Evaluation::Reply)
             }
             MomentStatement::CreateTag { name, as_of, .. } => {
-                let find = |text: String| {
-                    moments::resolve(self.scope.context, store, &self.warehouse, &text)
-                };
-                let at = as_of.map(find).transpose()?.map(|moment| moment.at);
+                let at = moments::as_of(self.scope.context, store, &self.warehouse, as_of)?;
                 log(self.scope, Action::CreateTag { warehouse, name, at })
             }
             MomentStatement::DropTag { name, .. } => {

@@ -2,6 +2,7 @@
 
 use quorate_guest::codec;
 
+use crate::format::versions::BranchVersion;
 use crate::shared::model::Stamp;
 use crate::state::command::Command;
 use crate::state::command::Ways;
@@ -18,6 +19,10 @@ pub enum BranchCommand {
     Alter { id: u64, expiry_us: Option<u64> },
     /// Drops a branch with all its changes.
     Drop { id: u64 },
+    /// Works as `Drop`, unless the branch has changed.
+    DropAt(BranchVersion),
+    /// Runs `Create` or `Replace`, and answers with the version of the new branch.
+    Returning(Box<BranchCommand>),
     /// Runs an ordinary command on a branch, which must still be in the life `number`.
     Run { id: u64, number: u64, command: Box<Command> },
     /// Works as `Run`, for a client that asks for signatures.
@@ -30,4 +35,6 @@ codec!(enum BranchCommand {
     3 = Run { id, number, command },
     8 = RunSigned { id, number, command, asked },
     9 = Replace { warehouse, name, at, expiry_us },
+    10 = DropAt(version),
+    11 = Returning(command),
 });

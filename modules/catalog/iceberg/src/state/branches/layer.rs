@@ -12,10 +12,8 @@ use crate::shared::keys::{GRANTS_OF, OnBranch, Tail, tag};
 use crate::state::keys::RECENT;
 use crate::state::model::Recent;
 use crate::state::moments::undo::{decoded, id_in};
-use crate::state::overlay::{LAYERED_BYTES_MAX, Layers};
-
-/// The rows by the number of a life and their key.
-pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);
+use crate::state::overlay::LAYERED_BYTES_MAX;
+pub use crate::state::records::branches::LAYERS;
 
 /// The bytes of the keys and values that a life has added to its layer, under the key 0 in it.
 pub const SIZE: Table<u8, u64> = Table::new(tag::BRANCH_SIZE);

@@ -128,8 +128,9 @@ impl<'a> Branched<'a> {
 
     fn is_own_name(&self, key: &[u8]) -> bool {
         let own = &self.warehouse.name;
-        let names = [own.clone(), super::prefix(own), own.replace('.', ",")];
-        names.into_iter().any(|name| WAREHOUSE_NAMES.stored_key(&(fold(&name), name)) == key)
+        let forms = |own: String| [super::prefix(&own), own.replace('.', ","), own];
+        let mut names = [own.clone(), self.branch.pinned(own)].into_iter().flat_map(forms);
+        names.any(|name| WAREHOUSE_NAMES.stored_key(&(fold(&name), name)) == key)
     }
 }
 

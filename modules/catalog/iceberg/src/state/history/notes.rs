@@ -5,10 +5,11 @@
 //! | 106 | history id, snapshot id | [`Note`] |
 //! | 107 | history id | [`Branches`] |
 
-use quorate_guest::{ReadStore, Table, WriteStore, versioned};
+use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
 
 use super::rows::{Deleted, NewCounts};
 use crate::format::metadata::annex::{Annex, DESCRIBED_MAX, RefList, TIMES_MAX};
+use crate::format::metadata::proven::Proven;
 use crate::format::metadata::{SnapshotSummary, Summary};
 use crate::shared::keys::tag;
 use crate::state::keys::SNAPSHOTS;
@@ -29,8 +30,28 @@ pub struct Note {
     pub times: Vec<(u64, i64)>,
     /// For a compaction: the last ancestor that has changed rows. That snapshot may have expired.
     pub rows_from: Option<i64>,
+    /// For a [`Proven`] compaction: the last ancestor that is no such compaction.
+    pub proven_from: Option<i64>,
 }
-versioned!(struct Note { 1 = { deleted, is_staged, times, rows_from } });
+versioned!(struct Note {
+    2 = { deleted, is_staged, times, rows_from, proven_from },
+    was 1 = FirstNote,
+});
+
+/// A [`Note`] up to release 0.4.0.
+struct FirstNote {
+    deleted: Deleted,
+    is_staged: bool,
+    times: Vec<(u64, i64)>,
+    rows_from: Option<i64>,
+}
+codec!(struct FirstNote { deleted, is_staged, times, rows_from });
+
+impl From<FirstNote> for Note {
+    fn from(FirstNote { deleted, is_staged, times, rows_from }: FirstNote) -> Self {
+        Self { deleted, is_staged, times, rows_from, proven_from: None }
+    }
+}
 
 /// The facts about a whole history.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -63,6 +84,11 @@ fn origin_of_rows(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
     NOTES.get(store, &(history, id)).and_then(|note| note.rows_from).unwrap_or(id)
 }
 
+/// Returns the oldest snapshot for which the catalog vouches that it has the rows of this one.
+pub fn proven_origin(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
+    NOTES.get(store, &(history, id)).and_then(|note| note.proven_from).unwrap_or(id)
+}
+
 /// Stores the annex of a commit. The history of `table` has the new snapshots.
 pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, counts: &NewCounts) {
     let (Annex { mut times, refs, .. }, (history, end)) = (summary.annex(), table.history);
@@ -80,12 +106,14 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
         let is_described = summary.has_facts() && later < DESCRIBED_MAX;
         let (id, parent) = (one.id, compacted(one).filter(|_| is_described));
         let rows_from = parent.map(|parent| origin_of_rows(store, history, parent));
+        let proven = parent.filter(|_| summary.carries::<Proven>());
         let (deleted, times) = (counts.remove(&id).unwrap_or_default(), times.remove(&id));
         let note = Note {
             deleted,
             is_staged: times.is_some(),
             times: stamped(times).collect(),
             rows_from,
+            proven_from: proven.map(|parent| proven_origin(store, history, parent)),
         };
         if note != Note::default() {
             NOTES.put(store, &(history, id), &note);

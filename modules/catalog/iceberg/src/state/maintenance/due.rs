@@ -12,13 +12,17 @@ use super::settings::{self, SWITCH, Settings, doubts};
 use crate::format::maintenance::resembled;
 use crate::format::metadata::properties::may_delete_files;
 use crate::format::metadata::{Size, Summary};
+use crate::shared::keys::Tail;
 use crate::state::history;
 use crate::state::keys::{self, DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
 use crate::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
+use crate::state::records::branches::{BRANCHES, LAYERS};
 
 /// The number of times that compactions without a gain double the files that the next one waits
 /// for.
 const DOUBLINGS_MAX: u32 = 10;
+/// The time from the beginning of a branch for which compactions wait for its merge: six hours.
+const BRANCH_WAIT_US: u64 = 6 * 3_600_000_000;
 
 /// Takes in a commit. `properties` are those that the table or view has then.
 pub fn committed(
@@ -177,6 +181,20 @@ pub fn needs_merge(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
     let small = load.files.saturating_sub(files).saturating_sub(full);
     let wanted = settings.small_files().saturating_mul(1 << plan.futile.min(DOUBLINGS_MAX));
     small.saturating_add(load.deletes.saturating_sub(deletes)) >= wanted
+}
+
+/// Returns the name of a young branch that has changed a table. Its merge would take a compaction
+/// out of main's ancestry, and so stop the incremental readers that have passed the compaction.
+pub(super) fn awaited_branch(
+    store: &dyn ReadStore,
+    now_us: u64,
+    warehouse: u64,
+    table: u64,
+) -> Option<String> {
+    let key = Tail(keys::OBJECTS.stored_key(&table));
+    let all = BRANCHES.scan_prefix(store, &warehouse).map(|(_, branch)| branch);
+    let mut young = all.filter(|it| now_us < it.began.time_us + BRANCH_WAIT_US);
+    young.find(|it| LAYERS.contains(store, &(it.number, key.clone()))).map(|it| it.name)
 }
 
 fn cancel(store: &mut dyn WriteStore, warehouse: u64, table: u64) {

@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::jobs::{self, Job, PATIENCE_US};
 use super::model::{
-    CONTROL, Claim, Ending, Lease, NEVER, PLANS, QUEUE, Report, Round, State, TALLIES, TASKS, Task,
-    Work,
+    CONTROL, Claim, DECLINED, Ending, Lease, NEVER, PLANS, QUEUE, Report, Round, State, TALLIES,
+    TASKS, Task, Work,
 };
 use super::queue::{self, control};
 use super::settings::{self, Settings};
@@ -171,6 +171,14 @@ fn take(
         plan.began = (due::load(store, object), object.history.1);
         if !target.read(store, |settings| due::needs_merge(settings, &plan, plan.began.0)) {
             queue::withdraw(store, number, &task);
+            return None;
+        }
+        if let Some(branch) = due::awaited_branch(store, now_us, task.warehouse, object.id) {
+            task.message = format!("It waits for the merge of branch {branch}");
+            task.state = State::Waiting;
+            task.rest_us = now_us + RETRY_US.min(target.interval_us(store));
+            task.due_us = task.rest_us;
+            queue::save(store, number, Some(&task));
             return None;
         }
         PLANS.put(store, &task.slot(), &plan);
@@ -352,6 +360,10 @@ fn complete(
         let (before, after) = (plan.began.0, plan.merged);
         let has_gained = after.files < before.files || after.deletes < before.deletes;
         plan.futile = if has_gained { 0 } else { plan.futile.saturating_add(1) };
+        match has_gained || task.message.is_empty() {
+            true => DECLINED.delete(store, &task.slot()),
+            false => DECLINED.put(store, &task.slot(), &task.message),
+        }
         PLANS.put(store, &task.slot(), &plan);
         let around = Settings::of(store, &target.warehouse, namespace);
         let settings = around.table(store, object.id);
@@ -425,5 +437,5 @@ pub fn order(
 /// # Errors
 /// Fails unless it may do everything with their objects, or has `OPERATE`.
 pub fn check_worker(access: &Access<'_>) -> Result<(), Denied> {
-    if access.is_full() { Ok(()) } else { access.check_system(SystemPrivilege::Operate) }
+    if access.maintains() { Ok(()) } else { access.check_system(SystemPrivilege::Operate) }
 }

@@ -121,6 +121,7 @@ pub fn wake(
 pub fn cancel(store: &mut dyn WriteStore, slot: &Slot) {
     let Some(plan) = PLANS.get(store, slot) else { return };
     PLANS.delete(store, slot);
+    super::model::DECLINED.delete(store, slot);
     if let Some(number) = plan.task {
         save(store, number, None);
     }

@@ -28,13 +28,20 @@ pub fn revoked(context: &Context, store: &mut dyn WriteStore, on: Securable) {
     }
 }
 
-/// Returns the warning for a merge, unless the keys of the writers have ended. A load is not
+/// A note on keys that can still write.
+pub struct OpenKeys {
+    pub text: String,
+    /// True if only the caller and administrators can hold them.
+    pub are_own: bool,
+}
+
+/// Returns the note for a merge, unless the keys of the writers have ended. A load is not
 /// logged, so each user who may write can have keys.
-pub fn warning(
+pub fn open(
     (context, store): (&Context, &dyn ReadStore),
     (warehouse, branch): (&Warehouse, &Branch),
     plan: &Plan,
-) -> Option<String> {
+) -> Option<OpenKeys> {
     let has_files = plan.steps.iter().filter_map(|step| step.item()).any(|it| it.snapshots > 0);
     if !has_files || !gives_keys(warehouse) {
         return None;
@@ -43,15 +50,23 @@ pub fn warning(
     let start = "Credentials and signatures that were given out on the branch can still write the \
                  merged files";
     if GRANTS.scan_prefix(store, &branch.securable()).any(|((_, id), _)| id != context.caller.id) {
-        return Some(format!(
+        let text = format!(
             "{start} for {minutes} minutes after the merge, and others have USAGE on the branch. \
              If you do not trust them, revoke it that long before you review and merge"
-        ));
+        );
+        return Some(OpenKeys { text, are_own: false });
     }
-    let last_us = REVOKED.get(store, &branch.id).unwrap_or(0).max(branch.used_us);
-    let end_us = last_us + minutes * 60_000_000;
+    let valid_us = minutes * 60_000_000;
+    let revoked_us = REVOKED.get(store, &branch.id);
+    let end_us = revoked_us.unwrap_or(0).max(branch.used_us) + valid_us;
     (context.time_us < end_us).then(|| {
         let end = timestamp_text(end_us);
-        format!("{start} until about {end} UTC. If you do not trust its writers, merge after that")
+        let text = format!(
+            "{start} until about {end} UTC. If you do not trust its writers, merge after that"
+        );
+        OpenKeys {
+            text,
+            are_own: revoked_us.is_none_or(|at_us| at_us + valid_us <= context.time_us),
+        }
     })
 }

@@ -18,6 +18,7 @@ use crate::state::restore::plan::{Database, Placed};
 
 mod databases;
 mod objects;
+pub mod page;
 
 /// The number of ids that one part looks at.
 const VISITED_MAX: usize = 2048;
@@ -63,21 +64,7 @@ impl Plan {
     pub fn part(store: &dyn ReadStore, branch: &Branch, from: Cursor, size: usize) -> Self {
         let fork = &Branched::new(store, branch);
         let sides = Sides { lake: store, base: &fork.past, fork, branch };
-        let (mut plan, mut visits) = (Self { steps: Vec::new(), next: from }, 0..VISITED_MAX);
-        while plan.next.pass != Pass::End {
-            for id in sides.ids(plan.next) {
-                if plan.steps.len() == size || visits.next().is_none() {
-                    return plan;
-                }
-                plan.next.after = Some(id);
-                plan.steps.extend(sides.step(plan.next, id));
-            }
-            plan.next = plan.next.next_pass();
-            if from.pass == Pass::Survey {
-                break;
-            }
-        }
-        plan
+        sides.part(from, size, |_| true)
     }
 
     /// Keeps the first `size` steps, which must be at least one.
@@ -198,6 +185,25 @@ impl Step {
 }
 
 impl Sides<'_> {
+    fn part(&self, from: Cursor, size: usize, keeps: fn(&Step) -> bool) -> Plan {
+        let mut plan = Plan { steps: Vec::new(), next: from };
+        let mut visits = 0..VISITED_MAX;
+        while plan.next.pass != Pass::End {
+            for id in self.ids(plan.next) {
+                if plan.steps.len() == size || visits.next().is_none() {
+                    return plan;
+                }
+                plan.next.after = Some(id);
+                plan.steps.extend(self.step(plan.next, id).filter(keeps));
+            }
+            plan.next = plan.next.next_pass();
+            if from.pass == Pass::Survey {
+                break;
+            }
+        }
+        plan
+    }
+
     /// Returns the ids that a pass still has to visit.
     fn ids(&self, Cursor { pass, after }: Cursor) -> Box<dyn Iterator<Item = u64> + '_> {
         let from = after.map_or(0, |id| id.saturating_add(1));

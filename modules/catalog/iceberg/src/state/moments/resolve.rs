@@ -7,9 +7,10 @@ use super::undo::{decoded, has_tag};
 use super::{JOURNALS, Journal, RETENTION, TAG_ORDER, TAGS, UNDO_ORDER};
 use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::versions::{meant, position, time};
+use crate::format::versions::{BranchName, meant, position, time};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::model::Stamp;
+use crate::state::keys;
 use crate::state::model::Warehouse;
 use crate::state::records::branches;
 
@@ -46,6 +47,17 @@ pub fn resolve(
     resolve_by(Clock::Frontend, context, store, warehouse, text)
 }
 
+/// Returns the moment of `AS OF`, or `None` for the present.
+pub(crate) fn as_of(
+    context: &Context,
+    store: &dyn ReadStore,
+    warehouse: &Warehouse,
+    text: Option<String>,
+) -> Result<Option<Stamp>, Refusal> {
+    let text = text.filter(|text| !keys::is_main(store, warehouse.id, text));
+    text.map(|text| Ok(resolve(context, store, warehouse, &text)?.at)).transpose()
+}
+
 /// Works as [`resolve`], in any read-only call.
 pub(super) fn resolve_by(
     clock: Clock,
@@ -68,6 +80,12 @@ pub(super) fn resolve_by(
         let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.clone())));
         if let Some(tag) = tag.flatten() {
             return Ok(Moment { at: tag.at, tag: Some(text.clone()) });
+        }
+        if BranchName::of(text).id.is_some() {
+            let message = format!(
+                "The branch {name}@{text} is gone: another run has replaced it, or it was dropped"
+            );
+            return Err(Refusal::new(Reason::NoWarehouse, message));
         }
         // A text that begins with a digit may as well be a mistyped time.
         if text.starts_with(|c: char| !c.is_ascii_digit()) {

@@ -38,8 +38,15 @@ pub enum Covers {
     Changed(u64, u64),
     /// A merge locks the rows that its branch has changed in the life with this number.
     Life(u64),
+    /// An undo works as `Changed`, with the LSNs that its statement names.
+    Undone {
+        after: u64,
+        until: u64,
+    },
 }
-codec!(enum Covers { 0 = All, 1 = Changed(after, until), 2 = Life(number) });
+codec!(enum Covers {
+    0 = All, 1 = Changed(after, until), 2 = Life(number), 3 = Undone { after, until },
+});
 
 /// The attempt that follows a publication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

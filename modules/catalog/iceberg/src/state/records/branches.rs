@@ -1,14 +1,15 @@
 //! The record of a branch, and the ways to find it.
 
-use quorate_guest::{Index, IndexedTable, ReadStore, versioned};
+use quorate_guest::{Index, IndexedTable, ReadStore, Table, versioned};
 
 use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::versions::{meant, unescaped};
+use crate::format::versions::{BranchName, meant, unescaped};
 use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 use crate::state::keys::{self, WAREHOUSES};
 use crate::state::model::Warehouse;
+use crate::state::overlay::Layers;
 
 /// The branches by warehouse and name.
 pub const BRANCHES: IndexedTable<(u64, String), Branch> =
@@ -17,6 +18,9 @@ pub const BRANCHES: IndexedTable<(u64, String), Branch> =
 /// The branches by id.
 pub const BY_ID: Index<(u64, String), Branch, u64> =
     Index::new(tag::BRANCH_IDS, |_, branch| Some(branch.id));
+
+/// The changed rows by the number of a life and their key.
+pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);
 
 /// The text between catalog and branch in a prefix.
 pub(crate) const INFIX: &str = "-branch-";
@@ -60,9 +64,12 @@ versioned!(struct Branch { 1 = {
     expiry_us, version, merging, file_age_us,
 } });
 
-/// Returns the branch of a warehouse with this name.
+/// Returns the branch of a warehouse with this name, which may be pinned.
 pub fn find(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Branch> {
-    is_possible(&[], name).then(|| BRANCHES.get(store, &(warehouse, name.to_owned())))?
+    let BranchName { name, id } = BranchName::of(name);
+    let found =
+        is_possible(&[], name).then(|| BRANCHES.get(store, &(warehouse, name.to_owned())))?;
+    found.filter(|branch| id.is_none_or(|id| id == branch.id))
 }
 
 /// Returns the branch with this id.

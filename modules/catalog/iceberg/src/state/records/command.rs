@@ -188,6 +188,13 @@ pub enum Action {
     },
     /// Runs a step of a restore.
     Restore(Box<Step>),
+    /// Runs a whole restore of the objects that have changed from its moment up to an LSN.
+    Undo {
+        /// The only step.
+        step: Box<Step>,
+        /// The LSN.
+        until: u64,
+    },
     /// Changes the tasks of maintenance. It may include the commit of an expiry.
     Maintain(Box<maintenance::Step>),
     /// Creates, changes or drops the binding of a commit rule.
@@ -232,9 +239,19 @@ codec!(enum Action {
     28 = Maintain(step),
     29 = CountConflict { table, refusal },
     32 = Bind { name, edit },
+    33 = Undo { step, until },
 });
 
 impl Action {
+    /// Returns the action for the step of a restore, or of an undo.
+    pub(crate) fn restoring(step: Step, until: Option<u64>) -> Self {
+        let step = Box::new(step);
+        match until {
+            Some(until) => Self::Undo { step, until },
+            None => Self::Restore(step),
+        }
+    }
+
     /// Returns the swap of a commit, or of a transaction that changes one table. DuckDB sends each
     /// commit as such a transaction.
     pub fn only_swap(&self) -> Option<&Swap> {

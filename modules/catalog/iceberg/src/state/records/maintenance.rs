@@ -22,6 +22,8 @@ pub const CONTROL: Table<u8, Control> = Table::new(tag::MAINTENANCE);
 pub const SWITCHES: Table<(u64, u64), Switch> = Table::new(tag::SWITCHES);
 /// The plans of scheduled work.
 pub const PLANS: Table<Slot, Plan> = Table::new(tag::PLANS);
+/// The reasons for which the last scheduled compactions have left their tables as they were.
+pub(crate) const DECLINED: Table<Slot, String> = Table::new(tag::DECLINED);
 /// Open and ended tasks by number.
 pub const TASKS: IndexedTable<u64, Task> = IndexedTable::new(tag::TASKS, &[&QUEUE, &ORDERS]);
 /// The tasks that workers can get, by the time from which they can.

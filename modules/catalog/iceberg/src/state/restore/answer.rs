@@ -6,6 +6,7 @@ use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
 use super::model::Reach;
 use super::plan::{Item, Placed, Plan};
 use crate::format::names::dotted;
+use crate::format::versions::{ONLY_UNTIL, position};
 use crate::shared::sql::answer::Columns;
 use crate::state::model::Warehouse;
 use crate::state::moments::Past;
@@ -87,7 +88,13 @@ fn way_back(
         warnings.insert(0, warning);
         return [Some(before), tag, None];
     }
-    statements(&catalog.name, targets, (before, tag))
+    let (generation, lsn) = position(&before).expect("the catalog has written this position");
+    let is_wide = matches!(targets[..], [(_, None)]);
+    let [before, tag, mut undo] = statements(&catalog.name, targets, (before, tag));
+    if let Some(undo) = undo.as_mut().filter(|_| is_wide) {
+        *undo += &format!(" {ONLY_UNTIL} '{generation}:{}'", lsn + 1);
+    }
+    [before, tag, undo]
 }
 
 fn statements(

@@ -71,6 +71,8 @@ pub enum Stage {
     BeginAgain { after: u64 },
     /// Gives the restore up because a commit rule has refused a step, and keeps that refusal.
     Refuse { why: Refusal, refused: Refused },
+    /// Works as `Begin`, for the objects that have changed from the moment up to an LSN.
+    BeginUndo { restore: Restore, until: u64 },
 }
 codec!(enum Stage {
     0 = Begin(restore),
@@ -81,6 +83,7 @@ codec!(enum Stage {
     5 = BeginMerge { merge, levels },
     6 = BeginAgain { after },
     7 = Refuse { why, refused },
+    8 = BeginUndo { restore, until },
 });
 
 impl Large {

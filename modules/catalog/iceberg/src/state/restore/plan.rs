@@ -19,11 +19,14 @@ use crate::state::keys::{self, DEFINITIONS, DROPPED_PLACES, Levels, NAMESPACES, 
 use crate::state::model::{Namespace, Object, Properties};
 use crate::state::moments::{self, ERASED, Past};
 use crate::state::owners::databases::LOCATION;
+use crate::state::publication::lease::Covers;
 use crate::state::removal;
+use crate::state::rules::guards;
 
 mod left;
 #[doc(hidden)]
 pub mod parts;
+mod undo;
 
 /// The number of erased tables among which those are sought that a warning names.
 const ERASED_MAX: usize = 256;
@@ -163,6 +166,15 @@ impl Plan {
     /// # Errors
     /// Fails if the moment is no longer kept, or if too much has changed since.
     pub fn of(store: &dyn ReadStore, restore: &Restore) -> Result<Self, Refusal> {
+        Self::until(store, restore, None)
+    }
+
+    /// Works as [`of`](Self::of). With `until`, leaves out what has changed only after that LSN.
+    pub(crate) fn until(
+        store: &dyn ReadStore,
+        restore: &Restore,
+        until: Option<u64>,
+    ) -> Result<Self, Refusal> {
         let warehouse = restore.warehouse;
         if !moments::is_kept(store, warehouse, restore.at.lsn) {
             let message = "Cannot restore: the moment is no longer kept. Nothing was restored";
@@ -178,10 +190,13 @@ impl Plan {
             return Err(Refusal::new(Reason::Busy, message));
         }
         let sides = Sides { now: store, past: &past, warehouse };
-        let (items, mut names) = match &restore.reach {
+        let (mut items, mut names) = match &restore.reach {
             Reach::Table { levels, name } => (sides.table(levels, name)?, BTreeSet::new()),
             Reach::Below(levels) => sides.below(levels)?,
         };
+        let covers = Covers::of(restore, until);
+        items.retain(|item| covers.row(store, &OBJECTS.stored_key(&item.id())));
+        names.retain(|levels| until.is_none() || sides.covers_database(covers, levels));
         // The databases around something that comes back are brought back, but not changed.
         let mut around = BTreeSet::new();
         let kept = names.iter().filter(|levels| sides.then_database(levels).is_some());
@@ -198,6 +213,7 @@ impl Plan {
         let new: BTreeSet<_> = new.map(Item::id).collect();
         let mut plan = Self { warehouse, databases, items, erased };
         sides.spare(&mut plan, true, |id| new.contains(&id));
+        sides.keep_later(&mut plan, covers, true);
         Ok(plan)
     }
 
@@ -313,6 +329,8 @@ impl Sides<'_> {
             }
             wanted
         });
+        let dropped = now.as_ref().filter(|_| wanted.is_none());
+        warnings.extend(dropped.and_then(|it| guards::lost_with(self.now, it)));
         let database = Database { levels, now, wanted, on, warnings };
         (database.differs() || !database.warnings.is_empty()).then_some(database)
     }

@@ -10,6 +10,7 @@ use self::data::Data;
 pub(crate) use self::data::totals_of;
 use self::sides::Sides;
 use self::structure::Members;
+use super::merge_only::Way;
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
 use crate::format::cel::Correction;
 use crate::format::metadata::evidence::{Evidence, SNAPSHOTS_MAX};
@@ -56,6 +57,7 @@ pub struct Further {
     pub totals: Option<[data::Totals; 2]>,
     /// The findings on a table that moves under other checks, or replaces another one.
     pub rows: Option<Findings>,
+    pub way: Way,
 }
 
 impl Further {
@@ -164,6 +166,7 @@ pub(crate) fn within(
     data.write_effects(&mut out, moves, further.totals);
     out.field("time").string(&(timestamp_text(author.time_us).replace(' ', "T") + "Z"));
     out.field("via").string(author.via);
+    out.field("merge").flag(further.way == Way::Merge);
     out.field("changed").strings(sides.changed());
     out.field("updates").strings(&evidence.updates);
     let statistics = further.findings(case).statistics;

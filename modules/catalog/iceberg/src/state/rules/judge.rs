@@ -8,7 +8,8 @@ use quorate_guest::rules::{self, Verdict};
 use super::bindings::Binding;
 use super::expression::{self, Expressions};
 use super::{
-    Case, Check, FullCase, FullRule, Operation, Switches, bindings, json, once, provenance,
+    Case, Check, FullCase, FullRule, Operation, Switches, bindings, json, merge_only, once,
+    provenance,
 };
 use crate::format::cel::Document;
 use crate::format::metadata::Summary;
@@ -50,8 +51,12 @@ pub struct Objection {
 impl Objection {
     /// Returns the text of the error or warning.
     pub(crate) fn message_on(&self, case: &FullCase<'_>) -> String {
-        let (Self { rule, reason, .. }, side) = (self, case.named());
-        let name = dotted(side.levels, Some(side.name));
+        self.message_about(&dotted(case.named().levels, Some(case.named().name)))
+    }
+
+    /// Works as [`message_on`](Self::message_on), for an object with this name.
+    pub(crate) fn message_about(&self, name: &str) -> String {
+        let Self { rule, reason, .. } = self;
         let verb = match (self.has_failed, self.warns) {
             (true, _) => "cannot judge",
             (_, true) => "warns of",
@@ -112,7 +117,9 @@ impl Judge {
             let firm = rule.objection(case, switches, firm);
             firm.or(Some(Objection { warns: true, ..objection }))
         };
-        let mut found: Vec<_> = super::all().filter_map(built_in).collect();
+        let protects = |place| merge_only::objection(access, case, place, self.further.way);
+        let mut found: Vec<_> = [switches].into_iter().chain(left).filter_map(protects).collect();
+        found.extend(super::all().filter_map(built_in));
         self.values.clear();
         found.extend(super::rows::objections(
             case,

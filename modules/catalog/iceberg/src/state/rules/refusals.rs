@@ -4,6 +4,8 @@
 //! [epilogue](quorate_guest::requests::end_with), which becomes the command [`Refused`]. A large
 //! restore or merge has a command that gives it up, and that command carries the refusal.
 
+use std::collections::BTreeMap;
+
 use quorate_guest::requests::end_with;
 use quorate_guest::{
     Caller, Context, Failure, ReadStore, Table, Tokens, WriteStore, codec, versioned,
@@ -18,9 +20,6 @@ use crate::shared::keys::tag;
 pub const REFUSALS: Table<u64, Kept> = Table::new(tag::REFUSALS);
 /// The number of refusals that a cluster keeps.
 const KEPT_MAX: u64 = 1000;
-/// The number of latest refusals among which a repetition is sought. A job that tries again and
-/// again thus pushes no other refusal out.
-const REPEATED_MAX: u32 = 32;
 /// The sizes of a name and of the reason, in bytes. Quoting at most doubles a text, and an epilogue
 /// has at most 4 KiB.
 const NAME_BYTES_MAX: usize = 300;
@@ -105,7 +104,7 @@ impl Refused {
     /// Counts and keeps the refusal.
     pub fn apply(self, context: &Context, store: &mut dyn WriteStore) {
         self.by.apply(context, store);
-        let latest = REFUSALS.page(store, None, REPEATED_MAX).entries;
+        let latest: Vec<_> = REFUSALS.iter(store).collect();
         let is_same = |Kept { refused: it, .. }: &Kept| {
             (&it.by.rule, it.on, &it.object, &it.user)
                 == (&self.by.rule, self.on, &self.object, &self.user)
@@ -115,8 +114,19 @@ impl Refused {
             None => (latest.first().map_or(u64::MAX - KEPT_MAX, |(key, _)| key - 1), 1),
         };
         REFUSALS.put(store, &key, &Kept { refused: self, count, time_us: context.time_us });
-        REFUSALS.delete(store, &(key + KEPT_MAX));
+        if count == 1 && latest.len() as u64 >= KEPT_MAX {
+            REFUSALS.delete(store, &surplus(&latest));
+        }
     }
+}
+
+/// Returns the key of the oldest refusal of the user who has the most. So a job that keeps failing
+/// pushes out only its own refusals.
+fn surplus(all: &[(u64, Kept)]) -> u64 {
+    let mut keys = BTreeMap::<&str, Vec<u64>>::new();
+    all.iter().for_each(|(key, kept)| keys.entry(&kept.refused.user).or_default().push(*key));
+    let most = keys.values().max_by_key(|own| (own.len(), own.last()));
+    *most.and_then(|own| own.last()).expect("the list is full")
 }
 
 /// Removes the refusals of tables that are erased, because their reasons have values from rows.

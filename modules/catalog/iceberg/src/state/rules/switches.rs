@@ -193,6 +193,11 @@ impl<'a> Switches<'a> {
         Ok(())
     }
 
+    /// Checks that the caller may end a rule here. Whatever has that effect needs the same.
+    pub(crate) fn check_end(&self, access: &Access<'_>, property: &str) -> Result<(), Refusal> {
+        self.check_exception(access, property, OFF)
+    }
+
     /// Checks that the caller may let a value count here. The rule holds because of all places up
     /// to the nearest one that allows as much.
     fn check_exception(

@@ -8,9 +8,11 @@ use super::*;
 
 mod arrivals;
 mod history;
+mod meaning;
 mod nested;
 mod settings;
 mod values;
+mod vectors;
 
 const HOLDS: &str = "holds";
 const BROKEN: &str = "broken";

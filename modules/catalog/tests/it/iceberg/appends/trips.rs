@@ -44,12 +44,11 @@ fn an_overwrite_of_a_maintained_table_and_the_append_after_it_take_one_trip_each
 }
 
 #[test]
-fn a_deletion_vector_that_silently_replaces_another_is_counted_from_its_list_in_one_trip() {
+fn a_deletion_vector_that_silently_replaces_another_is_counted_from_its_list() {
     let (mut lake, mut total) = (Lake::new(3, false), 0);
     lake.append(800);
-    for (vector, trip) in
-        [(100, "json"), (150, "snap json"), (0, "snap snap json"), (700, "snap json")]
-    {
+    let mut trips = Vec::new();
+    for vector in [100, 150, 0, 700] {
         let mut draft = lake.draft(vector);
         total += vector;
         if vector > 0 {
@@ -63,8 +62,13 @@ fn a_deletion_vector_that_silently_replaces_another_is_counted_from_its_list_in_
             "total-position-deletes": total.to_string(),
         });
         assert_eq!(lake.send(&draft), 200);
-        assert_eq!(lake.trips(), [trip]);
+        trips.push(lake.trips().join(", "));
     }
+    // A delete also reads its parent's list and the changed manifests, to find lost vectors.
+    assert_eq!(
+        trips,
+        ["snap snap, json", "snap snap, m0, json", "snap snap json", "snap snap, m0, json"]
+    );
     let rows = lake.client.harness.rows("lake.shop.orders$snapshots", &[]).unwrap();
     let counts = rows[1..].iter().map(|row| cell_texts(&row[5..7]).join(" "));
     assert_eq!(Vec::from_iter(counts), ["100 700", "50 650", "NULL 650", "550 100"]);

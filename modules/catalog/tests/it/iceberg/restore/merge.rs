@@ -1,11 +1,16 @@
 //! `MERGE BRANCH` and `EXPLAIN MERGE BRANCH`, which run and are undone as restores are.
 
+mod dry_run;
 mod format;
 mod gate;
 mod large;
+mod later;
 mod names;
+mod pairs;
+mod protection;
 mod replacements;
 mod undo;
+mod versions;
 
 use catalog_iceberg::state::keys::{self, OWNERS};
 use quorate_guest::{ErrorCode, errors};
@@ -55,7 +60,7 @@ fn insert(client: &mut Client, catalog: &str, name: &str) {
 }
 
 fn explained(client: &mut Client) -> Vec<String> {
-    texts(&client.sql(EXPLAIN)).iter().map(|row| row.join("|")).collect()
+    texts(&client.sql(EXPLAIN)).iter().map(|row| row[..9].join("|")).collect()
 }
 
 /// Merges, and checks that the lake and the renewed branch are as the branch was.
@@ -95,7 +100,9 @@ fn one_command_publishes_the_branch_and_a_tag_keeps_the_way_back_for_seven_days(
     assert_eq!(client.harness.lsn, lsn + 1);
     let tag = format!("before_merge_{lsn}");
     let row = texts(&reply)[0].join("|").replace('"', "'");
-    assert_eq!(row, format!("3|1:{lsn}|{tag}|RESTORE DATABASE `lake`.`shop` TO '{tag}'"));
+    let undo =
+        format!("RESTORE DATABASE `lake`.`shop` TO '{tag}' ONLY CHANGES UNTIL '1:{}'", lsn + 1);
+    assert_eq!(row, format!("3|1:{lsn}|{tag}|{undo}"));
     assert_eq!(texts(&client.sql(MERGE)), [["0", "NULL", "NULL", "NULL"]]);
     let [base, last] = [lsn - 3, lsn].map(|lsn| format!("1:{lsn}"));
     let event = json!({ "action": "merge branch", "user": "root", "moment": base, "before": last });

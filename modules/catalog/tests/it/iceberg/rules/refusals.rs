@@ -138,3 +138,18 @@ fn a_refused_move_shows_no_values_to_a_reader_of_only_the_target() {
     let (.., message) = client.refused("POST", "/v1/lake/tables/rename", &moved);
     assert!(message.ends_with("is false"), "{message}");
 }
+
+#[test]
+fn a_failing_job_pushes_out_only_its_own_refusals() {
+    let mut client = Client::with_table();
+    client.run_as_root(&[RULE, "ALTER CATALOG lake SET ('rule.naming' = 'snake_case')"]);
+    refuse(&mut client, DROP);
+    client.run_for_jack(&["GRANT WRITER ON CATALOG lake TO jack"]);
+    for number in (0..1001).chain([500]) {
+        client.harness.text(&format!("CREATE TABLE lake.shop.T{number} (a INT)")).unwrap_err();
+        client.harness.run_epilogue().unwrap().unwrap();
+    }
+    let all = kept(&client);
+    assert!(all.len() == 1000 && all[999].starts_with("root"), "{}", all[999]);
+    assert_eq!(all.iter().filter(|row| row.contains(".T500 ")).count(), 1);
+}

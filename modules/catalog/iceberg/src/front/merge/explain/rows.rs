@@ -15,6 +15,7 @@ use crate::state::access_of;
 use crate::state::branches::{Branch, Branched};
 use crate::state::history::rows::Totals;
 use crate::state::keys::DEFINITIONS;
+use crate::state::merge::keys::OpenKeys;
 use crate::state::merge::plan::{Item, Step, Subject, is_only_maintained};
 use crate::state::model::Properties;
 use crate::state::publication::lease::Covers;
@@ -33,7 +34,10 @@ pub struct Findings {
     /// True if privileges and rules have judged all steps.
     pub is_judged: bool,
     pub refusal: Option<String>,
+    /// The warnings of rules, and those of the merge itself.
     pub warnings: Vec<String>,
+    pub notes: Vec<String>,
+    pub keys: Option<OpenKeys>,
     pub has_edits: bool,
     pub parts: Vec<&'static str>,
 }
@@ -56,6 +60,9 @@ pub fn columns() -> Vec<Column> {
         "Conflict",
         "Rules",
         "Details",
+        "Finding",
+        "Note",
+        "Version",
     ];
     Columns::new(names).integers(&["RowsInLake", "RowsOnBranch"]).0
 }
@@ -77,6 +84,19 @@ fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
 }
 
 impl Findings {
+    /// Returns the gravest kind of finding on a change of the branch.
+    fn kind(&self) -> Option<&'static str> {
+        let others_have_keys = self.keys.as_ref().is_some_and(|keys| !keys.are_own);
+        let kinds = [
+            ("conflict", self.conflict.is_some()),
+            ("refusal", self.refusal.is_some()),
+            ("unchecked", !self.is_judged),
+            ("warning", !self.warnings.is_empty() || !self.notes.is_empty() || others_have_keys),
+            ("remark", self.keys.is_some()),
+        ];
+        kinds.into_iter().find(|(_, holds)| *holds).map(|(kind, _)| kind)
+    }
+
     fn verdict(&self) -> Option<String> {
         match &self.refusal {
             Some(why) => Some(format!("refused: {why}")),
@@ -94,6 +114,25 @@ impl<'a> Rows<'a> {
             branch,
             fork: Branched::new(access.store, branch).for_caller(access.context),
         }
+    }
+
+    /// Returns the row for a refusal of the merge as a whole.
+    pub fn of_branch(&self, why: &str) -> Row {
+        let found = Findings { refusal: Some(why.to_owned()), ..Findings::default() };
+        let mut row = Vec::from(["", &self.branch.name, "branch", "merge"].map(Value::from));
+        row.extend([None, None, None, found.verdict(), Some(String::new())].map(Value::from));
+        row.extend(self.ending(Some(&found)));
+        row
+    }
+
+    /// Returns the last columns. A change of the lake alone has no findings.
+    fn ending(&self, found: Option<&Findings>) -> [Value; 3] {
+        let keys = found.and_then(|it| Some(&it.keys.as_ref()?.text));
+        let notes: Vec<_> =
+            found.into_iter().flat_map(|it| &it.notes).chain(keys).cloned().collect();
+        let kind = found.and_then(Findings::kind).map(str::to_owned);
+        let note = (!notes.is_empty()).then(|| notes.join("; "));
+        [kind, note, Some(self.branch.state().to_string())].map(Value::from)
     }
 
     /// Returns the row for the last step of an object, unless the object stays as it is.
@@ -120,6 +159,7 @@ impl<'a> Rows<'a> {
         let mut row = vec![step.name().into(), Value::Null, "database".into(), change.into()];
         row.extend([None, None, found.conflict.clone(), found.verdict()].map(Value::from));
         row.push(details.into());
+        row.extend(self.ending(Some(found)));
         Some(row)
     }
 
@@ -230,7 +270,8 @@ impl<'a> Rows<'a> {
             [&dotted(levels, None), &object.name, object.kind.name(), change].map(Value::from);
         let texts = [found.conflict.clone(), found.verdict(), Some(details.join("; "))];
         let counts = totals.map(|one| number(one.rows));
-        names.into_iter().chain(counts).chain(texts.map(Value::from)).collect()
+        let ending = self.ending(Some(found).filter(|_| change != "none"));
+        names.into_iter().chain(counts).chain(texts.map(Value::from)).chain(ending).collect()
     }
 
     fn totals(&self, store: &dyn ReadStore, at: Option<&Placed>) -> Totals {

@@ -16,7 +16,7 @@ const VISITED_MAX: usize = 1024;
 const DEFINED_BYTES_MAX: usize = 1 << 20;
 
 /// A walk through the ids that have undo rows. The passes have the order of the changes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum Pass {
     /// All tables and views that may differ.
     #[default]
@@ -56,7 +56,7 @@ impl Cursor {
     }
 
     /// Returns the next id of the pass. It may be one of another catalog.
-    fn next_id(self, store: &dyn ReadStore) -> Option<u64> {
+    pub(crate) fn next_id(self, store: &dyn ReadStore) -> Option<u64> {
         let tag = match self.pass {
             Pass::Survey | Pass::InPlace | Pass::Arrivals => tag::LAKE_OBJECTS,
             Pass::Databases | Pass::Drops => tag::NAMESPACES,
@@ -111,6 +111,7 @@ impl Plan {
         }
         let goes = |id| sides.item_in(Pass::Survey, top, id).is_some_and(|it| it.then.is_none());
         sides.spare(&mut plan, is_survey, goes);
+        sides.keep_later(&mut plan, covers, is_survey);
         (plan, cursor)
     }
 

@@ -32,6 +32,7 @@ pub const CHANGE: Members = &[
     ("partial", Bool),
     ("version", Int),
     ("via", Text),
+    ("merge", Bool),
 ];
 
 const OPERATION: Shape = Word(&[

@@ -177,7 +177,9 @@ fn a_merge_warns_while_keys_of_the_branch_can_still_write() {
         };
         assert!(!warns(&mut lake));
         lake.run(&format!("ALTER CATALOG lake SET ('iceberg.catalog.{switch}' = 'true')"));
-        assert!(warns(&mut lake));
+        // Only the caller can hold these keys.
+        let plan = lake.client.harness.text(&format!("EXPLAIN {MERGE}")).unwrap();
+        assert!(!warns(&mut lake) && format!("{plan:?}").contains("can still write"));
         lake.client.pass(DAY_US);
         assert!(!warns(&mut lake));
         lake.run("GRANT USAGE ON CATALOG `lake@dev` TO jack");

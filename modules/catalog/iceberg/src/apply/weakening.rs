@@ -1,0 +1,59 @@
+//! The check of a commit that weakens a rule by other properties than the rule's own. Such a commit
+//! needs the privilege to end the rule, and gets a warning.
+
+use super::Change;
+use crate::format::metadata::Summary;
+use crate::format::metadata::properties::METADATA_PATH;
+use crate::format::refusal::Refusal;
+use crate::state::keys::OWNERS;
+use crate::state::model::{Definition, Object, Place, Properties};
+use crate::state::owners::{Part, Role, overlapping};
+use crate::state::rules::Switches;
+use crate::state::rules::blinding::{Blinded, METRICS};
+use crate::state::rules::rows::{NOT_NULL, ROWS};
+
+impl Change<'_> {
+    /// Checks a commit whose table is stored already. A new table only gets the warning.
+    pub(super) fn check_weakening(
+        &mut self,
+        place: &Place,
+        table: &Object,
+        before: Option<&Properties>,
+        after: &Definition,
+        summary: &Summary,
+    ) -> Result<(), Refusal> {
+        let changes = |start| summary.properties.iter().any(|it| it.name.starts_with(start));
+        let verdicts = self.verdicts.get_mut();
+        if verdicts.is_exempt || verdicts.is_restore || !changes(METRICS) && !changes(METADATA_PATH)
+        {
+            return Ok(());
+        }
+        let switches = Switches::of(self.store, &place.warehouse, Some(place.namespace.clone()));
+        if let Some(blinded) = Blinded::by(&switches, before.unwrap_or(&Properties::new()), after) {
+            let why = blinded.explanation();
+            if before.is_some() {
+                switches.check_end(&self.access(), blinded.rule).map_err(|denied| {
+                    Refusal::new(denied.reason, format!("{why}. {}", denied.message))
+                })?;
+            }
+            self.notes.push(why);
+        }
+        // Only an administrator can choose a folder that other tables may use.
+        let folders = OWNERS.get(self.store, &table.id).map(|it| it.folders).unwrap_or_default();
+        let is_shared = folders.iter().any(|it| {
+            let users = || overlapping(self.store, Part::Paths, &it.url, &place.warehouse.location);
+            it.role == Role::Metadata && users().iter().any(|id| *id != table.id)
+        });
+        let rule = [ROWS, NOT_NULL]
+            .into_iter()
+            .find(|it| it.value_for(&switches, &after.properties).is_some());
+        self.notes.extend(rule.filter(|_| is_shared && changes(METADATA_PATH)).map(|rule| {
+            format!(
+                "Commit rule {} cannot check the tables that share a {METADATA_PATH}. Give each \
+                 table a path of its own",
+                rule.property
+            )
+        }));
+        Ok(())
+    }
+}

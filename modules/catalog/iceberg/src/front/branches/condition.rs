@@ -1,0 +1,56 @@
+//! The conditions that tie a merge or a drop to the state that somebody has reviewed.
+
+use quorate_guest::{Failure, ReadStore, Tokens};
+
+use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::{BranchName, BranchVersion};
+use crate::state::branches::{self, Branch};
+use crate::state::model::Warehouse;
+
+/// The branch that a statement means.
+pub struct Wanted {
+    /// The name, which may be pinned.
+    name: String,
+    pub version: Option<BranchVersion>,
+}
+
+impl Wanted {
+    /// Reads `[IF VERSION 'version']` for the branch with this name.
+    pub fn parse(name: String, tokens: &mut Tokens<'_>) -> Result<Self, Failure> {
+        let text = tokens.accept("IF VERSION").then(|| tokens.string()).transpose()?;
+        Ok(Self { name, version: text.as_deref().map(BranchVersion::parse).transpose()? })
+    }
+
+    /// Returns the branch that has the name now, whatever its id and version.
+    pub fn namesake(&self, store: &dyn ReadStore, lake: &Warehouse) -> Result<Branch, Refusal> {
+        let name = BranchName::of(&self.name).name;
+        branches::find(store, lake.id, name).ok_or_else(|| branches::unknown(&lake.name, name))
+    }
+
+    /// Fails with a conflict unless the branch has the wanted id and version.
+    pub fn check(&self, found: BranchVersion) -> Result<(), Refusal> {
+        let BranchName { name, id } = BranchName::of(&self.name);
+        let mut ids = id.into_iter().chain(self.version.map(|version| version.id));
+        let why = match self.version {
+            _ if ids.any(|id| id != found.id) => {
+                "was replaced, perhaps by another run of the job. Leave the branch to that run"
+                    .to_owned()
+            }
+            Some(wanted) if wanted != found => format!(
+                "was changed or merged after version {wanted}, and has version {found} now. Review \
+                 the branch again"
+            ),
+            _ => return Ok(()),
+        };
+        Err(Refusal::new(Reason::Conflict, format!("Branch {name} {why}. Nothing was changed")))
+    }
+
+    /// Works as [`namesake`](Self::namesake). A branch that is gone fails a condition, too.
+    pub fn existing(&self, store: &dyn ReadStore, lake: &Warehouse) -> Result<Branch, Refusal> {
+        let has_condition = self.version.is_some() || BranchName::of(&self.name).id.is_some();
+        self.namesake(store, lake).map_err(|unknown| match has_condition {
+            true => Refusal::new(Reason::Conflict, unknown.message),
+            false => unknown,
+        })
+    }
+}

@@ -1,0 +1,212 @@
+//! `SHOW CHANGED OBJECTS FROM state TO state`: the databases, tables and views that may differ
+//! between two states of a catalog, and how they pair. A diff compares these pairs.
+//!
+//! Only the catalog knows what privileges hide. A hidden object has a row without names.
+
+use quorate_guest::{Failure, Reply, Tokens, Value};
+use quorate_sql::quote_ident;
+
+use self::side::Side;
+use super::parts;
+use crate::format::names::dotted;
+use crate::shared::grants::Securable;
+use crate::shared::refusal::invalid;
+use crate::shared::sql::Scope;
+use crate::shared::sql::answer::Columns;
+use crate::shared::sql::page::Row;
+use crate::state::history::notes::proven_origin;
+use crate::state::keys;
+use crate::state::model::{Namespace, Properties};
+use crate::state::owners::databases::LOCATION;
+use crate::state::restore::plan::Placed;
+use crate::state::restore::plan::parts::{Cursor, Pass};
+
+mod side;
+
+/// The first words of the statement.
+pub const KEYWORDS: &str = "SHOW CHANGED OBJECTS";
+/// The number of ids that one evaluation looks at.
+const VISITED_MAX: usize = 512;
+const COLUMNS: [&str; 10] = [
+    "Kind",
+    "Change",
+    "Namespace",
+    "Name",
+    "OldNamespace",
+    "OldName",
+    "RenamedFrom",
+    "ChangedInMain",
+    "OnlyCompacted",
+    "Hidden",
+];
+const TEXT_COLUMNS: usize = 7;
+
+/// The last columns.
+#[derive(Default)]
+struct Flags {
+    is_changed_in_main: bool,
+    is_only_compacted: bool,
+    is_hidden: bool,
+}
+
+impl Flags {
+    fn cells(self) -> [Value; 3] {
+        [self.is_changed_in_main, self.is_only_compacted, self.is_hidden]
+            .map(|it| Value::Int(it.into()))
+    }
+}
+
+struct Comparison<'a> {
+    scope: &'a Scope<'a>,
+    before: Side<'a>,
+    after: Side<'a>,
+}
+
+/// Answers with one part of the list.
+///
+/// # Errors
+/// Fails if a state is unknown, or if the caller has no privilege in its catalog.
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
+    let tokens = &mut Tokens::new(text);
+    tokens.expect(KEYWORDS)?;
+    let from = tokens.expect("FROM").and_then(|()| tokens.text())?;
+    let to = tokens.expect("TO").and_then(|()| tokens.text())?;
+    let resumed: Option<Cursor> = parts::resumed(tokens)?;
+    tokens.end()?;
+    let both =
+        Comparison { scope, before: Side::open(scope, &from)?, after: Side::open(scope, &to)? };
+    if both.before.warehouse != both.after.warehouse {
+        return Err(invalid(format!("{from} and {to} are not two states of one catalog")));
+    }
+    let mut rows = Vec::new();
+    let mut cursor = resumed.unwrap_or_default();
+    for _ in 0..VISITED_MAX {
+        cursor.after = both.next_id(cursor);
+        match (cursor.pass, cursor.after) {
+            (Pass::Survey, Some(id)) => rows.extend(both.object(id)),
+            (Pass::Survey, None) => cursor.pass = Pass::Databases,
+            (Pass::Databases, Some(id)) => rows.extend(both.database(id)),
+            _ => {
+                cursor.pass = Pass::End;
+                break;
+            }
+        }
+    }
+    let reply = Reply::rows(Columns::new(COLUMNS).integers(&COLUMNS[TEXT_COLUMNS..]).0, rows);
+    let statement = format!("{KEYWORDS} FROM {} TO {}", quote_ident(&from), quote_ident(&to));
+    let next = Some(cursor).filter(|cursor| cursor.pass != Pass::End);
+    Ok(parts::part(scope.store, reply, resumed.is_none(), &statement, next))
+}
+
+/// Returns the levels of a namespace as JSON, in which a dot is not ambiguous.
+fn namespace(levels: Option<&Vec<String>>) -> Value {
+    levels.map(|levels| serde_json::json!(levels).to_string()).into()
+}
+
+fn nameless() -> Row {
+    let unknown = std::iter::repeat_n(Value::Null, TEXT_COLUMNS);
+    unknown.chain(Flags { is_hidden: true, ..Flags::default() }.cells()).collect()
+}
+
+fn is_same(one: &Placed, other: &Placed) -> bool {
+    one.is_at(other)
+        && one.object.changed == other.object.changed
+        && one.object.version == other.object.version
+}
+
+impl Comparison<'_> {
+    /// Returns the next id that a branch has written, or the lake between the two sides.
+    fn next_id(&self, cursor: Cursor) -> Option<u64> {
+        let in_lake =
+            (self.before.base() != self.after.base()).then(|| cursor.next_id(self.scope.store));
+        [in_lake.flatten(), self.before.next_id(cursor), self.after.next_id(cursor)]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// Pairs an object with the earlier holder of its name, whose readers it gets, or with itself.
+    fn object(&self, id: u64) -> Option<Row> {
+        let Self { before, after, .. } = self;
+        let was = before.find(id);
+        let new = after.find(id);
+        let holder =
+            new.as_ref().and_then(|at| before.namesake(at)).filter(|it| it.object.id != id);
+        let change = match (&was, &new) {
+            _ if holder.is_some() => "replaced",
+            (None, None) => return None,
+            (None, Some(_)) => "created",
+            (Some(was), None) => match after.namesake(was) {
+                Some(heir) if before.find(heir.object.id).is_none() => return None,
+                _ => "dropped",
+            },
+            (Some(was), Some(new)) if is_same(was, new) => return None,
+            (Some(was), Some(new)) if was.is_at(new) => "changed",
+            (Some(_), Some(_)) => "renamed",
+        };
+        let old = holder.as_ref().or(was.as_ref());
+        let seen = [new.as_ref().filter(|it| after.shows(it)), old.filter(|it| before.shows(it))];
+        let Some(known) = seen[0].or(seen[1]) else { return Some(nameless()) };
+        let is_hidden = seen.map(|it| it.is_some()) != [new.is_some(), old.is_some()];
+        let source = was.as_ref().filter(|was| before.shows(was));
+        let renamed = source.filter(|was| seen[0].is_some_and(|new| !was.is_at(new)));
+        let is_changed_in_main = after.is_branch()
+            && seen[1].into_iter().chain(source).any(|then| {
+                let now = Placed::live(self.scope.store, before.warehouse, then.object.id);
+                now.is_none_or(|now| !is_same(then, &now))
+            });
+        let mut row: Row = vec![known.object.kind.name().into(), change.into()];
+        for side in seen {
+            row.extend([
+                namespace(side.map(|it| &it.levels)),
+                side.map(|it| it.object.name.clone()).into(),
+            ]);
+        }
+        row.push(renamed.map(|it| dotted(&it.levels, Some(&it.object.name))).into());
+        let is_only_compacted =
+            seen[0].zip(seen[1]).is_some_and(|(new, old)| self.is_compacted(old, new));
+        row.extend(Flags { is_changed_in_main, is_only_compacted, is_hidden }.cells());
+        Some(row)
+    }
+
+    /// Returns whether only proven compactions lie between two heads. A writer of a branch chooses
+    /// the ids of its snapshots, and could take one that the lake has.
+    fn is_compacted(&self, old: &Placed, new: &Placed) -> bool {
+        let [old, new] = [&old.object, &new.object];
+        let origin =
+            |head: Option<i64>| head.map(|id| proven_origin(self.scope.store, old.history.0, id));
+        !self.before.is_branch()
+            && !self.after.is_branch()
+            && old.history.0 == new.history.0
+            && old.current != new.current
+            && origin(old.current) == origin(new.current)
+    }
+
+    /// Pairs a database by its name, because one that is created again has another id.
+    fn database(&self, id: u64) -> Option<Row> {
+        let sides = [&self.after, &self.before];
+        let record = sides.iter().find_map(|side| keys::live_namespace(side.whole(), id))?;
+        let found = sides.map(|side| keys::namespace(side.whole(), side.warehouse, &record.levels));
+        found.iter().flatten().next().filter(|newest| newest.id == id)?;
+        // A branch shows locations of its own.
+        let compared = |it: &Namespace| -> Properties {
+            it.properties.clone().into_iter().filter(|(name, _)| name != LOCATION).collect()
+        };
+        let change = match &found {
+            [Some(new), Some(old)] if compared(new) == compared(old) => return None,
+            [Some(_), Some(_)] => "changed",
+            [Some(_), None] => "created",
+            [None, _] => "dropped",
+        };
+        let mut row: Row = vec!["database".into(), change.into()];
+        for (side, one) in sides.into_iter().zip(&found) {
+            if one.as_ref().is_some_and(|it| !side.sees(Securable::database(it.warehouse, it.id))) {
+                return Some(nameless());
+            }
+            row.extend([namespace(one.as_ref().map(|it| &it.levels)), Value::Null]);
+        }
+        row.push(Value::Null);
+        row.extend(Flags::default().cells());
+        Some(row)
+    }
+}

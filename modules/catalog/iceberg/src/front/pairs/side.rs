@@ -1,0 +1,99 @@
+//! One state of a catalog, as it is and as the caller sees it.
+
+use quorate_guest::{Failure, ReadStore};
+
+use crate::front::branches::statements::lake;
+use crate::shared::grants::Securable;
+use crate::shared::sql::Scope;
+use crate::state::access_of;
+use crate::state::branches::{self, Branched};
+use crate::state::keys::{self, OBJECTS};
+use crate::state::moments::shown::Shown;
+use crate::state::restore::plan::Placed;
+use crate::state::restore::plan::parts::{Cursor, Pass};
+
+pub struct Side<'a> {
+    scope: &'a Scope<'a>,
+    pub warehouse: u64,
+    state: State<'a>,
+}
+
+enum State<'a> {
+    Main,
+    Moment(Box<Shown<'a>>),
+    Branch(Box<Branched<'a>>),
+}
+
+impl<'a> Side<'a> {
+    /// Opens `catalog`, `catalog@branch` or `catalog@moment`.
+    pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Self, Failure> {
+        Ok(if let Some(branch) = Branched::open(scope.context, scope.store, name)? {
+            Self { scope, warehouse: branch.warehouse.id, state: State::Branch(Box::new(branch)) }
+        } else if let Some(moment) = Shown::open(scope.context, scope.store, name)? {
+            Self { scope, warehouse: moment.warehouse.id, state: State::Moment(Box::new(moment)) }
+        } else {
+            Self { scope, warehouse: lake(scope, name)?.id, state: State::Main }
+        })
+    }
+
+    pub fn is_branch(&self) -> bool {
+        matches!(self.state, State::Branch(_))
+    }
+
+    /// Returns the LSN of the lake's rows in this state, unless they are the present ones.
+    pub fn base(&self) -> Option<u64> {
+        match &self.state {
+            State::Main => None,
+            State::Moment(moment) => Some(moment.past.lsn),
+            State::Branch(branch) => Some(branch.past.lsn),
+        }
+    }
+
+    /// Returns the next id that a branch has written.
+    pub fn next_id(&self, cursor: Cursor) -> Option<u64> {
+        let State::Branch(branched) = &self.state else { return None };
+        let from = cursor.after.map_or(0, |id| id.saturating_add(1));
+        match cursor.pass {
+            Pass::Databases => {
+                branches::changed_namespaces(self.scope.store, &branched.branch, from).next()
+            }
+            _ => branches::changed_objects(self.scope.store, &branched.branch, from).next(),
+        }
+    }
+
+    /// Returns the state with all its objects.
+    pub fn whole(&self) -> &dyn ReadStore {
+        match &self.state {
+            State::Moment(moment) => &moment.past,
+            State::Main | State::Branch(_) => self.of_caller(),
+        }
+    }
+
+    fn of_caller(&self) -> &dyn ReadStore {
+        match &self.state {
+            State::Main => self.scope.store,
+            State::Moment(moment) => &**moment,
+            State::Branch(branch) => &**branch,
+        }
+    }
+
+    pub fn find(&self, id: u64) -> Option<Placed> {
+        Placed::live(self.whole(), self.warehouse, id)
+    }
+
+    /// Returns the object with the name and the kind of one of another state.
+    pub fn namesake(&self, other: &Placed) -> Option<Placed> {
+        let namespace = keys::namespace_id(self.whole(), self.warehouse, &other.levels)?;
+        let entry = keys::entry(self.whole(), namespace, &other.object.name)?;
+        self.find(entry.id).filter(|_| entry.kind == other.object.kind)
+    }
+
+    pub fn sees(&self, on: Securable) -> bool {
+        access_of(self.scope.context, self.of_caller()).sees(on)
+    }
+
+    pub fn shows(&self, Placed { object, .. }: &Placed) -> bool {
+        OBJECTS.contains(self.of_caller(), &object.id)
+            && self.sees(object.securable(self.warehouse))
+    }
+}

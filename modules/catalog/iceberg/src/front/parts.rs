@@ -1,0 +1,36 @@
+//! Answers that take several evaluations. The host joins their rows and warnings.
+
+use quorate_guest::requests::continue_with;
+use quorate_guest::{Codec, Failure, ReadStore, Reply, Tokens, errors};
+
+use crate::shared::refusal::invalid;
+
+/// Reads `[RESUME 'progress']`, with which a follow-up ends.
+pub fn resumed<P: Codec>(tokens: &mut Tokens<'_>) -> Result<Option<P>, Failure> {
+    if !tokens.accept("RESUME") {
+        return Ok(None);
+    }
+    let bytes: Option<Vec<u8>> = tokens.string()?.split('-').map(|it| it.parse().ok()).collect();
+    let progress = bytes.and_then(|bytes| P::unpack(&bytes).ok());
+    progress.map(Some).ok_or_else(|| invalid("Unknown step. Run the statement without RESUME"))
+}
+
+/// Completes one reply of an answer. `statement` goes on at `next`.
+pub fn part(
+    store: &dyn ReadStore,
+    reply: Reply,
+    is_first: bool,
+    statement: &str,
+    next: Option<impl Codec>,
+) -> Reply {
+    match next {
+        None if is_first => return reply,
+        None => {}
+        Some(next) => {
+            let bytes: Vec<_> = next.pack().iter().map(u8::to_string).collect();
+            continue_with(store, &format!("{statement} RESUME '{}'", bytes.join("-")));
+        }
+    }
+    let message = "These rows are only a part of the answer. Upgrade this frontend to get all rows";
+    reply.with_warning(errors::PARTIAL_ANSWER.number, message)
+}

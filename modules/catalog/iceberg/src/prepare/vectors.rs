@@ -1,0 +1,134 @@
+//! Refuses a snapshot that brings deleted rows back by losing a deletion vector.
+//!
+//! A vector may leave a table only with its data file, or for a new vector of that file. DuckDB 1.5
+//! removes all vectors in a Puffin file when it replaces one of them.
+
+use std::collections::BTreeSet;
+
+use quorate_avro::lists::Entry;
+use quorate_avro::manifests::File;
+
+use super::Scope;
+use super::appends::Halt;
+use super::rows::RowChange;
+use super::rows::shelf::{Shelf, file_name};
+use crate::format::appends::name_of;
+use crate::format::metadata::Commit;
+use crate::format::metadata::annex::Deletes;
+use crate::format::refusal::{Reason, Refusal};
+
+/// The endings of delete files of format 2, several of which may name one data file.
+const OTHER_FORMATS: [&str; 3] = [".parquet", ".orc", ".avro"];
+
+/// The reason why a comparison ends without a result.
+enum Stop {
+    Halted(Halt),
+    Unreadable(String),
+}
+
+/// Checks the snapshots of a commit. Returns a warning for each one that cannot be checked.
+pub(super) fn check(
+    scope: &Scope<'_>,
+    change: &RowChange<'_>,
+    commit: &Commit<'_>,
+) -> Result<Vec<String>, Halt> {
+    let table = change.new;
+    let mut warnings = Vec::new();
+    let mut shelf = None;
+    for (facts, list) in commit.valid_snapshots() {
+        let id = facts.id;
+        // The check of appends proves that an append keeps all manifests.
+        let Some(parent) = facts.parent().filter(|_| facts.operation() != "append") else {
+            continue;
+        };
+        let Some(parent) = table.snapshot(parent)? else { continue };
+        let is_plain = parent.facts().is_ok_and(|it| Deletes::of(&it).positions == Some(0));
+        let Some((old, new)) = parent.list().zip(list).filter(|_| !is_plain) else {
+            continue;
+        };
+        match revived(shelf.get_or_insert_with(|| Shelf::new(scope, change)), &old, &new) {
+            Ok(None) => {}
+            Ok(Some(file)) => {
+                let message = format!(
+                    "Snapshot {id} would bring deleted rows back: it removes the deletion vector of \
+                     {file}, and keeps that file. Nothing was changed. DuckDB 1.5 has this bug \
+                     after Spark has deleted rows: use Spark, or compact the table first"
+                );
+                return Err(Halt::Refused(Refusal::new(Reason::Argument, message)));
+            }
+            Err(Stop::Halted(halt)) => return Err(halt),
+            Err(Stop::Unreadable(why)) => {
+                warnings.push(format!(
+                    "Snapshot {id} was not checked for lost deletion vectors: {why}"
+                ));
+            }
+        }
+    }
+    Ok(warnings)
+}
+
+/// Returns the name of a data file in the list `new` that has a vector only in the list `old`.
+fn revived(shelf: &mut Shelf<'_>, old: &String, new: &String) -> Result<Option<String>, Stop> {
+    shelf.fetch([(old, None), (new, None)]).map_err(Stop::Halted)?;
+    let before = shelf.names(old).map_err(Stop::Unreadable)?;
+    let after = shelf.names(new).map_err(Stop::Unreadable)?;
+    let is_gone = |it: &Entry| !after.contains(&name_of(&it.path));
+    let is_new = |it: &Entry| !before.contains(&name_of(&it.path));
+    let mut lost = BTreeSet::new();
+    visit(
+        shelf,
+        old,
+        |it| !it.is_data() && is_gone(it),
+        |file| {
+            let is_vector = !OTHER_FORMATS.iter().any(|end| file.path.ends_with(end));
+            lost.extend(file.target.as_deref().filter(|_| is_vector).map(name_of));
+        },
+    )?;
+    if !lost.is_empty() {
+        visit(
+            shelf,
+            new,
+            |it| !it.is_data() && is_new(it),
+            |file| {
+                file.target.iter().for_each(|target| _ = lost.remove(&name_of(target)));
+            },
+        )?;
+    }
+    if lost.is_empty() {
+        return Ok(None);
+    }
+    // A file of a manifest that is gone can only be in a new manifest. That spares a compaction
+    // the reading of all others.
+    let mut elsewhere = lost.clone();
+    visit(
+        shelf,
+        old,
+        |it| it.is_data() && is_gone(it),
+        |file| _ = elsewhere.remove(&name_of(&file.path)),
+    )?;
+    let mut found = None;
+    visit(
+        shelf,
+        new,
+        |it| it.is_data() && (is_new(it) || !elsewhere.is_empty()),
+        |file| {
+            if lost.contains(&name_of(&file.path)) {
+                found = Some(file_name(&file.path));
+            }
+        },
+    )?;
+    Ok(found)
+}
+
+/// Visits the live files in the chosen manifests of a list.
+fn visit(
+    shelf: &mut Shelf<'_>,
+    list: &str,
+    chooses: impl Fn(&Entry) -> bool,
+    mut each: impl FnMut(File),
+) -> Result<(), Stop> {
+    let manifests = shelf.list(list, chooses).map_err(Stop::Unreadable)?;
+    shelf.fetch(manifests.iter().map(|it| (&it.path, it.bytes))).map_err(Stop::Halted)?;
+    let read = |manifest| shelf.files(manifest, &BTreeSet::new(), &mut each);
+    manifests.iter().try_for_each(read).map_err(Stop::Unreadable)
+}

@@ -1,0 +1,50 @@
+//! Compactions that wait, that decline, and that are proven.
+
+use super::*;
+use crate::iceberg::client::append;
+
+#[test]
+fn a_scheduled_compaction_waits_for_a_young_branch_that_has_changed_its_table() {
+    for (ending, wait_us) in
+        [("MERGE BRANCH dev INTO lake", HOUR), ("SHOW TAGS FROM lake", 7 * HOUR)]
+    {
+        let mut client = maintained();
+        client.commit(files(500));
+        client.sql("CREATE BRANCH dev ON CATALOG lake");
+        client.sql("ALTER TABLE `lake@dev`.shop.orders SET ('a' = 'b')");
+        client.pass(HOUR);
+        assert_eq!(client.claim("merge"), None);
+        client.sql(ending);
+        client.pass(wait_us);
+        assert!(client.claim("merge").is_some());
+        client.check();
+    }
+}
+
+#[test]
+fn the_advice_says_why_the_compactor_has_declined() {
+    let mut client = maintained();
+    client.commit(files(500));
+    let lease = client.claim("merge").unwrap();
+    client.finish(&lease, "done", ", 'message' = 'it is encrypted'");
+    let advice = "The last compaction has changed nothing: it is encrypted.";
+    assert_eq!(client.shown("table_health", &[9]), [advice]);
+    client.check();
+}
+
+#[test]
+fn the_catalog_vouches_only_for_the_compaction_of_a_task() {
+    let mut client = maintained();
+    client.commit(files(500));
+    client.sql("CREATE TAG m ON CATALOG lake");
+    client.sql("ALTER CATALOG lake SET ('rule.merge-only' = 'on')");
+    let lease = client.claim("merge").unwrap();
+    let mut commit = append(Some(1), 2);
+    commit["updates"][0]["snapshot"]["summary"] = json!({ "operation": "replace" });
+    client.sql(&format!("APPLY {lease} AGE 1 '{commit}'"));
+    let changes = "SHOW CHANGED OBJECTS FROM `lake@m` TO lake";
+    assert_eq!(client.sql(changes)[8], "1");
+    client.commit(json!({ "operation": "replace" }));
+    assert_eq!(client.sql(changes)[8], "0");
+    client.check();
+}
