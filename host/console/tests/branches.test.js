@@ -105,8 +105,15 @@ test("the plan stops a merge that breaks a check of rows", async () => {
   await tab.press("Cancel");
 });
 
-test("a merge rebases appends only if asked, and its answer undoes it", async () => {
+test("a merge takes no change that the page has not shown", async () => {
   await duckdb("lake@dev", "DROP TABLE offers; CREATE TABLE offers AS FROM products LIMIT 2");
+  await tab.press("Merge…");
+  await tab.sees("Review the branch again", tab.dialog);
+  assert.equal(await canMerge(), false);
+  await tab.page.reload();
+});
+
+test("a merge rebases appends only if asked, and its answer undoes it", async () => {
   await duckdb("lake", "INSERT INTO products VALUES (10, 'Spoon', 2)");
   await tab.press("Merge…");
   await tab.sees("conflict", tab.row("shop.products"));

@@ -23,6 +23,8 @@ async function diffs([url, ...states]) {
   const { signal } = new AbortController();
   const all = /** @type {Record<string, object>} */ ({});
   for (const { name, sides } of await pairs(states, signal)) {
+    // A dropped table yields to the next holder of its name.
+    if (name in all && !sides[1]) continue;
     const [old, fresh] = [await stateOf(sides[0], signal), await stateOf(sides[1], signal)];
     /** @type {RowDiff} */
     const found = await rowDiff(old, fresh, { key: ["id"], sampleRows: 10 }, signal);

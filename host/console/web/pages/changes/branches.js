@@ -13,6 +13,7 @@ import { icon } from "../../parts/icons.js";
 import { atMoment, lakeLink } from "../lake/names.js";
 import { sameView } from "../lake/travel.js";
 import { merge } from "./merge.js";
+import { ifVersion } from "./pairs.js";
 
 /** @import { Row } from "../../core/server.js" */
 
@@ -74,14 +75,15 @@ function create(catalog) {
 /**
  * @param {string} catalog
  * @param {string} branch
+ * @param {string} [version]
  */
-function drop(catalog, branch) {
+function drop(catalog, branch, version) {
   ask({
     title: `Drop the branch ${branch}?`,
     text: "Its unmerged changes are lost for good. Merged changes stay in main.",
     verb: "Drop branch",
     destroys: true,
-    statement: () => `DROP BRANCH ${name(branch)} ON CATALOG ${name(catalog)}`,
+    statement: () => `DROP BRANCH ${name(branch)} ON CATALOG ${name(catalog)}${ifVersion(version)}`,
     done: "The branch was dropped",
   });
 }
@@ -97,10 +99,10 @@ const review = (catalog, branch) => [
 
 /** @param {{catalog: string}} props */
 export function BranchesOf({ catalog }) {
-  const mayManage = may("ALTER", [catalog]);
-  const acts = (/** @type {Row} */ { Name }) => [
+  const mayManage = may("ALTER", [catalog]) || may("CREATE BRANCH", [catalog]);
+  const acts = (/** @type {Row} */ { Name, Version }) => [
     review(catalog, Name),
-    mayManage && button("Drop", () => drop(catalog, Name), "small danger"),
+    mayManage && button("Drop", () => drop(catalog, Name, Version), "small danger"),
   ];
   const state = useLoad(catalog, (signal) => branchesOf(catalog, signal), 5 * LIVE_MS);
   const list = loaded(state, (all) =>

@@ -22,7 +22,8 @@ function content(side) {
 }
 
 /** @param {Pair} pair */
-const isTable = ({ sides }) => sides.some((one) => one?.row.TABLE_TYPE === "BASE TABLE");
+const isTable = ({ sides, isHidden }) =>
+  !isHidden && sides.some((one) => one?.row.TABLE_TYPE === "BASE TABLE");
 
 /** @param {Pair} pair */
 const object = ({ name, sides: [old, fresh] }) =>
@@ -62,10 +63,9 @@ function Differences({ catalogs }) {
     card(
       {
         title: "Differences",
-        note: "Objects that you may not see, and the properties of databases, are left out.",
       },
       grid(
-        all,
+        all.filter((one) => one.name),
         [
           ["Object", object, "name"],
           ["Change", change],

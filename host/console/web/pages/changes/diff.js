@@ -144,7 +144,8 @@ export function Diff({ pair, scope, note }) {
   const content = isView
     ? [fresh && incomplete(unseen, pair.name, scope), html`<${Definitions} sides=${pair.sides} />`]
     : html`<${OfTable} pair=${pair} scope=${scope} />`;
-  const hidden = "You may not read the new object with this name, so it has no diff.";
+  const other = pair.kind === "Replaced" && !fresh ? "the new object with this name" : "one side";
+  const hidden = `You may not read ${other}, so it has no diff.`;
   const body = pair.isHidden ? notice("info", hidden) : content;
   return html`<div class="diff">${card({ title: pair.name, note: remarks }, body)}</div>`;
 }
@@ -163,7 +164,10 @@ export function Diffs({ pairs, scope }) {
     ${muted(`The diffs of ${count(shown)} of ${count(all.length)} tables and views`)}
     ${button("Show more diffs", () => setShown(shown + DIFFS_PER_STEP), "small")}
   </div>`;
+  const hidden = pairs.filter((pair) => !pair.name).length;
+  const unseen = `This diff is incomplete: you may not see ${count(hidden)} of the changed objects.`;
   return [
+    hidden > 0 && notice("warn", unseen),
     all
       .slice(0, shown)
       .map((pair) => html`<${Diff} key=${keyOf(pair)} pair=${pair} scope=${scope} />`),

@@ -12,7 +12,7 @@ import { atMoment, lakeLink } from "../lake/names.js";
 import { Definitions, Diffs } from "./diff.js";
 import { countsColumn } from "./diff-counts.js";
 import { actionBadge } from "./feed.js";
-import { pairs, statesOfBranch } from "./pairs.js";
+import { branchNamed, ifVersion, pairs, statesOfBranch } from "./pairs.js";
 
 /** @import { Result, Row } from "../../core/server.js" */
 /** @import { Column } from "../../parts/grid.js" */
@@ -30,7 +30,7 @@ const [IF_ALLOWED, ALWAYS] = ["Rebase them if the table allows it", "Rebase them
 const mergeOf = (catalog, branch) => `MERGE BRANCH ${name(branch)} INTO ${name(catalog)}`;
 
 /** @param {Row} row */
-const namesOf = (row) => (row.Name ? [row.Database, row.Name] : [row.Database]);
+const namesOf = (row) => [row.Database, row.Name].filter(Boolean);
 
 /**
  * Returns a key of `TONES` with its reason. The key is empty if the plan has not judged the row.
@@ -38,7 +38,7 @@ const namesOf = (row) => (row.Name ? [row.Database, row.Name] : [row.Database]);
  */
 function verdictOf(row) {
   const [kind, ...reason] = row.Conflict ? ["conflict", row.Conflict] : row.Rules.split(": ");
-  return { kind, reason: reason.join(": ") };
+  return { kind, reason: row.Finding === "remark" ? row.Note : reason.join(": ") };
 }
 
 /** @param {Row} row */
@@ -93,9 +93,10 @@ function columns(catalog, branch) {
 /**
  * @param {string} catalog
  * @param {string} branch
+ * @param {string} [version] makes the pairs load again
  */
-const usePairs = (catalog, branch) =>
-  useLoad(JSON.stringify([catalog, branch]), async (signal) =>
+const usePairs = (catalog, branch, version) =>
+  useLoad(JSON.stringify([catalog, branch, version]), async (signal) =>
     pairs(await statesOfBranch(catalog, branch, signal), signal),
   );
 
@@ -112,7 +113,7 @@ function withCounts({ verdict, ...others }, planned, { data, error }) {
       const side = sides[row.Change === "drop" ? 0 : 1];
       return side?.names[1] === row.Database && side.names[2] === row.Name;
     });
-    return found && !second
+    return found && !found.isHidden && !second
       ? { data: found }
       : { error: "The table has no diff that you may see." };
   };
@@ -130,11 +131,12 @@ function Planned({ catalog, branch, planned }) {
 /**
  * @param {string} catalog
  * @param {string} branch
+ * @param {string} [reviewed] the version whose diff the page shows
  */
-export function merge(catalog, branch) {
+export function merge(catalog, branch, reviewed) {
   ask({
     title: `Merge ${branch} into ${catalog}`,
-    text: "Main gets all changes of the branch at once, including any made after this plan.",
+    text: "Main gets all these changes at once. The merge fails if the branch changes again.",
     verb: "Merge",
     fields: [
       {
@@ -145,7 +147,9 @@ export function merge(catalog, branch) {
     ],
     statement: ({ appends }) =>
       mergeOf(catalog, branch) + (appends === ALWAYS ? " WITH APPENDS" : ""),
-    plan: async (statement, signal) => {
+    plan: async (merging, signal) => {
+      const version = reviewed ?? (await branchNamed(catalog, branch, signal)).Version;
+      const statement = merging + ifVersion(version);
       const plan = await read(`EXPLAIN ${statement}`, signal);
       const { ofBranch, ofLake } = sides(plan);
       const behind = `Main has changed ${counted(ofLake.length, "other object")} since the branch began.`;
@@ -154,14 +158,15 @@ export function merge(catalog, branch) {
         html`<${Planned} catalog=${catalog} branch=${branch} planned=${ofBranch} />`,
         ofLake.length > 0 && notice("info", behind),
       ];
-      return { view, allows: !ofBranch.some(stops) };
+      return { view, statement, allows: !ofBranch.some(stops) };
     },
     done: "Merged",
     result: (result) => {
       const [{ Changed, Undo }] = objects(result);
       return [
         undoable(`${counted(Changed, "object")} changed.`, Undo),
-        Undo && html`<p class="muted">This restore also undoes later commits there.</p>`,
+        Undo &&
+          html`<p class="muted">This restore also undoes later commits to the merged tables.</p>`,
       ];
     },
   });
@@ -173,7 +178,7 @@ export function merge(catalog, branch) {
  * @param {Row} row
  */
 function definitionButton(catalogs, row) {
-  if (row.Change === "rename" || row.Conflict) return null;
+  if (row.Change === "rename" || row.Conflict || row.Kind === "branch") return null;
   const [inLake, onBranch] = catalogs.map((catalog) => ({
     names: [catalog, ...namesOf(row)],
     row: { TABLE_TYPE: row.Kind.toUpperCase() },
@@ -209,14 +214,18 @@ function BranchDiffs({ place, paired, planned }) {
 /** @param {{catalog: string, branch: string}} props */
 export function BranchDifferences({ catalog, branch }) {
   const [statement, place] = [`EXPLAIN ${mergeOf(catalog, branch)}`, atMoment(catalog, branch)];
-  const state = useLoad(statement, (signal) => read(statement, signal));
+  // The version is read first, so that nothing on the page is older.
+  const state = useLoad(statement, async (signal) => {
+    const { Version } = await branchNamed(catalog, branch, signal);
+    return { version: Version, plan: await read(statement, signal) };
+  });
   const all = columns(catalog, branch);
-  const paired = usePairs(catalog, branch);
+  const paired = usePairs(catalog, branch, state.data?.version);
   const actions = [
     html`<a class="button" href=${lakeLink(place)}>Browse</a>`,
-    button("Merge…", () => merge(catalog, branch), "primary"),
+    button("Merge…", () => merge(catalog, branch, state.data?.version), "primary"),
   ];
-  return loaded(state, (plan) => {
+  return loaded(state, ({ plan }) => {
     const { ofBranch, ofLake } = sides(plan);
     return [
       warnings(plan),

@@ -1,6 +1,6 @@
 // Finds the databases, tables and views that differ between two states of a catalog.
 
-import { allRows, rows } from "../../core/server.js";
+import { allRows, Refusal, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { atMoment, databases } from "../lake/names.js";
 
@@ -10,7 +10,8 @@ import { atMoment, databases } from "../lake/names.js";
  * An object in one state. A database has an empty row. `snapshot` replaces a table's current one.
  * @typedef {{names: string[], row: Row, snapshot?: string}} Side
  *
- * Two states of an object. `isHidden` tells that the user may not see the later one.
+ * Two states of an object. `isHidden` tells that the user may not see one of them. An object
+ * that is hidden in both states has no name and no sides.
  * `formerName` is the earlier name of an object that has taken the name of another one.
  * @typedef {{kind: string, name: string, sides: (Side | undefined)[], isHidden?: boolean,
  *   formerName?: string}} Pair
@@ -24,6 +25,9 @@ export const KINDS = {
   Renamed: "warn",
   Changed: "info",
 };
+
+/** The error for a statement that the catalog does not know. */
+const SYNTAX = 1064;
 
 /** @param {Side} [side] */
 export const nameOf = (side) => side?.names.slice(1).join(".") ?? "";
@@ -72,11 +76,46 @@ const pair = (old, fresh) => ({
 });
 
 /**
- * Matches an object with the earlier holder of its name, whose readers it gets, or else by its id.
+ * Asks the catalog for the pairs, because only the catalog knows what privileges hide.
  * @param {string[]} catalogs the earlier state and the later one
  * @param {AbortSignal} signal
+ * @returns {Promise<Pair[]>}
  */
 export async function pairs(catalogs, signal) {
+  const statement = `SHOW CHANGED OBJECTS FROM ${name(catalogs[0])} TO ${name(catalogs[1])}`;
+  const told = await allRows(statement, signal).catch((error) => {
+    if (!(error instanceof Refusal && error.code === SYNTAX)) throw error;
+  });
+  if (!told) return pairsFromLists(catalogs, signal);
+  const tables = (await Promise.all(catalogs.map((one) => tablesAt(one, "", signal)))).flat();
+  const byNames = new Map(tables.map((side) => [JSON.stringify(side.names), side]));
+  const sideOf = (/** @type {string[]} */ ...[catalog, namespace, table]) => {
+    if (!namespace) return undefined;
+    const names = [catalog, JSON.parse(namespace).join(".")];
+    const found = table ? byNames.get(JSON.stringify([...names, table])) : { names, row: {} };
+    if (!found) throw new Error(`${table} was renamed or dropped meanwhile. Load the page again.`);
+    return found;
+  };
+  const all = told.map((row) => {
+    const old = sideOf(catalogs[0], row.OldNamespace, row.OldName);
+    const fresh = sideOf(catalogs[1], row.Namespace, row.Name);
+    return {
+      kind: Object.keys(KINDS).find((kind) => kind.toLowerCase() === row.Change) ?? "",
+      name: nameOf(fresh ?? old),
+      sides: [old, fresh],
+      isHidden: row.Hidden === "1",
+      formerName: row.Change === "replaced" ? row.RenamedFrom : "",
+    };
+  });
+  return all.sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/**
+ * Works as {@link pairs} while the catalog of release 0.4.0 is active.
+ * @param {string[]} catalogs
+ * @param {AbortSignal} signal
+ */
+async function pairsFromLists(catalogs, signal) {
   const objectsAt = async (/** @type {string} */ catalog) => [
     ...(await databases(catalog, signal)).map((one) => ({ names: [catalog, one], row: {} })),
     ...(await tablesAt(catalog, "", signal)),
@@ -134,11 +173,27 @@ export async function pairOf(catalogs, [own, database, table], signal) {
  * @param {AbortSignal} signal
  */
 export async function statesOfBranch(catalog, branch, signal) {
-  const all = await rows(`SHOW BRANCHES FROM ${name(catalog)}`, signal);
-  const base = all.find((row) => row.Name === branch)?.Position;
-  if (!base) throw new Error(`There is no branch ${branch} of ${catalog}.`);
-  return [atMoment(catalog, base), atMoment(catalog, branch)];
+  const { Position } = await branchNamed(catalog, branch, signal);
+  return [atMoment(catalog, Position), atMoment(catalog, branch)];
 }
+
+/**
+ * @param {string} catalog
+ * @param {string} branch
+ * @param {AbortSignal} signal
+ */
+export async function branchNamed(catalog, branch, signal) {
+  const all = await rows(`SHOW BRANCHES FROM ${name(catalog)}`, signal);
+  const found = all.find((row) => row.Name === branch);
+  if (!found) throw new Error(`There is no branch ${branch} of ${catalog}.`);
+  return found;
+}
+
+/**
+ * Returns the clause that ties a statement to the version that the page has shown.
+ * @param {string} [version] absent with the catalog of release 0.4.0
+ */
+export const ifVersion = (version) => (version ? ` IF VERSION ${text(version)}` : "");
 
 /**
  * Tells whether a table has lost all rows by its metadata, whose numbers can be estimates.
