@@ -25,6 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const EXAMPLES: &str = "Examples:
   quorate diff --branch nightly --key shop.products=product_id
   quorate diff last_week --table shop.orders --json
+  version=$(quorate diff --branch nightly --gate) && quorate merge nightly --if-version $version
 
 The exit code is 1 if a table could not be compared in full.";
 
@@ -53,6 +54,19 @@ pub struct Arguments {
     /// Exit with 4 if there are differences
     #[arg(long)]
     exit_code: bool,
+    /// Exit with 4 unless the diff is complete, no table loses all rows, and the merge would pass.
+    /// Print the diff to standard error, and the reviewed version for `merge --if-version`
+    #[arg(long, conflicts_with_all = ["since", "table", "exit_code", "json"])]
+    gate: bool,
+    /// Let the gate pass although this table is emptied or dropped; can be repeated
+    #[arg(long, requires = "gate", value_name = "TABLE")]
+    may_empty: Vec<String>,
+    /// Let the gate pass although the merge would warn
+    #[arg(long, requires = "gate")]
+    allow_warnings: bool,
+    /// Let the gate try the merge as `merge --with-appends` runs it
+    #[arg(long, requires = "gate")]
+    with_appends: bool,
     /// Name of the Iceberg catalog
     #[arg(long, default_value = "lake", value_name = "NAME")]
     catalog: String,
@@ -60,7 +74,7 @@ pub struct Arguments {
     #[arg(long)]
     json: bool,
     /// Address of the console, such as https://fe1:8030, to use instead of --endpoints (default:
-    /// ask a frontend for it, which needs the privilege OPERATE)
+    /// ask a frontend for it)
     #[arg(long, env = "QUORATE_CONSOLE", hide_env_values = true, value_name = "URL")]
     console: Option<String>,
     #[command(flatten)]
@@ -98,8 +112,8 @@ async fn ask_for_console(endpoints: &Endpoints, connector: &Connector) -> Result
     let found = match port(&mut client, "http_port", TIMEOUT).await {
         Err(error) if is_error(&error, errors::DENIED) => {
             return Err(Exit::usage(anyhow!(
-                "only a user with the privilege OPERATE may ask for the console's address; give it \
-                 as --console or QUORATE_CONSOLE, such as https://fe1:8030"
+                "before release 0.5.0, a frontend tells the console's address only to operators; \
+                 give it as --console or QUORATE_CONSOLE, such as https://fe1:8030"
             )));
         }
         found => found?.with_context(|| format!("{address} names no http_port; use --console"))?,
@@ -140,6 +154,10 @@ impl Arguments {
             }
         }
         command.args(self.json.then_some("--json")).args(self.exit_code.then_some("--exit-code"));
+        command.args(self.gate.then_some("--gate"));
+        command.args(self.may_empty.iter().map(|table| format!("--may-empty={table}")));
+        command.args(self.allow_warnings.then_some("--allow-warnings"));
+        command.args(self.with_appends.then_some("--with-appends"));
         if let Some(since) = &self.since {
             command.arg("--").arg(since).args(&self.until);
         }

@@ -2,7 +2,8 @@
 //! return an error fail only if standard output is closed.
 //!
 //! Names, values and messages can come from any client of the cluster, and a terminal obeys the
-//! control characters in them. On a terminal they are therefore escaped.
+//! control characters in them. So tables and messages have them escaped, also in the log of a CI
+//! job. Output for programs has them escaped only on a terminal.
 
 use std::io::{IsTerminal, Write, stderr, stdout};
 
@@ -21,7 +22,7 @@ pub fn print_table<R: Into<TableRow>>(
 ) -> std::io::Result<()> {
     let mut table = Table::new();
     table.load_style(presets::ASCII_FULL_CONDENSED).set_header(header).add_rows(rows);
-    print(&table.to_string())
+    print(&escaped(&table.to_string()))
 }
 
 pub fn print(line: &str) -> std::io::Result<()> {
@@ -31,7 +32,7 @@ pub fn print(line: &str) -> std::io::Result<()> {
 /// Prints a message to standard error. Ignores errors, because the command must continue if
 /// standard error is closed.
 pub fn print_error(line: &str) {
-    let _ = write_line(stderr(), line);
+    let _ = writeln!(stderr(), "{}", escaped(line));
 }
 
 fn write_line(mut stream: impl Write + IsTerminal, line: &str) -> std::io::Result<()> {

@@ -7,11 +7,14 @@ use anyhow::anyhow;
 use clap::{ArgGroup, Args, Subcommand};
 use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execute_request};
+use quorate_lake::statements::failure_in;
 use quorate_sql::{quote_ident, quote_string};
 
-use super::client::{Endpoints, result_set};
+use super::client::{Endpoints, latest_rows, result_set};
 use super::sql::{Format, send};
 use super::{Exit, exit, table};
+
+mod verdict;
 
 /// The options that all four commands have.
 #[derive(Args)]
@@ -35,9 +38,43 @@ impl Target {
         quote_ident(&self.catalog)
     }
 
+    /// Returns the name of a branch or a point in time, which may be given as `CATALOG@NAME`.
+    fn version<'n>(&self, name: &'n str) -> &'n str {
+        name.strip_prefix(&format!("{}@", self.catalog)).unwrap_or(name)
+    }
+
+    /// Returns the name of a database, which may be given as `CATALOG.NAME`. A database whose own
+    /// name begins like that goes first, now or at the point in time.
+    async fn database<'n>(&self, name: &'n str, point: &str) -> Result<&'n str, Exit> {
+        let Some(rest) = name.strip_prefix(&format!("{}.", self.catalog)) else { return Ok(name) };
+        let mut client = self.endpoints.connect().await?;
+        for state in [self.catalog.clone(), format!("{}@{point}", self.catalog)] {
+            let statement = format!("SHOW DATABASES FROM {}", quote_ident(&state));
+            let all = latest_rows(&mut client, &statement, self.time_limit()).await?;
+            if all.rows.iter().flat_map(|row| &row.values).any(|it| table::text(it) == name) {
+                return Ok(name);
+            }
+        }
+        Ok(rest)
+    }
+
+    fn time_limit(&self) -> Duration {
+        Duration::from_secs(self.timeout.into())
+    }
+
+    /// Creates a branch, and prints only its pinned name.
+    async fn pin(&self, creation: &str) -> Result<(), Exit> {
+        let mut client = self.endpoints.connect().await?;
+        let statement = format!("{creation} RETURNING VERSION");
+        let rows = latest_rows(&mut client, &statement, self.time_limit()).await?;
+        let name = rows.rows.first().and_then(|row| table::cell(&rows, row, "PinnedName"));
+        let name = name.ok_or_else(|| anyhow!("the catalog has named no branch"))?;
+        Ok(table::print(&name).map_err(anyhow::Error::from)?)
+    }
+
     /// Returns the words that name a branch or a tag.
     fn own(&self, name: &str) -> String {
-        format!("{} ON CATALOG {}", quote_ident(name), self.catalog())
+        format!("{} ON CATALOG {}", quote_ident(self.version(name)), self.catalog())
     }
 
     /// Runs a statement and prints its answer. The statement sees all that the earlier steps of a
@@ -50,8 +87,13 @@ impl Target {
         };
         let format = if self.json { Format::Json } else { Format::Table };
         let mut client = self.endpoints.connect().await?;
-        let timeout = Duration::from_secs(self.timeout.into());
-        let response = send(&mut client, request, timeout, format).await?;
+        let response = send(&mut client, request, self.time_limit(), format).await;
+        if let Some(why) = response.as_ref().err().and_then(failure_in).filter(|_| self.json) {
+            let error = serde_json::json!({ "code": why.code, "message": why.message });
+            // The exit code must be that of the statement, also if the output is closed.
+            _ = table::print(&table::inert_json(&error.to_string()));
+        }
+        let response = response?;
         // A script can parse the output of every command in the same way.
         if self.json && matches!(response.body, Some(Body::Affected(_)) | None) {
             table::print("[]").map_err(anyhow::Error::from)?;
@@ -68,16 +110,21 @@ impl Target {
         // Other commands succeed if their output is closed early. A gate must not.
         let plain = |exit: Exit| Exit::new(exit.code, anyhow!("{:#}", exit.error));
         let plan = self.run(&format!("EXPLAIN {statement}")).await.map_err(plain)?;
-        if !plan.warnings.is_empty() {
+        let has_warnings = !plan.warnings.is_empty();
+        let rows = result_set(plan, statement)?;
+        verdict::check(&rows)?;
+        if has_warnings {
             let error = anyhow!("the dry run has warnings: read them above. Nothing was changed");
             return Err(Exit::new(exit::NOT_CLEAN, error));
         }
-        // The plan of a large change has no warning, and no verdict in its rows.
-        let rows = result_set(plan, statement)?;
+        // The plan of a large restore has no warning, and no verdict in its rows.
         let has = |row, column, value| table::cell(&rows, row, column).as_deref() == Some(value);
         let is_open = |row: &_| !has(*row, "Change", "none") && !has(*row, "Rules", "passed");
         match rows.rows.iter().filter(is_open).count() {
-            0 => Ok(()),
+            0 => {
+                verdict::tell_success(&rows);
+                Ok(())
+            }
             open => {
                 let error = anyhow!(
                     "{open} of the changes have a conflict or a warning, or were not checked: the \
@@ -109,11 +156,22 @@ enum BranchVerb {
         /// First drop the branch that has this name, and discard its unmerged changes
         #[arg(long)]
         replace: bool,
+        /// Print a name such as nightly~4711, which never means a later branch of the same name
+        #[arg(long, conflicts_with = "json")]
+        pin: bool,
     },
+    #[command(external_subcommand)]
+    Other(Vec<String>),
     /// List the branches
     List,
     /// Drop a branch, and discard its unmerged changes
-    Drop(Old),
+    #[command(alias = "delete")]
+    Drop {
+        #[command(flatten)]
+        old: Old,
+        #[command(flatten)]
+        condition: Condition,
+    },
 }
 
 #[derive(Args)]
@@ -128,10 +186,35 @@ pub struct Tag {
 enum TagVerb {
     /// Keep a point in time of all tables; engines read it as the warehouse CATALOG@NAME
     Create(New),
+    #[command(external_subcommand)]
+    Other(Vec<String>),
     /// List the tags
     List,
     /// Drop a tag; maintenance may then delete the files that only this tag has kept
+    #[command(alias = "delete")]
     Drop(Old),
+}
+
+#[derive(Args)]
+struct Condition {
+    /// Fail unless the branch still has this version, from `diff --gate` or `merge --dry-run`
+    #[arg(long, value_name = "VERSION")]
+    if_version: Option<String>,
+}
+
+impl Condition {
+    fn clause(&self) -> String {
+        let version = self.if_version.as_deref().map(quote_string);
+        version.map(|it| format!(" IF VERSION {it}")).unwrap_or_default()
+    }
+}
+
+/// Answers a command whose first word is no verb, such as `quorate tag v2`.
+fn without_verb(kind: &str, words: &[String]) -> Exit {
+    let word = words.first().map_or("", String::as_str);
+    Exit::usage(anyhow!(
+        "'{word}' is none of create, list and drop; for a new {kind}, run: quorate {kind} create {word}"
+    ))
 }
 
 #[derive(Args)]
@@ -145,7 +228,8 @@ struct New {
 
 impl New {
     fn statement(&self, kind: &str, target: &Target) -> String {
-        let at = self.at.as_deref().map(|at| format!(" AS OF {}", quote_string(at)));
+        let at =
+            self.at.as_deref().map(|at| format!(" AS OF {}", quote_string(target.version(at))));
         format!("CREATE {kind} {}{}", target.own(&self.name), at.unwrap_or_default())
     }
 }
@@ -168,14 +252,21 @@ impl Old {
 
 pub async fn branch(Branch { target, verb }: Branch) -> Result<(), Exit> {
     let statement = match verb {
-        BranchVerb::Create { new, expire_after, replace } => {
+        BranchVerb::Create { new, expire_after, replace, pin } => {
             let property = |time| format!(" PROPERTIES ('expire-after' = {})", quote_string(time));
             let properties = expire_after.as_deref().map(property).unwrap_or_default();
-            new.statement(if replace { "OR REPLACE BRANCH" } else { "BRANCH" }, &target)
-                + &properties
+            let kind = if replace { "OR REPLACE BRANCH" } else { "BRANCH" };
+            let creation = new.statement(kind, &target) + &properties;
+            if pin {
+                return target.pin(&creation).await;
+            }
+            creation
         }
         BranchVerb::List => format!("SHOW BRANCHES FROM {}", target.catalog()),
-        BranchVerb::Drop(old) => old.statement("BRANCH", &target),
+        BranchVerb::Drop { old, condition } => {
+            old.statement("BRANCH", &target) + &condition.clause()
+        }
+        BranchVerb::Other(words) => return Err(without_verb("branch", &words)),
     };
     target.run(&statement).await.map(drop)
 }
@@ -185,6 +276,7 @@ pub async fn tag(Tag { target, verb }: Tag) -> Result<(), Exit> {
         TagVerb::Create(new) => new.statement("TAG", &target),
         TagVerb::List => format!("SHOW TAGS FROM {}", target.catalog()),
         TagVerb::Drop(old) => old.statement("TAG", &target),
+        TagVerb::Other(words) => return Err(without_verb("tag", &words)),
     };
     target.run(&statement).await.map(drop)
 }
@@ -196,6 +288,8 @@ pub struct Merge {
     /// Rebase the branch's appends onto tables that have changed in the main catalog
     #[arg(long)]
     with_appends: bool,
+    #[command(flatten)]
+    condition: Condition,
     /// Only list the changes; exit with 4 unless each change passes without a warning
     #[arg(long)]
     dry_run: bool,
@@ -203,9 +297,13 @@ pub struct Merge {
     target: Target,
 }
 
-pub async fn merge(Merge { branch, with_appends, dry_run, target }: Merge) -> Result<(), Exit> {
-    let (branch, appends) = (quote_ident(&branch), if with_appends { " WITH APPENDS" } else { "" });
-    let statement = format!("MERGE BRANCH {branch} INTO {}{appends}", target.catalog());
+pub async fn merge(
+    Merge { branch, with_appends, condition, dry_run, target }: Merge,
+) -> Result<(), Exit> {
+    let (branch, appends) =
+        (quote_ident(target.version(&branch)), if with_appends { " WITH APPENDS" } else { "" });
+    let statement =
+        format!("MERGE BRANCH {branch} INTO {}{appends}{}", target.catalog(), condition.clause());
     target.change(&statement, dry_run).await
 }
 
@@ -232,7 +330,8 @@ pub struct Restore {
 
 pub async fn restore(arguments: Restore) -> Result<(), Exit> {
     let Restore { point, table, database, dry_run, target, .. } = &arguments;
-    let (kind, parts) = match (database.as_deref(), table.as_deref()) {
+    let point = target.version(point);
+    let (kind, mut parts) = match (database.as_deref(), table.as_deref()) {
         (Some(database), Some(table)) => ("TABLE", vec![database, table]),
         (Some(database), None) => ("DATABASE", vec![database]),
         (None, Some(table)) => {
@@ -245,6 +344,9 @@ pub async fn restore(arguments: Restore) -> Result<(), Exit> {
             ("CATALOG", Vec::new())
         }
     };
+    if let Some(database) = parts.first_mut() {
+        *database = target.database(database, point).await?;
+    }
     let parts: String = parts.iter().map(|part| format!(".{}", quote_ident(part))).collect();
     let statement =
         format!("RESTORE {kind} {}{parts} TO {}", target.catalog(), quote_string(point));

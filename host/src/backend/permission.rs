@@ -82,6 +82,12 @@ pub fn of_cluster(statement: &ClusterStatement) -> &'static [OneOf] {
         | ClusterStatement::SetEngineEpoch(_) => &[&[Node]],
         ClusterStatement::CreateImage | ClusterStatement::ShowFrontends => &[&[Operate, Node]],
         ClusterStatement::ShowProc(path) if super::proc::runs_module(path) => &[&[Plugin]],
+        // Any user may use the console, and `quorate diff` must find it.
+        ClusterStatement::ShowConfig(Some(quorate_sql::ShowFilter::Like(key)))
+            if key == "http_port" =>
+        {
+            &[]
+        }
         ClusterStatement::ShowProc(_) | ClusterStatement::ShowConfig(_) => &[&[Operate]],
         // The privileges depend on the keys: see `check_command`.
         ClusterStatement::SetConfig(_) => &[],

@@ -69,7 +69,8 @@ pub(super) fn defect() -> Failure {
 
 /// Prefixes of SQLite's messages, each with MySQL's error code and text. `{}` stands for the rest
 /// of SQLite's message.
-const TRANSLATIONS: [(&str, ErrorCode, &str); 9] = [
+const TRANSLATIONS: [(&str, ErrorCode, &str); 10] = [
+    ("too many columns in ", errors::SYNTAX, "too many columns in {}: the limit is 2000"),
     ("no such column: ", errors::UNKNOWN_COLUMN, "Unknown column '{}' in 'field list'"),
     ("ambiguous column name: ", errors::AMBIGUOUS_COLUMN, "Column '{}' in field list is ambiguous"),
     ("no such table: ", errors::UNKNOWN_TABLE, "Unknown table '{}'"),
@@ -88,6 +89,8 @@ const TRANSLATIONS: [(&str, ErrorCode, &str); 9] = [
     ("row value misused", errors::SINGLE_COLUMN_EXPECTED, "Operand should contain 1 column(s)"),
     ("string or blob too big", errors::MEMORY_LIMIT, "a value of the query is too large"),
 ];
+
+const _: () = assert!(super::COLUMNS_MAX == 2000, "a translation names this limit");
 
 /// Translates an error of SQLite. Errors without a translation become syntax errors with SQLite's
 /// message.
