@@ -11,7 +11,7 @@ with quorate.start(sample=True) as lake:
 from quorate.branch import Branch
 from quorate.connection import Connection, connect
 from quorate.diff import Change, Diff, DiffLimits, RowChange, TableDiff
-from quorate.errors import OutcomeUnknown, QuorateError, Unreachable
+from quorate.errors import GateFailed, OutcomeUnknown, QuorateError, Unreachable
 from quorate.lake import Lake, start
 from quorate.results import MergePlan, Moment, Outcome, PlannedChange, Rows, Tag
 from quorate.warehouse import Warehouse
@@ -22,6 +22,7 @@ __all__ = [
     "Connection",
     "Diff",
     "DiffLimits",
+    "GateFailed",
     "Lake",
     "MergePlan",
     "Moment",

@@ -2,32 +2,47 @@
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Collection, Set
+from dataclasses import replace
 from types import TracebackType
+from typing import Any
 
 from quorate import quoting
+from quorate._gate import Check, Gate
 from quorate.clients import Clients, has_open_transaction, require
 from quorate.diff import Diff, DiffLimits, Keys
-from quorate.errors import QuorateError
+from quorate.errors import CONFLICT, GateFailed, QuorateError
 from quorate.frontend import ALL_ROWS, Frontend, log
 from quorate.results import MergePlan, Outcome, Rows
 from quorate.warehouse import Warehouse
+
+# The sign between the name and the id of a branch.
+PIN = "~"
+# The number of reasons in the error of a gate.
+REASONS_MAX = 20
 
 
 class Branch(Warehouse):
     """A writable copy of a catalog.
 
     The end of a `with` block merges the branch and drops it. If the block or the merge fails, the
-    lake stays as it was, and the branch stays for a look.
+    lake stays as it was, and the branch stays for a look. If another run replaces the branch, this
+    object and its clients fail, and leave the new branch alone.
     """
 
     def __init__(self, frontend: Frontend, clients: Clients, name: str, with_appends: bool) -> None:
-        super().__init__(frontend, clients, f"{clients.name}@{name}")
-        self.name = name
+        self.name = name.partition(PIN)[0]
+        super().__init__(frontend, clients, f"{clients.name}@{self.name}")
+        #: A name such as "nightly~4711", which never means a later branch of the same name.
+        self.pinned_name = name
+        self.pinned_warehouse = f"{clients.name}@{name}"
         #: The result of the last merge that has changed the lake, or else of the last merge.
         self.merged: Outcome | None = None
         self._lake, self._is_dropped = quoting.name(clients.name), False
-        appends = " WITH APPENDS" if with_appends else ""
-        self._merge = f"MERGE BRANCH {quoting.name(name)} INTO {self._lake}{appends}"
+        self._appends = " WITH APPENDS" if with_appends else ""
+        self._reviewed: str | None = None
+        self._has_failed_gate = False
 
     def __enter__(self) -> Branch:
         return self
@@ -45,53 +60,141 @@ class Branch(Warehouse):
             return
         self.merge()
         try:
-            self.drop()
+            self.drop(version=self._reviewed)
         except QuorateError as failure:
             # A scheduler would repeat a job that fails here, and so publish its rows twice.
             log.warning("The branch %s is merged, but not dropped: %s", self.warehouse, failure)
 
     def base(self) -> str:
         """Returns the moment of the lake at which the branch began, or was last merged."""
-        for row in self._in_lake(f"SHOW BRANCHES FROM {self._lake}"):
-            if row["Name"] == self.name:
-                return str(row["Position"])
-        raise QuorateError(f"the branch {self.warehouse} does not exist; see SHOW BRANCHES")
+        return str(self._row()["Position"])
 
     def diff(self, *, keys: Keys | None = None, limits: DiffLimits | None = None) -> Diff:
         """Returns the changes of the branch since its base, without those of the lake since then.
 
         `keys` has the columns that pair the rows of a table, in place of its primary key.
         """
-        require("pyiceberg", "pyarrow", "duckdb")
-        from quorate.diff_tables import compare
-
-        frontend, clients = self._frontend, self._clients
-        base = Warehouse(frontend, clients, f"{clients.name}@{self.base()}")
-        lake = Warehouse(frontend, clients, clients.name)
-        return compare(base, self, keys or {}, limits or DiffLimits(), lake)
+        return self._diff(keys or {}, limits or DiffLimits())
 
     def plan_merge(self) -> MergePlan:
         """Tries the merge with the lake's rules, and changes nothing."""
-        return MergePlan.of(self._in_lake(f"EXPLAIN {self._merge}"))
+        # A plan without rows would name no version.
+        version = self._row().get("Version")
+        plan = self._plan(None)
+        return replace(plan, version=plan.version or version)
 
-    def merge(self) -> Outcome:
-        """Gives the lake all changes or none. The branch then begins again at the lake's state."""
+    def gate(
+        self,
+        check: Check | None = None,
+        *,
+        keys: Keys | None = None,
+        limits: DiffLimits | None = None,
+        may_empty: str | Collection[str] = (),
+        allow_warnings: bool = False,
+    ) -> str:
+        """Prints the diff, and returns the version of the branch if it may be merged.
+
+        Raises `GateFailed` unless the diff is complete, no table except those in `may_empty` loses
+        all rows, the dry run is clean, and `check(diff)` is true. From then on, this object merges
+        only that version.
+        """
+        self._has_failed_gate = True
+        diff = self.diff(keys=keys, limits=limits)
+        encoding = getattr(sys.stdout, "encoding", None) or "utf-8"
+        print(str(diff).encode(encoding, "backslashreplace").decode(encoding), flush=True)
+        if diff.version is None:
+            raise GateFailed("the gate needs the catalog of release 0.5.0; run `quorate upgrade`")
+        gate = Gate(check, [may_empty] if isinstance(may_empty, str) else may_empty, allow_warnings)
+        if reasons := gate.objections(diff, self._plan(diff.version)):
+            if more := len(reasons[REASONS_MAX:]):
+                reasons[REASONS_MAX:] = [f"and {more} more"]
+            raise GateFailed(f"{self.warehouse} has not passed the gate: {'; '.join(reasons)}")
+        self._reviewed = diff.version
+        self._has_failed_gate = False
+        return diff.version
+
+    def merge(self, version: str | None = None) -> Outcome:
+        """Gives the lake all changes or none. The branch then begins again at the lake's state.
+
+        Fails with 1020 unless the branch has this `version`, or else the one that `gate` has seen.
+        """
         if "duckdb" in vars(self) and has_open_transaction(self.duckdb):
             raise QuorateError(
                 f"{self.warehouse} is not merged, because DuckDB has an open transaction whose "
                 "writes would be lost; run COMMIT or ROLLBACK first"
             )
-        outcome = Outcome.of(self._in_lake(self._merge))
+        if version is None and self._has_failed_gate:
+            raise GateFailed(f"{self.warehouse} is not merged, because its last gate has failed")
+        version = self._reviewed if version is None else version
+        outcome = Outcome.of(self._in_lake(self._merging(version)))
+        if version is not None:
+            # A merge counts as one change of the branch.
+            identity, _, changes = version.partition(".")
+            self._reviewed = f"{identity}.{int(changes) + 1}"
+            self._has_failed_gate = False
         if outcome.changed or self.merged is None:
             self.merged = outcome
         return outcome
 
-    def drop(self) -> None:
-        """Discards the branch with its unmerged changes. A `with` block then merges nothing."""
+    def drop(self, version: str | None = None) -> None:
+        """Discards the branch with its unmerged changes. A `with` block then merges nothing.
+
+        With a `version`, fails with 1020 if the branch has another one.
+        """
         # Even if the statement fails, the caller does not want these changes in the lake.
         self._is_dropped = True
         self.close()
-        self._in_lake(f"DROP BRANCH IF EXISTS {quoting.name(self.name)} ON CATALOG {self._lake}")
+        name = quoting.name(self.pinned_name)
+        self._in_lake(f"DROP BRANCH IF EXISTS {name} ON CATALOG {self._lake}{_condition(version)}")
+
+    def _open(self, version: str | None) -> None:
+        """Ties this object to the branch that has its name now, and its merge to a version."""
+        found = self._row().get("Version")
+        if version is not None and version != found:
+            why = f"has version {found}, not {version}; review it again"
+            raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
+        self._reviewed = version
+        if found is not None:
+            self.pinned_name = self._pinned(found)
+            self.pinned_warehouse = f"{self._clients.name}@{self.pinned_name}"
+
+    def _pinned(self, version: str) -> str:
+        return f"{self.name}{PIN}{version.partition('.')[0]}"
+
+    def _row(self) -> dict[str, Any]:
+        for row in self._in_lake(f"SHOW BRANCHES FROM {self._lake}"):
+            if row["Name"] != self.name:
+                continue
+            if self.pinned_name not in (self.name, self._pinned(row.get("Version", ""))):
+                why = "was replaced, perhaps by another run of the job; leave it to that run"
+                raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
+            return row
+        raise QuorateError(f"the branch {self.warehouse} does not exist; see SHOW BRANCHES")
+
+    def _diff(self, keys: Keys, limits: DiffLimits, only: Set[str] = frozenset()) -> Diff:
+        require("pyiceberg", "pyarrow", "duckdb")
+        from quorate.diff_tables import compare
+
+        first = self._row()
+        frontend, clients = self._frontend, self._clients
+        base = Warehouse(frontend, clients, f"{clients.name}@{first['Position']}")
+        lake = Warehouse(frontend, clients, clients.name)
+        diff = replace(compare(base, self, keys, limits, lake, only), version=first.get("Version"))
+        if self._row().get("Version") == diff.version:
+            return diff
+        problem = "the branch has changed during the diff; stop its writers, and repeat the diff"
+        return replace(diff, problems=(*diff.problems, problem))
+
+    def _plan(self, version: str | None) -> MergePlan:
+        return MergePlan.of(self._in_lake(f"EXPLAIN {self._merging(version)}"))
+
+    def _merging(self, version: str | None) -> str:
+        name = quoting.name(self.pinned_name)
+        return f"MERGE BRANCH {name} INTO {self._lake}{self._appends}{_condition(version)}"
 
     def _in_lake(self, statement: str) -> Rows:
         return self._frontend.run(self._clients.name, statement, ALL_ROWS)
+
+
+def _condition(version: str | None) -> str:
+    return "" if version is None else f" IF VERSION {quoting.text(version)}"

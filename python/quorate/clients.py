@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from pyiceberg.catalog import Catalog
     from requests import Session
 
+DELEGATION = "header.X-Iceberg-Access-Delegation"
+
 
 def require(*packages: str) -> None:
     for package in packages:
@@ -47,6 +49,9 @@ class Clients:
 
         login = self.login
         settings: dict[str, Any] = {**self.properties, "uri": self.uri, "warehouse": warehouse}
+        # PyIceberg itself asks only for credentials. It uses signatures through s3fs.
+        if "s3.access-key-id" not in settings and find_spec("s3fs"):
+            settings.setdefault(DELEGATION, "vended-credentials,remote-signing")
         if login.token is not None:
             settings["token"] = login.token
         elif pair := login.user_and_password:

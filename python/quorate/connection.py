@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import os
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from os import PathLike
@@ -21,6 +22,7 @@ from quorate.results import Moment, Outcome, Rows, Tag, moment_text
 from quorate.warehouse import Warehouse
 
 Opened = TypeVar("Opened", bound=Warehouse)
+LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
 
 class Connection(Warehouse):
@@ -67,19 +69,28 @@ class Connection(Warehouse):
             expire_after = f"{math.ceil(expire_after.total_seconds())}s"
         if expire_after is not None:
             statement += f" PROPERTIES ('expire-after' = {quoting.text(expire_after)})"
+        if self._knows_versions():
+            statement += " RETURNING VERSION"
         try:
-            self.sql(statement)
+            rows = self._all_rows(statement)
         except QuorateError as error:
             if error.code != ALREADY_EXISTS or name not in self.branches():
                 raise
             cure = "open_branch() opens it, and replace=True discards its changes"
             raise QuorateError(f"{error.message}; {cure}", error.code) from None
-        return self._open(Branch(self._frontend, self._clients, name, with_appends))
+        pinned = rows[0]["PinnedName"] if rows else name
+        return self._open(Branch(self._frontend, self._clients, pinned, with_appends))
 
-    def open_branch(self, name: str, *, with_appends: bool = False) -> Branch:
-        """Returns a branch that exists. Only a `with` block or `merge` merges it."""
+    def open_branch(
+        self, name: str, *, with_appends: bool = False, version: str | None = None
+    ) -> Branch:
+        """Returns a branch that exists. Only a `with` block or `merge` merges it.
+
+        With the `version` that `gate` has returned, both fail with 1020 after any later write.
+        """
+        name = name.removeprefix(f"{self.name}@")
         branch = Branch(self._frontend, self._clients, name, with_appends)
-        branch.base()
+        branch._open(version)
         return self._open(branch)
 
     def branches(self) -> list[str]:
@@ -108,7 +119,10 @@ class Connection(Warehouse):
 
     def at(self, moment: Moment) -> Warehouse:
         """Returns the catalog as it was at a moment, for reading."""
-        past = Warehouse(self._frontend, self._clients, f"{self.name}@{moment_text(moment)}")
+        own = f"{self.name}@"
+        past = Warehouse(
+            self._frontend, self._clients, f"{own}{moment_text(moment).removeprefix(own)}"
+        )
         # DuckDB would not show the reason why a moment is not kept.
         past.sql("SELECT 1")
         return self._open(past)
@@ -184,11 +198,16 @@ def connect(
 
     Log in with a `token`, with `user` and `password`, or with the certificate in `cert_file`, whose
     key lies beside it. `ca_file` has the CA of the cluster, unless this machine trusts it.
+    Without a login, the variable QUORATE_TOKEN counts, over TLS or on this machine.
 
     The cluster tells the address of its Iceberg REST protocol; `catalog_url` replaces that.
     PyIceberg also gets the `properties`, such as "s3.access-key-id".
     """
     ca, cert = (None if file is None else Path(file).absolute() for file in (ca_file, cert_file))
+    address = parsed(url)
+    is_private = address.scheme == "https" or address.hostname in LOOPBACK
+    if is_private and all(given is None for given in (user, password, token, cert)):
+        token = os.environ.get("QUORATE_TOKEN") or None
     login = Login(user, password, token, ca, cert)
     frontend = Frontend(url, login)
     uri = frontend.catalog_url() if catalog_url is None else parsed(catalog_url).geturl()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, field, fields
 from datetime import date, time
 from typing import Any, Literal
 
@@ -109,16 +109,25 @@ class Diff:
     tables: tuple[TableDiff, ...]
     created_databases: tuple[str, ...] = ()
     dropped_databases: tuple[str, ...] = ()
+    #: The changed properties of the databases that both states have.
+    changed_databases: Mapping[str, tuple[Change, ...]] = field(default_factory=dict, hash=False)
+    #: The number of changed databases, tables and views that the user may not see.
+    unseen: int = 0
+    #: The reasons why the diff as a whole is incomplete.
+    problems: tuple[str, ...] = ()
+    #: The version of the compared branch, which `merge` takes.
+    version: str | None = None
 
     @property
     def is_empty(self) -> bool:
         """Tells whether nothing differs. A table that could not be compared counts as differing."""
-        return not (self.tables or self.created_databases or self.dropped_databases)
+        databases = self.created_databases, self.dropped_databases, self.changed_databases
+        return not (self.tables or any(databases) or self.problems)
 
     @property
     def is_complete(self) -> bool:
-        """Tells whether no table has a `problem`."""
-        return not any(table.problem for table in self.tables)
+        """Tells whether neither the diff nor a table has a problem."""
+        return not self.problems and not any(table.problem for table in self.tables)
 
     def __contains__(self, name: str) -> bool:
         return any(table.name == name for table in self.tables)
@@ -145,6 +154,8 @@ class Diff:
 
 def _plain(value: object) -> object:
     match value:
+        case Change():
+            return asdict(value)
         case dict():
             return {name: _plain(one) for name, one in value.items()}
         case list() | tuple():

@@ -11,13 +11,14 @@ import signal
 import socket
 import sys
 from collections.abc import Sequence
+from contextlib import redirect_stdout
 from dataclasses import fields
 from urllib.parse import urlsplit
 
 from quorate.clients import require
 from quorate.connection import Connection, connect
 from quorate.diff import Diff, DiffLimits
-from quorate.errors import QuorateError, Unreachable
+from quorate.errors import GateFailed, QuorateError, Unreachable
 from quorate.frontend import parsed
 
 # The exit codes of host/cli/src/exit.rs.
@@ -59,9 +60,10 @@ def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument("--console", required=True)
     parser.add_argument("--catalog", default="lake")
     parser.add_argument("--table", action="append", default=[])
+    parser.add_argument("--may-empty", action="append", default=[])
     parser.add_argument("--key", action="append", default=[], type=key)
     parser.add_argument("--limit", action="append", default=[], type=limit)
-    for flag in "--json", "--exit-code":
+    for flag in "--json", "--exit-code", "--gate", "--allow-warnings", "--with-appends":
         parser.add_argument(flag, action="store_true")
     for option in "--user", "--ca-file", "--cert-file":
         parser.add_argument(option)
@@ -123,13 +125,24 @@ def compared(options: argparse.Namespace) -> Diff:
     keys, limits, only = dict(options.key), DiffLimits(**dict(options.limit)), set(options.table)
     with log_in(options) as lake:
         if options.branch is not None:
-            branch = lake.open_branch(options.branch)
-            return compare(lake.at(branch.base()), branch, keys, limits, lake, only)
+            return lake.open_branch(options.branch)._diff(keys, limits, only)
         if options.until is None and options.since in lake.branches():
             hint = f"for the changes on that branch, write --branch {options.since}"
             tell(f"this diff leads from the branch {options.since} to main; {hint}")
         after = lake if options.until is None else lake.at(options.until)
         return compare(lake.at(options.since), after, keys, limits, only=only)
+
+
+def _gated(options: argparse.Namespace) -> str:
+    if options.branch is None:
+        raise ValueError("--gate needs --branch")
+    with log_in(options) as lake, redirect_stdout(sys.stderr):
+        return lake.open_branch(options.branch, with_appends=options.with_appends).gate(
+            keys=dict(options.key),
+            limits=DiffLimits(**dict(options.limit)),
+            may_empty=options.may_empty,
+            allow_warnings=options.allow_warnings,
+        )
 
 
 def show(text: str) -> None:
@@ -155,8 +168,13 @@ def run(arguments: Sequence[str] | None = None) -> int:
     """Prints a diff, and returns the exit code."""
     options = parse(arguments)
     try:
+        if options.gate:
+            show(_gated(options))
+            return DONE
         diff = compared(options)
         show(diff.to_json() if options.json else str(diff))
+    except GateFailed as error:
+        return fail(DIFFERS, str(error))
     except Unreachable as error:
         return fail(UNREACHABLE, str(error))
     except QuorateError as error:
@@ -170,6 +188,8 @@ def run(arguments: Sequence[str] | None = None) -> int:
         more = f" (and {len(problems) - 1} more)" if problems[1:] else ""
         first = problems[0]
         return fail(FAILED, f"the diff is incomplete at {first.name}{more}: {first.problem}")
+    if diff.problems:
+        return fail(FAILED, f"the diff is incomplete: {diff.problems[0]}")
     return DIFFERS if options.exit_code and not diff.is_empty else DONE
 
 

@@ -12,8 +12,9 @@ from pyiceberg.typedef import Identifier
 from quorate import diff_metadata, quoting
 from quorate._diff_load import Loaded, load
 from quorate._diff_members import further_changes
+from quorate._diff_pairs import Pairing, Pairings, from_catalog
 from quorate.branch import Branch
-from quorate.diff import Diff, DiffLimits, Keys, TableDiff
+from quorate.diff import Change, Diff, DiffLimits, Keys, TableDiff
 from quorate.diff_rows import with_rows
 from quorate.warehouse import Warehouse
 
@@ -55,34 +56,70 @@ def compare(
 
     If `only` has names, the result has just the tables that have or had one of these names.
     """
-    old, new = listed(before), listed(after)
-    names = {one.name for one in (*old.values(), *new.values())}
-    if unknown := sorted({*keys, *only} - names):
-        raise ValueError(f"{unknown[0]!r} is no table on either side; write 'database.table'")
-    in_lake = old if lake is None else listed(lake)
-    tables = []
-    pairs = sorted(paired(old, new), key=lambda pair: pair[0].name)
+    is_told = after._knows_versions()
+    pairs = from_catalog(before, after) if is_told else _from_lists(before, after, lake)
+    unknown = {*keys, *only} - {pair.found.name for pair in pairs.tables}
+    for side in before, after:
+        unknown -= {one.name for one in listed(side).values()} if unknown else set()
+    if unknown:
+        raise ValueError(f"{min(unknown)!r} is no table on either side; write 'database.table'")
     if only:
-        pairs = [pair for pair in pairs if {pair[0].name, pair[0].renamed_from} & only]
-    hidden = replaced_on(after) if any(now is None for _, _, now in pairs) else set()
-    for number, (found, was, now) in enumerate(pairs):
+        pairs = Pairings(
+            [it for it in pairs.tables if {it.found.name, it.found.renamed_from} & only]
+        )
+    tables = []
+    for number, pair in enumerate(sorted(pairs.tables, key=lambda pair: pair.found.name)):
+        if number >= limits.tables:
+            problem = f"not compared: over {limits.tables:,} tables differ; raise the limit tables"
+            found = replace(pair.found, problem=problem)
+        else:
+            key = keys.get(pair.found.name)
+            columns = None if key is None else (key,) if isinstance(key, str) else tuple(key)
+            found = _compared(pair, before, after, columns, limits)
+        if is_worth_showing(found):
+            tables.append(found)
+    problem = f"you may not see {pairs.hidden:,} of the changed objects; ask for SELECT on them"
+    return Diff(
+        before.warehouse,
+        after.warehouse,
+        tuple(tables),
+        tuple(sorted(pairs.created)),
+        tuple(sorted(pairs.dropped)),
+        {".".join(name): _of_database(name, before, after) for name in pairs.changed},
+        pairs.hidden,
+        (problem,) if pairs.hidden else (),
+    )
+
+
+def _of_database(name: Identifier, before: Warehouse, after: Warehouse) -> tuple[Change, ...]:
+    old, new = (side.catalog.load_namespace_properties(name) for side in (before, after))
+    # A branch shows locations of its own.
+    return tuple(one for one in diff_metadata.changes(old, new) if one.name != "location")
+
+
+def _from_lists(before: Warehouse, after: Warehouse, lake: Warehouse | None) -> Pairings:
+    """Pairs the objects of a cluster that still runs the catalog of release 0.4.0."""
+    old, new = listed(before), listed(after)
+    in_lake = old if lake is None else listed(lake)
+    had, has = databases(before), databases(after)
+    pairs = Pairings(created=list(has - had), dropped=list(had - has))
+    hidden = replaced_on(after) if old.keys() - new.keys() else set()
+    for found, was, now in paired(old, new):
         if any(in_lake.get(one.id) != old[one.id] for one in (was, now) if one and one.id in old):
             found = replace(found, changed_in_lake=True)
         if now is None and found.name in hidden:
             problem = "not compared: you may not see the table that replaces it"
             found = replace(found, change="replaced", problem=problem)
-        elif number >= limits.tables:
-            problem = f"not compared: over {limits.tables:,} tables differ; raise the limit tables"
-            found = replace(found, problem=problem)
-        else:
-            key = keys.get(found.name)
-            columns = None if key is None else (key,) if isinstance(key, str) else tuple(key)
-            found = compared(found, (before, was), (after, now), columns, limits)
-        if is_worth_showing(found):
-            tables.append(found)
-    had, has = (set(), set()) if only else (databases(before), databases(after))
-    created, dropped = tuple(sorted(has - had)), tuple(sorted(had - has))
-    return Diff(before.warehouse, after.warehouse, tuple(tables), created, dropped)
+        pairs.tables.append(_named(found, (before, was), (after, now)))
+    return pairs
+
+
+def _named(found: TableDiff, *sides: tuple[Warehouse, Listed | None]) -> Pairing:
+    try:
+        old, new = (identifier(side.catalog, one) if one else None for side, one in sides)
+    except (ValueError, exceptions.ForbiddenError, *GONE) as error:
+        return Pairing(replace(found, problem=f"not compared: {error}"), None, None)
+    return Pairing(found, old, new)
 
 
 def listed(state: Warehouse) -> dict[int, Listed]:
@@ -119,7 +156,8 @@ def paired(old: dict[int, Listed], new: dict[int, Listed]) -> Iterator[Pair]:
         was = old.get(now.id)
         holder = holders.get(now.place)
         if holder is not None and (was is None or was.place != now.place):
-            replaced.add(holder.id)
+            if was is None:
+                replaced.add(holder.id)
             yield TableDiff(now.name, now.kind, "replaced", was.name if was else None), holder, now
         elif was is None:
             yield TableDiff(now.name, now.kind, "created"), None, now
@@ -139,12 +177,24 @@ def compared(
     key: tuple[str, ...] | None,
     limits: DiffLimits,
 ) -> TableDiff:
+    """Compares two rows of `listed`."""
+    return _compared(_named(found, before, after), before[0], after[0], key, limits)
+
+
+def _compared(
+    pair: Pairing,
+    before: Warehouse,
+    after: Warehouse,
+    key: tuple[str, ...] | None,
+    limits: DiffLimits,
+) -> TableDiff:
     """Loads both sides with the user's login, so the catalog decides who sees rows."""
-    sides = [(state.catalog, one) for state, one in (before, after)]
+    found = pair.found
+    if found.problem:
+        return found
+    sides = (before.catalog, pair.old), (after.catalog, pair.new)
     try:
-        old, new = (
-            load(side, identifier(side, one), one.kind) if one else Loaded() for side, one in sides
-        )
+        old, new = (load(side, name, found.kind) if name else Loaded() for side, name in sides)
     except exceptions.ForbiddenError as error:
         return replace(found, problem=f"not compared: {error}")
     except GONE:
@@ -158,8 +208,12 @@ def compared(
         found = diff_metadata.of_views(found, old.view, new.view)
     else:
         found = diff_metadata.of_tables(found, old.table, new.table)
-        found = with_rows(found, old.table, new.table, key, limits)
-    return replace(found, definition=found.definition + further_changes(old.metadata, new.metadata))
+    found = replace(
+        found, definition=found.definition + further_changes(old.metadata, new.metadata)
+    )
+    if found.kind == "view" or (pair.is_only_compacted and not is_worth_showing(found)):
+        return found
+    return with_rows(found, old.table, new.table, key, limits)
 
 
 def identifier(catalog: Catalog, one: Listed) -> Identifier:

@@ -19,8 +19,12 @@ def of_diff(diff: Diff) -> Iterator[str]:
     yield _inert(f"{diff.before} -> {diff.after}{ending}")
     yield from (_inert(f"database {name}: created") for name in diff.created_databases)
     yield from (_inert(f"database {name}: dropped") for name in diff.dropped_databases)
+    for name, changes in diff.changed_databases.items():
+        yield _inert(f"database {name}: changed")
+        yield from (_inert(f"  {_change('property ', one)}") for one in changes)
     for table in diff.tables:
         yield from of_table(table)
+    yield from (_inert(f"! {problem}") for problem in diff.problems)
     if not diff.is_complete:
         yield "This diff is incomplete: see the lines with !"
 
@@ -43,6 +47,7 @@ def of_plan(plan: MergePlan) -> Iterator[str]:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     yield from ("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
     yield from (_inert(f"warning: {warning}") for warning in plan.warnings)
+    yield from (_inert(f"remark: {one.note}") for one in plan.changes if one.finding == "remark")
 
 
 def _numbers(table: TableDiff) -> Iterator[str]:

@@ -1,6 +1,7 @@
 """The errors of this package, and the codes by which the package itself decides."""
 
 ALREADY_EXISTS = 1007
+CONFLICT = 1020
 ACCESS_DENIED = 1045
 UNSUPPORTED = 1235
 # An unknown outcome or error, a killed statement, and a time limit.
@@ -24,3 +25,7 @@ class Unreachable(QuorateError):
 
 class OutcomeUnknown(QuorateError):
     """The statement may have run. Look at its effect before you repeat it."""
+
+
+class GateFailed(QuorateError):
+    """A branch has not passed `Branch.gate`. The message has all reasons."""

@@ -60,7 +60,7 @@ class Outcome:
     before: str | None
     #: The tag that keeps this moment, unless the catalog's retention does.
     tag: str | None
-    #: The SQL that takes the change back, together with all later commits in its databases.
+    #: The SQL that takes the change back, together with later commits to the changed tables.
     undo: str | None
     warnings: tuple[str, ...]
 
@@ -86,6 +86,10 @@ class PlannedChange:
     #: The verdict of rules and privileges. None if the change was not judged.
     rules: str | None
     details: str | None
+    #: "conflict", "refusal", "unchecked", "warning", "remark", or None if there is nothing to say.
+    finding: str | None = None
+    #: The warnings and remarks that no rule has given.
+    note: str | None = None
 
 
 @dataclass(frozen=True)
@@ -95,6 +99,8 @@ class MergePlan:
     changes: tuple[PlannedChange, ...]
     #: If the merge would fail, the first warning has the reason.
     warnings: tuple[str, ...]
+    #: The version of the branch that was tried, which `merge` takes.
+    version: str | None = None
 
     @property
     def is_clean(self) -> bool:
@@ -108,6 +114,9 @@ class MergePlan:
     @classmethod
     def of(cls, rows: Rows) -> MergePlan:
         columns = ("Database", "Name", "Kind", "Change", "RowsInLake", "RowsOnBranch")
-        columns_of_verdict = ("Conflict", "Rules", "Details")
-        values = ([row[name] for name in columns + columns_of_verdict] for row in rows)
-        return cls(tuple(PlannedChange(*one) for one in values), rows.warnings)
+        columns_of_verdict = ("Conflict", "Rules", "Details", "Finding", "Note")
+        values: Iterable[list[Any]] = (
+            [row.get(name) for name in columns + columns_of_verdict] for row in rows
+        )
+        version = rows[0].get("Version") if rows else None
+        return cls(tuple(PlannedChange(*one) for one in values), rows.warnings, version)

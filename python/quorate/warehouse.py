@@ -6,7 +6,7 @@ from contextlib import ExitStack
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from quorate import _alias
+from quorate import _alias, quoting
 from quorate.clients import Clients
 from quorate.frontend import ALL_ROWS, Frontend
 from quorate.results import Rows
@@ -22,6 +22,8 @@ class Warehouse:
     def __init__(self, frontend: Frontend, clients: Clients, warehouse: str) -> None:
         #: The name that query engines give as `warehouse`.
         self.warehouse = warehouse
+        #: The same name, in a form that never means a later branch of that name.
+        self.pinned_warehouse = warehouse
         #: The address of Iceberg's REST protocol.
         self.uri = clients.uri
         self._frontend, self._clients, self._ending = frontend, clients, ExitStack()
@@ -32,7 +34,7 @@ class Warehouse:
     @cached_property
     def catalog(self) -> Catalog:
         """A PyIceberg catalog. The user's `.pyiceberg.yaml` has no effect on its address."""
-        return self._clients.pyiceberg(self.warehouse)
+        return self._clients.pyiceberg(self.pinned_warehouse)
 
     @cached_property
     def duckdb(self) -> DuckDBPyConnection:
@@ -40,7 +42,7 @@ class Warehouse:
 
         The first use installs the extensions that DuckDB needs.
         """
-        return self._clients.duckdb(self.warehouse, self._ending)
+        return self._clients.duckdb(self.pinned_warehouse, self._ending)
 
     def sql(self, statement: str) -> Rows:
         """Runs one statement of Quorate's SQL here, and returns the rows with the warnings.
@@ -50,11 +52,16 @@ class Warehouse:
         statement = _alias.without_client_mark(statement)
         if self.warehouse != self._clients.name:
             statement = _alias.redirected(statement, self._clients.name, self.warehouse)
-        return self._frontend.run(self.warehouse, statement)
+        return self._frontend.run(self.pinned_warehouse, statement)
 
     def _all_rows(self, statement: str, *settings: str) -> Rows:
         """Runs a statement whose answer this package reads itself."""
-        return self._frontend.run(self.warehouse, statement, ALL_ROWS, *settings)
+        return self._frontend.run(self.pinned_warehouse, statement, ALL_ROWS, *settings)
+
+    def _knows_versions(self) -> bool:
+        """Tells whether the catalog is that of release 0.5.0 or later."""
+        statement = f"SHOW BRANCHES FROM {quoting.name(self._clients.name)}"
+        return "Version" in self._frontend.run(self._clients.name, statement).columns
 
     def close(self) -> None:
         """Closes the DuckDB connection. Changes nothing in the cluster."""

@@ -102,7 +102,7 @@ class Reader:
             code, start, rest = code.removeprefix(PREPARED).partition(START)
             status, shown = self.type(kind, code)
             print(code, shown)
-            assert (status != 0) == bool(re.search(r"ERROR(?!=0)", wanted)), shown
+            assert (status != 0) == bool(re.search(r"ERROR(?!=0)|GateFailed", wanted)), shown
             assert_shown(wanted, shown)
             if start:
                 self.start(start + rest)

@@ -108,13 +108,12 @@ def test_the_script_of_diff_names_the_options_of_a_login(secure):
     assert "the cluster's CA" in run(there)[2]
 
 
-def test_the_verb_diff_asks_for_the_console_only_as_an_operator(secure):
+def test_the_verb_diff_finds_the_console_for_any_user(secure):
     there = {"QUORATE_ENDPOINTS": secure.rpc, "QUORATE_CA_FILE": f"{secure.certs}/ca.crt"}
     code, shown, _ = run(VERB, "empty", QUORATE_PASSWORD=PASSWORD, **there)
     assert code == 0 and "+ word='hidden'" in shown
     there["QUORATE_TOKEN"] = secure.logins["token"]["token"]
-    code, _, errors = run(VERB, "empty", **there)
-    assert code == 2 and "QUORATE_CONSOLE" in errors
+    assert run(VERB, "empty", "--table=shop.open", **there)[0] == 0
     assert run(VERB, "empty", "--table=shop.open", QUORATE_CONSOLE=secure.url, **there)[0] == 0
 
 
