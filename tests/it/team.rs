@@ -22,6 +22,7 @@ const QUICKSTART: &str = "docs/start/quickstart.md";
 fn a_team_works_as_the_manual_says() {
     let mut team = Team::set_up();
     team.play("the tasks of the quickstart", rows_are_read_deleted_restored_and_compacted);
+    team.play("a pipeline", only_reviewed_runs_change_a_protected_database);
     team.play("a killed leader", writes_go_on_after_the_leader_is_killed);
     team.play("a hot swap", no_write_fails_while_the_catalog_is_swapped);
     if further_swaps() > 0 {
@@ -54,6 +55,15 @@ fn rows_are_read_deleted_restored_and_compacted(team: &mut Team) {
             other => panic!("a block of kind {other}"),
         }
     }
+}
+
+fn only_reviewed_runs_change_a_protected_database(team: &mut Team) {
+    let guide = "docs/use/pipelines.md";
+    setting::follow(&team.machines, &block(guide, "rule.merge-only"));
+    team.machines.save(JOBS, "nightly.sh", &block(guide, "--gate").text);
+    let job = setting::script("pipeline.py");
+    let login = format!("env -u QUORATE_PASSWORD QUORATE_TOKEN={}", team.token);
+    team.machines.shell(JOBS, &format!("{login} python {job}"));
 }
 
 fn writes_go_on_after_the_leader_is_killed(team: &mut Team) {

@@ -211,7 +211,7 @@ fn start_minio(machines: &Machines) -> Server {
 
 /// Runs a block where its first line says, or else in the administrator's terminal. Returns the
 /// last output.
-fn follow(machines: &Machines, block: &Block) -> String {
+pub fn follow(machines: &Machines, block: &Block) -> String {
     let first = block.text.lines().next().unwrap_or_default();
     let has_place = first.starts_with("# on ") || first.starts_with("-- on ");
     let mut shown = String::new();
