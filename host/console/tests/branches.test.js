@@ -106,11 +106,14 @@ test("the plan stops a merge that breaks a check of rows", async () => {
 });
 
 test("a merge takes no change that the page has not shown", async () => {
+  await tab.page.getByRole("link", { name: "Compare" }).click();
+  await tab.sees("shop.offers", tab.card("Changed on lake@dev"));
   await duckdb("lake@dev", "DROP TABLE offers; CREATE TABLE offers AS FROM products LIMIT 2");
   await tab.press("Merge…");
   await tab.sees("Review the branch again", tab.dialog);
   assert.equal(await canMerge(), false);
-  await tab.page.reload();
+  await tab.press("Cancel");
+  await tab.go("lake", "lake@dev");
 });
 
 test("a merge rebases appends only if asked, and its answer undoes it", async () => {

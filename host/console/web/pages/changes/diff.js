@@ -144,8 +144,10 @@ export function Diff({ pair, scope, note }) {
   const content = isView
     ? [fresh && incomplete(unseen, pair.name, scope), html`<${Definitions} sides=${pair.sides} />`]
     : html`<${OfTable} pair=${pair} scope=${scope} />`;
-  const other = pair.kind === "Replaced" && !fresh ? "the new object with this name" : "one side";
-  const hidden = `You may not read ${other}, so it has no diff.`;
+  const itself = isView ? "this view" : "this table";
+  const other = pair.kind === "Replaced" && !fresh ? "the new object with this name" : itself;
+  const remedy = "A diff needs the SELECT privilege on both sides.";
+  const hidden = `You may not read ${other}, so it has no diff. ${remedy}`;
   const body = pair.isHidden ? notice("info", hidden) : content;
   return html`<div class="diff">${card({ title: pair.name, note: remarks }, body)}</div>`;
 }
