@@ -35,6 +35,9 @@ pub const FAILURES_MAX: u64 = 50;
 /// The number of attempts at an ordered task, and the pause between them.
 const ORDER_ATTEMPTS_MAX: u64 = 5;
 const ORDER_RETRY_US: u64 = SECOND_US;
+/// The pause of a compaction that waits for a branch. Each new look costs an entry of the log, so a
+/// short interval does not shorten the pause.
+const BRANCH_RECHECK_US: u64 = 10 * 60 * SECOND_US;
 /// The number of snapshots in which the end of a compaction looks for its commits.
 const COMMITS_MAX: usize = 2000;
 
@@ -176,7 +179,7 @@ fn take(
         if let Some(branch) = due::awaited_branch(store, now_us, task.warehouse, object.id) {
             task.message = format!("It waits for the merge of branch {branch}");
             task.state = State::Waiting;
-            task.rest_us = now_us + RETRY_US.min(target.interval_us(store));
+            task.rest_us = now_us + BRANCH_RECHECK_US;
             task.due_us = task.rest_us;
             queue::save(store, number, Some(&task));
             return None;
