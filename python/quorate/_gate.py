@@ -1,4 +1,4 @@
-"""Decides whether a branch may be merged. Whatever is not known counts against the branch."""
+"""Decides whether a branch may be merged. An incomplete diff counts against the branch."""
 
 from __future__ import annotations
 

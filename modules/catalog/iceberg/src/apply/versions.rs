@@ -1,4 +1,4 @@
-//! Who may create and drop the branches and tags of a catalog.
+//! Checks the privileges for creating and dropping the branches and tags of a catalog.
 //!
 //! `ALTER` on the catalog allows all of it. `CREATE BRANCH` allows only the caller's own ones, and
 //! leaves room for those of others.
