@@ -52,6 +52,7 @@ mod privileges;
 mod protection;
 #[doc(hidden)]
 pub mod publication;
+mod ref_privileges;
 mod replacements;
 #[doc(hidden)]
 pub mod restore;
@@ -60,7 +61,6 @@ mod rules;
 mod tenure;
 #[doc(hidden)]
 pub mod times;
-mod versions;
 mod warnings;
 mod weakening;
 #[doc(hidden)]
