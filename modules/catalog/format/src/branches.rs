@@ -41,6 +41,17 @@ pub fn life_of(name: &str, url: &str) -> Option<u64> {
     rest.split_once('-')?.0.parse().ok()
 }
 
+/// Returns the beginning that the location of a fork has in all lives of its branch.
+pub fn start_of_forks(location: &str) -> Option<&str> {
+    let life = location.rfind('/').filter(|_| is_in_fork(location))?;
+    location[life..].find('-').map(|end| &location[..=life + end])
+}
+
+/// Returns the warehouse of main, from the warehouse of main or of a branch.
+pub fn warehouse_around(warehouse: &str) -> &str {
+    warehouse.rsplit_once(&format!("/{FOLDER}/new/")).map_or(warehouse, |(main, _)| main)
+}
+
 /// Returns eight hexadecimal digits that stand for a name.
 pub fn name_digest(name: &str) -> String {
     digest::text(&digest::digest(name.as_bytes()))[..8].to_owned()

@@ -16,6 +16,7 @@ mod grants;
 mod guards;
 mod hints;
 mod history;
+mod homes;
 mod hostile;
 mod idempotency;
 mod leniency;

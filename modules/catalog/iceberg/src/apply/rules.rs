@@ -4,7 +4,6 @@ use quorate_guest::{Failure, Reply, WriteStore, errors};
 use quorate_sql::ObjectPrivilege;
 
 use super::{Change, Event};
-use crate::format::folders::is_in;
 use crate::format::metadata::columns;
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
@@ -15,6 +14,7 @@ use crate::state::keys::{
 };
 use crate::state::maintenance::settings::is_registered;
 use crate::state::model::{Namespace, Object, Warehouse};
+use crate::state::owners::homes::{Home, Homes};
 use crate::state::owners::{self, Holder, Owner, Part, Role};
 use crate::state::publication::Warning;
 use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
@@ -190,16 +190,17 @@ impl Change<'_> {
             matches!(owner.holder, Holder::Staged { namespace, user, .. }
                 if (namespace, user) == (case.object.namespace, self.context.caller.id))
         };
-        let owner = match id {
-            Some(id) => OWNERS.get(self.store, &id),
-            None => owners::at(self.store, Part::Locations, location)
-                .find_map(|id| OWNERS.get(self.store, &id).filter(is_staging)),
+        let id = id.or_else(|| {
+            owners::at(self.store, Part::Locations, location)
+                .find(|id| OWNERS.get(self.store, id).as_ref().is_some_and(is_staging))
+        });
+        let owner = id.and_then(|id| OWNERS.get(self.store, &id));
+        let homes = Homes::of_owner(self.store, id, owner.clone());
+        let is_own = |url: &str| match homes.of_folder(url) {
+            Home::Exclusive | Home::Inherited => true,
+            Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => false,
         };
         let folders = owner.map(|owner| owner.folders).unwrap_or_default();
-        let is_own = |url: &str| {
-            let mut own = folders.iter().filter(|one| !one.is_path() || one.is_checked);
-            own.any(|one| one.url == url || is_in(url, &one.url))
-        };
         let path = match effects {
             Some(effects) => effects.paths.iter().find(|it| it.is_metadata).map(|it| &it.url),
             None => folders.iter().find(|it| it.role == Role::Metadata).map(|it| &it.url),

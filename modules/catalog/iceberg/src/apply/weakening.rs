@@ -7,7 +7,8 @@ use crate::format::metadata::properties::METADATA_PATH;
 use crate::format::refusal::Refusal;
 use crate::state::keys::OWNERS;
 use crate::state::model::{Definition, Object, Place, Properties};
-use crate::state::owners::{Part, Role, overlapping};
+use crate::state::owners::Role;
+use crate::state::owners::homes::{Home, Homes};
 use crate::state::rules::Switches;
 use crate::state::rules::blinding::{Blinded, METRICS};
 use crate::state::rules::rows::{NOT_NULL, ROWS};
@@ -40,17 +41,17 @@ impl Change<'_> {
         }
         // Only an administrator can choose a folder that other tables may use.
         let folders = OWNERS.get(self.store, &table.id).map(|it| it.folders).unwrap_or_default();
-        let is_shared = folders.iter().any(|it| {
-            let users = || overlapping(self.store, Part::Paths, &it.url, &place.warehouse.location);
-            it.role == Role::Metadata && users().iter().any(|id| *id != table.id)
-        });
+        let homes = Homes::of_table(self.store, table);
+        let is_shared = folders
+            .iter()
+            .any(|it| it.role == Role::Metadata && homes.of_folder(&it.url) == Home::Shared);
         let rule = [ROWS, NOT_NULL]
             .into_iter()
             .find(|it| it.value_for(&switches, &after.properties).is_some());
         self.notes.extend(rule.filter(|_| is_shared && changes(METADATA_PATH)).map(|rule| {
             format!(
-                "Commit rule {} cannot check the tables that share a {METADATA_PATH}. Give each \
-                 table a path of its own",
+                "Commit rule {} cannot check the tables that share a {METADATA_PATH} if their \
+                 data files lie outside of their own locations. Give each table a path of its own",
                 rule.property
             )
         }));

@@ -168,6 +168,6 @@ impl<'a> Appends<'a> {
     }
 
     fn files(&self, count: usize, bytes: u64) -> Files<'a> {
-        Files::new(self.scope, (self.warehouse, self.object), count, bytes)
+        Files::new(self.scope, self.object, count, bytes)
     }
 }

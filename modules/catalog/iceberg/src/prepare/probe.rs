@@ -6,10 +6,11 @@ use quorate_guest::folders::{is_empty, survey};
 use quorate_guest::parts::{self, Reading};
 
 use super::Scope;
-use crate::format::folders::{self, is_in};
+use crate::format::folders;
 use crate::format::metadata::Table;
 use crate::format::refusal::{Reason, Refusal};
 use crate::state::model::{Kind, Object};
+use crate::state::owners::homes::{Home, Homes, Located};
 
 /// The size of a manifest list that is parsed, and of a manifest that is read past the cache.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -56,7 +57,8 @@ impl Probe<'_> {
             parts::read_anew(scope.store, &list);
             return Ok(Some(list));
         }
-        let manifest = self.was_away.then(|| self.own(&last_manifest(scope, &list)?)).flatten();
+        let manifest =
+            self.was_away.then(|| self.own(scope, &last_manifest(scope, &list)?)).flatten();
         let Some(manifest) = manifest else { return Ok(None) };
         // An optional read leaves nothing in the cache, but takes a slow store for a missing file.
         let mut reads = scope.documents.iter().filter(|read| read.location == manifest);
@@ -76,7 +78,7 @@ impl Probe<'_> {
             return Ok(None);
         };
         let Some(json) = scope.metadata(&self.source.metadata)? else { return Ok(None) };
-        Ok(Table::parse(&json)?.list_of(id).and_then(|list| self.own(&list)))
+        Ok(Table::parse(&json)?.list_of(id).and_then(|list| self.own(scope, &list)))
     }
 
     /// Returns the folder of the metadata file in normal form.
@@ -85,11 +87,14 @@ impl Probe<'_> {
     }
 
     /// Returns a location in normal form, if it is in a folder of the table.
-    fn own(&self, location: &str) -> Option<String> {
-        let home = self.home();
-        let mut folders = self.source.left.iter().chain([&self.source.location, &home]);
-        let url = folders::resolve(location).ok()?;
-        folders.any(|folder| is_in(&url, folder)).then_some(url)
+    fn own(&self, scope: &Scope<'_>, location: &str) -> Option<String> {
+        let mut homes = Homes::of_table(scope.store, self.source);
+        homes.add(&self.home());
+        let Located { url, home } = homes.locate(location)?;
+        match home {
+            Home::Exclusive | Home::Inherited => Some(url),
+            Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => None,
+        }
     }
 }
 

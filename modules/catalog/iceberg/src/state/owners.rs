@@ -20,6 +20,8 @@ use crate::shared::keys::Tail;
 pub use crate::state::model::owner::{Folder, Holder, Owner, Part, Role, prefix};
 
 pub mod databases;
+#[doc(hidden)]
+pub mod homes;
 pub mod migration;
 
 /// The number of owners that one search reads. Callers refuse a folder that overlaps with so many.

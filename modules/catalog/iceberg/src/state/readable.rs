@@ -11,8 +11,9 @@ use super::holds::UNREGISTERED;
 use super::holds::sharing::{self, Sharing};
 use super::keys::OWNERS;
 use super::model::{Kind, Object, Warehouse};
+use super::owners::homes::{Home, Homes};
 use super::owners::{self, OVERLAPS_MAX, Owner, Part, databases, migration};
-use crate::format::folders::is_in;
+use crate::format::folders::{self, is_in};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, Access, Securable};
 
@@ -33,9 +34,8 @@ pub(crate) fn check(
         |why: &str| Err(Refusal::new(Reason::Denied, format!("Cannot read {file}: {why}")));
     check_ending(file)?;
     let owner = OWNERS.get(store, &table.id);
-    let owned = owner.iter().flat_map(|owner| &owner.folders).map(|folder| &folder.url);
-    let mut folders = owned.chain([&table.location]).chain(&table.left);
-    if !folders.any(|folder| is_in(folder, root) && is_in(file, folder)) {
+    let homes = Homes::of_table(store, table);
+    if !homes.folders().any(|folder| is_in(folder, root) && is_in(file, folder)) {
         return denied(
             "the file is in no folder that the table has in its warehouse. Use a query engine",
         );
@@ -45,17 +45,19 @@ pub(crate) fn check(
     around.extend(owners::around(store, Part::Paths, file, floor));
     let others = around.iter().filter(|(_, id)| *id != table.id);
     let mut others = others.filter_map(|(_, id)| owners::find(store, *id));
-    let reads_all = |warehouse: u64| {
-        access.may(ObjectPrivilege::Select, Securable::object(warehouse, ALL, Kind::Table, ALL))
+    let is_opened_by_keys = match homes.of_folder(folders::parent(file)) {
+        Home::Exclusive | Home::Inherited => true,
+        Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => false,
     };
-    let is_open = if reads_all(warehouse.id) {
-        others.all(|other| other.warehouse == warehouse.id || reads_all(other.warehouse))
+    let is_open = if reads_all(access, warehouse.id) {
+        others.all(|other| other.warehouse == warehouse.id || reads_all(access, other.warehouse))
     } else {
-        migration::is_complete(store)
+        is_opened_by_keys
+            && migration::is_complete(store)
             && !UNREGISTERED.contains(store, &table.id)
             && around.len() < OVERLAPS_MAX
             && others.next().is_none()
-            && owner.as_ref().is_some_and(|owner| is_own(access, root, (table.id, owner), file))
+            && owner.as_ref().is_some_and(|owner| has_own_past(access, table.id, owner, file))
     };
     if is_open {
         return Ok(());
@@ -64,6 +66,11 @@ pub(crate) fn check(
         "the folder may also have files of other tables, so you need SELECT on all tables of \
          their catalogs. Ask for that, or use a query engine",
     )
+}
+
+/// Returns whether the caller may read all tables of a catalog.
+pub(crate) fn reads_all(access: &Access<'_>, warehouse: u64) -> bool {
+    access.may(ObjectPrivilege::Select, Securable::object(warehouse, ALL, Kind::Table, ALL))
 }
 
 /// Checks that a file is of a kind that has rows or leads to rows.
@@ -77,13 +84,11 @@ pub(crate) fn check_ending(file: &str) -> Result<(), Refusal> {
     Err(Refusal::new(Reason::Denied, message))
 }
 
-/// Returns whether keys would open the folder of a file, and whether that folder was empty when the
-/// table got it, or was chosen by a user of all tables.
-fn is_own(access: &Access<'_>, root: &str, (id, owner): (u64, &Owner), file: &str) -> bool {
-    let is_opened = owner.contains(file)
-        || owners::own_paths(access.store, id, root).iter().any(|path| is_in(file, path));
+/// Returns whether the folder of a file was empty when the table got it, or was chosen by a user of
+/// all tables.
+fn has_own_past(access: &Access<'_>, id: u64, owner: &Owner, file: &str) -> bool {
     let folders = sharing::of(access.store, id, owner).into_iter();
     let around = folders.filter(|(folder, _)| is_in(file, &folder.url));
     let innermost = around.max_by_key(|(folder, _)| folder.url.len());
-    is_opened && innermost.is_some_and(|(_, sharing)| sharing != Sharing::Foreign)
+    innermost.is_some_and(|(_, sharing)| sharing != Sharing::Foreign)
 }

@@ -7,11 +7,10 @@ use quorate_avro::Budget;
 use quorate_guest::parts::{self, Reading};
 
 use super::Halt;
-use crate::format::folders::{self, is_in};
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::Scope;
-use crate::state::model::{Object, Warehouse};
-use crate::state::owners;
+use crate::state::model::Object;
+use crate::state::owners::homes::{Home, Homes, Located};
 
 /// The maximum size of one file, in bytes. Java's library ends a manifest at 8 MiB.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -19,10 +18,8 @@ pub const FILE_BYTES_MAX: u64 = 16 << 20;
 /// Some files of one table. The host holds them, and one at a time enters the module.
 pub struct Files<'a> {
     scope: &'a Scope<'a>,
-    warehouse: &'a Warehouse,
     object: &'a Object,
-    /// The folders that properties name, and that the table has for itself.
-    paths: OnceCell<Vec<String>>,
+    homes: OnceCell<Homes<'a>>,
     /// The number of further files that may be used, and their bytes.
     count: usize,
     bytes: u64,
@@ -37,27 +34,23 @@ pub struct Files<'a> {
 
 impl<'a> Files<'a> {
     /// Begins with room for a number of files, and for their bytes with and without compression.
-    pub fn new(
-        scope: &'a Scope<'a>,
-        (warehouse, object): (&'a Warehouse, &'a Object),
-        count: usize,
-        bytes: u64,
-    ) -> Self {
-        let (paths, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
+    pub fn new(scope: &'a Scope<'a>, object: &'a Object, count: usize, bytes: u64) -> Self {
+        let (homes, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
         let (wanted, absent) = (Vec::new(), Vec::new());
-        Self { scope, warehouse, object, paths, count, bytes, used, wanted, absent, budget }
+        Self { scope, object, homes, count, bytes, used, wanted, absent, budget }
     }
 
     /// Returns a location in normal form, if it is in a folder of the table. A client must learn
     /// nothing about the files of other tables.
     pub fn own(&self, location: &str) -> Option<String> {
-        let Object { id, location: folder, left, metadata, .. } = self.object;
-        let url = folders::resolve(location).ok().filter(|url| *url != metadata.normal())?;
-        let paths = || owners::own_paths(self.scope.store, *id, &self.warehouse.location);
-        let has = |folder: &String| is_in(&url, folder);
-        let is_own =
-            has(folder) || left.iter().any(has) || self.paths.get_or_init(paths).iter().any(has);
-        is_own.then_some(url)
+        let homes = self.homes.get_or_init(|| Homes::of_table(self.scope.store, self.object));
+        let Located { url, home } = homes.locate(location)?;
+        match home {
+            Home::Exclusive | Home::Inherited => {
+                (url != self.object.metadata.normal()).then_some(url)
+            }
+            Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => None,
+        }
     }
 
     /// Notes that a file of at most `bytes_max` bytes is needed. Returns its location in normal

@@ -10,7 +10,7 @@ use std::convert::Infallible;
 use quorate_avro::lists::{self, Entry, Writer};
 use quorate_avro::manifests::ADDED;
 
-use crate::format::branches::{is_in_fork, life_of};
+use crate::format::branches::life_of;
 use crate::format::folders::{self, is_in};
 use crate::format::metadata::{Commit, SnapshotFacts};
 use crate::format::random::Random;
@@ -23,6 +23,7 @@ use crate::prepare::{Documents, Scope};
 use crate::state::branches::Branch;
 use crate::state::delegation::may_inherit;
 use crate::state::model::Object;
+use crate::state::owners::homes::Home;
 
 /// The size of the entries of a copied list without compression, in bytes.
 const LIST_BYTES_MAX: usize = 32 << 20;
@@ -86,19 +87,18 @@ impl Copier<'_> {
     /// right to read each original.
     fn fetch(&mut self, files: &Sizes) -> Result<(), Halt> {
         let (access, branch, table) = (self.scope.access(), self.branch, self.table);
-        let forks = Some(folders::parent(&table.location)).filter(|url| is_in_fork(url));
         for path in files.keys() {
-            let foreign = || refused(&format!("{} is in no folder of the table", file_name(path)));
-            let url = folders::resolve(path).map_err(|_| foreign())?;
-            let folder = folders::parent(&url);
-            if forks.is_some_and(|all| is_in(&url, all)) && life_of(&branch.name, folder).is_some()
-            {
-                // A writer may have begun in an earlier life of its branch.
-                self.shelf.allow(folder);
-            } else if !is_in(&url, &table.location)
-                && !may_inherit(&access, branch.warehouse, table, folder)
-            {
-                return Err(foreign());
+            let is_open = self.shelf.homes.locate(path).is_some_and(|file| match file.home {
+                Home::Exclusive => true,
+                Home::Inherited => {
+                    may_inherit(&access, branch.warehouse, table, folders::parent(&file.url))
+                }
+                Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => {
+                    false
+                }
+            });
+            if !is_open {
+                return Err(refused(&format!("{} is in no folder of the table", file_name(path))));
             }
         }
         self.shelf.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))

@@ -9,20 +9,20 @@ use quorate_avro::lists;
 use quorate_avro::manifests::{self, DELETED};
 use quorate_sql::ObjectPrivilege;
 
-use self::homes::{Home, Homes};
-use super::{Graft, Stop};
+use super::{Graft, Onto, Stop};
 use crate::format::appends::name_of;
+use crate::format::folders;
 use crate::format::metadata::{Error, Table};
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::short;
 use crate::prepare::Scope;
 use crate::prepare::rows::RowChange;
 use crate::prepare::rows::shelf::{READS_MAX, Shelf, file_name};
-use crate::state::keys::NAMESPACES;
+use crate::state::branches::Branched;
+use crate::state::keys::{NAMESPACES, OWNERS};
+use crate::state::owners::homes::{Home, Homes};
 use crate::state::rules::Switches;
 use crate::state::rules::rows::is_strict;
-
-mod homes;
 
 /// The number of new snapshots whose lists are read, and of those that they continue.
 const LISTS_MAX: usize = 32;
@@ -53,9 +53,9 @@ struct Found {
 impl Found {
     fn add(&mut self, path: &str, home: Home, is_current: bool) {
         match home {
-            Home::Own => {}
+            Home::Exclusive | Home::Inherited | Home::Claimed | Home::Shared => {}
             Home::Foreign => _ = self.foreign.get_or_insert_with(|| path.to_owned()),
-            Home::Nobody => self.outside.get_or_insert_with(|| (path.to_owned(), 0)).1 += 1,
+            Home::Unowned => self.outside.get_or_insert_with(|| (path.to_owned(), 0)).1 += 1,
             Home::Unknown => self.doubt("they lie in too many other folders", is_current),
         }
     }
@@ -79,24 +79,24 @@ impl Scope<'_> {
         if lists.is_empty() && found.doubt.is_none() {
             return Ok(Vec::new());
         }
-        let (shelf, homes) = (&mut Shelf::new(self, change), &mut Homes::new(self, graft));
-        homes.locations().for_each(|folder| shelf.allow(folder));
+        let (shelf, homes) = (&mut Shelf::new(self, change), self.homes(graft));
+        homes.locations().for_each(|folder| shelf.homes.add(folder));
         shelf.fetch(sized(&parents).chain(sized(&lists)))?;
         let (new, mut gone) = difference(shelf, (&lists, &parents), &mut found);
         shelf.fetch(sized(&new))?;
         let mut inherited = BTreeSet::new();
         let (mut all, mut has_others) = (Found::default(), false);
-        visit(shelf, &new, &mut all, |path, _, _| has_others |= homes.of(path) != Home::Own);
+        visit(shelf, &new, &mut all, |path, _, _| has_others |= homes.of_file(path) > Home::Shared);
         if has_others {
             // A manifest that an engine has rewritten names the older files too.
-            gone.retain(|one| homes.of(&one.path) == Home::Own);
+            gone.retain(|one| homes.of_file(&one.path) <= Home::Shared);
             shelf.fetch(sized(&gone))?;
             visit(shelf, &gone, &mut Found::default(), |path, _, _| {
                 inherited.extend((inherited.len() < INHERITED_MAX).then(|| name_of(path)));
             });
             visit(shelf, &new, &mut found, |path, is_current, found| {
                 if !inherited.contains(&name_of(path)) {
-                    found.add(path, homes.of(path), is_current);
+                    found.add(path, homes.of_file(path), is_current);
                 }
             });
         }
@@ -104,8 +104,27 @@ impl Scope<'_> {
         lists
             .iter()
             .chain(&new)
-            .for_each(|it| found.add(&it.path, homes.of(&it.path), it.is_current));
+            .for_each(|it| found.add(&it.path, homes.of_file(&it.path), it.is_current));
         Ok(self.verdict(graft, change, shelf, found)?)
+    }
+
+    /// Returns the folders of a merged table, without the one that all its branches share.
+    fn homes(&self, &Graft { branch, fork, onto, .. }: &Graft<'_>) -> Homes<'_> {
+        let mut homes = match onto {
+            Onto::Existing(now) => {
+                let mut owner = OWNERS.get(self.store, &now.id);
+                if let Some(owner) = &mut owner {
+                    owner.folders.retain(|it| it.url != folders::parent(&fork.location));
+                }
+                Homes::of_owner(self.store, Some(now.id), owner)
+            }
+            Onto::New { .. } => {
+                let owner = OWNERS.get(&Branched::new(self.store, branch), &fork.id);
+                Homes::of_owner(self.store, Some(fork.id), owner)
+            }
+        };
+        homes.move_to(&fork.location);
+        homes
     }
 
     fn verdict(

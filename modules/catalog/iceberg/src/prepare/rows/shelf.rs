@@ -12,13 +12,14 @@ use quorate_guest::parts::{self, Reading};
 
 use super::RowChange;
 use crate::format::appends::name_of;
-use crate::format::folders::{self, is_in};
-use crate::format::metadata::properties::METADATA_PATH;
+use crate::format::folders::is_in;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::short;
 use crate::prepare::Scope;
 use crate::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
-use crate::state::owners;
+use crate::prepare::foreign::named_folders;
+use crate::state::owners::homes::{Home, Homes, Located};
+use crate::state::readable::reads_all;
 
 /// The number of documents that the host reads for a request, if all but a few are optional. Some
 /// engines write one manifest for each append, so one table may take all of these reads.
@@ -44,15 +45,16 @@ const LATE_MAX: usize = 2;
 pub(in crate::prepare) struct Shelf<'a> {
     scope: &'a Scope<'a>,
     change: &'a RowChange<'a>,
-    /// The folders that the table has before the change.
-    owned: Vec<String>,
+    pub homes: Homes<'a>,
+    /// The folders for manifests that the new document names.
+    named: Vec<String>,
     /// The room for further files.
     count: usize,
     bytes: u64,
     budget: Budget,
     kept_bytes: usize,
-    /// By location, the normal form of each fetched file, or the reason why the file is not read.
-    fetched: BTreeMap<String, Result<String, &'static str>>,
+    /// By location, each fetched file, or the reason why the file is not read.
+    fetched: BTreeMap<String, Result<Located, &'static str>>,
 }
 
 /// Returns the name of a file. The folders may contain the values of partitions.
@@ -71,43 +73,38 @@ impl<'a> Shelf<'a> {
     }
 
     fn with_room(files_max: usize, scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
-        let mut owned = Vec::new();
-        if let Some(object) = change.object {
-            owned = owners::own_paths(scope.store, object.id, &change.warehouse.location);
-            owned.extend(object.left.iter().chain([&object.location]).cloned());
-        }
+        let mut homes = match change.object {
+            Some(table) => Homes::of_table(scope.store, table),
+            None => Homes::of_id(scope.store, None),
+        };
+        let named = named_folders(change.new);
+        named.iter().for_each(|folder| homes.name(folder));
         let share = (files_max - READS_OF_REQUEST) / change.tables;
         let count = share.saturating_sub(READS_OF_TABLE);
         let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
         let (budget, fetched) = (Budget::small(plain), BTreeMap::new());
-        Self { scope, change, owned, count, bytes, budget, kept_bytes: 0, fetched }
-    }
-
-    /// Counts a further folder as the table's.
-    pub fn allow(&mut self, folder: &str) {
-        if !self.owned.iter().any(|one| one == folder || is_in(folder, one)) {
-            self.owned.push(folder.to_owned());
-        }
+        Self { scope, change, homes, named, count, bytes, budget, kept_bytes: 0, fetched }
     }
 
     /// Returns whether a fetched file lies in a folder that the table only names, such as a shared
     /// metadata path. That file may be another table's.
     pub fn has_shared_files(&self) -> bool {
-        self.fetched.values().flatten().any(|url| !self.owned.iter().any(|own| is_in(url, own)))
+        self.fetched.values().flatten().any(|file| file.home > Home::Inherited)
     }
 
-    /// Returns a location in normal form, if the file is the table's. A verdict must tell nothing
-    /// about another table, whose folder the new document may name.
-    fn own(&self, location: &str) -> Option<String> {
-        let RowChange { warehouse, new, .. } = self.change;
-        let url = folders::resolve(location).ok().filter(|url| is_in(url, &warehouse.location))?;
-        let named = [&new.location].into_iter().chain(new.properties.get(METADATA_PATH));
-        let named: Vec<_> = named.filter_map(|folder| folders::resolve(folder).ok()).collect();
-        let is_inside = named.iter().chain(&self.owned).any(|folder| is_in(&url, folder));
-        (is_inside && !self.scope.is_foreign(&url, &self.owned)).then_some(url)
+    /// Returns a file if it may be the table's. A verdict must tell nothing about another table,
+    /// whose folder the new document may name.
+    fn own(&self, location: &str) -> Option<Located> {
+        let file = self.homes.locate(location)?;
+        let is_read = match file.home {
+            Home::Exclusive | Home::Inherited => true,
+            Home::Claimed | Home::Shared => self.named.iter().any(|it| is_in(&file.url, it)),
+            Home::Unowned | Home::Unknown | Home::Foreign => false,
+        };
+        (is_read && is_in(&file.url, &self.change.warehouse.location)).then_some(file)
     }
 
-    fn admit(&mut self, location: &str, bytes: u64) -> Result<String, &'static str> {
+    fn admit(&mut self, location: &str, bytes: u64) -> Result<Located, &'static str> {
         if self.count == 0 || bytes > self.bytes.min(FILE_BYTES_MAX) {
             return Err(
                 "is beyond what one request reads. Commit fewer files or tables at once, or \
@@ -131,7 +128,7 @@ impl<'a> Shelf<'a> {
         for (location, bytes) in files {
             if !self.fetched.contains_key(location) {
                 let admitted = self.admit(location, bytes.map_or(0, i64::unsigned_abs));
-                if let (Ok(url), Some(bytes @ 1..)) = (&admitted, bytes) {
+                if let (Ok(Located { url, .. }), Some(bytes @ 1..)) = (&admitted, bytes) {
                     limits.insert(url.clone(), bytes.unsigned_abs() + SLACK_BYTES);
                 }
                 self.fetched.insert(location.clone(), admitted);
@@ -154,7 +151,8 @@ impl<'a> Shelf<'a> {
             }
             Err(Halt::Read(urls.into_iter().cloned().collect()))
         };
-        let stored = self.fetched.values().flatten().filter(|url| self.made(url).is_none());
+        let stored = self.fetched.values().flatten().map(|it| &it.url);
+        let stored = stored.filter(|url| self.made(url).is_none());
         let (unread, mut absent): (Vec<_>, Vec<_>) = stored.partition(|url| reads(url) == 0);
         if !unread.is_empty() {
             return ask(unread, true);
@@ -182,15 +180,18 @@ impl<'a> Shelf<'a> {
         location: &str,
         read: impl FnOnce(&[u8], &mut Budget) -> Result<T, E>,
     ) -> Result<T, String> {
-        let (store, fail) =
-            (self.scope.store, |why: &str| format!("{} {why}", file_name(location)));
-        let url = self.fetched[location].as_ref().map_err(|why| fail(why))?;
+        read(&self.content(location)?, &mut self.budget).map_err(|_| damaged(location))
+    }
+
+    fn content(&self, location: &str) -> Result<Vec<u8>, String> {
+        let store = self.scope.store;
+        let fail = |why: &str| format!("{} {why}", file_name(location));
+        let url = &self.fetched[location].as_ref().map_err(|why| fail(why))?.url;
         let content = self.made(url).cloned().or_else(|| {
             let bytes = parts::size(store, url).filter(|bytes| *bytes <= FILE_BYTES_MAX)?;
             Some(parts::slice(store, url, 0..bytes))
         });
-        let content = content.ok_or_else(|| fail("is missing or too large"))?;
-        read(&content, &mut self.budget).map_err(|_| fail("is damaged, encrypted or too large"))
+        content.ok_or_else(|| fail("is missing or too large"))
     }
 
     /// Returns those manifests with live files in a fetched list that `keeps` chooses.
@@ -238,14 +239,36 @@ impl<'a> Shelf<'a> {
         columns: &BTreeSet<i64>,
         mut visit: impl FnMut(File),
     ) -> Result<(), String> {
-        self.decode(&manifest.path, |content, budget| {
-            manifests::read(content, budget, columns, |mut file| {
-                if file.status != Some(DELETED) && file.rows != Some(0) {
-                    file.snapshot = file.snapshot.or(manifest.snapshot);
-                    file.sequence = file.sequence.or(manifest.sequence);
-                    visit(file);
+        let location = &manifest.path;
+        // In a shared folder, only its data files tell whose a manifest is.
+        let needs_proof = self.fetched[location].as_ref().is_ok_and(|it| it.home == Home::Shared)
+            && !reads_all(&self.scope.access(), self.change.warehouse.id);
+        let mut has_others = false;
+        let read =
+            manifests::read(&self.content(location)?, &mut self.budget, columns, |mut file| {
+                if file.status == Some(DELETED) || file.rows == Some(0) {
+                    return;
                 }
-            })
-        })
+                if needs_proof && self.homes.of_file(&file.path) >= Home::Shared {
+                    has_others = true;
+                    return;
+                }
+                file.snapshot = file.snapshot.or(manifest.snapshot);
+                file.sequence = file.sequence.or(manifest.sequence);
+                visit(file);
+            });
+        read.map_err(|_| damaged(location))?;
+        if has_others {
+            return Err(format!(
+                "{} may be another table's: neither it nor its data files lie in a folder that the \
+                 table has for itself",
+                file_name(location)
+            ));
+        }
+        Ok(())
     }
+}
+
+fn damaged(location: &str) -> String {
+    format!("{} is damaged, encrypted or too large", file_name(location))
 }

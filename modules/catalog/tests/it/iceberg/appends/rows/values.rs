@@ -136,3 +136,25 @@ fn files_in_a_metadata_path_give_their_values_unless_tables_share_the_path() {
         assert_eq!(found, ways.map(|way| (way, [!is_shared; 2])));
     }
 }
+
+#[test]
+fn a_manifest_in_a_shared_path_gets_a_verdict_only_for_the_data_files_of_its_table() {
+    for is_default in [true, false] {
+        let mut lake = with_metadata_path(is_default);
+        let pay = lake.client.done("POST", TABLES, &new_table("pay"));
+        let shares = set(json!({ "write.metadata.path": lake.folder }));
+        lake.client.done("POST", &format!("{TABLES}/pay"), &shares);
+        lake.rule("rows", "id >= 0");
+        lake.rule("unknown-rows", "refuse");
+        lake.client.run_for_jack(&["GRANT SELECT, INSERT ON TABLE lake.shop.orders TO jack"]);
+        let orders = lake.client.done("GET", ORDERS, &Value::Null);
+        for (table, wanted) in [(pay, [UNKNOWN; 2]), (orders, [BROKEN, HOLDS])] {
+            let verdicts = [-1, 1].map(|id| {
+                let mut file = file(&[id], 0);
+                file.path = format!("{}/data/{id}.parquet", table.text("/metadata/location"));
+                lake.add(file)
+            });
+            assert_eq!(verdicts, wanted, "{is_default}");
+        }
+    }
+}

@@ -1,0 +1,308 @@
+//! Tells whose folder has a file that a table names. A writer can name any file, so only folders
+//! count. Each caller matches all cases of [`Home`]; docs/internals/folders.md has their decisions.
+
+use std::cell::{OnceCell, RefCell};
+
+use quorate_guest::ReadStore;
+use quorate_guest::store::prefix_end;
+
+use super::{Holder, Owner, Part, databases};
+use crate::format::branches;
+use crate::format::folders::{self, is_in};
+use crate::state::keys::{FOLDER_OWNERS, OWNERS, WAREHOUSES};
+use crate::state::model::Object;
+
+/// The number of searches in the index of folders for one table. One serves a tree of folders.
+const SEARCHES_MAX: usize = 256;
+const PARTS: [Part; 2] = [Part::Locations, Part::Paths];
+
+/// What a folder is to a table, from the most trusted to the least.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Home {
+    /// A present or earlier location, or a path that the table has for itself.
+    Exclusive,
+    /// Such a folder of main, for a table on a branch.
+    Inherited,
+    /// A folder that only this table names, but that the catalog has not reserved for the table.
+    Claimed,
+    /// A folder that this table names, and in which other tables may write too.
+    Shared,
+    Unowned,
+    /// The limit of searches is reached.
+    Unknown,
+    /// The folder of another table, or of another branch.
+    Foreign,
+}
+
+/// A file that the host can read.
+#[derive(Debug, Clone)]
+pub struct Located {
+    /// The URL in normal form.
+    pub url: String,
+    pub home: Home,
+}
+
+/// The reason why a folder is a table's.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Tie {
+    /// A new document names the folder, and `apply` has not agreed yet.
+    Named,
+    Path,
+    Location,
+    /// A location that is known to contain no folder of another table.
+    CheckedLocation,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+struct Tied {
+    url: String,
+    tie: Tie,
+}
+
+/// The result of a search in the index.
+struct Searched {
+    folder: String,
+    /// True if the result also holds for all folders in that one.
+    is_tree: bool,
+    around: Option<Tied>,
+    home: Home,
+}
+
+/// The folders of one table.
+pub struct Homes<'a> {
+    store: &'a dyn ReadStore,
+    /// `None` for a table that does not exist yet.
+    id: Option<u64>,
+    warehouse: Option<u64>,
+    folders: Vec<Tied>,
+    /// The beginning of the folders that one branch has had for the table.
+    forks: Option<String>,
+    own_paths: OnceCell<Vec<String>>,
+    searched: RefCell<Vec<Searched>>,
+    /// The last result of [`of_file`](Self::of_file), with the folder as its file spells it.
+    last: RefCell<Option<Located>>,
+}
+
+impl<'a> Homes<'a> {
+    /// Returns the folders of a table in main, on a branch, or in the past.
+    pub fn of_table(store: &'a dyn ReadStore, table: &Object) -> Self {
+        let mut homes = Self::of_id(store, Some(table.id));
+        table.left.iter().for_each(|url| homes.add(url));
+        homes.move_to(&table.location);
+        homes
+    }
+
+    /// Returns the folders that the index has for a table.
+    pub fn of_id(store: &'a dyn ReadStore, id: Option<u64>) -> Self {
+        Self::of_owner(store, id, id.and_then(|id| OWNERS.get(store, &id)))
+    }
+
+    pub fn of_owner(store: &'a dyn ReadStore, id: Option<u64>, owner: Option<Owner>) -> Self {
+        let warehouse = owner.as_ref().map(|owner| owner.warehouse);
+        let folders = owner.into_iter().flat_map(|owner| owner.folders).map(|one| {
+            let tie = match one.is_checked {
+                _ if one.is_path() => Tie::Path,
+                true => Tie::CheckedLocation,
+                false => Tie::Location,
+            };
+            Tied { url: one.url, tie }
+        });
+        Self {
+            store,
+            id,
+            warehouse,
+            folders: folders.collect(),
+            forks: None,
+            own_paths: OnceCell::new(),
+            searched: RefCell::default(),
+            last: RefCell::default(),
+        }
+    }
+
+    /// Adds the present location. If that is a fork, the other folders are inherited.
+    pub fn move_to(&mut self, location: &str) {
+        self.forks = branches::start_of_forks(location).map(str::to_owned);
+        self.add(location);
+    }
+
+    /// Counts a folder as a location of the table.
+    pub fn add(&mut self, folder: &str) {
+        // Only the catalog chooses the folders of branches.
+        let is_checked = branches::is_within(folder);
+        self.tie(folder, if is_checked { Tie::CheckedLocation } else { Tie::Location });
+    }
+
+    /// Adds a folder that a document names, and that may be another table's.
+    pub fn name(&mut self, folder: &str) {
+        self.tie(folder, Tie::Named);
+    }
+
+    fn tie(&mut self, folder: &str, tie: Tie) {
+        self.folders.push(Tied { url: folder.to_owned(), tie });
+        self.last.take();
+    }
+
+    pub fn folders(&self) -> impl Iterator<Item = &str> {
+        self.folders.iter().map(|one| &*one.url)
+    }
+
+    pub fn locations(&self) -> impl Iterator<Item = &str> {
+        self.folders.iter().filter(|one| one.tie >= Tie::Location).map(|one| &*one.url)
+    }
+
+    /// Classifies a file that the catalog wants to read. Returns `None` if the host reads no such URL.
+    pub fn locate(&self, location: &str) -> Option<Located> {
+        let url = folders::resolve(location).ok()?;
+        let home = self.of_folder(folders::parent(&url));
+        Some(Located { url, home })
+    }
+
+    /// Classifies a file that engines will read. The least trusted reading of its URL counts.
+    pub fn of_file(&self, file: &str) -> Home {
+        let spelled = folders::parent(file);
+        if let Some(last) = self.last.borrow().as_ref().filter(|last| last.url == spelled) {
+            return last.home;
+        }
+        let of = |file: &str| folder_of(file).map_or(Home::Unowned, |it| self.of_folder(&it));
+        let mut home = of(file);
+        // A disk follows `..`, and a bucket does not. Clients differ on `?` and `#`.
+        if file.contains(['?', '#']) || file.contains("/..") {
+            let literal = file.replace(['?', '#'], "_");
+            home = home.max(of(&literal)).max(of(&literal.replace("/..", "/__")));
+        }
+        self.last.replace(Some(Located { url: spelled.to_owned(), home }));
+        home
+    }
+
+    /// Classifies a folder in normal form.
+    pub fn of_folder(&self, folder: &str) -> Home {
+        let inside = &format!("{folder}/");
+        if self.forks.as_ref().is_some_and(|start| inside.starts_with(start)) {
+            return Home::Exclusive;
+        }
+        let around = self.folders.iter().filter(|one| is_in(inside, &one.url));
+        let around = around.max_by_key(|one| (one.tie, one.url.len()));
+        match around.map(|one| one.tie) {
+            Some(Tie::CheckedLocation) => return self.own(),
+            Some(Tie::Path) if self.own_paths().iter().any(|path| is_in(inside, path)) => {
+                return self.own();
+            }
+            _ => {}
+        }
+        // The writer of a new table may have begun in an earlier life of its branch.
+        let is_of_branch =
+            branches::is_in_fork(inside) || self.id.is_some() && branches::is_within(inside);
+        if is_of_branch && !around.is_some_and(|one| branches::is_within(&one.url)) {
+            return Home::Foreign;
+        }
+        let mut searched = self.searched.borrow_mut();
+        let mut known = searched.iter().filter(|it| it.around.as_ref() == around);
+        match known.find(|it| it.folder == folder || it.is_tree && is_in(inside, &it.folder)) {
+            Some(known) => known.home,
+            None if searched.len() == SEARCHES_MAX => Home::Unknown,
+            None => {
+                let home = self.search(inside, around);
+                let tree = self.tree_around(folder);
+                let folder = tree.unwrap_or(folder).to_owned();
+                searched.push(Searched {
+                    folder,
+                    is_tree: tree.is_some(),
+                    around: around.cloned(),
+                    home,
+                });
+                home
+            }
+        }
+    }
+
+    fn own(&self) -> Home {
+        if self.forks.is_some() { Home::Inherited } else { Home::Exclusive }
+    }
+
+    fn own_paths(&self) -> &[String] {
+        self.own_paths.get_or_init(|| {
+            let warehouse = self.warehouse.and_then(|id| WAREHOUSES.get(self.store, &id));
+            let Some((id, warehouse)) = self.id.zip(warehouse) else { return Vec::new() };
+            super::own_paths(self.store, id, branches::warehouse_around(&warehouse.location))
+        })
+    }
+
+    /// Asks the index about a URL. `around` is the table's folder around that URL.
+    fn search(&self, url: &str, around: Option<&Tied>) -> Home {
+        let held = around.filter(|one| one.tie != Tie::Named);
+        if self.is_reserved_for_others(url, held.map_or("", |one| &one.url)) {
+            return Home::Foreign;
+        }
+        match around {
+            None => Home::Unowned,
+            Some(one) if one.tie >= Tie::Location => self.own(),
+            Some(one) if self.is_used_by_others(url, &one.url) => Home::Shared,
+            Some(_) => Home::Claimed,
+        }
+    }
+
+    /// Returns whether another table has reserved a folder around a URL and inside of `floor`.
+    fn is_reserved_for_others(&self, url: &str, floor: &str) -> bool {
+        let mut others =
+            PARTS.into_iter().flat_map(|part| super::around(self.store, part, url, floor));
+        others.any(|(folder, id)| {
+            // Any table can name an unchecked path.
+            let mut all = self.other(id).into_iter().flat_map(|other| other.folders);
+            all.any(|one| one.url == folder && (!one.is_path() || one.is_checked))
+        })
+    }
+
+    /// Returns whether another table has any folder around a URL. A path around a whole database
+    /// counts only if the table's `folder` is as wide.
+    fn is_used_by_others(&self, url: &str, folder: &str) -> bool {
+        let floor = databases::around(self.store, folder).map_or("", |(database, _)| database);
+        outwards(folders::parent(url)).take_while(|outer| outer.len() > floor.len()).any(|outer| {
+            let mut users = PARTS.into_iter().flat_map(|part| super::at(self.store, part, outer));
+            users.any(|id| self.other(id).is_some())
+        })
+    }
+
+    /// Returns an owner, unless that may be this table.
+    fn other(&self, id: u64) -> Option<Owner> {
+        let owner = super::find(self.store, id).filter(|_| self.id != Some(id));
+        owner.filter(|it| self.id.is_some() || !matches!(it.holder, Holder::Staged { .. }))
+    }
+
+    /// Returns the outermost folder around a folder in which the index has no further folder.
+    fn tree_around<'f>(&self, folder: &'f str) -> Option<&'f str> {
+        let is_plain = |top: &&str| {
+            PARTS.into_iter().all(|part| {
+                let all = FOLDER_OWNERS.stored_key(&super::prefix(part, top));
+                // The keys of `top` itself go on with a zero.
+                let inner = [&all[..], &[1]].concat();
+                self.store.scan(&inner, &prefix_end(&all), false, 1).pairs.is_empty()
+            })
+        };
+        outwards(folder).take_while(is_plain).last()
+    }
+}
+
+/// Returns a folder and the folders around it.
+fn outwards(folder: &str) -> impl Iterator<Item = &str> {
+    let all = std::iter::successors(Some(folder), |inner| Some(folders::parent(inner)));
+    all.take_while(|it| !it.is_empty() && !it.ends_with('/'))
+}
+
+/// Returns the folder of a file in normal form, as an engine finds it that follows `.` and `..`.
+fn folder_of(file: &str) -> Option<String> {
+    let file = file.split(['?', '#']).next()?;
+    let (start, path) = file.split_at(file.find("://").map_or(0, |at| at + "://".len()));
+    let mut parts = Vec::new();
+    for (at, part) in folders::parent(path).split('/').enumerate() {
+        match part {
+            _ if at == 0 => parts.push(part),
+            "" | "." => {}
+            ".." => parts.truncate((parts.len() - 1).max(1)),
+            _ => parts.push(part),
+        }
+    }
+    // A folder that no table could have lies in one that a table may have.
+    let url = format!("{start}{}", parts.join("/"));
+    let around = std::iter::successors(Some(&*url), |inner| Some(folders::parent(inner)));
+    around.take_while(|it| !it.is_empty()).find_map(|it| folders::resolve(it).ok())
+}
