@@ -1,7 +1,8 @@
 //! The commands for branches, tags, merges and restores, as a script uses them.
 
+use quorate_tests::lake::http::{Client, Miss};
 use quorate_tests::{Cluster, Ended, eventually, lake, run_program};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 struct Lake {
     cluster: Cluster,
@@ -117,5 +118,29 @@ fn a_refusal_is_in_a_system_table_and_without_its_values_in_the_audit_log() {
         line.contains("|User=root|") && line.contains("'short' ON TABLE 'lake.shop.orders'"),
         "{line}"
     );
+    assert!(line.contains("|Client=127.0.0.1") && line.contains("|ErrorCode=3819|"), "{line}");
     assert!(!line.contains("Values"), "{line}");
+}
+
+/// In most rounds, the rule comes between the evaluation of a commit and its `apply`.
+#[test]
+fn a_refusal_is_kept_also_if_the_rule_has_come_during_the_commit() {
+    const ROUNDS: usize = 10;
+    let lake = Lake::start();
+    let runtime = tokio::runtime::Runtime::new().expect("threads can be started");
+    let mut writer = Client::new(lake::addresses(&lake.cluster), 0);
+    let mut commits = (0..).map(|number: u64| {
+        let update = json!({ "action": "set-properties", "updates": { "n": number.to_string() } });
+        let commit = json!({ "requirements": [], "updates": [update] });
+        runtime.block_on(writer.call("POST", "/namespaces/shop/tables/orders", Some(&commit)))
+    });
+    for _ in 0..ROUNDS {
+        std::thread::scope(|threads| {
+            threads.spawn(|| commits.find(|answer| matches!(answer, Err(Miss::Refused(_)))));
+            lake.sql("CREATE COMMIT RULE shut ON CATALOG lake CHECK (user == 'nobody')");
+        });
+        lake.sql("DROP COMMIT RULE shut");
+    }
+    let kept = lake.cluster.frontends[0].mariadb().ok("SELECT * FROM quorate.rule_refusals");
+    assert_eq!(kept.column("Count"), [ROUNDS.to_string()]);
 }

@@ -110,6 +110,7 @@ impl Services {
             self.add_position(&context, &mut step.answer);
         }
         if let Some(statement) = epilogue {
+            self.audit_epilogue(&context, &statement, &answer);
             Box::pin(self.run_epilogue(&context, statement)).await;
         }
         answer
@@ -118,7 +119,6 @@ impl Services {
     /// Sends the module the statement that it has named for the end of a request. The client waits
     /// meanwhile, so there are never more epilogues than requests.
     async fn run_epilogue(&self, of: &StatementContext, statement: String) {
-        self.audit_epilogue(of, &statement);
         let deadline = of.deadline.min(Instant::now() + EPILOGUE_TIME);
         let context = StatementContext {
             caller: Caller::HOST,
@@ -133,10 +133,22 @@ impl Services {
         }
     }
 
-    /// Writes an epilogue to the audit log, under the user and session of its request.
-    fn audit_epilogue(&self, of: &StatementContext, statement: &str) {
+    /// Writes an epilogue to the audit log, with the user, the client and the error of its request.
+    fn audit_epilogue(
+        &self,
+        of: &StatementContext,
+        statement: &str,
+        answer: &Result<Step, Failure>,
+    ) {
         let Some(sessions) = self.sessions.get().and_then(Weak::upgrade) else { return };
+        let error = match answer.as_ref().map(|step| &step.answer.reply.body) {
+            Ok(quorate_wire::Body::Http(answer)) if answer.status >= 400 => answer.status,
+            Ok(_) => 0,
+            Err(failure) => failure.code,
+        };
         sessions.audit().record(AuditEvent {
+            client: sessions.client_of(of.session_id).unwrap_or_default(),
+            error,
             user: of.caller.name.clone(),
             module: of.module.clone().unwrap_or_default(),
             session: of.session_id,

@@ -118,6 +118,8 @@ pub(super) struct StagedRequest<'a> {
     progress: &'a Progress,
     evaluations: usize,
     conflicts: usize,
+    /// True if a rule has refused a command that its evaluation had let pass.
+    was_refused_late: bool,
     /// True if the wait at the barrier was put off, so that the state may be too old.
     is_deferred: bool,
     /// The key that the module of the last evaluation honours.
@@ -148,6 +150,7 @@ impl<'a> StagedRequest<'a> {
             progress,
             evaluations: 0,
             conflicts: 0,
+            was_refused_late: false,
             is_deferred: false,
             key: None,
             missing: None,
@@ -377,6 +380,17 @@ impl<'a> StagedRequest<'a> {
             Some(Ended::OutOfFuel(_)) if builds_index => {
                 drop(command);
                 services.wait_for_indexes(context).await?;
+                Ok(RequestStage::Evaluate)
+            }
+            // A refused command leaves no record. On the state that has caused the refusal, an
+            // evaluation refuses too, and can name an epilogue.
+            Some(Ended::Refused(failure))
+                if errors::RULE_VIOLATED.is(&failure)
+                    && command.may_repeat
+                    && !self.was_refused_late =>
+            {
+                self.was_refused_late = true;
+                services.barrier.catch_up(context.deadline).await.map_err(|_| failure)?;
                 Ok(RequestStage::Evaluate)
             }
             Some(Ended::Refused(failure) | Ended::OutOfFuel(failure)) => Err(failure.into()),

@@ -225,6 +225,12 @@ impl Sessions {
         self.entries.lock().by_id.len()
     }
 
+    /// Returns the IP address of the client of an open session.
+    #[doc(hidden)]
+    pub fn client_of(&self, id: u64) -> Option<String> {
+        self.entries.lock().by_id.get(&id).map(|entry| entry.host.clone())
+    }
+
     /// Ends a session of this frontend, or only the statement that it runs. Returns false if there
     /// is no session with that id.
     pub fn kill(&self, id: u64, target: KillTarget) -> bool {

@@ -37,7 +37,8 @@ pub fn run(
 ) -> (Result<Reply, Refusal>, Option<Refused>) {
     let (store, nothing) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
     let mut change = Change::new(context, store, &nothing);
-    (change.merge(small), change.verdicts.take().refused)
+    let branch = small.merge.name.clone();
+    (change.merge(small), change.verdicts.take().refused.map(|it| it.of_merge(&branch)))
 }
 
 /// Runs edits on a draft, and returns the warnings of the rules. The draft also gets edits that

@@ -64,6 +64,10 @@ pub fn run(
         Stage::Settle => change.settle(number),
         Stage::Cancel(refusal) => change.cancel_restore(number, refusal),
         Stage::Refuse { why, refused } => {
+            let refused = match MERGES.get(change.store, &number) {
+                Some(merge) => refused.of_merge(&merge.name).shortened(),
+                None => refused,
+            };
             change.cancel_restore(number, Some(why)).map(|()| refused.apply(context, change.store))
         }
     };

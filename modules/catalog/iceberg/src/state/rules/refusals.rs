@@ -2,7 +2,8 @@
 //!
 //! A refused request has no command, so its evaluation names an
 //! [epilogue](quorate_guest::requests::end_with), which becomes the command [`Refused`]. A large
-//! restore or merge has a command that gives it up, and that command carries the refusal.
+//! restore or merge has a command that gives it up, and that command carries the refusal. If a
+//! rule objects only in `apply`, the host evaluates the request again, and so gets the epilogue.
 
 use std::collections::BTreeMap;
 
@@ -51,6 +52,11 @@ pub struct Kept {
 versioned!(struct Kept { 1 = { refused, count, time_us } });
 
 impl Refused {
+    /// Names the branch whose merge was refused.
+    pub fn of_merge(self, branch: &str) -> Self {
+        Self { reason: format!("merge of branch {branch}: {}", self.reason), ..self }
+    }
+
     /// Cuts the texts to the sizes that are kept.
     pub fn shortened(mut self) -> Self {
         let cut = |text: &mut String, max| text.truncate(text.floor_char_boundary(max));

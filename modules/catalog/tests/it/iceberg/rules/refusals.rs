@@ -153,3 +153,21 @@ fn a_failing_job_pushes_out_only_its_own_refusals() {
     assert!(all.len() == 1000 && all[999].starts_with("root"), "{}", all[999]);
     assert_eq!(all.iter().filter(|row| row.contains(".T500 ")).count(), 1);
 }
+
+#[test]
+fn the_refusal_of_a_merge_names_its_branch() {
+    for step_size in [1, 100] {
+        let mut client = Client::with_table();
+        client.run_as_root(&[
+            RULE,
+            &format!("ALTER CATALOG lake SET ('restore.step-size' = '{step_size}')"),
+            "CREATE BRANCH dev ON CATALOG lake",
+            "CREATE TABLE `lake@dev`.shop.more (a INT)",
+            &DROP.replace("lake", "`lake@dev`"),
+        ]);
+        client.harness.text_to_end("MERGE BRANCH dev INTO lake").unwrap_err();
+        client.harness.run_epilogue().transpose().unwrap();
+        let reason = format!("merge of branch dev: {REASON}{VALUES}");
+        assert_eq!(kept(&client), [format!("root | lake | lake.shop.orders | r | 1 | {reason}")]);
+    }
+}
