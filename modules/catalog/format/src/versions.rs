@@ -37,13 +37,32 @@ impl<'a> BranchName<'a> {
 /// One state of one branch, written as `4711.3`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BranchVersion {
+    /// The id that clients see: the branch's own id, followed by the salt of its creation.
     pub id: u64,
-    /// The number of changes and merges of the branch so far.
+    /// A number that grows by one with a merge, and by one plus a salt with a change.
     pub changes: u64,
 }
 quorate_guest::codec!(struct BranchVersion { id, changes });
 
+/// The number of different salts.
+const SALTS: u64 = 1_000_000;
+
 impl BranchVersion {
+    /// Returns the digits that a command adds to a version. A cluster that is restored from a backup
+    /// counts ids and changes a second time, but at other microseconds.
+    pub fn salt(time_us: u64) -> u64 {
+        time_us % SALTS
+    }
+
+    pub fn salted_id(branch: u64, created_us: u64) -> u64 {
+        branch * SALTS + Self::salt(created_us)
+    }
+
+    /// Returns the id that the branch has in the state.
+    pub fn branch(self) -> u64 {
+        self.id / SALTS
+    }
+
     /// Reads a version.
     pub fn parse(text: &str) -> Result<Self, Refusal> {
         let read = |(id, changes): (&str, &str)| {

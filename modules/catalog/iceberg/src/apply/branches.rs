@@ -61,7 +61,7 @@ pub fn apply(
             change.drop_branch(&change.own_branch(id)?)?;
         }
         BranchCommand::DropAt(version) => {
-            let branch = change.own_branch(version.id)?;
+            let branch = change.own_branch(version.branch())?;
             if branch.state() != version {
                 return Err(Refusal::new(Reason::Conflict, "the branch has changed meanwhile"));
             }

@@ -94,7 +94,7 @@ fn choose(merger: &Merger<'_>, wanted: &Wanted) -> Result<Way, Refusal> {
         let same = same.filter(|it| lock.visible.is_some() || it.branch(scope.store).is_ok());
         if let Some(merge) = same {
             // A merge that is visible has given the branch its next version.
-            wanted.check(BranchVersion { id: branch.id, changes: merge.state.1 })?;
+            wanted.check(BranchVersion { changes: merge.state.1, ..branch.state() })?;
             return resume(scope, lock.number, &merge, false).map(Box::new).map(Way::Large);
         } else if lock.visible.is_some() {
             return Err(lock.refusal());

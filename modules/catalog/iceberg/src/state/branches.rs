@@ -53,12 +53,15 @@ impl Branch {
 
     /// Returns the present state of the branch.
     pub fn state(&self) -> BranchVersion {
-        BranchVersion { id: self.id, changes: self.version }
+        BranchVersion {
+            id: BranchVersion::salted_id(self.id, self.created.time_us),
+            changes: self.version,
+        }
     }
 
     /// Adds the id to the branch's name, or to `catalog@branch`.
     pub fn pinned(&self, name: &str) -> String {
-        format!("{name}{PIN}{}", self.id)
+        format!("{name}{PIN}{}", self.state().id)
     }
 
     /// Returns the folder for the tables and views that the branch creates.

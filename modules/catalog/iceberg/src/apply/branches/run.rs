@@ -8,6 +8,7 @@ use quorate_guest::{Context, Reply, WriteStore};
 use crate::apply::{Change, creators, run_in};
 use crate::format::metadata::properties::{GC, METADATA_PATH, PATHS, may_delete_files};
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::versions::BranchVersion;
 use crate::shared::draft::{Draft, Writes};
 use crate::state::branches::{self, BRANCHES, Branch, Branched, layer};
 use crate::state::command::{Action, Command};
@@ -56,7 +57,9 @@ pub(super) fn on_layer<T>(
     // The moment may have the changes of a publication that is not settled yet.
     let (result, writes) =
         publication::layer::read(store, |lake| change(Branched::new(lake, &branch)))?;
-    branch.version += u64::from(writes.keys().any(|key| is_recorded(key)));
+    if writes.keys().any(|key| is_recorded(key)) {
+        branch.version += 1 + BranchVersion::salt(branch.used_us);
+    }
     layer::write(store, &branch, writes)?;
     BRANCHES.put(store, &branch.key(), &branch);
     Ok(result)

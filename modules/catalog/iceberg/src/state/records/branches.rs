@@ -69,7 +69,7 @@ pub fn find(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Branch>
     let BranchName { name, id } = BranchName::of(name);
     let found =
         is_possible(&[], name).then(|| BRANCHES.get(store, &(warehouse, name.to_owned())))?;
-    found.filter(|branch| id.is_none_or(|id| id == branch.id))
+    found.filter(|branch| id.is_none_or(|id| id == branch.state().id))
 }
 
 /// Returns the branch with this id.

@@ -43,6 +43,26 @@ fn any_change_after_the_review_fails_the_merge_and_the_drop() {
 }
 
 #[test]
+fn a_cluster_from_a_backup_repeats_no_version_and_no_pinned_name() {
+    for is_replaced in [false, true] {
+        let [mut lost, mut restored] = [1_234, 61_567_890].map(|later_us| {
+            let mut client = branched();
+            client.harness.time_us += later_us;
+            if is_replaced {
+                client.sql(REPLACE);
+            }
+            run(&mut client, "DROP TABLE @.shop.items");
+            client
+        });
+        let reviewed = version(&mut lost);
+        assert_conflict(&mut restored, &format!("{MERGE} IF VERSION '{reviewed}'"));
+        let pinned =
+            format!("MERGE BRANCH `dev~{}` INTO lake", reviewed.split_once('.').unwrap().0);
+        assert_eq!(restored.harness.text_to_end(&pinned).is_err(), is_replaced);
+    }
+}
+
+#[test]
 fn a_merge_of_the_reviewed_version_counts_as_one_change_and_can_be_sent_again_at_each_step() {
     for steps in 0..8 {
         let mut client = branched();
