@@ -35,6 +35,7 @@ pub mod guards;
 pub mod inherited_bindings;
 pub(crate) mod json;
 pub(crate) mod judge;
+pub(crate) mod lost;
 pub(crate) mod merge_only;
 mod naming;
 mod no_drop;

@@ -21,7 +21,7 @@ use crate::state::moments::{self, ERASED, Past};
 use crate::state::owners::databases::LOCATION;
 use crate::state::publication::lease::Covers;
 use crate::state::removal;
-use crate::state::rules::guards;
+use crate::state::rules::lost;
 
 mod left;
 #[doc(hidden)]
@@ -330,7 +330,7 @@ impl Sides<'_> {
             wanted
         });
         let dropped = now.as_ref().filter(|_| wanted.is_none());
-        warnings.extend(dropped.and_then(|it| guards::lost_with(self.now, it)));
+        warnings.extend(dropped.and_then(|it| lost::with_database(self.now, it)));
         let database = Database { levels, now, wanted, on, warnings };
         (database.differs() || !database.warnings.is_empty()).then_some(database)
     }

@@ -3,47 +3,17 @@
 //! A database may have a million tables. With the index, its drop learns from a few reads that none
 //! of them has to be judged.
 
-use std::collections::BTreeSet;
-
 use quorate_guest::store::prefix;
 use quorate_guest::{ReadStore, Table, WriteStore};
 
-use super::bindings::{self, BINDINGS, BY_PLACE};
+use super::bindings::{self, BINDINGS};
 use super::{FULL_RULES, Switches};
-use crate::shared::grants::{ALL, ObjectType, Securable};
-use crate::shared::keys::{GRANTS, tag};
+use crate::shared::keys::tag;
 use crate::state::keys::Levels;
-use crate::state::model::{Namespace, Properties};
+use crate::state::model::Properties;
 
 /// The ids, by warehouse, levels of the namespace and id.
 pub const GUARDS: Table<(u64, Levels, u64), u64> = Table::new(tag::GUARDS);
-/// The number of grants on a database that are read for a warning.
-const GRANTS_MAX: usize = 1000;
-
-/// Returns the warning for a restore or merge that drops a database with bindings or grants. The
-/// `Undo` creates a new database, which has neither.
-pub(crate) fn lost_with(store: &dyn ReadStore, database: &Namespace) -> Option<String> {
-    let &Namespace { id, warehouse, .. } = database;
-    let names = BY_PLACE.keys(store, &(warehouse, id));
-    let mut lost: Vec<_> = names.map(|name| format!("the commit rule {name}")).collect();
-    let sets =
-        [ObjectType::Table, ObjectType::View].map(|it| Securable::object(warehouse, id, it, ALL));
-    let places = sets.into_iter().chain([Securable::database(warehouse, id)]);
-    let grants = places.flat_map(|on| GRANTS.scan_prefix(store, &on)).take(GRANTS_MAX);
-    // The creator of a database has got its privileges without a `GRANT`.
-    let given = grants.filter(|(_, grant)| {
-        let marks = grant.privileges.marks();
-        marks.is_empty() || !grant.privileges.contains(marks)
-    });
-    let count = given.map(|((_, grantee), _)| grantee).collect::<BTreeSet<_>>().len();
-    lost.extend((count > 0).then(|| format!("the grants to {count} of the users and roles")));
-    (!lost.is_empty()).then(|| {
-        format!(
-            "its drop also ends {}. The Undo does not bring these back: create them again after it",
-            lost.join(", and ")
-        )
-    })
-}
 
 /// Returns whether properties switch on a rule that forbids drops.
 pub fn is_guarded(properties: &Properties) -> bool {

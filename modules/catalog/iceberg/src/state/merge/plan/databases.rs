@@ -31,7 +31,7 @@ impl Sides<'_> {
             let why = "the branch has dropped it, and the lake has changed it or added to it. \
                        Create it again on the branch";
             let conflict = (*now != own || !self.is_emptied(now)).then(|| why.to_owned());
-            database.warnings.extend(rules::guards::lost_with(self.lake, now));
+            database.warnings.extend(rules::lost::with_database(self.lake, now));
             return Some((database, conflict));
         }
         let base = find(self.base).map(|base| base.properties);

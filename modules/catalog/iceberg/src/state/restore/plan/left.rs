@@ -3,11 +3,12 @@
 use super::{Item, Placed, Plan, Sides};
 use crate::format::folders;
 use crate::state::holds::former::former_ids;
-use crate::state::keys::{DEFINITIONS, OWNERS, WAREHOUSES};
+use crate::state::keys::{self, DEFINITIONS, OWNERS, WAREHOUSES};
 use crate::state::model::Namespace;
 use crate::state::moments::newest;
 use crate::state::owners::{self, Part, databases};
 use crate::state::removal;
+use crate::state::rules::lost;
 
 impl Sides<'_> {
     /// Returns the record of a table at the moment. Earlier releases have given a dropped table a
@@ -53,7 +54,8 @@ impl Sides<'_> {
     }
 
     /// Leaves out the forgotten tables of a plan, with a warning if `warns`. Also warns of the
-    /// tables that come back into a folder of one that stays, as it does unless it `goes`.
+    /// tables that come back into a folder of one that stays, as it does unless it `goes`, and of
+    /// those that come back without the rules or grants of their name.
     pub(super) fn spare(&self, plan: &mut Plan, warns: bool, goes: impl Fn(u64) -> bool) {
         let is_forgotten = |item: &mut Item| {
             item.is_dropped
@@ -67,6 +69,14 @@ impl Sides<'_> {
         plan.erased
             .extend(lost.into_iter().map(|item| (item.now, item.obstacle.unwrap_or_default())));
         for item in plan.items.iter().filter(|item| item.is_dropped) {
+            plan.erased.extend(item.then.as_ref().and_then(|then| {
+                let namespace = keys::namespace_id(self.now, self.warehouse, &then.levels)?;
+                let present = keys::object(self.now, namespace, &then.object.name)?;
+                Some((
+                    then.clone(),
+                    lost::with_name(self.now, self.warehouse, &present, &item.now.object)?,
+                ))
+            }));
             let folders = OWNERS.get(self.now, &item.id()).into_iter().flat_map(|it| it.folders);
             let mut shared =
                 folders.filter(|one| !one.is_path() && !one.is_checked).map(|it| it.url);

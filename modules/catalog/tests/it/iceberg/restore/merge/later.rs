@@ -78,3 +78,30 @@ fn the_rules_and_grants_that_no_undo_brings_back_are_named_before_and_after() {
         }
     }
 }
+
+#[test]
+fn the_undo_of_a_replacement_names_the_rules_and_grants_that_only_the_new_table_has() {
+    let guards = "ALTER TABLE lake.shop.orders SET ('maintenance' = 'off'); \
+                  CREATE COMMIT RULE keep ON TABLE lake.shop.orders CHECK (user == 'root'); \
+                  GRANT SELECT ON TABLE lake.shop.orders TO jack";
+    let lost = "the property maintenance, the commit rule keep, the grants to 1 ";
+    for (size, is_later) in [(WHOLE, true), (SINGLY, true), (WHOLE, false)] {
+        let mut client = branched();
+        if !is_later {
+            run(&mut client, &format!("{guards}; {MERGE}"));
+        }
+        run(&mut client, &format!("{size}; {REBUILD}"));
+        let undo = texts(&client.sql(MERGE))[0][3].clone();
+        if is_later {
+            run(&mut client, guards);
+        }
+        for text in [&format!("EXPLAIN {undo}"), &undo] {
+            let told = warnings(&client.sql(text)).join("\n");
+            assert_eq!(
+                [told.contains("successor"), told.contains(lost)],
+                [is_later; 2],
+                "{text}: {told}"
+            );
+        }
+    }
+}
