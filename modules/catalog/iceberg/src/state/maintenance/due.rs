@@ -23,6 +23,9 @@ use crate::state::records::branches::{BRANCHES, LAYERS};
 const DOUBLINGS_MAX: u32 = 10;
 /// The time from the beginning of a branch for which compactions wait for its merge: six hours.
 const BRANCH_WAIT_US: u64 = 6 * 3_600_000_000;
+/// The multiple of `maintenance.small-files` from which a compaction waits for no branch. Jobs that
+/// overlap always have a young branch.
+const URGENT_FACTOR: u64 = 20;
 
 /// Takes in a commit. `properties` are those that the table or view has then.
 pub fn committed(
@@ -176,11 +179,20 @@ fn load_with(store: &dyn ReadStore, object: &Object, size: Option<Size>) -> Load
 /// Returns whether a table has got enough small files and delete files since its last compaction.
 /// The files that this compaction has left do not count: each may be in another partition.
 pub fn needs_merge(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
+    has_small_files(settings, plan, load, 1)
+}
+
+/// Returns whether a table has so many such files that its compaction waits for no branch.
+pub(super) fn is_urgent(settings: &Settings<'_>, plan: &Plan, load: Load) -> bool {
+    has_small_files(settings, plan, load, URGENT_FACTOR)
+}
+
+fn has_small_files(settings: &Settings<'_>, plan: &Plan, load: Load, factor: u64) -> bool {
     let Load { files, bytes, deletes } = plan.merged;
     let full = load.bytes.saturating_sub(bytes) / settings.small_bytes();
     let small = load.files.saturating_sub(files).saturating_sub(full);
     let wanted = settings.small_files().saturating_mul(1 << plan.futile.min(DOUBLINGS_MAX));
-    small.saturating_add(load.deletes.saturating_sub(deletes)) >= wanted
+    small.saturating_add(load.deletes.saturating_sub(deletes)) >= wanted.saturating_mul(factor)
 }
 
 /// Returns the name of a young branch that has changed a table. Its merge would take a compaction

@@ -176,7 +176,9 @@ fn take(
             queue::withdraw(store, number, &task);
             return None;
         }
-        if let Some(branch) = due::awaited_branch(store, now_us, task.warehouse, object.id) {
+        if let Some(branch) = due::awaited_branch(store, now_us, task.warehouse, object.id)
+            && !target.read(store, |settings| due::is_urgent(settings, &plan, plan.began.0))
+        {
             task.message = format!("It waits for the merge of branch {branch}");
             task.state = State::Waiting;
             task.rest_us = now_us + BRANCH_RECHECK_US;

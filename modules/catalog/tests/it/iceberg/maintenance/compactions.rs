@@ -22,6 +22,16 @@ fn a_scheduled_compaction_waits_for_a_young_branch_that_has_changed_its_table() 
 }
 
 #[test]
+fn a_table_with_very_many_small_files_waits_for_no_branch() {
+    let mut client = maintained();
+    client.commit(files(2000));
+    client.sql("CREATE BRANCH dev ON CATALOG lake");
+    client.sql("ALTER TABLE `lake@dev`.shop.orders SET ('a' = 'b')");
+    client.pass(HOUR);
+    assert!(client.claim("merge").is_some());
+}
+
+#[test]
 fn the_advice_says_why_the_compactor_has_declined() {
     let mut client = maintained();
     client.commit(files(500));
