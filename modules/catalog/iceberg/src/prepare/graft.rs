@@ -78,7 +78,27 @@ pub struct MergedTable {
     pub documents: Documents,
     /// The names of the parts that change.
     pub parts: Vec<&'static str>,
+    pub renamed: Vec<Renamed>,
     pub warnings: Vec<String>,
+}
+
+/// The two names of a column.
+pub struct Renamed {
+    pub from: String,
+    pub to: String,
+}
+
+impl Renamed {
+    fn between(old: &Table<'_>, new: &Table<'_>) -> Result<Vec<Self>, Stop> {
+        if old.current_schema_id == new.current_schema_id {
+            return Ok(Vec::new());
+        }
+        let mut names =
+            BTreeMap::from_iter(old.schema()?.fields.into_iter().map(|it| (it.id, it.name)));
+        let kept = new.schema()?.fields.into_iter();
+        let kept = kept.filter_map(|it| Some(Self { from: names.remove(&it.id)?, to: it.name }));
+        Ok(kept.filter(|it| it.from != it.to).collect())
+    }
 }
 
 /// The reason for which a step has no result.
@@ -245,7 +265,8 @@ impl Scope<'_> {
         }
         let Restored { document, needs, warnings, parts } =
             sides.merged(route, &now.metadata.location)?;
-        let mut merged_table = MergedTable { swap: None, documents, parts, warnings };
+        let renamed = Renamed::between(sides.base, sides.fork)?;
+        let mut merged_table = MergedTable { swap: None, documents, parts, renamed, warnings };
         let Some(mut new) = document else { return Ok(merged_table) };
         let change =
             RowChange { old: Some(&old), new: &new, lists: &merged_table.documents, ..place };

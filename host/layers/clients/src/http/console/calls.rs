@@ -252,6 +252,8 @@ pub(super) struct Table {
     /// The names of the namespace, joined as in Iceberg's protocol.
     namespace: String,
     table: String,
+    /// With `view`, the name is that of a view.
+    kind: Option<String>,
 }
 
 impl Table {
@@ -264,7 +266,8 @@ impl Table {
     ) -> Result<HttpReply, Failure> {
         let [catalog, namespace, table] = [&self.catalog, &self.namespace, &self.table]
             .map(|name| percent_encode(name.as_bytes()));
-        let path = format!("/v1/{catalog}/namespaces/{namespace}/tables/{table}{rest}");
+        let kind = if self.kind.as_deref() == Some("view") { "views" } else { "tables" };
+        let path = format!("/v1/{catalog}/namespaces/{namespace}/{kind}/{table}{rest}");
         let request =
             HttpRequest { method: "GET".to_owned(), path, query, ..HttpRequest::default() };
         Ok(open(sessions, peer, login)?.execute_http(&request).await)

@@ -188,6 +188,7 @@ fn judge<'s>(
         let result = made.next().filter(|_| found.conflict.is_none()).map(|made| {
             let ready = made.map_err(|why| step.refusal(why.reason, &why.message))?;
             found.parts.extend(ready.parts);
+            found.renamed.extend(ready.renamed);
             found.notes.extend(ready.warnings);
             found.has_edits |= !ready.edits.is_empty();
             rehearse(scope.context, draft, warehouse.id, &ready.edits)

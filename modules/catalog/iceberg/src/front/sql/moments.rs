@@ -62,8 +62,9 @@ impl Lake<'_> {
     /// Lists the tags, the oldest moment first.
     fn show_tags(&self) -> Result<Evaluation<Command>, Failure> {
         let (store, generation) = (self.store(), requests::generation(self.store()));
-        let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime"]);
-        let mut answer = Answer::from(columns.timestamps(&["Time", "CreateTime"]));
+        let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime", "TimeMicros"]);
+        let mut answer =
+            Answer::from(columns.timestamps(&["Time", "CreateTime"]).integers(&["TimeMicros"]));
         let branches =
             BTreeSet::from_iter(branches::all(store, self.warehouse.id).map(|it| it.name));
         for ((warehouse, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &self.warehouse.id) {
@@ -72,10 +73,9 @@ impl Lake<'_> {
                 continue;
             }
             let (time, created) = (timestamp_text(time_us), timestamp_text(tag.created.time_us));
+            let texts = [name, format!("{generation}:{lsn}"), time, tag.user, created];
             answer.push(
-                [name, format!("{generation}:{lsn}"), time, tag.user, created]
-                    .map(Into::into)
-                    .into(),
+                texts.into_iter().map(Into::into).chain([time_us.cast_signed().into()]).collect(),
             );
         }
         answer.reply(None).map(Evaluation::Reply)

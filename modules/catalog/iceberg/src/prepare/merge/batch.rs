@@ -9,7 +9,7 @@ use crate::apply::merge::rehearse;
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::appends::{DOCUMENTS_MAX, Halt};
-use crate::prepare::graft::{Graft, Grafted, MergedTable, Onto};
+use crate::prepare::graft::{Graft, Grafted, MergedTable, Onto, Renamed};
 use crate::prepare::restore::batch::SNAPSHOTS_MAX;
 use crate::prepare::rows::shelf::READS_MAX;
 use crate::prepare::{Documents, Scope};
@@ -30,6 +30,7 @@ pub struct Ready {
     pub documents: Documents,
     /// The names of the parts of a document that change.
     pub parts: Vec<&'static str>,
+    pub renamed: Vec<Renamed>,
     pub warnings: Vec<String>,
 }
 
@@ -164,10 +165,10 @@ impl Merger<'_> {
             }
             Grafted::Read(wanted) => load.read(scope, wanted),
             Grafted::Ready(merged_table) => {
-                let MergedTable { swap, documents, parts, warnings } = *merged_table;
+                let MergedTable { swap, documents, parts, renamed, warnings } = *merged_table;
                 load.writes += documents.len();
                 fits(load.writes <= DOCUMENTS_MAX)?;
-                Ok(Ready { edits: edits::of(step, swap), documents, parts, warnings })
+                Ok(Ready { edits: edits::of(step, swap), documents, parts, renamed, warnings })
             }
         }
     }

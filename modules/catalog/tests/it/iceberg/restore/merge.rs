@@ -118,6 +118,17 @@ fn one_command_publishes_the_branch_and_a_tag_keeps_the_way_back_for_seven_days(
 }
 
 #[test]
+fn the_dry_run_tells_a_renamed_column_from_a_dropped_one() {
+    let mut client = branched();
+    run(&mut client, "ALTER TABLE @.shop.orders RENAME COLUMN name TO title");
+    let details = texts(&client.sql(EXPLAIN)).remove(0).remove(8);
+    assert!(
+        details.ends_with("renames column name to title") && !details.contains("drops"),
+        "{details}"
+    );
+}
+
+#[test]
 fn a_wrong_statement_changes_nothing() {
     let mut client = branched();
     client.sql("CREATE TAG m ON CATALOG lake");

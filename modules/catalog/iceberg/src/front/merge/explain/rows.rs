@@ -1,5 +1,7 @@
 //! The rows of `EXPLAIN MERGE BRANCH`.
 
+use std::collections::BTreeMap;
+
 use quorate_guest::{Column, ReadStore, Value};
 use quorate_sql::ObjectPrivilege;
 
@@ -7,6 +9,7 @@ use crate::format::metadata::columns::differences;
 use crate::format::metadata::properties::{is_guard, may_delete_files};
 use crate::format::names::dotted;
 use crate::format::rows::short;
+use crate::prepare::graft::Renamed;
 use crate::shared::grants::Access;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
@@ -40,6 +43,7 @@ pub struct Findings {
     pub keys: Option<OpenKeys>,
     pub has_edits: bool,
     pub parts: Vec<&'static str>,
+    pub renamed: Vec<Renamed>,
 }
 
 /// A branch as a caller sees the branch.
@@ -198,13 +202,24 @@ impl<'a> Rows<'a> {
             definition.properties.retain(|name, _| !is_guard(name));
             definition
         };
-        let (old, new) = (of(&self.fork.past, old), of(&self.fork, new));
+        let mut old = of(&self.fork.past, old);
+        let new = of(&self.fork, new);
+        let new_names = BTreeMap::from_iter(found.renamed.iter().map(|it| (&it.from, &it.to)));
+        for column in &mut old.columns {
+            if let Some(name) = new_names.get(&column.name) {
+                column.name.clone_from(name);
+            }
+        }
+        let renamed =
+            Vec::from_iter(found.renamed.iter().map(|it| format!("{} to {}", it.from, it.to)));
+        let renames = [("renames", renamed.iter().map(String::as_str).collect())];
         let kinds = ["adds", "drops", "redefines"].into_iter();
-        let columns =
-            kinds.zip(differences(&old.columns, &new.columns)).filter_map(|(what, names)| {
+        let columns = kinds.zip(differences(&old.columns, &new.columns)).chain(renames).filter_map(
+            |(what, names)| {
                 let noun = if names.len() == 1 { "column" } else { "columns" };
                 Some(format!("{what} {noun} {}", listed(names.into_iter())?))
-            });
+            },
+        );
         let has_properties =
             item.replaces || found.parts.contains(&"properties") || !found.is_judged;
         let properties = has_properties.then(|| changes(&old.properties, &new.properties));
