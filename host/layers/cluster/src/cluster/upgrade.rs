@@ -105,7 +105,8 @@ pub async fn raise_level(
     let lacking: Vec<String> = lacking.map(|frontend| frontend.address()).collect();
     if !lacking.is_empty() {
         return refused(format!(
-            "frontends {} do not know level {to}; start a newer release there, or drop them",
+            "frontends {} do not know level {to}; start a newer release there, or drop them. A \
+             frontend that has just been upgraded knows the level once it has compiled its modules",
             lacking.join(", ")
         ));
     }
