@@ -23,6 +23,7 @@ fn a_team_works_as_the_manual_says() {
     let mut team = Team::set_up();
     team.play("the tasks of the quickstart", rows_are_read_deleted_restored_and_compacted);
     team.play("a pipeline", only_reviewed_runs_change_a_protected_database);
+    team.play("dbt and Dagster", wrong_and_overlapping_builds_leave_main_as_it_was);
     team.play("a killed leader", writes_go_on_after_the_leader_is_killed);
     team.play("a hot swap", no_write_fails_while_the_catalog_is_swapped);
     if further_swaps() > 0 {
@@ -58,12 +59,24 @@ fn rows_are_read_deleted_restored_and_compacted(team: &mut Team) {
 }
 
 fn only_reviewed_runs_change_a_protected_database(team: &mut Team) {
-    let guide = "docs/use/pipelines.md";
-    setting::follow(&team.machines, &block(guide, "rule.merge-only"));
-    team.machines.save(JOBS, "nightly.sh", &block(guide, "--gate").text);
-    let job = setting::script("pipeline.py");
+    setting::follow(&team.machines, &block("docs/use/pipelines.md", "rule.merge-only"));
+    run_as_job(team, "pipeline.py");
+}
+
+fn wrong_and_overlapping_builds_leave_main_as_it_was(team: &mut Team) {
+    for page in ["docs/engines/dbt.md", "docs/use/dagster.md"] {
+        team.machines.download(JOBS, &manual::inline(page, "pip install"));
+    }
+    setting::follow(&team.machines, &block("docs/use/branches.md", "CREATE DATABASE lake.raw"));
+    team.values("GRANT WRITER ON DATABASE lake.raw TO USER etl");
+    team.values("GRANT WRITER ON DATABASE lake.marts TO USER etl");
+    team.values("ALTER DATABASE lake.marts SET ('rule.merge-only' = 'on')");
+    run_as_job(team, "dbt_jobs.py");
+}
+
+fn run_as_job(team: &Team, script: &str) {
     let login = format!("env -u QUORATE_PASSWORD QUORATE_TOKEN={}", team.token);
-    team.machines.shell(JOBS, &format!("{login} python {job}"));
+    team.machines.shell(JOBS, &format!("{login} python -B {}", setting::script(script)));
 }
 
 fn writes_go_on_after_the_leader_is_killed(team: &mut Team) {

@@ -1,12 +1,9 @@
 """A job with a token and vended credentials, whose database takes only merges."""
 
-import os
-import subprocess
-from pathlib import Path
-
 import quorate
+from manual import CA_FILE, CONSOLE, block
 
-lake = quorate.connect("https://10.1.3.11:8030", ca_file=os.environ["QUORATE_CA_FILE"])
+lake = quorate.connect(CONSOLE, ca_file=CA_FILE)
 
 
 def numbers():
@@ -21,15 +18,14 @@ def failure(work):
     raise AssertionError(f"{work} has passed")
 
 
-def run_script(statement, ending):
-    """Runs the guide's script. A stand-in for dbt runs one statement, and ends with this code."""
-    dbt = Path("stand-in/dbt").absolute()
-    dbt.parent.mkdir(exist_ok=True)
-    dbt.write_text(f'#!/bin/sh\nquorate sql "{statement}"\nexit {ending}\n')
-    dbt.chmod(0o755)
-    variables = os.environ | {"PATH": f"{dbt.parent}:{os.environ['PATH']}"}
-    return subprocess.run(["sh", "nightly.sh"], env=variables, check=False).returncode
-
+PAGE = "use/pipelines.md"
+example = block(PAGE, "UPDATE lake.shop.products").splitlines()
+without_update = ["    " + line for line in block(PAGE, ".overwrite(").splitlines()]
+exec("\n".join("\n".join(without_update) if "UPDATE" in line else line for line in example), {})
+assert lake.diff("old_prices")["shop.products"].added == 2
+exec(block(PAGE, "lake.restore("), {})
+assert "shop.products" not in lake.diff("old_prices")
+lake.drop_tag("old_prices")
 
 with lake.branch("nightly", replace=True) as b:
     b.duckdb.sql("CREATE TABLE lake.reports.t AS SELECT 1 AS n")
@@ -49,9 +45,14 @@ with lake.branch("nightly", replace=True) as second:
     second.gate()
 assert numbers() == [3]
 
-TABLE = r"\`$WAREHOUSE\`.reports.t"
-assert run_script(f"ALTER TABLE {TABLE} ADD COLUMN failed INT", 1) == 1
-assert run_script(f"DROP TABLE {TABLE}", 0) == 4
-assert run_script(f"ALTER TABLE {TABLE} ADD COLUMN passed INT", 0) == 0
-assert lake.duckdb.sql("FROM lake.reports.t").columns == ["n", "passed"]
+# Deletes in one partition must not hide that a later run has emptied the others.
+with lake.branch("nightly") as b:
+    b.sql("CREATE TABLE reports.days (n INT, day INT) PARTITION BY (day)")
+    b.duckdb.sql("INSERT INTO lake.reports.days VALUES (1, 1), (2, 2)")
+    b.duckdb.sql("DELETE FROM lake.reports.days WHERE day = 1")
+    b.gate()
+b = lake.branch("nightly")
+b.catalog.load_table("reports.days").delete("day = 2")
+assert "loses all its rows" in str(failure(b.gate))
+b.drop()
 assert lake.branches() == []
