@@ -161,13 +161,14 @@ trial: $(if $(PROGRAM),,test-build)  ## random histories of eight engines beside
 	@tests/trial/run.sh --program $(or $(PROGRAM),$(quorate)) $(if $(SEED),--seed $(SEED)) \
 		$(if $(MINUTES),--minutes $(MINUTES)) $(args)
 
-test-engines:     ## Spark, Trino, Sail, dlt and other clients on the same tables, in a folder and on MinIO
+test-engines:     ## Spark, Trino, Sail, dlt and other clients on the same tables, in a folder and on MinIO; Iceberg's REST Compatibility Kit
 ifeq ($(shell command -v micromamba),)
 	@echo 'test-engines did not run: it needs micromamba, which installs Trino and MinIO'
 else
 	@$(MAKE) --no-print-directory test-build
 	@xtask/setup.sh lake lake-clients iceberg-go engines spark hive provider >/dev/null
 	@$(nextest) -E '$(engine_tests)'
+	@QUORATE_COMPILED_MODULES=$(abspath $(target))/debug/compiled-modules tests/kit/run.sh $(quorate)
 endif
 
 test-console: test-build  ## the console in Chromium, on three frontends and behind nginx; pictures go to target/console

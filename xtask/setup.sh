@@ -46,6 +46,7 @@
 #   spark      Spark with Iceberg's libraries, and Java and Maven (600 MB installed). Prints its
 #              folder
 #   flink      the libraries of tests/flink, and Java and Maven. Prints their folder
+#   kit        Iceberg's REST Compatibility Kit, and Java and Maven. Prints its folder
 #   hive       Hive Metastore 2.3 and 4, and Thrift for PyIceberg. Prints their folder
 #   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
 #              folder
@@ -123,7 +124,7 @@ for part in "${parts[@]}"; do
     dagster) show '' install_beside_lake dagster "Dagster and its libraries" ;;
     iceberg-go) show /iceberg-go install_iceberg_go ;;
     provider) show /provider.mjs install_provider ;;
-    lake | s3fs | generators | azurite | engines | spark | flink | hive | seaweedfs | rustberg | rivals)
+    lake | s3fs | generators | azurite | engines | spark | flink | kit | hive | seaweedfs | rustberg | rivals)
         show '' "install_$part"
         ;;
     *) die "unknown part '$part'; the head of this script lists the parts" ;;

@@ -204,6 +204,14 @@ install_flink() {
 
 fill_flink() { maven_libraries "$pins" "$folder"; }
 
+install_kit() {
+    local pins="$root/tests/kit/pom.xml"
+    setup_java
+    install_once "kit-$(digest "$pins")" "Iceberg's REST Compatibility Kit" fill_kit
+}
+
+fill_kit() { maven_libraries "$pins" "$folder"; }
+
 # The libraries of two Hive Metastores are in the folders `2` and `4`. Spark has release 2.3, and
 # Hadoop for both.
 install_hive() {
