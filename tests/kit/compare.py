@@ -38,10 +38,10 @@ def run(*command, check=True):
 
 
 @contextmanager
-def catalog(program, work, port):
+def catalog(program, port):
     """Yields the addresses of a new catalog. It keeps no history, which would pin all snapshots."""
     command = [program, "dev", "--frontends=1", "--retention=off", "--json", "--stop-with-stdin"]
-    command += [f"--dir={work}/cluster", f"--base-port={port}"] if port else ["--temporary"]
+    command += ["--temporary", *([f"--base-port={port}"] if port else [])]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, env=ENVIRONMENT, stdin=pipe, stdout=pipe) as server:
         yield json.loads(server.stdout.readline() or sys.exit("`quorate dev` did not start"))
@@ -50,7 +50,7 @@ def catalog(program, work, port):
 def run_kit(program, kit, port, warehouse):
     """Returns the cases of JUnit's report."""
     on_branch = "@" in warehouse
-    with tempfile.TemporaryDirectory() as work, catalog(program, work, port) as addresses:
+    with tempfile.TemporaryDirectory() as work, catalog(program, port) as addresses:
         if on_branch:
             endpoint = f"127.0.0.1:{addresses['rpc_port']}"
             run(program, "branch", "create", BRANCH, f"--endpoints={endpoint}")
