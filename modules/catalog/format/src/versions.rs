@@ -48,8 +48,8 @@ quorate_guest::codec!(struct BranchVersion { id, changes });
 const SALTS: u64 = 1_000_000;
 
 impl BranchVersion {
-    /// Returns the digits that a command adds to a version. A cluster that is restored from a backup
-    /// counts ids and changes a second time, but at other microseconds.
+    /// Returns the digits that a command adds to a version. A cluster that is restored from a
+    /// backup counts ids and changes a second time, but at other microseconds.
     pub fn salt(time_us: u64) -> u64 {
         time_us % SALTS
     }

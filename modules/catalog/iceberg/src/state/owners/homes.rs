@@ -16,7 +16,7 @@ use crate::state::model::Object;
 const SEARCHES_MAX: usize = 256;
 const PARTS: [Part; 2] = [Part::Locations, Part::Paths];
 
-/// What a folder is to a table, from the most trusted to the least.
+/// The relation of a folder to a table, from the most trusted to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Home {
     /// A present or earlier location, or a path that the table has for itself.
@@ -150,7 +150,8 @@ impl<'a> Homes<'a> {
         self.folders.iter().filter(|one| one.tie >= Tie::Location).map(|one| &*one.url)
     }
 
-    /// Classifies a file that the catalog wants to read. Returns `None` if the host reads no such URL.
+    /// Classifies a file that the catalog wants to read. Returns `None` if the host reads no such
+    /// URL.
     pub fn locate(&self, location: &str) -> Option<Located> {
         let url = folders::resolve(location).ok()?;
         let home = self.of_folder(folders::parent(&url));

@@ -92,7 +92,11 @@ fn the_refusal_that_ends_a_large_merge_or_restore_is_kept_once() {
         let restores = client.harness.rows("quorate.restores", &[]).unwrap();
         assert!(restores[0].contains(&"FAILED".into()), "{restores:?}");
         assert!(client.harness.run_epilogue().is_none());
-        assert_eq!(kept(&client), [format!("root | lake | lake.shop.b | r | 1 | {reason}")]);
+        let branch = if statement.starts_with("MERGE") { "merge of branch dev: " } else { "" };
+        assert_eq!(
+            kept(&client),
+            [format!("root | lake | lake.shop.b | r | 1 | {branch}{reason}")]
+        );
         // Nothing was published, and the lock is gone.
         client.run_as_root(&["ALTER TABLE lake.shop.a ADD COLUMN more INT"]);
         client.check();
