@@ -47,6 +47,8 @@ class History:
         # A retention hides faults of the other holds, so only some histories have one.
         self.retention = 3 * self.age if seed % 3 == 0 else 0
         self.lines, self.counts = [], Counter()
+        # How the single actions of the longer steps have ended.
+        self.outcomes = Counter()
         # Each table as the last check has loaded it.
         self.versions = {}
         # These belong to the running step.
@@ -168,10 +170,10 @@ class History:
         frontend = BALANCER if balanced else self.frontend
         return ENGINES[self.by](frontend, warehouse, bool(table and table.is_rare))
 
-    def new_rows(self, table):
+    def new_rows(self, table, count=None):
         """Returns new rows, with values that need all the room which the column has now."""
         column, rows = self.versions[table.uuid].columns["v"], {}
-        for id in itertools.islice(self.numbers, self.random.randint(1, 3)):
+        for id in itertools.islice(self.numbers, count or self.random.randint(1, 3)):
             null = self.chance(0.3) and not column["required"]
             rows[id] = None if null else 10 * id + (10**10 if column["type"] == "long" else 0)
         self.say(f"+{list(rows)}")

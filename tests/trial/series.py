@@ -80,7 +80,9 @@ def play(history, deadline):
     return False
 
 
-def report(options, counts, excepted):
+def report(options, counts, outcomes, excepted):
+    for outcome, times in sorted(outcomes.items()):
+        print(f"{times:>6} x {outcome}")
     print(f"\n{'step':<20}{'done':>6}{'failed':>8}  done/failed by engine")
     for kind in dict.fromkeys(options.steps):
         pairs = {by: (counts[kind, by, True], counts[kind, by, False]) for by in [None, *ENGINES]}
@@ -98,7 +100,7 @@ def main():
     warnings.filterwarnings("ignore", module="pyiceberg")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("the trial was stopped"))
     folder = Path(tempfile.mkdtemp(prefix="trial-")).resolve()
-    counts, excepted, failed = Counter(), Counter(), []
+    counts, outcomes, excepted, failed = Counter(), Counter(), Counter(), []
     with ExitStack() as servers:
         print(f"starting {', '.join(options.engines)} in {folder}")
         servers.enter_context(balancer())
@@ -115,10 +117,11 @@ def main():
             if not play(history, deadline):
                 failed.append(seed)
             counts += history.counts
+            outcomes += history.outcomes
             excepted += history.model.excepted
             if not options.minutes or time.monotonic() > deadline():
                 break
-    report(options, counts, excepted)
+    report(options, counts, outcomes, excepted)
     verdict = f"FAILED: {failed}" if failed else "no finding"
     print(f"seeds {options.seed} to {seed}, {counts.total()} steps, {verdict}")
     if not failed:

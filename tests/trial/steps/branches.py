@@ -143,6 +143,11 @@ def merge(history: History, name: str, run: Callable = sql) -> bool:
     return True
 
 
+def must_merge(history: History, name: str) -> None:
+    if not any(merge(history, name) for _ in range(MERGE_ATTEMPTS)) and not history.model.ruined:
+        raise Finding(f"a merge without a conflict fails: {history.errors[-1]}")
+
+
 @step(3)
 def merge_branch(history: History) -> None:
     name = history.choose(history.model.branches)
@@ -173,8 +178,7 @@ def publish(history: History) -> None:
         with moments.in_steps(history) as run:
             if merge(history, name, run):
                 return
-    if not any(merge(history, name) for _ in range(MERGE_ATTEMPTS)) and not history.model.ruined:
-        raise Finding(f"a merge without a conflict fails: {history.errors[-1]}")
+    must_merge(history, name)
 
 
 @step(1)
