@@ -148,8 +148,8 @@ class Job:
         history = self.history
         with suppress(Skip):
             if engine.can("delete", table) and history.chance(0.4):
-                history.say("delete")
                 rows, ids = some_rows(history, table)
+                history.say("deleted")
                 history.write(lambda: engine.delete(table.name, ids), table, table.rows - rows)
                 return
         rows = history.new_rows(table)
@@ -235,12 +235,11 @@ class Job:
         return outcome
 
     def drop(self) -> str:
-        if not self.owns_branch:
-            self.must_succeed(self.branch.drop)
-            return "without effect"
+        existing = self.history.model.branches
+        if NAME in existing and not self.owns_branch:
+            return self.must_be_shut_out(self.branch.drop)
         self.must_succeed(self.branch.drop)
-        del self.history.model.branches[NAME]
-        return "done"
+        return "done" if existing.pop(NAME, None) else "without effect"
 
 
 @step(3)
