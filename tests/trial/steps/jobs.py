@@ -20,7 +20,9 @@ from steps.rows import some_rows
 
 NAME = "nightly"
 # The share of actions after which the other job goes on.
-SWITCHES = (0.1, 0.25, 0.5)
+SWITCHES = (0.05, 0.15, 0.5)
+# The other job can do most harm between a gate and its merge.
+SWITCHES_AFTER_GATE = 0.7
 
 
 def versions() -> list[str]:
@@ -242,16 +244,17 @@ class Job:
         return "done" if existing.pop(NAME, None) else "without effect"
 
 
-@step(3)
+@step(4)
 def overlap_jobs(history: History) -> None:
     model, switches = history.model, history.choose(SWITCHES)
     with ExitStack() as ending:
         jobs = [Job(history, label, ending) for label in "AB"]
         # After an excepted loss, a gate may fail for the missing files.
         while jobs and model.ruined.keys().isdisjoint(model.tables):
+            is_gate = jobs[0].script[0] == jobs[0].gate
             jobs[0].act()
             jobs = [job for job in jobs if job.script]
-            if history.chance(switches):
+            if history.chance(SWITCHES_AFTER_GATE if is_gate else switches):
                 jobs.reverse()
     history.by = None
     history.drop_branch(NAME)
