@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
-from quorate.diff import Diff
+from quorate._gate_check import Check, objections_of
+from quorate.diff import Diff, TableDiff
 from quorate.results import MergePlan
-
-Check = Callable[[Diff], bool]
 
 
 @dataclass(frozen=True)
@@ -19,19 +18,18 @@ class Gate:
 
     def objections(self, diff: Diff, plan: MergePlan) -> list[str]:
         found = [*diff.problems, *self._to_tables(diff), *self._to_plan(plan)]
-        # The caller's own check never meets a missing number.
-        if not found and self.check is not None and not self.check(diff):
-            return ["the check has not returned True"]
-        return found
+        return found if found or self.check is None else objections_of(self.check, diff)
 
     def _to_tables(self, diff: Diff) -> Iterator[str]:
         for table in diff.tables:
             if table.problem:
                 yield f"{table.name}: {table.problem}"
-            elif table.rows_after == 0 and table.rows_before and table.name not in self.may_empty:
+            elif table.name in self.may_empty or _is_spared(table):
+                continue
+            elif table.rows_after == 0 and table.rows_before:
                 yield f"{table.name} loses all its rows"
-            elif table.kind == "table" and table.rows_after is None and self.check:
-                yield f"{table.name}: the number of its rows is unknown; compact the table first"
+            else:
+                yield f"{table.name} may lose all its rows; if that is right, name it in may_empty"
 
     def _to_plan(self, plan: MergePlan) -> Iterator[str]:
         passing = {None, "remark", "warning"} if self.allow_warnings else {None, "remark"}
@@ -42,3 +40,12 @@ class Gate:
             yield f"{name}: {verdict or f'{one.finding}: {one.conflict or one.note}'}"
         if not failing and not self.allow_warnings:
             yield from plan.warnings
+
+
+def _is_spared(table: TableDiff) -> bool:
+    """Tells whether the diff proves that a table still has a row, or has lost none."""
+    if table.kind == "view" or table.has_rows_after:
+        return True
+    # Such a table is compared with the earlier holder of its name, and not with its own past.
+    has_taken_name = table.change == "replaced" and table.renamed_from is not None
+    return table.deleted == 0 and not has_taken_name

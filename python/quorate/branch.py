@@ -9,7 +9,8 @@ from types import TracebackType
 from typing import Any
 
 from quorate import quoting
-from quorate._gate import Check, Gate
+from quorate._gate import Gate
+from quorate._gate_check import Check
 from quorate.clients import Clients, has_open_transaction, require
 from quorate.diff import Diff, DiffLimits, Keys
 from quorate.errors import CONFLICT, GateFailed, QuorateError
@@ -95,8 +96,8 @@ class Branch(Warehouse):
         """Prints the diff, and returns the version of the branch if it may be merged.
 
         Raises `GateFailed` unless the diff is complete, no table except those in `may_empty` loses
-        all rows, the dry run is clean, and `check(diff)` is true. From then on, this object merges
-        only that version.
+        all rows, the dry run is clean, and `check(diff)` is true without reading an unknown number.
+        From then on, this object merges only that version.
         """
         self._has_failed_gate = True
         diff = self.diff(keys=keys, limits=limits)

@@ -87,6 +87,8 @@ class TableDiff:
     notes: tuple[str, ...] = ()
     #: The lake has changed this table too, since the branch began.
     changed_in_lake: bool = False
+    #: Whether a row remains. This can be known although `rows_after` is not.
+    has_rows_after: bool | None = None
 
     @property
     def rows_not_shown(self) -> int | None:

@@ -94,6 +94,8 @@ def with_sizes(found: TableDiff, parts: Split) -> TableDiff:
     gone, come = (sum(len(one.positions) for one in some) for some in (parts.gone, parts.come))
     if parts.shared is not None:
         found = replace(found, rows_before=parts.shared + gone, rows_after=parts.shared + come)
+    if come or parts.shared is not None:
+        found = replace(found, has_rows_after=bool(come or parts.shared))
     if gone and come:
         # A row may only have moved into another file.
         return found
@@ -103,18 +105,20 @@ def with_sizes(found: TableDiff, parts: Split) -> TableDiff:
 def with_totals(found: TableDiff, new: Side) -> TableDiff:
     """Counts the rows under delete files. An emptied table gets its total, or else a problem."""
     assert found.added is not None and found.deleted is not None
-    rows = 0
+    rows, growth = 0, found.added - found.deleted
     try:
         for entry in new.entries():
-            if (rows or found.added) and any(map(is_equality, new.deletes.applying(entry))):
+            if found.has_rows_after and any(map(is_equality, new.deletes.applying(entry))):
                 # That would read the key of each row of the table.
                 return found
             rows += len(new.deletes.live(entry))
+            if rows and not found.has_rows_after:
+                found = replace(found, has_rows_after=True)
     except Refused as refusal:
-        if rows or found.added or not found.deleted:
+        if found.has_rows_after or not found.deleted:
             return found
         return replace(found, problem=f"the table may be empty: {refusal}")
-    return replace(found, rows_before=rows - found.added + found.deleted, rows_after=rows)
+    return replace(found, rows_before=rows - growth, rows_after=rows, has_rows_after=rows > 0)
 
 
 def side(

@@ -23,7 +23,7 @@ def of_diff(diff: Diff) -> Iterator[str]:
         yield _inert(f"database {name}: changed")
         yield from (_inert(f"  {_change('property ', one)}") for one in changes)
     for table in diff.tables:
-        yield from of_table(table)
+        yield from str(table).split("\n")
     yield from (_inert(f"! {problem}") for problem in diff.problems)
     if not diff.is_complete:
         yield "This diff is incomplete: see the lines with !"
