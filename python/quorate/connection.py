@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from os import PathLike
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 from weakref import WeakSet
 
 from quorate import quoting
@@ -108,10 +108,8 @@ class Connection(Warehouse):
 
     def tags(self) -> list[Tag]:
         """Returns the tags of the catalog."""
-        return [
-            Tag(row["Tag"], row["Position"], datetime.fromisoformat(f"{row['Time']}+00:00"))
-            for row in self._all_rows(f"SHOW TAGS FROM {quoting.name(self.name)}", IN_UTC)
-        ]
+        rows = self._all_rows(f"SHOW TAGS FROM {quoting.name(self.name)}", IN_UTC)
+        return [Tag(row["Tag"], row["Position"], _time_of(row)) for row in rows]
 
     def drop_tag(self, name: str) -> None:
         """Gives up a tag. Its readers fail at their next request."""
@@ -176,6 +174,12 @@ class Connection(Warehouse):
     def _open(self, warehouse: Opened) -> Opened:
         self._opened.add(warehouse)
         return warehouse
+
+
+def _time_of(tag: Mapping[str, Any]) -> datetime:
+    """The catalog of release 0.4.0 tells only whole seconds."""
+    second = datetime.fromisoformat(f"{tag['Time']}+00:00")
+    return second.replace(microsecond=tag.get("TimeMicros", 0) % 1_000_000)
 
 
 def _as_of(moment: Moment | None) -> str:
