@@ -31,7 +31,8 @@ PIN_PREFIX = "quorate-moment-"
 def further_changes(old: Json | None, new: Json | None) -> tuple[Change, ...]:
     if old is None or new is None:
         return ()
-    return changes(_members(old), _members(new)) + _renamed_partition_fields(old, new)
+    found = changes(_members(old), _members(new))
+    return *found, *_renamed_partition_fields(old, new), *_new_statistics(old, new)
 
 
 def _members(metadata: Json) -> dict[str, str]:
@@ -74,3 +75,13 @@ def _renamed_partition_fields(old: Json, new: Json) -> tuple[Change, ...]:
         return {f"partition field {one['field-id']}": one["name"] for one in spec.get("fields", ())}
 
     return tuple(one for one in changes(names(old), names(new)) if one.before and one.after)
+
+
+def _new_statistics(old: Json, new: Json) -> Iterator[Change]:
+    """A branch inherits no statistics files, so a missing one means nothing."""
+    # Some engines write such a file with each snapshot.
+    if old.get("current-snapshot-id") != new.get("current-snapshot-id"):
+        return
+    for name in "partition-statistics", "statistics":
+        had, has = ([one["statistics-path"] for one in side.get(name) or ()] for side in (old, new))
+        yield from (Change(name, None, path) for path in has if path not in had)

@@ -55,8 +55,16 @@ def of_views(found: TableDiff, old: View | None, new: View | None) -> TableDiff:
         found,
         columns=tuple(columns(had[0].as_struct(), has[0].as_struct(), False)),
         properties=properties(had[1], has[1]),
-        definition=changes(had[2], has[2]) + order(had[0], has[0], False),
+        definition=changes(had[2], has[2])
+        + _query_order(had[2], has[2])
+        + order(had[0], has[0], False),
     )
+
+
+def _query_order(old: Mapping[str, str], new: Mapping[str, str]) -> tuple[Change, ...]:
+    """An engine without a query in its own dialect may take the first one."""
+    before, after = (", ".join(it for it in side if it in old and it in new) for side in (old, new))
+    return () if before == after else (Change("order of queries", before, after),)
 
 
 def changes(old: Mapping[str, str], new: Mapping[str, str]) -> tuple[Change, ...]:
