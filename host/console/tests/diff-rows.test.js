@@ -125,7 +125,7 @@ test("a table is emptied even if an unchanged file has only deleted rows", async
   assert.deepEqual(numbers(found), { rowsBefore: 3, rowsAfter: 0, added: 0, deleted: 3 });
 });
 
-test("a primary key in a struct pairs rows, unless a side has the key twice", async () => {
+test("a primary key in a struct pairs rows, also if a side has the key twice", async () => {
   const found = await changed(
     "keyed",
     `key = pa.struct([pa.field("id", pa.int64(), False), ("note", pa.string())])
@@ -136,10 +136,11 @@ with lake.create_table("shop.keyed", schema).update_schema() as update:
 table("keyed").append(rows((10, 1), (20, 2), (21, 2)))`,
     `table("keyed").overwrite(rows((11, 1), (22, 2)))`,
   );
-  assert.deepEqual([found.key, found.keySource, found.updated], [["k.id"], "primary", 1]);
+  assert.deepEqual([found.key, found.keySource, found.updated], [["k.id"], "primary", 2]);
+  assert.equal(found.repeatedKeys, 1);
   assert.deepEqual(
     found.sample.map((row) => `${row.before?.[0]} ${row.after?.[0]}`),
-    ["10 11", "20 undefined", "21 undefined", "undefined 22"],
+    ["10 11", "20 22", "21 undefined"],
   );
 });
 

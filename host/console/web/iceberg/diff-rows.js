@@ -50,8 +50,23 @@ function unpacked(row) {
 function ordered(a, b, numeric) {
   if (a === b) return 0;
   if (a === null || b === null) return a === null ? 1 : -1;
-  return (numeric && Number(a) - Number(b)) || (a < b ? -1 : 1);
+  if (!numeric) return a < b ? -1 : 1;
+  if (a === "NaN" || b === "NaN") return a === "NaN" ? 1 : -1;
+  // Long numbers can be equal as doubles.
+  const bySize = a.length - b.length || (a < b ? -1 : 1);
+  return Number(a) - Number(b) || (a[0] === "-" || b[0] === "-" ? -bySize : bySize);
 }
+
+/**
+ * Returns the order of rows by the columns at some places.
+ * @param {number[]} places
+ * @param {boolean[]} numeric
+ * @returns {(a: Cells, b: Cells) => number}
+ */
+const byColumns = (places, numeric) => (a, b) => {
+  const at = places.find((one) => a[one] !== b[one]);
+  return at === undefined ? 0 : ordered(a[at], b[at], numeric[at]);
+};
 
 /** Keeps the lowest of the changes that it is offered. */
 class Lowest {
@@ -133,29 +148,44 @@ export class Surplus {
   }
 
   /**
-   * Finds the keys with exactly one deleted and one added row. `isUnique` tells that no side has a
-   * key twice among the differing rows.
+   * Returns the deleted and the added rows by their keys, each as often as it differs.
    * @param {number[]} key the places of the key's columns
    */
-  async pairs(key) {
-    /** @type {Map<string, string | null>[]} the row of each key on a side, or null for several */
-    const [gone, come] = [new Map(), new Map()];
-    let isUnique = true;
-    if (key.length > 0) {
-      await this.#each((cells, times, row) => {
-        const [side, value] = [times < 0 ? gone : come, packed(key.map((at) => cells[at]))];
-        const isOnly = Math.abs(times) === 1 && !side.has(value);
-        side.set(value, isOnly ? row : null);
-        isUnique &&= isOnly;
-      });
+  async #byKey(key) {
+    /** @type {Map<string, string[]>[]} */
+    const sides = [new Map(), new Map()];
+    if (key.length === 0) return sides;
+    await this.#each((cells, times, row) => {
+      const [side, value] = [sides[times < 0 ? 0 : 1], packed(key.map((at) => cells[at]))];
+      const rows = side.get(value);
+      if (!rows) side.set(value, Array(Math.abs(times)).fill(row));
+      else for (let left = Math.abs(times); left > 0; left--) rows.push(row);
+    });
+    return sides;
+  }
+
+  /**
+   * Pairs as many rows of each key as both sides have, in the order of their values. `repeated`
+   * counts the keys that leave a choice. A guessed key pairs nothing if a side has it twice.
+   * @param {{key: number[], numeric: boolean[], isGuessed: boolean}} wanted
+   */
+  async pairs({ key, numeric, isGuessed }) {
+    const [gone, come] = await this.#byKey(key);
+    const found = { pairs: /** @type {string[][]} */ ([]), repeated: 0 };
+    if (isGuessed && [...gone.values(), ...come.values()].some((it) => it.length > 1)) return found;
+    const order = byColumns([...numeric.keys()], numeric);
+    const sorted = (/** @type {string[]} */ rows) =>
+      rows.length > 1 ? rows.map(unpacked).sort(order).map(packed) : rows;
+    for (const [value, deleted] of gone) {
+      const added = come.get(value);
+      if (!added) continue;
+      if (deleted.length + added.length > 2) found.repeated++;
+      const [was, now] = [sorted(deleted), sorted(added)];
+      for (let at = 0; at < Math.min(was.length, now.length); at++) {
+        if (found.pairs.push([was[at], now[at]]) % ROWS_PER_PAUSE === 0) await this.budget.pause();
+      }
     }
-    /** @type {Map<string, string>} the other row of its pair, for each paired row */
-    const partners = new Map();
-    for (const [value, was] of gone) {
-      const now = come.get(value);
-      if (was && now) partners.set(was, now).set(now, was);
-    }
-    return { partners, isUnique };
+    return found;
   }
 
   /**
@@ -173,27 +203,28 @@ export class Surplus {
 
   /**
    * Returns updated, deleted and added rows, and the number of updates in each column.
-   * @param {Map<string, string>} partners
+   * @param {string[][]} pairs
    * @param {{key: number[], numeric: boolean[], size: number}} wanted
    */
-  async sample(partners, { key, numeric, size }) {
-    const places = [...key, ...numeric.keys()];
-    const order = (/** @type {RowChange} */ a, /** @type {RowChange} */ b) => {
-      const [left, right] = [a.after ?? a.before ?? [], b.after ?? b.before ?? []];
-      const at = places.find((one) => left[one] !== right[one]);
-      return at === undefined ? 0 : ordered(left[at], right[at], numeric[at]);
-    };
+  async sample(pairs, { key, numeric, size }) {
+    const byValues = byColumns([...key, ...numeric.keys()], numeric);
+    const order = (/** @type {RowChange} */ a, /** @type {RowChange} */ b) =>
+      byValues(a.after ?? a.before ?? [], b.after ?? b.before ?? []);
     const [updated, deleted, added] = [0, 1, 2].map(() => new Lowest(size, order));
     const updates = numeric.map(() => 0);
+    /** @type {Map<string, number>} the number of pairs that have a row */
+    const uses = new Map();
+    for (const [seen, pair] of pairs.entries()) {
+      if (seen % ROWS_PER_PAUSE === 0) await this.budget.pause();
+      for (const row of pair) uses.set(row, (uses.get(row) ?? 0) + 1);
+      const [before, after] = pair.map(unpacked);
+      for (const at of updates.keys()) if (before[at] !== after[at]) updates[at]++;
+      updated.offer({ before, after });
+    }
     await this.#each((cells, times, row) => {
-      const partner = partners.get(row);
-      if (!partner && times < 0) deleted.offer({ before: cells }, -times);
-      else if (!partner) added.offer({ after: cells }, times);
-      else if (times > 0) {
-        const before = unpacked(partner);
-        for (const at of updates.keys()) if (before[at] !== cells[at]) updates[at]++;
-        updated.offer({ before, after: cells });
-      }
+      const single = Math.abs(times) - (uses.get(row) ?? 0);
+      if (times < 0) deleted.offer({ before: cells }, single);
+      else added.offer({ after: cells }, single);
     });
     return { updates, sample: shared([updated.kept, deleted.kept, added.kept], size) };
   }

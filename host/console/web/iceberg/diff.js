@@ -33,7 +33,8 @@ import { hasVariant } from "./table.js";
  * @property {number} [rowsAfter]
  * @property {number} [added] an updated row counts as added and as deleted
  * @property {number} [deleted]
- * @property {number} [updated] the keys with exactly one deleted and one added row
+ * @property {number} [updated] the pairs of a deleted and an added row with one key
+ * @property {number} [repeatedKeys] the keys whose rows could be paired in another way
  * @property {RowChange[]} sample
  * @property {boolean} [mayBeEmptied] rows were only deleted, and a limit hides whether any remain
  * @property {unknown} [problem] the error because of which a part is missing
@@ -129,21 +130,17 @@ async function addSample(found, surplus, { columns, key }, options) {
   // Most tables have no primary key, but begin with a column that would be one.
   const guesses = key.length === 0 && !options.key && Boolean(found.added && found.deleted);
   let places = guesses ? [0] : key.map((one) => columns.indexOf(one));
-  const { partners, isUnique } = await surplus.pairs(places);
-  if (guesses && isUnique && partners.size > 0) {
+  const numeric = columns.map((one) => one.numeric);
+  const { pairs, repeated } = await surplus.pairs({ key: places, numeric, isGuessed: guesses });
+  if (guesses && pairs.length > 0) {
     Object.assign(found, { key: [columns[0].name], keySource: "first column" });
   } else if (guesses) {
     places = [];
-    partners.clear();
   }
-  const wanted = {
-    key: places,
-    numeric: columns.map((it) => it.numeric),
-    size: options.sampleRows,
-  };
-  const { sample, updates } = await surplus.sample(partners, wanted);
+  const wanted = { key: places, numeric, size: options.sampleRows };
+  const { sample, updates } = await surplus.sample(pairs, wanted);
   if (places.length > 0) {
-    found.updated = partners.size / 2;
+    Object.assign(found, { updated: pairs.length, repeatedKeys: repeated });
     for (const [at, column] of found.columns.entries()) column.updates = updates[at];
   } else if (found.added && found.deleted) {
     const differs = await surplus.differingColumns(columns.length);

@@ -72,6 +72,7 @@ function remarks({
   added = 0,
   deleted = 0,
   updated = 0,
+  repeatedKeys,
 }) {
   const all = added + deleted - updated;
   const updates = columns.flatMap((one) =>
@@ -87,6 +88,8 @@ function remarks({
   const sentences = [
     sample.length < all && `This is a sample: ${sample.length} of ${count(all)} differing rows.`,
     added > 0 && deleted > 0 && pairing[keySource ?? "none"],
+    repeatedKeys &&
+      `The key is not unique: ${count(repeatedKeys)} of its values pair rows by chance.`,
     updates.length > 0 && `Updated: ${updates.join(", ")}.`,
     differing.length > 0 && `Their values differ in: ${differing.join(", ")}.`,
     ...casts.map((one) => `${one.name} is compared as ${one.as}.`),
