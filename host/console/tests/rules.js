@@ -101,14 +101,14 @@ export async function listsRowChecks(cluster, tab) {
   await tab.page.route("**/statement", async (route) => {
     if (!route.request().postData()?.includes("quorate.table_names")) return route.continue();
     const json = await (await route.fetch()).json();
-    const others = Array.from({ length: 60 }, () => ["lake", "shop", "returns"]);
+    const others = Array.from({ length: 510 }, () => ["lake", "shop", "returns"]);
     await route.fulfill({ json: { ...json, rows: [...others, ["lake", "shop", "orders"]] } });
   });
   await tab.type("Filter by object", "shop.");
-  await tab.sees("those of 50 of 61 objects");
+  await tab.sees("those of 500 of 511 objects");
   await lists(checks, [[...orders, "warn"]]);
-  await tab.press("Read more");
-  await tab.page.getByText("of 61 objects").waitFor({ state: "detached" });
+  await tab.press("Read all");
+  await tab.page.getByText("of 511 objects").waitFor({ state: "detached" });
   await lists(checks, [[...orders, "warn"]]);
   await tab.page.unrouteAll({ behavior: "wait" });
 }

@@ -12,11 +12,11 @@ import { setProperty } from "../lake/definition.js";
 import { lakeLink } from "../lake/names.js";
 import { checkRule } from "../modules/rules.js";
 import { OF_METADATA, rowCheck } from "./kinds.js";
-import { findSettings, OBJECTS_FIRST, OBJECTS_MAX } from "./settings.js";
+import { findSettings, OBJECTS_FIRST } from "./settings.js";
 
 /** @import { Found, Setting } from "./settings.js" */
 
-/** The number of objects that are named beside one built-in rule. */
+/** The number of objects that are named beside one built-in rule before a click. */
 const PLACES_MAX = 10;
 
 /** @param {Setting} setting */
@@ -49,10 +49,10 @@ function rowChecks({ settings, read, total, denied, failures }) {
 function otherRules(settings) {
   const places = (/** @type {string} */ key) => {
     const all = settings.filter((one) => one.key === key);
-    const lines = all
-      .slice(0, PLACES_MAX)
-      .map((one) => html`<div>${place(one)} ${muted(one.value)}</div>`);
-    return all.length > PLACES_MAX ? [lines, muted(`${all.length - PLACES_MAX} more`)] : lines;
+    const lines = all.map((one) => html`<div>${place(one)} ${muted(one.value)}</div>`);
+    const rest = lines.splice(PLACES_MAX);
+    const more = html`<details><summary>${count(rest.length)} more</summary>${rest}</details>`;
+    return [lines, rest.length > 0 && more];
   };
   return grid(
     [...OF_METADATA],
@@ -68,14 +68,14 @@ function otherRules(settings) {
 /**
  * Says what the lists leave out.
  * @param {Found} found
- * @param {(() => void) | false} readMore
+ * @param {() => void} readAll
  */
-function gaps({ read, total, denied, failures }, readMore) {
+function gaps({ read, total, denied, failures }, readAll) {
   const part =
     `The properties below are those of ${count(read)} of ${counted(total, "object")}. ` +
     "Filter by object to see others.";
   return [
-    read < total && notice("info", part, readMore && button("Read more", readMore, "small")),
+    read < total && notice("info", part, button("Read all", readAll, "small")),
     denied > 0 &&
       notice("info", `Your privileges hide the properties of ${counted(denied, "object")}.`),
     failures.length > 0 &&
@@ -93,12 +93,11 @@ export function BuiltIn({ filter }) {
   const actions = html`<input type="search" key="object" placeholder="Filter by object"
     aria-label="Filter by object" value=${filter}
     onInput=${onText((typed) => setQuery("object", typed))} />`;
-  const readMore = limit < OBJECTS_MAX && (() => setLimit(Math.min(limit * 4, OBJECTS_MAX)));
   const note = "Properties of a catalog, database or table. The most specific value applies.";
   return card(
     { title: "Built-in rules", note, actions },
     loaded(state, (found) => [
-      gaps(found, readMore),
+      gaps(found, () => setLimit(Infinity)),
       html`<section class="part" aria-label="Checks of rows">
         <h3>Checks of rows</h3>${rowChecks(found)}
       </section>`,

@@ -8,6 +8,7 @@ export const OF_METADATA = new Map([
   ["rule.naming", ["snake_case", "New names have only small letters, digits and _."]],
   ["rule.append-only", ["on", "A table loses no rows."]],
   ["rule.no-drop", ["on", "No table or view is dropped."]],
+  ["rule.merge-only", ["on", "Only the merge of a branch changes a table."]],
   ["rule.max-format-version", ["2", "No table gets a higher format version."]],
   ["rule.required-properties", ["owner", "Each table has these properties."]],
 ]);

@@ -1,5 +1,5 @@
 // Finds the properties that switch built-in rules on. No system table has them, so this reads the
-// definitions of a limited number of catalogs, databases and tables.
+// definitions of the catalogs, databases and tables.
 
 import { isDenied, Refusal, rows } from "../../core/server.js";
 import { propertiesOf } from "../../core/sql.js";
@@ -7,10 +7,8 @@ import { details } from "../changes/reading.js";
 import { definition } from "../lake/definition.js";
 import { databases, icebergCatalogs, lakeTables } from "../lake/names.js";
 
-/** The number of databases, and of tables, whose definitions are read at first and at most. */
-export const [OBJECTS_FIRST, OBJECTS_MAX] = [50, 800];
-/** The number of catalogs that are read. */
-const CATALOGS_MAX = 50;
+/** The number of catalogs, of databases and of tables whose definitions are read unasked. */
+export const OBJECTS_FIRST = 500;
 /** The number of changes that tell which objects to read first. */
 const CHANGES_MAX = 1000;
 /** The number of statements that are under way at once. */
@@ -54,7 +52,7 @@ async function choose(filter, limit, signal) {
     recentlySet(signal),
   ]);
   const inner = [];
-  for (const catalog of catalogs.slice(0, CATALOGS_MAX)) {
+  for (const catalog of catalogs.slice(0, limit)) {
     inner.push((await databases(catalog, signal)).map((database) => [catalog, database]));
   }
   const wanted = filter.toLowerCase();
@@ -63,11 +61,8 @@ async function choose(filter, limit, signal) {
     all.filter(fits),
   );
   const isRecent = (/** @type {string[]} */ names) => recent.has(names.join("."));
-  const chosen = kinds.flatMap((all, at) =>
-    [...all.filter(isRecent), ...all.filter((names) => !isRecent(names))].slice(
-      0,
-      at === 0 ? CATALOGS_MAX : limit,
-    ),
+  const chosen = kinds.flatMap((all) =>
+    [...all.filter(isRecent), ...all.filter((names) => !isRecent(names))].slice(0, limit),
   );
   return { chosen, total: kinds.flat().length };
 }
@@ -86,7 +81,7 @@ async function settingsOf(names, signal) {
 /**
  * Returns the rule properties of the objects whose full names contain `filter`.
  * @param {string} filter
- * @param {number} limit the number of databases, and of tables, that are read
+ * @param {number} limit the number of catalogs, of databases and of tables that are read
  * @param {AbortSignal} signal
  */
 export async function findSettings(filter, limit, signal) {
