@@ -1,5 +1,6 @@
 // The live list of changes.
 
+import { count, counted } from "../../core/format.js";
 import { LIVE_MS, useLoad } from "../../core/load.js";
 import { link } from "../../core/route.js";
 import { lsnOf, objects, read, rows } from "../../core/server.js";
@@ -7,12 +8,17 @@ import { containing, name, text } from "../../core/sql.js";
 import { html, useRef, useState } from "../../core/view.js";
 import { anchor, badge, button, loaded, muted, when } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
+import { folded, unfolded } from "./folds.js";
 import { actionOf, catalogOf, details, summary } from "./reading.js";
 
 /** @import { Row } from "../../core/server.js" */
+/** @import { Line } from "./folds.js" */
+/** @typedef {{changes: Row[], lsn: number, size: number}} Latest `size` changes were asked for */
 
 /** The number of catalogs whose tags are looked up for one list of changes. */
 const CATALOGS_MAX = 20;
+/** The number of changes that are read at most for each line that is asked for. */
+const CHANGES_PER_LINE = 64;
 
 /** @param {string} recorded */
 export function actionBadge(recorded) {
@@ -44,8 +50,67 @@ export function useTags(changes) {
 }
 
 /**
+ * Reads the latest changes until they fill some lines. Later looks read only what is new.
+ * @param {{conditions: unknown[], limit: number, linesOf: typeof folded}} wanted
+ * @param {Latest | undefined} last
+ * @param {AbortSignal} signal
+ * @returns {Promise<Latest>}
+ */
+async function latest(wanted, last, signal, size = last?.size ?? wanted.limit + 1) {
+  const { conditions, limit, linesOf } = wanted;
+  const where = [`Lsn > ${last?.lsn ?? 0}`, ...conditions].join(" AND ");
+  const result = await read(`SELECT * FROM quorate.changes WHERE ${where} LIMIT ${size}`, signal);
+  const changes = [...objects(result), ...(last?.changes ?? [])].slice(0, size);
+  const isShort = changes.length === size && linesOf(changes).length <= limit;
+  if (isShort && size < limit * CHANGES_PER_LINE)
+    return latest(wanted, undefined, signal, size * 4);
+  return { changes, size, lsn: Math.max(lsnOf(result.position), Number(changes[0]?.Lsn ?? 0)) };
+}
+
+/**
+ * Counts the changes of a fold by their actions, so that a drop among them stays in sight.
+ * @param {Row[]} changes
+ */
+function tally(changes) {
+  const actions = changes.map((change) => actionOf(change).replace("namespace", "database"));
+  const times = (/** @type {string} */ action) => actions.filter((one) => one === action).length;
+  return [...new Set(actions)].map((action) => `${count(times(action))} × ${action}`).join(" · ");
+}
+
+/** @param {{lines: Line[], tags: Row[], none: string}} props */
+function Lines({ lines, tags, none }) {
+  const [opened, setOpened] = useState(/** @type {string[]} */ ([]));
+  const first = (/** @type {Line} */ line) => line.change ?? line.inner[0];
+  const isOpen = (/** @type {Line} */ line) => opened.includes(first(line).Lsn);
+  const object = (/** @type {Line} */ { change, inner }) =>
+    change
+      ? anchor(change.Object, link(["changes", change.Lsn, change.Object]))
+      : catalogOf(inner[0]);
+  const words = (/** @type {Line} */ line) => {
+    if (line.inner.length === 0) return muted(summary(first(line), tags));
+    const { Lsn } = first(line);
+    const toggle = () =>
+      setOpened(isOpen(line) ? opened.filter((it) => it !== Lsn) : [...opened, Lsn]);
+    const label = `${isOpen(line) ? "Hide" : "Show"} ${counted(line.inner.length, "change")}`;
+    const parts = [line.change && summary(line.change, tags), tally(line.inner)];
+    return [button(label, toggle, "small"), " ", muted(parts.filter(Boolean).join(" · "))];
+  };
+  return grid(
+    lines.flatMap((line) => (isOpen(line) ? [line, ...unfolded(line.inner)] : line)),
+    [
+      ["Time", (line) => when(first(line).Time), "time"],
+      ["User", (line) => first(line).User || muted("the cluster")],
+      ["Action", ({ change }) => actionBadge(change ? actionOf(change) : "many at once")],
+      ["Object", object, "name"],
+      ["Details", words, "wide"],
+    ],
+    none,
+  );
+}
+
+/**
  * @param {object} props
- * @param {number} props.size the number of changes that are shown at first
+ * @param {number} props.size the number of lines that are shown at first
  * @param {boolean} [props.isFixed] true if older changes are not offered
  * @param {string} [props.exactly] the name of the only object
  * @param {string} [props.object] a part of the names of the objects
@@ -58,35 +123,22 @@ export function Feed({ size, isFixed, exactly, object, user }) {
     object && `Object LIKE ${containing(object)}`,
     user && `\`User\` LIKE ${containing(user)}`,
   ].filter(Boolean);
+  const linesOf = exactly || object ? unfolded : folded;
   const state = useLoad(
     JSON.stringify([conditions, limit]),
-    // Later looks read only what is new.
-    async (signal, /** @type {{changes: Row[], lsn: number} | undefined} */ last) => {
-      const where = [`Lsn > ${last?.lsn ?? 0}`, ...conditions].join(" AND ");
-      const result = await read(
-        `SELECT * FROM quorate.changes WHERE ${where} LIMIT ${limit}`,
-        signal,
-      );
-      const changes = [...objects(result), ...(last?.changes ?? [])].slice(0, limit);
-      return { changes, lsn: Math.max(lsnOf(result.position), Number(changes[0]?.Lsn ?? 0)) };
-    },
+    (signal, /** @type {Latest | undefined} */ last) =>
+      latest({ conditions, limit, linesOf }, last, signal),
     LIVE_MS,
   );
   const tags = useTags(state.data?.changes ?? []);
-  return loaded(state, ({ changes }) => [
-    grid(
-      changes,
-      [
-        ["Time", (row) => when(row.Time), "time"],
-        ["User", (row) => row.User || muted("the cluster")],
-        ["Action", (row) => actionBadge(actionOf(row))],
-        ["Object", (row) => anchor(row.Object, link(["changes", row.Lsn, row.Object])), "name"],
-        ["Details", (row) => muted(summary(row, tags)), "wide"],
-      ],
-      conditions.length > 0 ? "No change fits." : "Nothing that you may see has changed.",
-    ),
-    !isFixed &&
-      changes.length === limit &&
-      html`<div class="more">${button("Show older", () => setLimit(limit * 4), "small")}</div>`,
-  ]);
+  const none = conditions.length > 0 ? "No change fits." : "Nothing that you may see has changed.";
+  return loaded(state, (found) => {
+    const lines = linesOf(found.changes);
+    return [
+      html`<${Lines} lines=${lines.slice(0, limit)} tags=${tags} none=${none} />`,
+      !isFixed &&
+        (lines.length > limit || found.changes.length === found.size) &&
+        html`<div class="more">${button("Show older", () => setLimit(limit * 4), "small")}</div>`,
+    ];
+  });
 }

@@ -1,0 +1,49 @@
+// Tests of the pages with a catalog that has more tables than one step of a merge takes.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Cluster } from "./cluster.js";
+import { visit } from "./visit.js";
+
+const TABLES = 140;
+const cluster = new Cluster();
+/** @type {import("./browser.js").Tab} */
+let tab;
+
+async function prepare() {
+  await cluster.start(1, () => ["lake_worker = false"]);
+  await cluster.sql("CREATE DATABASE lake.marts", "CREATE BRANCH nightly ON CATALOG lake");
+  for (let at = 0; at < TABLES; at++) {
+    await cluster.sql(`CREATE TABLE \`lake@nightly\`.marts.t${at} (n INT)`);
+  }
+  await cluster.sql("MERGE BRANCH nightly INTO lake");
+}
+
+visit(cluster, prepare, (opened) => {
+  tab = opened;
+});
+
+test("Changes folds a large merge, and still has what came before", async () => {
+  await tab.go("changes");
+  await tab.sees("lake@nightly", tab.row("merge branch"));
+  await tab.sees("lake.marts", tab.row("create database"));
+  assert.equal(await tab.row("running_merge").count(), 0);
+  assert.equal(await tab.row("lake.marts.t0").count(), 0);
+  await tab.shoot("large-merge");
+  await tab.row("merge branch").getByRole("button").click();
+  await tab.sees("create table", tab.row("lake.marts.t0"));
+  await tab.type("Filter by object", "running_");
+  await tab.sees("running_merge", tab.row("drop tag"));
+});
+
+test("Rules lists each built-in rule with all its objects", async () => {
+  for (let at = 80; at < 100; at++) {
+    await cluster.sql(`ALTER TABLE lake.marts.t${at} SET ('rule.merge-only' = 'on')`);
+  }
+  await tab.go("rules");
+  const line = tab.row("rule.merge-only");
+  await line.getByText("10 more").click();
+  await tab.sees("lake.marts.t99", line);
+  assert.equal(await tab.page.getByText("The properties below are those of").count(), 0);
+  await tab.shoot("all-rules");
+});
