@@ -164,13 +164,17 @@ twins, mixed = [("s", "eu", "t"), ("s.eu", "t")], ("s.eu", "x", "t")
 for count, name in enumerate(["s.small", *twins, mixed, "s.large"], 1):
     lake.create_table(name, rows(1).schema).append(rows(count))
 post = lambda path, body: lake._session.post(lake.url(path), json=body).raise_for_status()
-version = {"version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {},
-    "representations": [{"type": "sql", "sql": "SELECT n FROM t", "dialect": "spark"}]}
-within = lambda name: {"view-version": version | {"default-namespace": [name]}}
+version = {"version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {}}
+within = lambda name: {"view-version": version | {"default-namespace": [name],
+    "representations": [{"type": "sql", "sql": f"SELECT n\\nFROM {name}", "dialect": "spark"}]}}
+nested = lambda rows: lake.create_table("s.it's", rows.schema).append(rows)
+nested(pa.table({"n": [[1]]}))
 schema = lake.load_table("s.small").schema().model_dump()
-post("namespaces/s/views", {"name": "it's", "schema": schema, "properties": {}} | within("a"))
+post("namespaces/s/views", {"name": "view", "schema": schema, "properties": {}} | within("a"))
 tag("named")
-post("namespaces/s/views/it's", {"updates": [{"action": "add-view-version"} | within("b"),
+lake.drop_table("s.it's")
+nested(pa.table({"n": [{"a": 1}]}))
+post("namespaces/s/views/view", {"updates": [{"action": "add-view-version"} | within("b"),
     {"action": "set-current-view-version", "view-version-id": -1}]})
 for name in twins[1], mixed:
     lake.load_table(name).delete()
@@ -185,6 +189,12 @@ lake.rename_table("s.small", "s.large")`);
     await tab.sees("+0 −4", tab.row("s.eu.x.t"));
     await tab.sees("incomplete", tab.row("s.eu.t"));
     await tab.sees("2 namespaces have", tab.card("s.eu.t"));
+    await shows(tab.card("s.view").locator(".changes tbody tr"), [
+      'changed | Default-namespace | ["a"] → ["b"]',
+    ]);
+    await tab.sees("FROM b", tab.card("s.view").locator(".difference ins"));
+    await tab.card("s.view").scrollIntoViewIfNeeded();
+    await tab.shoot("diff-view");
     await tab.sees("This diff is incomplete.", tab.card("s.it's"));
     await tab.sees(String.raw`--table='s.it'\''s' named`, tab.card("s.it's"));
     await tab.go("lake", "lake@named", "s", "large", "diff");

@@ -17,24 +17,30 @@ async function diffs([url, ...states]) {
     "pages/changes/diff-load",
     "pages/changes/pairs",
   ];
-  const [{ rowDiff }, { metadataDiff }, { stateOf }, { pairs }] = await Promise.all(
-    files.map((file) => import(`${url}/console/${file}.js`)),
-  );
+  const [{ rowDiff }, { metadataDiff, viewDiff }, { stateOf, viewsOf }, { pairs }] =
+    await Promise.all(files.map((file) => import(`${url}/console/${file}.js`)));
   const { signal } = new AbortController();
   const all = /** @type {Record<string, object>} */ ({});
+  const partsOf = (/** @type {any} */ { columns, definition, properties }) =>
+    [...columns, ...definition, ...properties].map((one) => one.name);
   for (const { name, sides } of await pairs(states, signal)) {
     // A dropped table yields to the next holder of its name.
     if (name in all && !sides[1]) continue;
+    if (sides[1]?.row.TABLE_TYPE === "VIEW") {
+      const parts = partsOf(viewDiff(...(await viewsOf({ sides }, signal))));
+      all[name] = { problem: null, rows: [null, null], pairs: null, parts, updates: [] };
+      continue;
+    }
     const [old, fresh] = [await stateOf(sides[0], signal), await stateOf(sides[1], signal)];
     /** @type {RowDiff} */
     const found = await rowDiff(old, fresh, { key: ["id"], sampleRows: 10 }, signal);
-    const { columns, definition, properties } = metadataDiff(old, fresh);
     const named = (/** @type {unknown[]} */ cells) =>
       Object.fromEntries(found.columns.map((one, at) => [one.name, cells[at]]));
     all[name] = {
       problem: found.problem ? `${found.problem}` : null,
       rows: [found.added, found.deleted],
-      parts: [...columns, ...definition, ...properties].map((one) => one.name),
+      pairs: found.updated ?? null,
+      parts: partsOf(metadataDiff(old, fresh)),
       updates: found.sample.flatMap(({ before, after }) =>
         before && after ? [[named(before), named(after)]] : [],
       ),

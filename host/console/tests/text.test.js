@@ -215,3 +215,8 @@ test("a restore names only the tags that its catalog version had at its time", (
   assert.equal(summary(change, [...others, tag]), "to tag v1.2.0 (1:9)");
   assert.equal(summary(change, others), "to catalog version 1:9");
 });
+
+test("a comma at the end of a line changes a query, and its lines may repeat", () => {
+  const signs = difference("b\na,\nb", "b\na\nb", true).map((one) => one.sign);
+  assert.deepEqual(signs, [" ", "-", "+", " "]);
+});

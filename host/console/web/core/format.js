@@ -113,15 +113,16 @@ export function csv(columns, rows) {
 }
 
 /**
- * Compares two definitions, in which no line repeats. A comma at the end does not count.
+ * Compares two definitions line by line.
  * @param {string} before
  * @param {string} after
+ * @param {boolean} [isExact] true if a comma at the end of a line counts, as it does in a query
  * @returns {{sign: " " | "+" | "-", line: string}[]}
  */
-export function difference(before, after) {
+export function difference(before, after, isExact) {
   const [old, fresh] = [before, after].map((text) => (text ? text.split("\n") : []));
-  const key = (/** @type {string} */ line) => line.replace(/,$/, "");
-  const places = new Map(old.map((line, at) => [key(line), at]));
+  const key = (/** @type {string} */ line) => (isExact ? line : line.replace(/,$/, ""));
+  const keys = old.map(key);
   const kept = new Set(fresh.map(key));
   /** @type {ReturnType<typeof difference>} */
   const lines = [];
@@ -130,7 +131,7 @@ export function difference(before, after) {
     while (next < old.length && goesOn()) lines.push({ sign: "-", line: old[next++] });
   };
   for (const line of fresh) {
-    const at = places.get(key(line)) ?? -1;
+    const at = keys.indexOf(key(line), next);
     const stays = at >= next;
     remove(() => (stays ? next < at : !kept.has(key(old[next]))));
     if (stays) next++;

@@ -1,15 +1,17 @@
-// Lists all members of the metadata of a table for a diff, except those that this file names.
+// Lists all members of the metadata of a table or view, except those that this file names.
 
 import { allFields } from "./table.js";
 
 /** @import { State } from "./diff.js" */
+/** @import { ViewState } from "./table.js" */
 
 /** The columns, the definition, the properties and the rows of a diff show these. */
 const SHOWN_ELSEWHERE = `current-schema-id current-snapshot-id default-sort-order-id default-spec-id
-  format-version partition-spec partition-specs properties schema schemas sort-orders table-uuid`;
+  format-version partition-spec partition-specs properties schema schemas sort-orders table-uuid
+  current-version-id representations schema-id view-uuid`;
 /** These tell how a state has come about. */
 const HISTORY = `last-column-id last-partition-id last-sequence-number last-updated-ms metadata-log
-  next-row-id snapshot-log snapshots`;
+  next-row-id snapshot-log snapshots summary timestamp-ms version-id version-log versions`;
 /** Branches and points in time do not show the table's own values for these. */
 const FENCED = "location partition-statistics statistics";
 const LEFT_OUT = new Set(`${SHOWN_ELSEWHERE} ${HISTORY} ${FENCED}`.split(/\s+/));
@@ -32,7 +34,7 @@ export function canonical(value = null) {
 }
 
 /**
- * @param {State} state
+ * @param {State | ViewState} state
  * @returns {Record<string, string>}
  */
 export function members({ metadata: { refs, ...others }, schema }) {
@@ -64,4 +66,20 @@ export function partitionNames({ metadata: table }) {
   const spec = table["partition-specs"].find((one) => one["spec-id"] === table["default-spec-id"]);
   const named = spec?.fields.map((one) => [`partition field ${one["field-id"]}`, one.name]);
   return Object.fromEntries(named ?? []);
+}
+
+/**
+ * Names the new statistics files of a table whose snapshot has stayed. A branch inherits no such
+ * files, so a missing one means nothing.
+ * @param {State} old
+ * @param {State} fresh
+ */
+export function newStatistics({ metadata: old }, { metadata: fresh }) {
+  if (old["current-snapshot-id"] !== fresh["current-snapshot-id"]) return [];
+  return /** @type {const} */ (["partition-statistics", "statistics"]).flatMap((name) => {
+    const [had, has] = [old, fresh].map(
+      (it) => it[name]?.map((one) => one["statistics-path"]) ?? [],
+    );
+    return has.filter((path) => !had.includes(path)).map((after) => ({ name, after }));
+  });
 }

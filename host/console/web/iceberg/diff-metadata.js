@@ -1,10 +1,10 @@
-// Compares the columns, the properties and the definitions of two tables.
+// Compares the columns, the properties and the definitions of two tables or views.
 
-import { canonical, members, partitionNames } from "./diff-members.js";
+import { canonical, members, newStatistics, partitionNames } from "./diff-members.js";
 import { allFields, inner } from "./table.js";
 
 /** @import { State } from "./diff.js" */
-/** @import { Field, Schema, Source, Type } from "./table.js" */
+/** @import { Field, Schema, Source, Type, ViewState } from "./table.js" */
 /** @typedef {{name: string, before?: string, after?: string}} Change a side may lack the thing */
 
 /** Branches and points in time show their own values for these, so that engines delete no files. */
@@ -109,6 +109,15 @@ function changes(old, fresh) {
 }
 
 /**
+ * @param {State | ViewState | undefined} old
+ * @param {State | ViewState} fresh
+ */
+function properties(old, fresh) {
+  const all = changes(old?.metadata.properties ?? {}, fresh.metadata.properties ?? {});
+  return all.filter((one) => !FENCE.includes(one.name));
+}
+
+/**
  * Returns the paths of Iceberg's identifier fields.
  * @param {Schema} schema
  */
@@ -168,6 +177,7 @@ function reordering(old, fresh, byId, path = []) {
 const further = (old, fresh) => [
   ...changes(members(old), members(fresh)),
   ...changes(partitionNames(old), partitionNames(fresh)).filter((one) => one.before && one.after),
+  ...newStatistics(old, fresh),
 ];
 
 /**
@@ -179,16 +189,46 @@ const further = (old, fresh) => [
 export function metadataDiff(old, fresh) {
   if (!fresh) return { columns: [], properties: [], definition: [] };
   const [had, has, byId] = [old?.schema.fields ?? [], fresh.schema.fields, isSameTable(old, fresh)];
-  const properties = changes(old?.metadata.properties ?? {}, fresh.metadata.properties ?? {});
   // All new tables have a format version, so only another one is news.
   const was = old ? definition(old) : { "format version": `${fresh.metadata["format-version"]}` };
   return {
     columns: columns(had, has, byId),
-    properties: properties.filter((one) => !FENCE.includes(one.name)),
+    properties: properties(old, fresh),
     definition: [
       ...changes(was, definition(fresh)),
       ...reordering(had, has, byId),
       ...(old ? further(old, fresh) : []),
+    ],
+  };
+}
+
+/**
+ * Works as {@link metadataDiff} for a view.
+ * @param {ViewState} [old]
+ * @param {ViewState} [fresh]
+ * @returns {ReturnType<typeof metadataDiff>}
+ */
+export function viewDiff(old, fresh) {
+  if (!fresh) return metadataDiff();
+  const [had, has] = [old?.schema.fields ?? [], fresh.schema.fields];
+  const [was, now] = [old, fresh].map((view) => {
+    const queries = view?.metadata.representations ?? [];
+    return Object.fromEntries(queries.map((one) => [`query (${one.dialect})`, one.sql]));
+  });
+  // An engine without a query in its own dialect may take the first one.
+  const order = (/** @type {object} */ queries) => ({
+    "order of queries": Object.keys(queries)
+      .filter((it) => it in was && it in now)
+      .join(", "),
+  });
+  return {
+    columns: columns(had, has, false),
+    properties: properties(old, fresh),
+    definition: [
+      ...changes(was, now),
+      ...changes(order(was), order(now)),
+      ...reordering(had, has, false),
+      ...(old ? changes(members(old), members(fresh)) : []),
     ],
   };
 }

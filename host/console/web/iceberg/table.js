@@ -1,4 +1,4 @@
-// Loads the metadata of a table, and chooses a snapshot and its schema.
+// Loads the metadata of a table or view, and chooses a snapshot and its schema.
 
 import { callForText, Refusal } from "../core/server.js";
 
@@ -21,8 +21,12 @@ import { callForText, Refusal } from "../core/server.js";
  *   "partition-specs": {"spec-id": number, fields: PartitionField[]}[], "default-spec-id": number,
  *   "sort-orders": {"order-id": number, fields: Source[]}[], "default-sort-order-id": number,
  *   snapshots?: Snapshot[], "current-snapshot-id"?: Id | null,
+ *   statistics?: Statistics[], "partition-statistics"?: Statistics[],
  *   refs?: Record<string, {"snapshot-id": Id, type: string}>,
  * }} Metadata
+ * @typedef {{"statistics-path": string}} Statistics
+ * @typedef {{schema: Schema, metadata: Pick<Metadata, "properties" | "refs">
+ *   & {representations: {dialect: string, sql: string}[]}}} ViewState
  * @typedef {{snapshot: string, ref: string}} Version both are empty for the current one
  */
 
@@ -46,10 +50,32 @@ function exact(json) {
  * @param {"all" | "refs"} snapshots
  * @param {AbortSignal} signal
  */
-export async function loadTable([catalog, database, table], snapshots, signal) {
+export const loadTable = (names, snapshots, signal) => loadObject(names, { snapshots }, signal);
+
+/**
+ * Returns the metadata of a view together with the members of its current version.
+ * @param {string[]} names
+ * @param {AbortSignal} signal
+ * @returns {Promise<ViewState>}
+ */
+export async function loadView(names, signal) {
+  /** @type {{metadata: any}} */
+  const { metadata } = await loadObject(names, { kind: "view" }, signal);
+  const find = (/** @type {string} */ kind, /** @type {number} */ id) =>
+    metadata[`${kind}s`].find((/** @type {any} */ one) => one[`${kind}-id`] === id);
+  const version = find("version", metadata["current-version-id"]);
+  return { metadata: { ...metadata, ...version }, schema: find("schema", version["schema-id"]) };
+}
+
+/**
+ * @param {string[]} names
+ * @param {Record<string, string>} options
+ * @param {AbortSignal} signal
+ */
+async function loadObject([catalog, database, table], options, signal) {
   const load = async (/** @type {string} */ namespace) => {
     const address = { catalog, namespace, table };
-    const query = new URLSearchParams({ ...address, snapshots });
+    const query = new URLSearchParams({ ...address, ...options });
     const { error, code, metadata } = exact(
       await callForText(`console/table?${query}`, { signal }),
     );

@@ -53,9 +53,10 @@ async function asOf(object, isDatabase, lsn, signal) {
 /**
  * @param {string} before
  * @param {string} after
+ * @param {boolean} [isExact] see {@link difference}
  */
-export function definitionDifference(before, after) {
-  const lines = difference(before, after);
+export function definitionDifference(before, after, isExact) {
+  const lines = difference(before, after, isExact);
   if (lines.every(({ sign }) => sign === " ")) return empty("The definition stayed the same.");
   const drawn = lines.map(({ sign, line }) => {
     const Tag = { "+": "ins", "-": "del", " ": "span" }[sign];

@@ -1,9 +1,9 @@
-// Loads the two states of a table, and compares their rows once for all parts of a page.
+// Loads the two states of a table or view, and compares rows once for all parts of a page.
 
 import { route } from "../../core/route.js";
 import { session } from "../../core/server.js";
 import { Exceeded } from "../../iceberg/limits.js";
-import { choose, loadTable } from "../../iceberg/table.js";
+import { choose, loadTable, loadView } from "../../iceberg/table.js";
 import { nameOf, tablesNamed } from "./pairs.js";
 
 /** @import { RowDiff, State } from "../../iceberg/diff.js" */
@@ -44,6 +44,31 @@ export function inTurn([old, fresh], key, signal) {
 }
 
 /**
+ * Refuses a name that could load another object.
+ * @param {Side} side
+ * @param {AbortSignal} signal
+ */
+async function checkName(side, signal) {
+  if (!side.names[1].includes(".")) return;
+  const kind = side.row.TABLE_TYPE === "VIEW" ? "view" : "table";
+  const { length } = await tablesNamed(side.names, signal, kind === "view");
+  if (length > 1) {
+    throw new Error(
+      `${length} namespaces have a ${kind} ${nameOf(side)}; rename one of the ${kind}s`,
+    );
+  }
+}
+
+/**
+ * @param {Pair} pair
+ * @param {AbortSignal} signal
+ */
+export async function viewsOf({ sides }, signal) {
+  for (const side of sides) if (side) await checkName(side, signal);
+  return Promise.all(sides.map((side) => side && loadView(side.names, signal)));
+}
+
+/**
  * Loads a table with the user's login, so the catalog decides who sees its rows.
  * @param {Side | undefined} side
  * @param {AbortSignal} signal
@@ -52,10 +77,7 @@ export function inTurn([old, fresh], key, signal) {
 export async function stateOf(side, signal) {
   if (!side) return undefined;
   const { names, snapshot = "" } = side;
-  const { length } = names[1].includes(".") ? await tablesNamed(names, signal) : [side];
-  if (length > 1) {
-    throw new Error(`${length} namespaces have a table ${nameOf(side)}; rename one of the tables`);
-  }
+  await checkName(side, signal);
   const table = await loadTable(names, snapshot ? "all" : "refs", signal);
   return { ...table, ...choose(table.metadata, { snapshot, ref: "" }) };
 }

@@ -5,13 +5,13 @@ import { useLoad } from "../../core/load.js";
 import { Refusal, reason } from "../../core/server.js";
 import { html, useState } from "../../core/view.js";
 import { neededIn } from "../../core/wording.js";
-import { metadataDiff } from "../../iceberg/diff-metadata.js";
+import { metadataDiff, viewDiff } from "../../iceberg/diff-metadata.js";
 import { badge, button, card, empty, loaded, mono, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { definition } from "../lake/definition.js";
 import { definitionDifference } from "./change.js";
 import { incomplete } from "./diff-incomplete.js";
-import { DIFFS_PER_STEP, inTurn, statesOf, versionOf } from "./diff-load.js";
+import { DIFFS_PER_STEP, inTurn, statesOf, versionOf, viewsOf } from "./diff-load.js";
 import { RowChanges } from "./diff-sample.js";
 import { KINDS, nameOf, seemsEmptied } from "./pairs.js";
 
@@ -61,10 +61,9 @@ function numbers({ rowsBefore, rowsAfter, added, deleted, updated }) {
 
 /**
  * Returns the changes of columns, properties and definition, one in each line.
- * @param {(State | undefined)[]} states
+ * @param {ReturnType<typeof metadataDiff>} found
  */
-function metadataChanges([old, fresh]) {
-  const { columns, properties, definition: others } = metadataDiff(old, fresh);
+function metadataChanges({ columns, properties, definition: others }) {
   return [
     ...columns.map((one) => ({ ...one, what: ["Column ", mono(one.name)] })),
     ...others.map((one) => ({ ...one, what: one.name[0].toUpperCase() + one.name.slice(1) })),
@@ -94,7 +93,7 @@ function changeList(changes) {
 function Content({ states, pair, scope }) {
   const [key, setKey] = useState(/** @type {string[] | undefined} */ (undefined));
   const state = useLoad(JSON.stringify([states, key]), (signal) => inTurn(states, key, signal));
-  const changes = metadataChanges(states);
+  const changes = metadataChanges(metadataDiff(...states));
   const summary = (/** @type {RowDiff} */ found) => {
     if (found.added === 0 && found.deleted === 0 && !found.problem) {
       const isAll = changes.length === 0 && pair.kind !== "Renamed" && states.every(Boolean);
@@ -116,14 +115,45 @@ function Content({ states, pair, scope }) {
   ];
 }
 
+/**
+ * @param {string} kind
+ * @param {unknown} error
+ */
+function notLoaded(kind, error) {
+  if (error instanceof Refusal && error.code === FORBIDDEN) {
+    const needed = neededIn(error.message);
+    return notice("info", [
+      html`<b>You may not read this ${kind}, so it has no diff.</b> `,
+      needed,
+    ]);
+  }
+  return notice("bad", `The ${kind} is not compared: ${clause(error)}.`);
+}
+
+/** @param {{pair: Pair}} props */
+function OfView({ pair }) {
+  const state = useLoad(versionOf(pair), (signal) => viewsOf(pair, signal));
+  if (state.error) return notLoaded("view", state.error);
+  return loaded(state, ([old, fresh]) => {
+    if (!fresh) return html`<${Definitions} sides=${pair.sides} />`;
+    const all = metadataChanges(viewDiff(old, fresh));
+    if (all.length === 0) return empty("No query, column or property differs.");
+    const queries = all.filter((one) => one.name.startsWith("query ("));
+    const others = all.filter((one) => !queries.includes(one));
+    return [
+      others.length > 0 && html`<div class="changes">${changeList(others)}</div>`,
+      queries.map(
+        ({ what, before = "", after = "" }) =>
+          html`<section class="part"><h3>${what}</h3>${definitionDifference(before, after, true)}</section>`,
+      ),
+    ];
+  });
+}
+
 /** @param {{pair: Pair, scope: Scope}} props */
 function OfTable({ pair, scope }) {
   const state = useLoad(versionOf(pair), (signal) => statesOf(pair, signal));
-  if (state.error instanceof Refusal && state.error.code === FORBIDDEN) {
-    const needed = neededIn(state.error.message);
-    return notice("info", [html`<b>You may not read this table, so it has no diff.</b> `, needed]);
-  }
-  if (state.error) return notice("bad", `The table is not compared: ${clause(state.error)}.`);
+  if (state.error) return notLoaded("table", state.error);
   return loaded(state, (all) => html`<${Content} states=${all} pair=${pair} scope=${scope} />`);
 }
 
@@ -140,9 +170,8 @@ export function Diff({ pair, scope, note }) {
     note,
   ];
   const isView = (fresh ?? old)?.row.TABLE_TYPE === "VIEW";
-  const unseen = "The console sees one query of a view, but not its default namespace or the rest.";
   const content = isView
-    ? [fresh && incomplete(unseen, pair.name, scope), html`<${Definitions} sides=${pair.sides} />`]
+    ? html`<${OfView} pair=${pair} />`
     : html`<${OfTable} pair=${pair} scope=${scope} />`;
   const itself = isView ? "this view" : "this table";
   const other = pair.kind === "Replaced" && !fresh ? "the new object with this name" : itself;

@@ -137,12 +137,15 @@ async function pairsFromLists(catalogs, signal) {
  * Returns the tables with a name. In SQL, the namespaces ["a.b"] and ["a", "b"] have the same one.
  * @param {string[]} names
  * @param {AbortSignal} signal
+ * @param {boolean} [isView] asks for views instead
  */
-export async function tablesNamed([catalog, database, table], signal) {
+export async function tablesNamed([catalog, database, table], signal, isView = false) {
   const where = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
   return (await tablesAt(catalog, where, signal)).filter(
     ({ row }) =>
-      row.TABLE_SCHEMA === database && row.TABLE_NAME === table && row.TABLE_TYPE !== "VIEW",
+      row.TABLE_SCHEMA === database &&
+      row.TABLE_NAME === table &&
+      (row.TABLE_TYPE === "VIEW") === isView,
   );
 }
 
