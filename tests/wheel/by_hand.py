@@ -1,4 +1,4 @@
-"""A table whose metadata and files a test writes itself, also those that PyIceberg cannot."""
+"""Tables and views whose metadata and files a test writes itself, where PyIceberg cannot."""
 
 import json
 import time
@@ -33,13 +33,16 @@ def mapping_of(kind):
     ]
 
 
-class HandTable:
-    """A table of format 3. Its files have no field ids, so a name mapping gives them."""
+class HandMade:
+    """An object with the name `t`."""
 
-    def __init__(self, lake, db, definition):
-        lake.sql(f"CREATE TABLE {db}.t {definition} PROPERTIES ('format-version' = '3')")
-        self.url = lake.catalog.url(f"namespaces/{db}/tables/t")
-        self.map(mapping_of(self.metadata()["schemas"][0]))
+    def __init__(self, lake, db, kind):
+        self.name, self._route = f"{db}.t", f"namespaces/{db}/{kind}/t"
+        self.use(lake)
+
+    def use(self, state):
+        """Sends all further requests to this catalog or branch."""
+        self.state, self.url = state, state.catalog.url(self._route)
 
     def metadata(self):
         return requests.get(self.url).json()["metadata"]
@@ -52,11 +55,45 @@ class HandTable:
     def drop(self):
         requests.delete(self.url).raise_for_status()
 
+
+class HandView(HandMade):
+    def __init__(self, lake, db, query):
+        super().__init__(lake, db, "views")
+        queries = [{"type": "sql", "sql": query, "dialect": one} for one in ("spark", "trino")]
+        version = {"version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {}}
+        version |= {"representations": queries, "default-namespace": ["a"]}
+        fields = [{"id": id, "name": f"c{id}", "type": "int", "required": False} for id in (1, 2)]
+        schema = {"type": "struct", "fields": fields}
+        view = {"name": "t", "schema": schema, "view-version": version, "properties": {}}
+        requests.post(self.url.removesuffix("/t"), json=view).raise_for_status()
+
+    def edit(self, edit):
+        """`edit` changes a version that also has the members `fields` and `properties`."""
+        view = self.metadata()
+        schema = view["schemas"][-1]
+        edit(version := view["versions"][-1] | {"fields": schema["fields"], "properties": {}})
+        self.update(
+            {"action": "set-properties", "updates": version.pop("properties")},
+            {"action": "add-schema", "schema": schema | {"fields": version.pop("fields")}},
+            {"action": "add-view-version", "view-version": version | {"schema-id": -1}},
+            {"action": "set-current-view-version", "view-version-id": -1},
+        )
+
+
+class HandTable(HandMade):
+    """Its files have no field ids, so a name mapping gives them."""
+
+    def __init__(self, lake, db, definition, version=3):
+        super().__init__(lake, db, "tables")
+        lake.sql(f"CREATE TABLE {db}.t {definition} PROPERTIES ('format-version' = '{version}')")
+        self.map(mapping_of(self.metadata()["schemas"][0]))
+        self._named = {}
+
     def map(self, mapping):
         self.update({"action": "set-properties", "updates": {MAPPING: json.dumps(mapping)}})
 
-    def edit_fields(self, edit, *first):
-        schema = self.metadata()["schemas"][-1]
+    def edit_fields(self, edit, *first, **members):
+        schema = self.metadata()["schemas"][-1] | members
         edit(schema["fields"])
         current = {"action": "set-current-schema", "schema-id": -1}
         self.update(*first, {"action": "add-schema", "schema": schema}, current)
@@ -66,20 +103,34 @@ class HandTable:
         return self._commit(rows, name, partition, bounds, **options)
 
     def delete_first_row(self, path, partition):
-        listing = PyArrowFileIO().new_input(self.metadata()["snapshots"][-1]["manifest-list"])
-        data = list(manifest.read_manifest_list(listing))
-        self._commit(pa.table([[path], [0]], schema=POSITIONS), None, partition, None, data)
+        rows = pa.table([[path], [0]], schema=POSITIONS)
+        self._delete(rows, partition, content=manifest.DataFileContent.POSITION_DELETES)
 
-    def _commit(self, rows, name, partition, bounds, data=(), **options):
-        """With the manifests `data`, the rows are position deletes for their files."""
+    def delete_equal(self, values, partition=(), **entry):
+        """Deletes by the first column, `id`."""
+        schema = pa.schema([pa.field("id", values.type, metadata={"PARQUET:field_id": "1"})])
+        entry |= {"content": manifest.DataFileContent.EQUALITY_DELETES, "equality_ids": [1]}
+        self._delete(pa.table([values], schema=schema), partition, **entry)
+
+    def _delete(self, rows, partition, **entry):
+        listing = PyArrowFileIO().new_input(self.metadata()["snapshots"][-1]["manifest-list"])
+        self._commit(rows, None, partition, None, list(manifest.read_manifest_list(listing)), entry)
+
+    def _commit(self, rows, name, partition, bounds, data=(), entry=None, **options):
+        """With the manifests `data`, the rows are deletes. `entry` is for the file's manifest."""
         table = self.metadata()
         folder = Path(table["location"].removeprefix("file://"))
-        path = folder / f"{name or uuid.uuid4()}.parquet"
+        folder.mkdir(parents=True, exist_ok=True)
+        name = name or uuid.uuid4()
+        path = self._named.setdefault(name, folder / f"{name}.parquet")
         parquet.write_table(rows := pa.table(rows), path, store_schema=False, **options)
+        plain = {
+            "content": manifest.DataFileContent.DATA,
+            "file_format": manifest.FileFormat.PARQUET,
+        }
         file = manifest.DataFile.from_args(
-            content=manifest.DataFileContent["POSITION_DELETES" if data else "DATA"],
+            **plain | (entry or {}),
             file_path=f"file://{path}",
-            file_format=manifest.FileFormat.PARQUET,
             partition=Record(*partition),
             record_count=len(rows),
             file_size_in_bytes=path.stat().st_size,

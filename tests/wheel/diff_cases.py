@@ -1,7 +1,7 @@
 """The cases that both diffs run: that of the Python package, and that of the console.
 
-A case makes the table `t` in a new database and yields. Then it changes the table, and yields the
-answer that it expects.
+A case makes the table or view `t` in a new database and yields. Then it changes `t` on a branch,
+and yields the answer that it expects.
 """
 
 import math
@@ -16,22 +16,27 @@ from typing import Any
 from uuid import UUID
 
 import pyarrow as pa
-from by_hand import MAPPING, HandTable, mapping_of, ref
+from by_hand import MAPPING, HandTable, HandView, mapping_of, ref
+from pyiceberg.manifest import FileFormat
 
 
 @dataclass(frozen=True)
 class Answer:
-    #: The numbers of added and deleted rows.
-    rows: tuple[int, int] = (0, 0)
+    #: The numbers of added and deleted rows. A view has none.
+    rows: tuple[int, int] | tuple[None, None] = (0, 0)
     #: The names of the changed columns, properties and other parts. None accepts all.
     parts: Sequence[str] | None = ()
     #: The columns that differ in each updated row, by its `id`.
     updates: Mapping[int, Sequence[str]] = field(default_factory=dict)
     #: The diffs that must say instead that they are incomplete.
     incomplete: Sequence[str] = ()
+    #: The number of updated rows, if an `id` has several.
+    pairs: int | None = None
+    #: What a merge publishes although no reader sees a difference, in the words of its dry run.
+    unseen: str | None = None
 
 
-Make = Callable[[str], HandTable]
+Make = Callable[..., Any]
 Steps = Iterator[Answer | None]
 Case = Callable[..., Steps]
 CASES: dict[str, Case] = {}
@@ -190,16 +195,31 @@ def maps(*pairs: tuple[str, int | None]) -> pa.Array:
     return pa.array([pairs], pa.map_(pa.string(), pa.int32()))
 
 
+REWRITTEN = Answer(unseen="rows")
 INT96 = {"use_deprecated_int96_timestamps": True}
 FINE = [pa.array([NANOS + step], pa.timestamp("ns")) for step in (0, 1)]
 LATE = [[datetime(9999, 1, 1, microsecond=step)] for step in (0, 1)]
 
 
 @case(
-    ("MAP<STRING, INT>", maps(("a", 1), ("b", None)), maps(("b", None), ("a", 1)), {}, Answer()),
-    ("DOUBLE", [math.nan], [-math.nan], {}, Answer()),
+    ("MAP<STRING, INT>", maps(("a", 1), ("b", None)), maps(("b", None), ("a", 1)), {}, REWRITTEN),
+    ("DOUBLE", [math.nan], [-math.nan], {}, REWRITTEN),
     ("STRING", ["ab" * 99], ["ab" * 98], {"compression": "lz4"}, updated("x")),
     ("TIMESTAMP_NS", *FINE, INT96, updated("x")),
+    (
+        "ARRAY<TIMESTAMP_NS>",
+        *(pa.ListArray.from_arrays([0, 1], it) for it in FINE),
+        INT96,
+        updated("x"),
+    ),
+    ("MAP<STRING, INT>", maps(("a", 1)), maps(("A", 1)), {}, updated("x")),
+    ("MAP<STRING, INT>", maps(), maps(("a", None)), {}, updated("x")),
+    ("ARRAY<BIGINT>", [[1, 2]], [[2, 1]], {}, updated("x")),
+    ("ARRAY<ARRAY<BIGINT>>", [[[1], None]], [[[1], []]], {}, updated("x")),
+    ("ARRAY<STRUCT<a BIGINT>>", [[{"a": 1}, None]], [[{"a": 1}, {}]], {}, updated("x")),
+    ("BIGINT", [1], [2], {"entry": {"file_format": FileFormat.ORC}}, UNKNOWN),
+    ("BIGINT", [1], [2], {"entry": {"file_format": FileFormat.AVRO}}, UNKNOWN),
+    ("BIGINT", [1], [2], {"entry": {"key_metadata": b"k"}}, UNKNOWN),
     ("TIMESTAMP", *LATE, INT96, updated("x")),
     ("TIMESTAMP", *FINE, INT96, Answer((1, 1), (), {0: ["x"]}, ["python"])),
     ("FLOAT", pa.array([0.1], pa.float32()), [0.1], {}, UNKNOWN),
@@ -219,6 +239,7 @@ def stored_form(
     ("BIGINT", 1, 2, {"x": [1]}, UNKNOWN),
     ("DOUBLE", 0.1, math.nextafter(0.1, 1), {}, updated("x")),
     ("DOUBLE", 0.1, math.nextafter(0.1, 1), {"x": [0.1]}, UNKNOWN),
+    ("DOUBLE", 0.0, -0.0, {}, updated("x")),
 )
 def other_partition(
     kind: str, old: float, new: float, stored: dict[str, Any], answer: Answer, make: Make
@@ -237,6 +258,52 @@ def delete_without_bounds(partition: int, answer: Answer, make: Make) -> Steps:
     yield None
     table.delete_first_row(path, [partition])
     yield answer
+
+
+@case(
+    (0.1, {}, Answer((0, 1))),
+    (math.nextafter(0.1, 1), {}, REWRITTEN),
+    (0.1, {"file_format": FileFormat.AVRO}, UNKNOWN),
+)
+def equality_delete(partition: float, entry: dict[str, Any], answer: Answer, make: Make) -> Steps:
+    table = make("(id BIGINT, x DOUBLE) PARTITION BY (x)")
+    table.overwrite({"id": [2**62, 2**62 + 1]}, partition=[0.1])
+    yield None
+    table.delete_equal(pa.array([2**62]), [partition], **entry)
+    yield answer
+
+
+@case()
+def equality_delete_of_a_nanosecond(make: Make) -> Steps:
+    table = make("(id TIMESTAMP_NS)")
+    table.overwrite({"id": pa.concat_arrays(FINE)}, **INT96)
+    yield None
+    table.delete_equal(FINE[0])
+    yield Answer((0, 1))
+
+
+@case(("positions", 2), ("vector", 3))
+def one_more_deleted_row(_: str, version: int, make: Make) -> Steps:
+    table = make("(id BIGINT)", version=version)
+    table.state.duckdb.sql(f"INSERT INTO lake.{table.name} FROM range(3)")
+    table.state.duckdb.sql(f"DELETE FROM lake.{table.name} WHERE id = 0")
+    yield None
+    table.state.duckdb.sql(f"DELETE FROM lake.{table.name} WHERE id = 1")
+    yield Answer((0, 1))
+
+
+@case(
+    ([(5, 0)], [(5, 0)] * 2, Answer((1, 0))),
+    ([(5, 0)] * 3, [(6, 0), (7, 0)], Answer((2, 3), (), {0: ["x"]}, pairs=2)),
+    ([(5, 0)] * 2, [(6, 0)] * 3, Answer((3, 2), (), {0: ["x"]}, pairs=2)),
+    # Only pairs in the order of the numbers leave `y` as it is.
+    ([(10, 1), (9, 0)], [(11, 0), (12, 1)], Answer((2, 2), (), {0: ["x"]}, pairs=2)),
+)
+def repeated_key(old: list[Any], new: list[Any], answer: Answer, make: Make) -> Steps:
+    table = make("(id BIGINT, x BIGINT, y BIGINT)")
+    for rows, result in (old, None), (new, answer):
+        table.overwrite(pa.Table.from_pylist([{"id": 0, "x": x, "y": y} for x, y in rows]))
+        yield result
 
 
 @case(([0, 1],), ([1],))
@@ -291,6 +358,32 @@ def other_field(_: str, edit: Callable[[Any], object], answer: Answer, make: Mak
     yield None
     table.edit_fields(edit)
     yield answer
+
+
+@case(
+    ("id", lambda all: all[0].update(required=False), {}),
+    ("id", lambda all: all[0].update(type="long"), {}),
+    ("d", lambda all: all[1].update(type="decimal(10, 2)"), {}),
+    ("l.element", lambda all: all[2]["type"].update(element="long"), {}),
+    ("m.value.a", lambda all: all[3]["type"]["value"]["fields"][0].update(doc="."), {}),
+    ("order of fields in m.value", lambda all: all[3]["type"]["value"]["fields"].reverse(), {}),
+    ("primary key", lambda all: None, {"identifier-field-ids": [1]}),
+)
+def other_schema(name: str, edit: Callable[[Any], object], members: Any, make: Make) -> Steps:
+    table = make(
+        "(id INT NOT NULL, d DECIMAL(9, 2), l ARRAY<INT>, m MAP<INT, STRUCT<a INT, b INT>>)"
+    )
+    yield None
+    table.edit_fields(edit, **members)
+    yield Answer(parts=[name])
+
+
+@case((1,), (2,))
+def other_format(version: int, make: Make) -> Steps:
+    table = make("(id BIGINT)", version=version)
+    yield None
+    table.update({"action": "upgrade-format-version", "format-version": version + 1})
+    yield Answer(parts=["format version"])
 
 
 @case(("long", 2**62, 2**62 + 1), ("double", 0.0, -0.0))
@@ -350,6 +443,7 @@ def ordered(nulls: str) -> list[object]:
 
 
 TAG = ref("audit", "tag", 1)
+KEY = {"key-id": "k", "encrypted-key-metadata": "AA=="}
 
 
 @case(
@@ -359,6 +453,8 @@ TAG = ref("audit", "tag", 1)
     ("branch main", [], [ref("main", "branch", 1) | {"min-snapshots-to-keep": 2}]),
     ("partitioning", partitioned("p", "bucket[2]", 1000), partitioned("q", "bucket[3]", 1001)),
     ("partition field 1000", *(partitioned(name, "bucket[2]", 1000) for name in "pq")),
+    ("rule.no-drop", [], [{"action": "set-properties", "updates": {"rule.no-drop": "on"}}]),
+    ("encryption-keys", [], [{"action": "add-encryption-key", "encryption-key": KEY}]),
     ("sort order", ordered("nulls-first"), ordered("nulls-last")),
 )
 def other_member(name: str, first: list[object], then: list[object], make: Make) -> Steps:
@@ -367,3 +463,54 @@ def other_member(name: str, first: list[object], then: list[object], make: Make)
     yield None
     table.update(*then)
     yield Answer(parts=[name])
+
+
+@case(
+    ("nothing", []),
+    (
+        "property",
+        [
+            {"action": "set-properties", "updates": {"a": "b"}},
+            {"action": "remove-properties", "removals": ["a"]},
+        ],
+    ),
+    ("tag", [TAG, {"action": "remove-snapshot-ref", "ref-name": "audit"}]),
+    ("spec", partitioned("p", "bucket[2]", 1000)[:1]),
+    ("order", ordered("nulls-first")[:1]),
+)
+def no_lasting_change(_: str, updates: list[object], make: Make) -> Steps:
+    table = adopted(make)
+    yield None
+    for update in updates:
+        table.update(update)
+    yield Answer()
+
+
+@case(
+    ("partition-statistics", {}),
+    ("statistics", {"file-footer-size-in-bytes": 1, "blob-metadata": []}),
+)
+def other_statistics(name: str, members: dict[str, object], make: Make) -> Steps:
+    table = adopted(make)
+    for result in None, Answer(parts=[name]):
+        path = f"{table.metadata()['location']}/statistics"
+        file = {"snapshot-id": 1, "statistics-path": path, "file-size-in-bytes": 9} | members
+        table.update({"action": f"set-{name}", name: file})
+        yield result
+
+
+@case(
+    ("query (trino)", lambda view: view["representations"][1].update(sql="SELECT * FROM u ")),
+    ("order of queries", lambda view: view["representations"].reverse()),
+    ("default-namespace", lambda view: view["default-namespace"].append("b")),
+    ("default-catalog", lambda view: view.update({"default-catalog": "other"})),
+    ("comment", lambda view: view["properties"].update(comment="")),
+    ("c1", lambda view: view["fields"][0].update(type="long")),
+    ("unit of column c1", lambda view: view["fields"][0].update(unit="m")),
+    ("order of columns", lambda view: view["fields"].reverse()),
+)
+def other_view(name: str, edit: Callable[[Any], object], make: Make) -> Steps:
+    view = make("SELECT * FROM u", HandView)
+    yield None
+    view.edit(edit)
+    yield Answer((None, None), [name])

@@ -2,8 +2,7 @@
 
 import pyarrow as pa
 import pytest
-import requests
-from by_hand import HandTable, ref
+from by_hand import HandTable, HandView, ref
 from commits import delete_equal
 from quorate import Change, DiffLimits, RowChange
 
@@ -107,6 +106,12 @@ def test_a_table_that_takes_the_name_of_another_is_compared_with_that_one(lake, 
         f"table {db}.backup: renamed from {db}.large, no row differs",
         f"table {db}.large: replaced by {db}.small, 5 -> 1 rows, +0 -4",
     ]
+    # Reviews look for "dropped" or for 0 rows, so the new holder of the name must hide neither.
+    branch.sql(f"DROP TABLE {db}.backup")
+    assert {(one.name, one.change, one.rows_after) for one in branch.diff().tables} == {
+        (f"{db}.large", "dropped", 0),
+        (f"{db}.large", "replaced", 1),
+    }
 
 
 def test_the_tags_and_branches_of_a_table_are_compared(lake, db, prices):
@@ -119,15 +124,6 @@ def test_the_tags_and_branches_of_a_table_are_compared(lake, db, prices):
         tag = lake.tag(f"{db}-{number}")
         prices.update(update)
         assert [one.name for one in lake.diff(tag)[f"{db}.t"].definition] == [name]
-
-
-def test_the_encryption_keys_of_a_branch_are_compared(lake, db, prices):
-    """A point in time shows the present keys, so only a branch can have others."""
-    branch = lake.branch(f"{db}-b")
-    prices.url = branch.catalog.url(f"namespaces/{db}/tables/t")
-    key = {"key-id": "k", "encrypted-key-metadata": "AA=="}
-    prices.update({"action": "add-encryption-key", "encryption-key": key})
-    assert branch.diff()[f"{db}.t"].definition == (Change("encryption-keys", None, '["k"]'),)
 
 
 def test_the_pins_and_fences_of_the_catalog_are_no_difference(lake, db, prices):
@@ -147,23 +143,10 @@ def test_the_pins_and_fences_of_the_catalog_are_no_difference(lake, db, prices):
 
 
 def test_the_same_query_of_a_view_differs_in_another_namespace(lake, db):
-    query = {"type": "sql", "sql": "SELECT n FROM t", "dialect": "spark"}
-    version = {"version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {}}
-    version |= {"representations": [query], "default-namespace": ["a"]}
-    schema = {
-        "type": "struct",
-        "fields": [{"id": 1, "name": "n", "type": "int", "required": False}],
-    }
-    url = lake.catalog.url(f"namespaces/{db}/views")
-    view = {"name": "v", "schema": schema, "view-version": version, "properties": {}}
-    requests.post(url, json=view).raise_for_status()
+    view = HandView(lake, db, "SELECT * FROM u")
     lake.tag(db)
-    updates = [
-        {"action": "add-view-version", "view-version": version | {"default-namespace": ["b"]}},
-        {"action": "set-current-view-version", "view-version-id": -1},
-    ]
-    requests.post(f"{url}/v", json={"updates": updates}).raise_for_status()
-    assert lake.diff(db)[f"{db}.v"].definition == (Change("default-namespace", '["a"]', '["b"]'),)
+    view.edit(lambda version: version.update({"default-namespace": ["b"]}))
+    assert lake.diff(db)[view.name].definition == (Change("default-namespace", '["a"]', '["b"]'),)
 
 
 @pytest.mark.parametrize("by_value", [False, True])
@@ -193,6 +176,15 @@ def test_updates_count_although_the_key_is_not_unique(lake, db):
         "  - id=1, price=5",
         "  note: the key is not unique: 1 of its values pair rows by chance",
     ]
+
+
+def test_the_time_of_a_tag_names_the_state_of_the_tag(quorate_lake):
+    lake = quorate_lake
+    for name in "abc":
+        lake.sql(f"CREATE DATABASE {name}")
+        lake.tag(name)
+    later = [lake.diff(tag.time).created_databases for tag in lake.tags()]
+    assert later == [("b", "c"), ("c",), ()]
 
 
 def test_global_variables_change_no_answer_of_the_package(quorate_lake):
