@@ -113,8 +113,10 @@ def has_open_transaction(connection: DuckDBPyConnection) -> bool:
     """Outside of a transaction, each statement gets a new number."""
     import duckdb
 
+    # After USE of an Iceberg catalog, txid_current() fails.
+    query = "SELECT current_transaction_id()"
     try:
-        first, second = (connection.execute("SELECT txid_current()").fetchall() for _ in range(2))
+        first, second = (connection.execute(query).fetchall() for _ in range(2))
     except duckdb.ConnectionException:
         return False
     except duckdb.TransactionException:

@@ -61,7 +61,7 @@ def test_a_block_that_drops_its_branch_merges_nothing(lake, db, table):
 
 def test_an_open_transaction_stops_the_merge(lake, db, table):
     with pytest.raises(QuorateError, match="COMMIT"), lake.branch(db) as b:
-        b.duckdb.execute(f"BEGIN; INSERT INTO lake.{table} VALUES (2)")
+        b.duckdb.execute(f"USE lake.{db}; BEGIN; INSERT INTO lake.{table} VALUES (2)")
     b.duckdb.execute("COMMIT")
     assert (b.merge().changed, numbers(lake, table)) == (1, [1, 2])
 
