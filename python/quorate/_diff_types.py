@@ -66,6 +66,9 @@ def _default(kind: types.IcebergType, value: object) -> object:
     if isinstance(kind, types.TimestampNanoType | types.TimestamptzNanoType):
         zone = "UTC" if isinstance(kind, types.TimestamptzNanoType) else None
         return pa.scalar(value).cast(pa.timestamp("ns", zone)).value
+    if isinstance(kind, types.FloatType):
+        # Engines write one float with different numbers of digits.
+        return float(pa.scalar(from_json(kind, value), pa.float32()).cast(pa.string()).as_py())
     if isinstance(kind, types.PrimitiveType):
         return from_json(kind, value)
     return json.dumps(value, sort_keys=True)

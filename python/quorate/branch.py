@@ -100,7 +100,7 @@ class Branch(Warehouse):
         From then on, this object merges only that version.
         """
         self._has_failed_gate = True
-        diff = self.diff(keys=keys, limits=limits)
+        diff = self._diff(keys or {}, limits or DiffLimits(), checks_files=True)
         encoding = getattr(sys.stdout, "encoding", None) or "utf-8"
         print(str(diff).encode(encoding, "backslashreplace").decode(encoding), flush=True)
         if diff.version is None:
@@ -172,7 +172,13 @@ class Branch(Warehouse):
             return row
         raise QuorateError(f"the branch {self.warehouse} does not exist; see SHOW BRANCHES")
 
-    def _diff(self, keys: Keys, limits: DiffLimits, only: Set[str] = frozenset()) -> Diff:
+    def _diff(
+        self,
+        keys: Keys,
+        limits: DiffLimits,
+        only: Set[str] = frozenset(),
+        checks_files: bool = False,
+    ) -> Diff:
         require("pyiceberg", "pyarrow", "duckdb")
         from quorate.diff_tables import compare
 
@@ -180,7 +186,8 @@ class Branch(Warehouse):
         frontend, clients = self._frontend, self._clients
         base = Warehouse(frontend, clients, f"{clients.name}@{first['Position']}")
         lake = Warehouse(frontend, clients, clients.name)
-        diff = replace(compare(base, self, keys, limits, lake, only), version=first.get("Version"))
+        diff = compare(base, self, keys, limits, lake, only, checks_files)
+        diff = replace(diff, version=first.get("Version"))
         if self._row().get("Version") == diff.version:
             return diff
         problem = "the branch has changed during the diff; stop its writers, and repeat the diff"

@@ -15,6 +15,7 @@ FENCE = (
     "gc.enabled",
     "write.data.path",
     "write.folder-storage.path",
+    "write.metadata.delete-after-commit.enabled",
     "write.metadata.path",
     "write.object-storage.path",
 )

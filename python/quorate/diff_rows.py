@@ -4,6 +4,7 @@ import tempfile
 from collections.abc import Iterator, Set
 from contextlib import contextmanager
 from dataclasses import replace
+from importlib.util import find_spec
 from itertools import chain, islice, zip_longest
 from typing import Any
 
@@ -17,6 +18,7 @@ from pyiceberg.table import Table
 
 from quorate._diff_exact import ExactFiles
 from quorate._diff_forms import Structs, form_of
+from quorate._diff_presence import check_presence
 from quorate._diff_types import VariantType
 from quorate.compact_pipe import Refused
 from quorate.diff import DiffLimits, RowChange, TableDiff
@@ -33,6 +35,7 @@ def with_rows(
     new: Table | None,
     key: tuple[str, ...] | None,
     limits: DiffLimits,
+    checks_files: bool = False,
 ) -> TableDiff:
     """Adds the rows to a result. If they cannot be compared, the result has the reason instead."""
     tables = [table for table in (old, new) if table is not None]
@@ -54,6 +57,8 @@ def with_rows(
         with scratch(limits) as database:
             sides = side(old, budget, database, "old"), side(new, budget, database, "new")
             parts = split(*sides, is_same)
+            if checks_files:
+                check_presence(parts.come)
             found = with_sizes(found, parts)
             rows = Comparison(database, shaped, [known[name] for name in key], limits.sample)
             if found.added is None:
@@ -79,6 +84,9 @@ def with_rows(
     except Exception as error:
         # The readers of stores, Avro and Parquet have no common error.
         reason = f"{type(error).__name__}: {error}"
+        is_denied = "ACCESS_DENIED" in reason or "access denied: s3" in reason
+        if is_denied and not find_spec("s3fs"):
+            reason += "; if the catalog uses remote signing, install s3fs"
     missing = "not compared" if found.added is None else "counted, but not shown"
     return replace(found, problem=f"the rows are {missing}: {reason}")
 

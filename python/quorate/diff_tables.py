@@ -10,6 +10,7 @@ from pyiceberg.catalog import Catalog
 from pyiceberg.typedef import Identifier
 
 from quorate import diff_metadata, quoting
+from quorate._diff_guards import without_inherited
 from quorate._diff_load import Loaded, load
 from quorate._diff_members import further_changes
 from quorate._diff_pairs import Pairing, Pairings, from_catalog
@@ -51,10 +52,12 @@ def compare(
     limits: DiffLimits,
     lake: Warehouse | None = None,
     only: Set[str] = frozenset(),
+    checks_files: bool = False,
 ) -> Diff:
     """Compares two states. If `after` is a branch, `lake` is the catalog that has moved on.
 
     If `only` has names, the result has just the tables that have or had one of these names.
+    `checks_files` asks the store for the size of each new data file.
     """
     is_told = after._knows_versions()
     pairs = from_catalog(before, after) if is_told else _from_lists(before, after, lake)
@@ -75,9 +78,9 @@ def compare(
         else:
             key = keys.get(pair.found.name)
             columns = None if key is None else (key,) if isinstance(key, str) else tuple(key)
-            found = _compared(pair, before, after, columns, limits)
+            found = _compared(pair, before, after, columns, limits, checks_files)
         if is_worth_showing(found):
-            tables.append(found)
+            tables.append(found if lake is None else without_inherited(found))
     problem = f"you may not see {pairs.hidden:,} of the changed objects; ask for SELECT on them"
     return Diff(
         before.warehouse,
@@ -187,6 +190,7 @@ def _compared(
     after: Warehouse,
     key: tuple[str, ...] | None,
     limits: DiffLimits,
+    checks_files: bool = False,
 ) -> TableDiff:
     """Loads both sides with the user's login, so the catalog decides who sees rows."""
     found = pair.found
@@ -213,7 +217,7 @@ def _compared(
     )
     if found.kind == "view" or (pair.is_only_compacted and not is_worth_showing(found)):
         return found
-    return with_rows(found, old.table, new.table, key, limits)
+    return with_rows(found, old.table, new.table, key, limits, checks_files)
 
 
 def identifier(catalog: Catalog, one: Listed) -> Identifier:

@@ -1,5 +1,7 @@
 """Readers can get other rows although no data file is new. A diff shows that, or is incomplete."""
 
+import sys
+
 import pyarrow as pa
 import pytest
 from by_hand import HandTable, HandView, ref
@@ -176,6 +178,24 @@ def test_updates_count_although_the_key_is_not_unique(lake, db):
         "  - id=1, price=5",
         "  note: the key is not unique: 1 of its values pair rows by chance",
     ]
+
+
+def test_a_denied_read_names_the_package_for_remote_signing(lake, db, prices, monkeypatch):
+    def deny(*_):
+        raise OSError("AWS Error ACCESS_DENIED during HeadObject operation")
+
+    prices.overwrite({"price": [11]})
+    monkeypatch.setitem(sys.modules, "s3fs", None)
+    monkeypatch.setattr("pyiceberg.io.pyarrow.PyArrowFile.open", deny)
+    assert "install s3fs" in lake.diff(db)[prices.name].problem
+
+
+def test_only_a_merge_hands_the_rules_of_a_replaced_table_on(lake, db, prices):
+    lake.sql(f"ALTER TABLE {db}.t SET ('rule.rows' = 'price > 0')")
+    tag = lake.tag(f"{db}-ruled")
+    prices.drop()
+    HandTable(lake, db, "(price BIGINT, cost BIGINT)")
+    assert lake.diff(tag)[prices.name].properties == (Change("rule.rows", "price > 0", None),)
 
 
 def test_the_time_of_a_tag_names_the_state_of_the_tag(quorate_lake):

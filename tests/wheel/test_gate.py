@@ -1,6 +1,7 @@
 """A merge publishes the state that the gate has seen, and no other."""
 
 import json
+from pathlib import Path
 
 import pytest
 import quorate
@@ -81,6 +82,16 @@ def test_a_failed_gate_stops_the_block_even_if_its_error_is_caught(
         with pytest.raises(GateFailed, match=reason):
             b.gate(**arguments)
     assert numbers(lake, name) == [1]
+
+
+@pytest.mark.parametrize("damage", [Path.unlink, lambda path: path.write_bytes(b"PAR1")])
+def test_the_gate_finds_a_damaged_file_beyond_the_sample(lake, db, name, damage):
+    b = lake.branch(db)
+    append(b, name, 2)
+    (task,) = b.catalog.load_table(name).scan("n = 2").plan_files()
+    damage(Path(task.file.file_path.removeprefix("file://")))
+    with pytest.raises(GateFailed, match="write its rows again"):
+        b.gate(limits=quorate.DiffLimits(sample=0))
 
 
 def test_the_caller_can_allow_an_emptied_table_and_a_warning(lake, db, name):
