@@ -378,6 +378,30 @@ def other_schema(name: str, edit: Callable[[Any], object], members: Any, make: M
     yield Answer(parts=[name])
 
 
+@case((False,), (True,))
+def kept_properties(is_replaced: bool, make: Make) -> Steps:
+    table = make("(id BIGINT)")
+    kept = {"rule.rows": "id > 0", "maintenance": "off"}
+    kept["write.metadata.delete-after-commit.enabled"] = "true"
+    table.update({"action": "set-properties", "updates": kept | {"owner": "a"}})
+    yield None
+    table.update({"action": "remove-properties", "removals": ["owner"]})
+    if is_replaced:
+        table.drop()
+        make("(id BIGINT)")
+    yield Answer(parts=["owner"])
+
+
+@case((0.10000000149011612, ["x"]), (0.10000001, ["x", "new"]))
+def default_of_a_float(later: float, parts: list[str], make: Make) -> Steps:
+    table = adopted(make)
+    table.edit_fields(lambda all: all.append(new("float", 0.1) | {"write-default": 0.1}))
+    yield None
+    defaults = {"initial-default": 0.10000000149011612, "write-default": later}
+    table.edit_fields(lambda all: (all[1].update(doc="."), all[-1].update(defaults)))
+    yield Answer(parts=parts)
+
+
 @case((1,), (2,))
 def other_format(version: int, make: Make) -> Steps:
     table = make("(id BIGINT)", version=version)

@@ -1,5 +1,5 @@
 // Prints the console's diff of each table, with the key `id`, as JSON. The tests of the wheel call
-// this. Arguments: the address of the console, and two states of a catalog.
+// this. Arguments: the address of the console, the base of a branch, and the branch.
 
 import assert from "node:assert/strict";
 import { launch, Tab } from "./browser.js";
@@ -16,18 +16,25 @@ async function diffs([url, ...states]) {
     "iceberg/diff-metadata",
     "pages/changes/diff-load",
     "pages/changes/pairs",
+    "pages/changes/diff-guards",
   ];
-  const [{ rowDiff }, { metadataDiff, viewDiff }, { stateOf, viewsOf }, { pairs }] =
-    await Promise.all(files.map((file) => import(`${url}/console/${file}.js`)));
+  const [
+    { rowDiff },
+    { metadataDiff, viewDiff },
+    { stateOf, viewsOf },
+    { pairs },
+    { withoutInherited },
+  ] = await Promise.all(files.map((file) => import(`${url}/console/${file}.js`)));
   const { signal } = new AbortController();
   const all = /** @type {Record<string, object>} */ ({});
   const partsOf = (/** @type {any} */ { columns, definition, properties }) =>
     [...columns, ...definition, ...properties].map((one) => one.name);
-  for (const { name, sides } of await pairs(states, signal)) {
+  for (const pair of await pairs(states, signal)) {
+    const { name, sides } = pair;
     // A dropped table yields to the next holder of its name.
     if (name in all && !sides[1]) continue;
     if (sides[1]?.row.TABLE_TYPE === "VIEW") {
-      const parts = partsOf(viewDiff(...(await viewsOf({ sides }, signal))));
+      const parts = partsOf(viewDiff(...(await viewsOf(pair, signal))));
       all[name] = { problem: null, rows: [null, null], pairs: null, parts, updates: [] };
       continue;
     }
@@ -40,7 +47,7 @@ async function diffs([url, ...states]) {
       problem: found.problem ? `${found.problem}` : null,
       rows: [found.added, found.deleted],
       pairs: found.updated ?? null,
-      parts: partsOf(metadataDiff(old, fresh)),
+      parts: partsOf(withoutInherited(metadataDiff(old, fresh), pair, { branch: states[1] })),
       updates: found.sample.flatMap(({ before, after }) =>
         before && after ? [[named(before), named(after)]] : [],
       ),

@@ -1,9 +1,10 @@
 // Lists all members of the metadata of a table or view, except those that this file names.
 
 import { allFields } from "./table.js";
+import { defaultValue } from "./values.js";
 
 /** @import { State } from "./diff.js" */
-/** @import { ViewState } from "./table.js" */
+/** @import { Type, ViewState } from "./table.js" */
 
 /** The columns, the definition, the properties and the rows of a diff show these. */
 const SHOWN_ELSEWHERE = `current-schema-id current-snapshot-id default-sort-order-id default-spec-id
@@ -32,6 +33,14 @@ export function canonical(value = null) {
   const member = (/** @type {string} */ key) => `${JSON.stringify(key)}: ${canonical(value[key])}`;
   return `{${Object.keys(value).sort().map(member).join(", ")}}`;
 }
+
+/**
+ * Works as {@link canonical} for a default. Engines write one float with more or fewer digits.
+ * @param {unknown} value
+ * @param {Type} type
+ */
+export const canonicalDefault = (value, type) =>
+  (type === "float" && defaultValue(value, type)) || canonical(value);
 
 /**
  * @param {State | ViewState} state

@@ -1,6 +1,6 @@
 // Compares the columns, the properties and the definitions of two tables or views.
 
-import { canonical, members, newStatistics, partitionNames } from "./diff-members.js";
+import { canonicalDefault, members, newStatistics, partitionNames } from "./diff-members.js";
 import { allFields, inner } from "./table.js";
 
 /** @import { State } from "./diff.js" */
@@ -12,6 +12,7 @@ const FENCE = [
   "gc.enabled",
   "write.data.path",
   "write.folder-storage.path",
+  "write.metadata.delete-after-commit.enabled",
   "write.metadata.path",
   "write.object-storage.path",
 ];
@@ -56,7 +57,7 @@ function described({ type, required, doc, "write-default": preset }, isWhole) {
   const words = [
     (!isWhole && kindOf(type)) || typeName(type),
     required && "not null",
-    preset !== undefined && preset !== null && `default ${canonical(preset)}`,
+    preset !== undefined && preset !== null && `default ${canonicalDefault(preset, type)}`,
     doc && `comment ${JSON.stringify(doc)}`,
   ];
   return words.filter(Boolean).join(" ");
@@ -79,7 +80,7 @@ function columns(old, fresh, byId, path = "") {
     if (!was) return [{ name, after: described(now, true) }];
     const isWhole = kindOf(was.type) !== kindOf(now.type);
     const initial = [was, now].map(
-      (one) => ` initial default ${canonical(one["initial-default"])}`,
+      (one) => ` initial default ${canonicalDefault(one["initial-default"], one.type)}`,
     );
     const [before, after] = [was, now].map(
       (one, at) =>

@@ -10,6 +10,7 @@ import { badge, button, card, empty, loaded, mono, muted, notice } from "../../p
 import { grid } from "../../parts/grid.js";
 import { definition } from "../lake/definition.js";
 import { definitionDifference } from "./change.js";
+import { withoutInherited } from "./diff-guards.js";
 import { incomplete } from "./diff-incomplete.js";
 import { DIFFS_PER_STEP, inTurn, statesOf, versionOf, viewsOf } from "./diff-load.js";
 import { RowChanges } from "./diff-sample.js";
@@ -93,7 +94,7 @@ function changeList(changes) {
 function Content({ states, pair, scope }) {
   const [key, setKey] = useState(/** @type {string[] | undefined} */ (undefined));
   const state = useLoad(JSON.stringify([states, key]), (signal) => inTurn(states, key, signal));
-  const changes = metadataChanges(metadataDiff(...states));
+  const changes = metadataChanges(withoutInherited(metadataDiff(...states), pair, scope));
   const summary = (/** @type {RowDiff} */ found) => {
     if (found.added === 0 && found.deleted === 0 && !found.problem) {
       const isAll = changes.length === 0 && pair.kind !== "Renamed" && states.every(Boolean);
@@ -130,13 +131,13 @@ function notLoaded(kind, error) {
   return notice("bad", `The ${kind} is not compared: ${clause(error)}.`);
 }
 
-/** @param {{pair: Pair}} props */
-function OfView({ pair }) {
+/** @param {{pair: Pair, scope: Scope}} props */
+function OfView({ pair, scope }) {
   const state = useLoad(versionOf(pair), (signal) => viewsOf(pair, signal));
   if (state.error) return notLoaded("view", state.error);
   return loaded(state, ([old, fresh]) => {
     if (!fresh) return html`<${Definitions} sides=${pair.sides} />`;
-    const all = metadataChanges(viewDiff(old, fresh));
+    const all = metadataChanges(withoutInherited(viewDiff(old, fresh), pair, scope));
     if (all.length === 0) return empty("No query, column or property differs.");
     const queries = all.filter((one) => one.name.startsWith("query ("));
     const others = all.filter((one) => !queries.includes(one));
@@ -171,7 +172,7 @@ export function Diff({ pair, scope, note }) {
   ];
   const isView = (fresh ?? old)?.row.TABLE_TYPE === "VIEW";
   const content = isView
-    ? html`<${OfView} pair=${pair} />`
+    ? html`<${OfView} pair=${pair} scope=${scope} />`
     : html`<${OfTable} pair=${pair} scope=${scope} />`;
   const itself = isView ? "this view" : "this table";
   const other = pair.kind === "Replaced" && !fresh ? "the new object with this name" : itself;
