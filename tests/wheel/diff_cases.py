@@ -525,7 +525,6 @@ def other_statistics(name: str, members: dict[str, object], make: Make) -> Steps
 
 @case(
     ("query (trino)", lambda view: view["representations"][1].update(sql="SELECT * FROM u ")),
-    ("order of queries", lambda view: view["representations"].reverse()),
     ("default-namespace", lambda view: view["default-namespace"].append("b")),
     ("default-catalog", lambda view: view.update({"default-catalog": "other"})),
     ("comment", lambda view: view["properties"].update(comment="")),
@@ -538,3 +537,12 @@ def other_view(name: str, edit: Callable[[Any], object], make: Make) -> Steps:
     yield None
     view.edit(edit)
     yield Answer((None, None), [name])
+
+
+@case()
+def other_view_order(make: Make) -> Steps:
+    """The catalog records another order of the queries only together with a further change."""
+    view = make("SELECT * FROM u", HandView)
+    yield None
+    view.edit(lambda it: (it["representations"].reverse(), it["default-namespace"].append("b")))
+    yield Answer((None, None), ["order of queries", "default-namespace"])
