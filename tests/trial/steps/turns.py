@@ -50,10 +50,13 @@ def checked(history: History, uuid: str) -> Table:
 
 
 def find_or_create(history: History) -> str | None:
-    """Returns the UUID of a table of format 3 that has always been partitioned."""
+    """Returns the UUID of a merge-on-read table of format 3 that has always been partitioned."""
     for table in history.sound(history.model.tables):
-        first, *later = history.versions[table.uuid].metadata["partition-specs"]
-        if table.format == 3 and first["fields"] and not later:
+        metadata = history.versions[table.uuid].metadata
+        first, *later = metadata["partition-specs"]
+        # Another step may have set copy-on-write, under which DuckDB deletes nothing.
+        mode = metadata.get("properties", {}).get("write.delete.mode")
+        if table.format == 3 and mode == "merge-on-read" and first["fields"] and not later:
             history.say(table.name)
             return table.uuid
     name, spark = free_name(history), connect(history, "spark")
