@@ -71,7 +71,7 @@ fn wrong_and_overlapping_builds_leave_main_as_it_was(team: &mut Team) {
     team.values("GRANT WRITER ON DATABASE lake.raw TO USER etl");
     team.values("GRANT WRITER ON DATABASE lake.marts TO USER etl");
     team.values("ALTER DATABASE lake.marts SET ('rule.merge-only' = 'on')");
-    run_as_job(team, "dbt_jobs.py");
+    run_as_job(team, "builds.py");
 }
 
 fn run_as_job(team: &Team, script: &str) {
