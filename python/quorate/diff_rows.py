@@ -84,8 +84,9 @@ def with_rows(
     except Exception as error:
         # The readers of stores, Avro and Parquet have no common error.
         reason = f"{type(error).__name__}: {error}"
-        is_denied = "ACCESS_DENIED" in reason or "access denied: s3" in reason
-        if is_denied and not find_spec("s3fs"):
+        # Arrow has no class for a store's denial.
+        may_be_denied = type(error) in (OSError, PermissionError)
+        if may_be_denied and not find_spec("s3fs"):
             reason += "; if the catalog uses remote signing, install s3fs"
     missing = "not compared" if found.added is None else "counted, but not shown"
     return replace(found, problem=f"the rows are {missing}: {reason}")
