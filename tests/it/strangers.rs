@@ -11,8 +11,8 @@ use quorate::proto::cluster::{
 use quorate::proto::peer::peer_client::PeerClient;
 use quorate::proto::peer::probes_client::ProbesClient;
 use quorate::proto::peer::{
-    AppendRequest, FeedHello, FeedRequest, ForwardRequest, ProbeRequest, ReadIndexRequest,
-    SnapshotPart, Vote, VoteRequest, feed_request,
+    AppendRequest, AttestRequest, FeedHello, FeedRequest, ForwardRequest, ProbeRequest,
+    ReadIndexRequest, SnapshotPart, Vote, VoteRequest, feed_request,
 };
 use quorate_tests::{Cluster, Frontend, NOWHERE, free_ports};
 use tonic::transport::{Channel, Endpoint};
@@ -137,6 +137,7 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
         ("Feed", peer.feed(stream::iter([feed])).await.err()),
         ("InstallSnapshot", peer.install_snapshot(snapshot).await.err()),
         ("ReadIndex", peer.read_index(ReadIndexRequest::default()).await.err()),
+        ("Attest", probes.attest(AttestRequest::default()).await.err()),
         ("Probe", probes.probe(ProbeRequest::default()).await.err()),
         ("TransferLeader", operations.transfer_leader(transfer).await.err()),
         ("Kill", operations.kill(kill).await.err()),

@@ -13,7 +13,8 @@ use crate::types::{LogPosition, Lsn};
 
 /// Time after a confirmation by the leader in which changes may go ahead without another one. A
 /// frontend without a leader soon makes them wait again. They then fail before they have written
-/// anything, and not with an unknown outcome.
+/// anything, and not with an unknown outcome. At a distance no confirmation is so young, and
+/// heartbeats show the contact instead.
 const DEFERRAL_TIME: Duration = Duration::from_millis(50);
 
 /// Delays reads on one frontend until its state is recent enough.
@@ -72,9 +73,13 @@ impl Barrier {
     /// [`Consistency::LinearizableChange`] describes.
     pub fn may_defer(&self, context: &StatementContext) -> bool {
         let machine = self.cluster.machine();
+        let age_max = || match self.cluster.node().has_distant_contact() {
+            true => Duration::MAX,
+            false => DEFERRAL_TIME,
+        };
         context.consistency == Consistency::LinearizableChange
             && machine.usable().is_ok()
-            && self.confirmed_within(DEFERRAL_TIME).is_some_and(|lsn| machine.lsn() >= lsn)
+            && self.confirmed_within(age_max()).is_some_and(|lsn| machine.lsn() >= lsn)
     }
 
     /// Returns the last LSN that the leader has confirmed, unless it was asked longer ago.

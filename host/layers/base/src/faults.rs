@@ -166,6 +166,9 @@ pub enum Repair {
     ReadyNeedsCalls,
     /// A leader whose entries do not commit says so, and hands over.
     StuckLeaderYields,
+    /// A majority confirms the LSN of each linearizable read.
+    #[doc(hidden)]
+    ConfirmedReads,
 }
 
 /// Takes a repair out of all frontends on this thread, or none.

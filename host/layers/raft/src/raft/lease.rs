@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use openraft::Instant as _;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
@@ -38,6 +39,10 @@ pub(super) struct Lease {
     handed_over: AtomicU64,
     /// True if this follower's calls to its leader have failed for long.
     is_neglected: AtomicBool,
+    /// Wakes the task that looks whether the leader's port is closed.
+    pub stream_ended: Notify,
+    /// The term of a leader whose stream has ended, and whose port was closed then.
+    crashed: watch::Sender<Option<u64>>,
 }
 
 /// The vote of this frontend.
@@ -62,7 +67,34 @@ impl Standing {
 impl Lease {
     pub fn new(round_trips: Arc<RoundTrips>) -> Self {
         let (unanswered, term, handed_over, is_neglected) = Default::default();
-        Self { round_trips, unanswered, term, handed_over, is_neglected }
+        Self {
+            round_trips,
+            unanswered,
+            term,
+            handed_over,
+            is_neglected,
+            stream_ended: Notify::new(),
+            crashed: watch::Sender::new(None),
+        }
+    }
+
+    /// Notes this frontend's own evidence that the leader of a term has crashed.
+    pub fn note_crash(&self, term: u64) {
+        self.crashed.send_replace(Some(term));
+    }
+
+    /// Notes a heartbeat, which refutes that evidence.
+    pub fn note_heartbeat(&self) {
+        self.crashed.send_if_modified(|crashed| crashed.take().is_some());
+    }
+
+    pub fn crashes(&self) -> watch::Receiver<Option<u64>> {
+        self.crashed.subscribe()
+    }
+
+    /// Returns whether the leader with this vote seems to have crashed.
+    pub fn has_crashed(&self, vote: &Vote) -> bool {
+        vote.committed && *self.crashed.borrow() == Some(vote.leader_id.term)
     }
 
     /// Notes whether this follower has been unable to call its leader for long. It then acts as if
@@ -127,7 +159,10 @@ impl Lease {
             return self.leases_unanswered() == 0;
         }
         let is_fresh = standing.age < self.round_trips.timing().lease();
-        standing.vote.committed && is_fresh && !self.is_neglected()
+        standing.vote.committed
+            && is_fresh
+            && !self.is_neglected()
+            && !self.has_crashed(&standing.vote)
     }
 
     /// Notes that the leader with this vote hands over.

@@ -12,7 +12,9 @@
 //! | the entries of the leader do not commit | the leader says so in its answers | nobody is ready |
 //! | no majority of the voters is served | their answers to the leader | the leader hands over |
 //! | the leader does not even reach some of those | the probes of the others fail for seconds | they elect a leader |
+//! | the leader's process has ended | its port is closed ([`crash`]) | the others elect a leader at once |
 
+mod crash;
 mod follower;
 mod leader;
 mod unanswered;
@@ -32,12 +34,13 @@ use super::clock::AgreedClock;
 use super::leadership::Leadership;
 use super::lease::Lease;
 use super::network::{GrpcChannel, Peers, Remote};
+use super::read_index::Quorum;
 use super::route::RouteCheck;
 use super::snapshot::{Receiver, Transfer};
 use super::state_machine::ApplyStatus;
 use crate::proto::peer::probes_client::ProbesClient;
 use crate::proto::peer::probes_server::{Probes as ProbesService, ProbesServer};
-use crate::proto::peer::{ProbeReply, ProbeRequest};
+use crate::proto::peer::{AttestReply, AttestRequest, ProbeReply, ProbeRequest};
 use crate::types::NodeId;
 
 /// Time between two probes of a voter. Other frontends probe half as often.
@@ -56,6 +59,7 @@ pub struct Probes {
     pub(super) peers: Arc<Peers>,
     pub(super) leadership: watch::Receiver<Leadership>,
     pub(super) lease: Arc<Lease>,
+    pub(super) quorum: Arc<Quorum>,
     pub(super) clock: Arc<AgreedClock>,
     pub(super) applying: ApplyStatus,
     pub(super) snapshots: (Arc<Transfer>, Arc<Receiver>),
@@ -147,7 +151,9 @@ impl Probes {
             let probing = async {
                 match &known.leader {
                     Some(_) if known.is_leader => self.lead(known.term).await,
-                    Some(leader) if leader.id != self.own => self.follow(leader).await,
+                    Some(leader) if leader.id != self.own => {
+                        tokio::join!(self.follow(leader), self.look_for_crash(leader, known.term));
+                    }
                     _ => std::future::pending().await,
                 }
             };
@@ -230,6 +236,14 @@ fn describe(cause: Option<&Cause>, unserved: Duration) -> String {
 
 #[tonic::async_trait]
 impl ProbesService for Probes {
+    async fn attest(
+        &self,
+        request: Request<AttestRequest>,
+    ) -> Result<Response<AttestReply>, Status> {
+        self.route.check(request.metadata())?;
+        self.quorum.attest().await.map(Response::new)
+    }
+
     async fn probe(&self, request: Request<ProbeRequest>) -> Result<Response<ProbeReply>, Status> {
         self.route.check(request.metadata())?;
         let (term, leads) = {

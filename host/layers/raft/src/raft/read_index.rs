@@ -1,40 +1,41 @@
 //! Finds the LSN that a frontend must have applied before it answers a linearizable read.
 //!
-//! Only the leader knows this LSN, after a majority has confirmed that it still leads. Each
-//! frontend has one request to the leader in flight. Reads that arrive meanwhile share the next
-//! request, because an answer is valid only for reads that began before its request was sent.
-//!
-//! The request names the vote of its sender. Among three voters, sender and leader are a majority,
-//! so the leader can answer at once: see [`confirm_with`].
+//! Only the leader knows this LSN, and a majority must confirm that it still leads: see [`quorum`].
+//! On a local network, each frontend has one request in flight. Reads that arrive meanwhile share
+//! the next request, because an answer is valid only for reads that began before its request was
+//! sent. At a distance, requests overlap.
 //!
 //! A request costs at least one round trip, as much processor time as many reads. So on a busy
 //! cluster, the next request waits for the clients that were just answered: see [`Pause`].
+
+mod quorum;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use openraft::{RaftState, ReadPolicy};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use openraft::RaftState;
 use quorate_wire::{Failure, errors};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tonic::Status;
 
+pub(super) use self::quorum::Quorum;
+use super::Raft;
 use super::leadership::Leadership;
-use super::network::Peers;
 use super::service::stopped;
-use super::{Raft, wire};
-use crate::proto::peer::ReadIndexRequest;
-use crate::types::{Lsn, NodeId, TypeConfig, Vote};
+use crate::types::{Lsn, NodeId, TypeConfig};
 
 /// Maximum number of reads that wait for the next request. Further reads wait for a place in the
 /// queue.
 const WAITING_MAX: usize = 1 << 16;
 /// Longest time of one request. Then it is sent again, perhaps to another leader.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
-/// The round trips that come on top: to the leader, and for two of its heartbeats.
-const ASK_ROUND_TRIPS: u32 = 3;
+/// The round trips that come on top: to the voters, to the leader, and from there to the voters.
+const ASK_ROUND_TRIPS: u32 = 4;
 /// Pause before a request is sent again. A new leader ends it early.
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// Minimum number of reads in a request for a pause after it. A few clients would lose more time
@@ -115,9 +116,7 @@ impl ReadError {
 
 /// The task that sends the requests.
 pub(super) struct Reads {
-    raft: Raft,
-    peers: Arc<Peers>,
-    own: NodeId,
+    quorum: Arc<Quorum>,
     leadership: watch::Receiver<Leadership>,
     waiting: mpsc::Receiver<oneshot::Sender<Lsn>>,
     returned: Arc<Returned>,
@@ -144,35 +143,57 @@ impl Pause {
 }
 
 impl Reads {
-    pub fn new(
-        raft: Raft,
-        peers: Arc<Peers>,
-        own: NodeId,
-        leadership: watch::Receiver<Leadership>,
-    ) -> (ReadIndex, Self) {
+    pub fn new(quorum: Arc<Quorum>, leadership: watch::Receiver<Leadership>) -> (ReadIndex, Self) {
         let (reads, waiting) = mpsc::channel(WAITING_MAX);
         let returned = Arc::<Returned>::default();
         let index = ReadIndex { reads, returned: Arc::clone(&returned) };
-        (index, Self { raft, peers, own, leadership, waiting, returned })
+        (index, Self { quorum, leadership, waiting, returned })
     }
 
     /// Runs until it is dropped or consensus stops.
     pub async fn run(mut self) {
-        let mut reads = Vec::new();
-        while self.waiting.recv_many(&mut reads, WAITING_MAX).await > 0 {
-            let began = Instant::now();
-            let Some(position) = self.position(&mut reads).await else { return };
-            // Comes before the answers. After them, clients that return at once would be counted
-            // twice.
-            let pause = Pause::after(reads.len(), self.waiting.len(), began.elapsed());
-            for read in reads.drain(..) {
-                // The read may have stopped waiting.
-                let _ = read.send(position);
-            }
-            if let Some(pause) = pause {
-                self.rest(pause).await;
+        let mut rounds = FuturesUnordered::new();
+        let mut next = Instant::now();
+        loop {
+            let round_trips = &self.quorum.peers.round_trips;
+            let has_room = rounds.len() < usize::from(round_trips.places());
+            let overlaps = !rounds.is_empty();
+            let gathered = async {
+                if overlaps {
+                    sleep_until(next).await;
+                }
+                let mut reads = Vec::new();
+                self.waiting.recv_many(&mut reads, WAITING_MAX).await;
+                reads
+            };
+            tokio::select! {
+                biased;
+                Some(ended) = rounds.next() => {
+                    let Some(round) = ended else { return };
+                    if let Some(pause) = self.answer(round).filter(|_| rounds.is_empty()) {
+                        self.rest(pause).await;
+                    }
+                }
+                reads = gathered, if has_room => {
+                    if reads.is_empty() {
+                        return;
+                    }
+                    // Otherwise a burst of reads would take all places for a whole round trip.
+                    next = Instant::now() + round_trips.longest() / u32::from(round_trips.places());
+                    rounds.push(confirm(Arc::clone(&self.quorum), self.leadership.clone(), reads));
+                }
             }
         }
+    }
+
+    fn answer(&self, Round { reads, position, took }: Round) -> Option<Pause> {
+        // Comes before the answers. After them, clients that return at once would be counted twice.
+        let pause = Pause::after(reads.len(), self.waiting.len(), took);
+        for read in reads {
+            // The read may have stopped waiting.
+            let _ = read.send(position);
+        }
+        pause
     }
 
     async fn rest(&self, Pause { wanted, time_max }: Pause) {
@@ -182,81 +203,50 @@ impl Reads {
         let _ = timeout(time_max, self.returned.enough.notified()).await;
         self.returned.wanted.store(0, Ordering::SeqCst);
     }
-
-    /// Asks the leader for the LSN, again and again until it answers. Returns LSN 0 if no read
-    /// waits any more, and `None` if consensus stops.
-    async fn position(&mut self, reads: &mut Vec<oneshot::Sender<Lsn>>) -> Option<Lsn> {
-        loop {
-            self.leadership.mark_unchanged();
-            let mut seen = self.leadership.clone();
-            let limit = ASK_TIMEOUT + ASK_ROUND_TRIPS * self.peers.round_trips.longest();
-            let asked = tokio::select! {
-                asked = timeout(limit, self.ask()) => asked,
-                _ = seen.changed() => Ok(Err(Status::unavailable("leadership changed"))),
-            };
-            match asked {
-                Ok(Ok(position)) => return Some(position),
-                Ok(Err(status)) => crate::logging::debug!(%status, "no read position"),
-                Err(_elapsed) => crate::logging::debug!("no read position in time"),
-            }
-            if self.leadership.borrow().stopped.is_some() {
-                return None;
-            }
-            reads.retain(|read| !read.is_closed());
-            if reads.is_empty() {
-                return Some(Lsn(0));
-            }
-            if let Ok(Err(_closed)) = timeout(RETRY_PAUSE, self.leadership.changed()).await {
-                return None;
-            }
-            // Reads that began in the meantime may share the next request.
-            while reads.len() < WAITING_MAX
-                && let Ok(read) = self.waiting.try_recv()
-            {
-                reads.push(read);
-            }
-        }
-    }
-
-    async fn ask(&self) -> Result<Lsn, Status> {
-        let leader = self.leadership.borrow().leader.clone();
-        let leader = leader.ok_or_else(|| Status::unavailable("there is no leader"))?;
-        if leader.id == self.own {
-            return confirm(&self.raft).await;
-        }
-        let remote = self.peers.get(leader.id, &leader.address).map_err(Status::unavailable)?;
-        // Published metrics could show a vote that this frontend has already replaced.
-        let vote = read_state(&self.raft, |state| wire::vote_out(state.vote_ref())).await?;
-        let request = ReadIndexRequest { vote: Some(vote) };
-        let reply = remote.control.clone().read_index(remote.request(request)).await?;
-        Ok(Lsn(reply.into_inner().lsn))
-    }
 }
 
-/// Returns the LSN for linearizable reads, after a majority has confirmed that this frontend leads.
-async fn confirm(raft: &Raft) -> Result<Lsn, Status> {
-    let position = raft.get_read_linearizer(ReadPolicy::ReadIndex).await.map_err(stopped)?;
-    Ok(Lsn(position.read_log_id().index()))
+/// Reads that have shared a request, and its answer.
+struct Round {
+    reads: Vec<oneshot::Sender<Lsn>>,
+    position: Lsn,
+    took: Duration,
 }
 
-/// Returns the LSN for the linearizable reads of `sender`, which had `vote` after they began.
-///
-/// The heartbeats of ReadIndex (Raft thesis 6.4) show that a majority had voted for no later leader
-/// when the reads began. The vote shows the same for the sender. So this function sends no
-/// heartbeats if the sender and this leader are a majority.
-pub(super) async fn confirm_with(raft: &Raft, sender: NodeId, vote: Vote) -> Result<Lsn, Status> {
-    let confirmed = read_state(raft, move |state| {
-        let leads = state.server_state.is_leader() && *state.vote_ref() == vote;
-        let voters = state.membership_state.effective().get_joint_config();
-        // Only a committed entry of its own term shows a leader which entries are committed.
-        let committed = state.local_committed().filter(|id| id.leader_id == vote.leader_id)?;
-        (leads && is_majority(&[vote.leader_id.node_id, sender].into(), voters))
-            .then_some(Lsn(committed.index))
-    });
-    match confirmed.await? {
-        Some(lsn) => Ok(lsn),
-        None => confirm(raft).await,
-    }
+/// Asks for the LSN, again and again until it is confirmed or no read waits any more. Returns
+/// `None` if consensus stops.
+async fn confirm(
+    quorum: Arc<Quorum>,
+    mut leadership: watch::Receiver<Leadership>,
+    mut reads: Vec<oneshot::Sender<Lsn>>,
+) -> Option<Round> {
+    let began = Instant::now();
+    let position = loop {
+        let leader = leadership.borrow_and_update().leader.as_ref().map(|leader| leader.id);
+        let ask =
+            async { quorum.confirm(leader.ok_or_else(|| stopped("there is no leader"))?).await };
+        let mut seen = leadership.clone();
+        let limit = ASK_TIMEOUT + ASK_ROUND_TRIPS * quorum.peers.round_trips.longest();
+        let asked = tokio::select! {
+            asked = timeout(limit, ask) => asked,
+            _ = seen.changed() => Ok(Err(Status::unavailable("leadership changed"))),
+        };
+        match asked {
+            Ok(Ok(position)) => break position,
+            Ok(Err(status)) => crate::logging::debug!(%status, "no read position"),
+            Err(_elapsed) => crate::logging::debug!("no read position in time"),
+        }
+        if leadership.borrow().stopped.is_some() {
+            return None;
+        }
+        reads.retain(|read| !read.is_closed());
+        if reads.is_empty() {
+            break Lsn(0);
+        }
+        if let Ok(Err(_closed)) = timeout(RETRY_PAUSE, leadership.changed()).await {
+            return None;
+        }
+    };
+    Some(Round { reads, position, took: began.elapsed() })
 }
 
 /// Reads the state of openraft in its own task. `Raft::with_raft_state` does the same, but logs an

@@ -17,6 +17,10 @@ const MEMORY: Duration = Duration::from_secs(30);
 /// Longest round trip that counts. The time limits of openraft allow no more.
 pub(super) const ROUND_TRIP_MAX: Duration = Duration::from_millis(600);
 
+/// The part of a round trip for which one more entry, or request for reads, may be in flight.
+const TIME_PER_PLACE: Duration = Duration::from_millis(10);
+const PLACES_MAX: u8 = 16;
+
 /// The round trips of this frontend's calls.
 pub(super) struct RoundTrips {
     timing: Timing,
@@ -52,6 +56,14 @@ impl RoundTrips {
     pub fn longest(&self) -> Duration {
         let shortest = |samples: &Samples| samples.latest.iter().min().copied();
         self.peers.lock().values().filter_map(shortest).max().unwrap_or_default()
+    }
+
+    /// Returns the number of entries, or of requests for reads, that may be in flight. On a local
+    /// network that is one: more would be smaller, and their processor time would limit the
+    /// throughput.
+    pub fn places(&self) -> u8 {
+        let further = self.longest().as_micros() / TIME_PER_PLACE.as_micros();
+        u8::try_from(1 + further).unwrap_or(u8::MAX).min(PLACES_MAX)
     }
 
     /// Returns the interval between heartbeats, which is the same at any distance.

@@ -14,9 +14,10 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
-use futures_util::{Stream, StreamExt};
+use futures_util::{Stream, StreamExt, stream};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -31,12 +32,13 @@ use super::forward::Confirmed;
 use super::leadership::Leadership;
 use super::lease::{Lease, Standing};
 use super::proposer::Queue;
+use super::read_index::Quorum;
 use super::route::RouteCheck;
 use super::snapshot::Receiver;
 use super::terms::TermLimit;
 use super::turns::Table;
 use super::wire::WireError;
-use super::{Raft, forward, read_index, wire};
+use super::{Raft, forward, wire};
 use crate::proto::peer::peer_server::{Peer, PeerServer};
 use crate::proto::peer::{
     AppendReply, AppendRequest, FeedPart, FeedRequest, ForwardReply, ForwardRequest,
@@ -74,6 +76,7 @@ pub struct Service {
     pub(super) called: LeaderContact,
     pub(super) majority: MajorityContact,
     pub(super) fence: Fence,
+    pub(super) quorum: Arc<Quorum>,
     pub(super) turns: Arc<Table>,
 }
 
@@ -234,7 +237,12 @@ impl Peer for Service {
                 .map_err(|status| crate::logging::debug!(%status, "an append stream ended"))
                 .ok()
         });
-        let replies = self.raft.stream_append(requests);
+        let lease = Arc::clone(&self.lease);
+        let end = stream::poll_fn(move |_| {
+            lease.stream_ended.notify_one();
+            Poll::Ready(None)
+        });
+        let replies = self.raft.stream_append(requests.chain(end));
         let replies = replies.map(|reply| reply.map(wire::appended_out).map_err(stopped));
         Ok(Response::new(Box::pin(replies)))
     }
@@ -251,6 +259,7 @@ impl Peer for Service {
         let request = append_in(&self.raft, sender, request)?;
         let arrived = Instant::now();
         self.called.note(arrived);
+        self.lease.note_heartbeat();
         let (previous, last) =
             (request.prev_log_id, request.entries.last().map(|entry| entry.log_id));
         let (raft, heard, fence) = (self.raft.clone(), self.heard.clone(), self.fence.clone());
@@ -336,7 +345,7 @@ impl Peer for Service {
     ) -> Result<Response<ReadIndexReply>, Status> {
         let sender = self.route.check(request.metadata())?;
         let vote = wire::vote_in(request.into_inner().vote, TermLimit::here(&self.raft));
-        let lsn = read_index::confirm_with(&self.raft, sender, vote.map_err(unusable)?).await?.0;
+        let lsn = self.quorum.confirm_for(sender, vote.map_err(unusable)?).await?.0;
         Ok(Response::new(ReadIndexReply { lsn }))
     }
 

@@ -11,6 +11,7 @@ mod hostile;
 mod ledger;
 mod members;
 mod proxy;
+mod reads;
 mod shortcut;
 mod slow_disks;
 mod snapshots;

@@ -7,18 +7,9 @@
 //! here, in bytes and in time.
 //!
 //! A reply contains the last log id that the peer has stored. openraft takes it as the reply to all
-//! requests up to that log id, and takes the time when it sent the last of them as the last contact
-//! with the peer. But a request without entries has the same log id as the request before it. A
-//! reply to the earlier request would then also confirm the later one, although the peer may not
-//! have received it. With such a reply, a leader that was deposed in between could confirm a
-//! linearizable read. Two rules prevent this:
-//!
-//! - A reply is dropped if it would also confirm a later request that is still unanswered. The
-//!   reply to the later request confirms at least as much. openraft counts a request as sent when
-//!   this stream takes it. The stream records the request under the same lock, so that no reply is
-//!   checked in between.
-//! - While openraft processes a reply, no request is taken from it. Otherwise openraft could count
-//!   a new request as confirmed by that reply.
+//! requests up to that log id, also to later ones without entries. So the time of the last contact
+//! that openraft knows can be too late by a round trip. **No read may rely on that time, as
+//! openraft's `ReadIndex` does**: see [`read_index`](crate::raft::read_index).
 //!
 //! After a commit, openraft often sends a notice: a request without entries, which only tells the
 //! peer the commit position. The reply confirms no new entry, and would wake two of openraft's
@@ -71,23 +62,12 @@ struct Unanswered {
     bytes: usize,
     /// This frontend, with the term in which it leads. `None` before the first request.
     leader: Option<LeaderId>,
-    phase: Phase,
+    /// True if openraft takes no more replies. The requests end then.
+    has_ended: bool,
     /// Wakes the task that sends requests.
     sender: Option<Waker>,
-    /// True if that task waits for another phase or for replies, and not for openraft.
+    /// True if that task waits for replies, and not for openraft.
     is_held: bool,
-}
-
-/// The step of openraft's loop over the replies. It decides whether requests may be sent.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Phase {
-    /// openraft waits for a reply. Requests may be sent.
-    #[default]
-    Waiting,
-    /// openraft processes a reply. Requests wait, because the reply could confirm them too.
-    Processing,
-    /// openraft takes no more replies. The requests end.
-    Ended,
 }
 
 struct Sent {
@@ -107,10 +87,9 @@ impl Sent {
 }
 
 impl Unanswered {
-    /// Changes the phase, and wakes the task that sends requests if it must react.
-    fn enter(&mut self, phase: Phase) {
-        self.phase = phase;
-        if (self.is_held || phase == Phase::Ended)
+    /// Wakes the task that sends requests if it must react.
+    fn wake(&mut self) {
+        if (self.is_held || self.has_ended)
             && let Some(sender) = self.sender.take()
         {
             sender.wake();
@@ -126,11 +105,11 @@ impl Unanswered {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
     {
-        if self.phase == Phase::Ended {
+        if self.has_ended {
             return Poll::Ready(None);
         }
         self.sender = Some(context.waker().clone());
-        self.is_held = self.phase == Phase::Processing || self.bytes >= UNANSWERED_BYTES_MAX;
+        self.is_held = self.bytes >= UNANSWERED_BYTES_MAX;
         if self.is_held {
             return Poll::Pending;
         }
@@ -150,13 +129,6 @@ impl Unanswered {
             newest.bytes = bytes;
             self.bytes += bytes;
         }
-    }
-
-    /// Returns whether openraft would take a reply with the log id `matched` as the reply to an
-    /// unanswered request too. A part of the request's entries is enough for that.
-    fn vouches_for_more(&self, matched: &Option<LogId>) -> bool {
-        let next = self.requests.front();
-        next.is_some_and(|sent| sent.last <= *matched || sent.previous < *matched)
     }
 }
 
@@ -208,13 +180,15 @@ struct Replies<M> {
     window: Arc<Window>,
     granted: Arc<SharedLogPrefix>,
     /// The time when the last request was sent to which openraft got the reply. `None` before the
-    /// first one, and after a reply that was dropped because it would also confirm a later request.
+    /// first one.
     contact: Option<Instant>,
 }
 
 impl<M> Drop for Replies<M> {
     fn drop(&mut self) {
-        self.window.lock().enter(Phase::Ended);
+        let mut window = self.window.lock();
+        window.has_ended = true;
+        window.wake();
     }
 }
 
@@ -233,7 +207,7 @@ where
 
     async fn next(&mut self) -> Option<Reply> {
         loop {
-            self.window.lock().enter(Phase::Waiting);
+            self.window.lock().wake();
             let reply = match self.next_in_time().await? {
                 Ok(reply) => reply,
                 Err(error) => return Some(Err(error)),
@@ -253,11 +227,9 @@ where
             let shared = unanswered.leader.and_then(|leader| self.granted.shared(leader));
             let reply = reply.map(|result| result.map(|matched| matched.max(shared)));
             match reply {
-                Ok(Ok(matched)) if unanswered.vouches_for_more(&matched) => self.contact = None,
                 Ok(Ok(_)) if is_needless => {}
                 reply => {
                     self.contact = sent.map(|sent| sent.at);
-                    unanswered.phase = Phase::Processing;
                     return Some(reply);
                 }
             }
@@ -403,32 +375,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_reply_waits_until_every_request_that_it_confirms_is_answered() {
+    async fn the_reply_to_an_entry_waits_for_no_later_notice() {
         let mut link = Link::new();
         link.request(4, 5);
         link.request(5, 5);
         link.request(5, 9);
         assert!(link.sends() && link.sends() && link.sends());
         link.answer(Ok(Some(at(5))));
-        assert_eq!(link.reply(), None, "it would confirm the request without entries too");
-        link.answer(Ok(Some(at(5))));
         assert_eq!(link.reply(), Some(5));
-        link.answer(Ok(Some(at(9))));
-        assert_eq!(link.reply(), Some(9));
-    }
-
-    #[tokio::test]
-    async fn no_request_is_sent_while_openraft_processes_a_reply() {
-        let mut link = Link::new();
-        link.request(4, 5);
-        assert!(link.sends() && !link.sends());
-        link.answer(Ok(Some(at(5))));
-        assert_eq!(link.reply(), Some(5));
-        link.request(5, 5);
-        assert!(!link.sends(), "openraft would take it as confirmed by the reply");
-        assert_eq!(link.reply(), None);
-        assert!(link.is_woken(), "nothing would send the next request");
-        assert!(link.sends());
     }
 
     #[tokio::test(start_paused = true)]
@@ -458,7 +412,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn entries_known_from_the_vote_confirm_no_part_of_a_later_request() {
+    async fn the_first_reply_confirms_the_entries_that_are_known_from_the_vote() {
         let mut link = Link::new();
         let vote = Vote { committed: false, ..VOTE };
         let response = VoteResponse::new(vote, Some(at(7)), true);
@@ -467,7 +421,7 @@ mod tests {
         link.request(5, 9);
         assert!(link.sends() && link.sends());
         link.answer(Ok(Some(at(5))));
-        assert_eq!(link.reply(), None, "entry 7 is in the second request");
+        assert_eq!(link.reply(), Some(7));
         link.answer(Ok(Some(at(9))));
         assert_eq!(link.reply(), Some(9));
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Semaphore;
 use tonic::Request;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Server;
@@ -29,6 +30,9 @@ pub(super) const WINDOW_BYTES: (u32, u32) = (4 << 20, 16 << 20);
 /// call finds a connection that works.
 const CLIENT_SILENT: Duration = Duration::from_secs(10);
 
+/// Maximum number of open calls to one peer that confirm reads. Further ones wait.
+const READ_CALLS_MAX: usize = 64;
+
 /// One peer: its connections, and the route that every call to it contains. A connection is made
 /// when it is first used, and again after it broke.
 pub(in crate::raft) struct Remote {
@@ -45,6 +49,7 @@ pub(in crate::raft) struct Remote {
     pub control_probes: ProbesClient<GrpcChannel>,
     /// The last log entry that both had when the peer last voted for this frontend, if known.
     pub granted: Arc<SharedLogPrefix>,
+    pub read_calls: Arc<Semaphore>,
 }
 
 impl Remote {
@@ -70,6 +75,7 @@ impl Remote {
             bulk_probes: ProbesClient::new(bulk),
             control_probes: ProbesClient::new(control),
             granted: Arc::default(),
+            read_calls: Arc::new(Semaphore::new(READ_CALLS_MAX)),
         })
     }
 
@@ -135,6 +141,12 @@ impl Peers {
         let remote = Arc::new(remote);
         book.remotes.insert(node, remote.clone());
         Ok(remote)
+    }
+
+    /// Returns a peer that the newest membership has.
+    pub fn member(&self, node: NodeId) -> Result<Arc<Remote>, String> {
+        let address = self.book.lock().addresses.get(&node).cloned();
+        self.get(node, &address.ok_or_else(|| format!("frontend {node} is no member"))?)
     }
 
     /// Takes over the addresses of a new membership, and drops the peers that are not in it.

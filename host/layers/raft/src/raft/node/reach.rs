@@ -34,6 +34,17 @@ impl Node {
         Contact { has_begun: age.is_some(), silence, limit }
     }
 
+    /// Returns whether the others are far away, and heartbeats show that a leader has a majority.
+    #[doc(hidden)]
+    pub fn has_distant_contact(&self) -> bool {
+        let trips = &self.service.lease.round_trips;
+        // A reply counts from its heartbeat, and reaches an observer by two more messages.
+        let age_max = || 4 * (trips.heartbeat() + trips.longest());
+        trips.places() > 1
+            && self.service.majority.age().is_some_and(|age| age <= age_max())
+            && self.probes.trouble() <= age_max()
+    }
+
     /// Returns the reason why a request that needs the leader would fail here, if there is one.
     #[doc(hidden)]
     pub fn leader_problem(&self) -> Option<String> {
@@ -66,6 +77,11 @@ impl Node {
     #[doc(hidden)]
     pub fn round_trip(&self) -> Duration {
         self.service.lease.round_trips.longest()
+    }
+
+    #[cfg(test)]
+    pub(in crate::raft) fn lease(&self) -> &crate::raft::lease::Lease {
+        &self.service.lease
     }
 
     /// Returns the clock that this frontend compares with those of the others.

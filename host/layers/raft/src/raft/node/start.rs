@@ -28,7 +28,7 @@ use crate::raft::leadership::Leadership;
 use crate::raft::network::{Network, Peers};
 use crate::raft::probe::{Findings, Probes};
 use crate::raft::proposer::{Batcher, Proposer, Queue};
-use crate::raft::read_index::Reads;
+use crate::raft::read_index::{Quorum, Reads};
 use crate::raft::round_trips::RoundTrips;
 use crate::raft::route::RouteCheck;
 use crate::raft::service::{LeaderContact, Service};
@@ -78,11 +78,12 @@ impl Node {
         let (majority, lease) = (network.majority.clone(), network.lease.clone());
         let config = Arc::new(config(&timing)?);
         let raft = Raft::new(id, config, network, log.clone(), state_machine).await?;
+        let quorum = Quorum::new(&raft, &peers, &fence, &lease, &majority);
 
         let (publish, leadership) = channel(Leadership::default());
         let queue = Arc::new(Queue::awaiting(clock.awaited()));
         let proposer = Proposer::new(options.client, queue.clone(), leadership.clone());
-        let (reads, asking) = Reads::new(raft.clone(), peers.clone(), id, leadership.clone());
+        let (reads, asking) = Reads::new(quorum.clone(), leadership.clone());
         let applied = applying.applied.clone();
         let receiver =
             Receiver::new(raft.clone(), applied, snapshots.clone(), (cluster, generation));
@@ -112,6 +113,7 @@ impl Node {
             called: LeaderContact::default(),
             majority,
             fence: fence.clone(),
+            quorum,
             turns: Arc::default(),
         };
         let stop = CancellationToken::new();
@@ -194,6 +196,7 @@ fn probes(
         peers: peers.clone(),
         leadership: service.leadership.clone(),
         lease: service.lease.clone(),
+        quorum: service.quorum.clone(),
         clock,
         applying: applying.clone(),
         snapshots: (transfer.clone(), service.receiver.clone()),

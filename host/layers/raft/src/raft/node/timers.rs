@@ -1,4 +1,5 @@
-//! Sends the heartbeats of a leader, and starts an election when a voter's leader is silent.
+//! Sends the heartbeats of a leader, and starts an election when a voter's leader is silent or has
+//! crashed.
 //!
 //! openraft's own timers never run: see [`lease`](crate::raft::lease).
 
@@ -16,6 +17,11 @@ use crate::raft::config::Timing;
 use crate::raft::contact::MajorityContact;
 use crate::raft::lease::{Lease, Standing};
 use crate::types::TypeConfig;
+
+/// The time that a voter has for its pre-vote after a crash, beside the round trips.
+const TURN: Duration = Duration::from_millis(5);
+/// The number of pre-votes after a crash. Then the timer takes over.
+const QUICK_ATTEMPTS_MAX: u32 = 7;
 
 /// The part of a frontend in finding out whether the leader is alive.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -89,10 +95,10 @@ impl Timers {
     async fn perform(&self, duty: Duty) -> Option<()> {
         match duty {
             Duty::Call => self.call().await,
-            Duty::Listen => loop {
-                let standing = self.until_silent().await?;
-                self.stand(&standing).await?;
-                sleep(self.timing().election_timeout()).await;
+            Duty::Listen => tokio::select! {
+                biased;
+                ended = self.stand_after_crashes() => ended,
+                ended = self.stand_after_silences() => ended,
             },
             Duty::Found => loop {
                 self.eligible().await?;
@@ -117,6 +123,42 @@ impl Timers {
             };
             self.lease.note_interval(std::mem::replace(&mut known, acked) != acked || is_alone);
         }
+    }
+
+    async fn stand_after_silences(&self) -> Option<()> {
+        loop {
+            let standing = self.until_silent().await?;
+            self.stand(&standing).await?;
+            sleep(self.timing().election_timeout()).await;
+        }
+    }
+
+    /// All voters learn of a crash at the same time, so they take turns. A pre-vote is repeated,
+    /// because the others may not have had their own evidence yet.
+    async fn stand_after_crashes(&self) -> Option<()> {
+        let mut crashes = self.lease.crashes();
+        loop {
+            crashes.changed().await.ok()?;
+            let turn = TURN + 2 * self.lease.round_trips.longest();
+            sleep(turn * self.voters_before()).await;
+            for attempt in 1..=QUICK_ATTEMPTS_MAX {
+                let standing = Standing::read(&self.raft).await.ok()?;
+                if !self.lease.has_crashed(&standing.vote) || !*self.is_eligible.borrow() {
+                    break;
+                }
+                self.stand(&standing).await?;
+                sleep(turn * attempt).await;
+            }
+        }
+    }
+
+    /// Returns the number of voters whose turn comes first. Of two candidates in one term, the one
+    /// with the higher id wins, so that one begins.
+    fn voters_before(&self) -> u32 {
+        let server = self.raft.server_metrics();
+        let server = server.borrow_watched();
+        let voters = server.membership_config.voter_ids();
+        voters.map(|id| u32::from(id > server.id && Some(id) != server.current_leader)).sum()
     }
 
     /// Waits until this frontend may stand for election, and has heard no leader and given no vote

@@ -1,7 +1,8 @@
 //! The task that takes batches of commands from the proposal queue. A leader writes each batch to
 //! the log as one entry; any other frontend sends it to the leader.
 //!
-//! The leader has one batch in flight at a time. While it is synced and applied, new commands
+//! On a local network, the leader has one batch in flight at a time, and at a distance more
+//! (`RoundTrips::places`). While it is synced and applied, new commands
 //! gather in the queue. When the batch is answered, the commands that wait by then become the next
 //! one. `Queue::pack` limits its size. After a batch with many commands, the leader first waits a
 //! moment for the clients that just got their answers ([`LeaderWait`]). Other frontends send their
@@ -36,11 +37,6 @@ use crate::types::{Backoff, Batch, EntryResponder, Lsn, ModuleDigest, NodeId, Ty
 /// Returns the active modules, and an LSN at which they are active.
 pub type Active = Arc<dyn Fn() -> Option<(Lsn, Vec<ModuleDigest>)> + Send + Sync>;
 
-/// Maximum number of log entries that the leader has in flight: written, but not applied yet. With
-/// two, entries would be half as large, and the processor time for each entry would limit the
-/// throughput: in a benchmark with 64 clients, one entry in flight gave more writes per second than
-/// two.
-const ENTRIES_MAX: usize = 1;
 /// First and longest pause before this frontend connects to the leader again. The pause doubles
 /// each time, and begins anew once the leader has answered a batch.
 const RECONNECT_PAUSE: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(200));
@@ -161,6 +157,7 @@ impl Batcher {
         let active = self.active.clone();
         loop {
             let expected = target.expected();
+            let has_room = target.has_room(self.peers.round_trips.places().into());
             tokio::select! {
                 biased;
                 () = changed(&mut self.leadership, current) => return true,
@@ -170,7 +167,7 @@ impl Batcher {
                     }
                     backoff.reset();
                 }
-                in_time = self.queue.ready(expected), if target.has_room() => {
+                in_time = self.queue.ready(expected), if has_room => {
                     if let ProposalTarget::Log { wait, .. } = &mut target
                         && !in_time
                     {
@@ -183,7 +180,7 @@ impl Batcher {
                     }
                 }
                 // While the target has room, `pack` drops these commands.
-                () = sleep(SWEEP_INTERVAL), if !target.has_room() => self.queue.sweep(),
+                () = sleep(SWEEP_INTERVAL), if !has_room => self.queue.sweep(),
             }
         }
     }
@@ -212,9 +209,9 @@ impl ProposalTarget {
         }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_room(&self, entries_max: usize) -> bool {
         match self {
-            Self::Log { under_way, .. } => under_way.len() < ENTRIES_MAX,
+            Self::Log { under_way, .. } => under_way.len() < entries_max,
             Self::Leader { link, .. } => link.pending() < GROUPS_MAX,
         }
     }

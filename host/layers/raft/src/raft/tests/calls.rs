@@ -15,12 +15,18 @@ use crate::types::NodeId;
 pub(super) struct Calls {
     counts: Arc<Mutex<BTreeMap<String, usize>>>,
     barred: Arc<Mutex<Option<NodeId>>>,
+    unknown: Arc<Mutex<Option<&'static str>>>,
 }
 
 impl Calls {
     /// Returns the number of calls with this name, such as `Vote`.
     pub fn count(&self, name: &str) -> usize {
         self.counts.lock().get(name).copied().unwrap_or_default()
+    }
+
+    /// Lets all frontends answer a call as a release does that lacks the call.
+    pub fn withdraw(&self, name: &'static str) {
+        *self.unknown.lock() = Some(name);
     }
 
     /// Lets each further call to a frontend fail before anything is sent. A closed relay would
@@ -48,6 +54,9 @@ impl Transport for Connection {
         *self.calls.counts.lock().entry(name.to_owned()).or_default() += 1;
         if *self.calls.barred.lock() == Some(self.node) {
             return Box::pin(std::future::ready(Err("the call is barred".into())));
+        }
+        if *self.calls.unknown.lock() == Some(name) {
+            return Box::pin(std::future::ready(Ok(tonic::Status::unimplemented("").into_http())));
         }
         self.inner.call(request)
     }

@@ -58,6 +58,20 @@ async fn broken_connections_and_a_killed_leader_lose_and_repeat_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_end_of_the_stream_and_a_closed_port_are_evidence_of_a_crash() {
+    let mut cluster = Cluster::start(3, Profile::Wan).await;
+    let term = cluster.members[0].node.status().term;
+    // Without a second voter, no heartbeat of a new leader ends the evidence.
+    cluster.members[2].kill().await;
+    let mut crashes = cluster.members[1].node.lease().crashes();
+    cluster.members[0].proxy.close();
+    cluster.members[0].kill().await;
+    cluster.members[1].proxy.cut();
+    timeout(PATIENCE, crashes.wait_for(|crashed| *crashed == Some(term))).await.unwrap().unwrap();
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_a_majority_commands_fail_in_time_and_the_frontend_lives() {
     let cluster = Cluster::start(3, Profile::Fast).await;
     let leader = cluster.leader();

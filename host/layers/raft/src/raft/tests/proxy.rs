@@ -25,6 +25,8 @@ enum Link {
     Refused,
     /// Connections stay open, but all data is discarded.
     Swallowed,
+    /// Nothing listens any more.
+    Closed,
 }
 
 impl Proxy {
@@ -35,7 +37,12 @@ impl Proxy {
         let connections = Arc::new(AtomicUsize::new(0));
         let proxy = Self { address, state: state.clone(), connections: connections.clone() };
         tokio::spawn(async move {
-            while let Ok((client, _)) = listener.accept().await {
+            let mut seen = state.subscribe();
+            loop {
+                let client = tokio::select! {
+                    Ok((client, _)) = listener.accept() => client,
+                    _ = seen.wait_for(|state| state.1 == Link::Closed) => return,
+                };
                 connections.fetch_add(1, Ordering::Relaxed);
                 tokio::spawn(relay(client, target.clone(), state.subscribe()));
             }
@@ -59,6 +66,11 @@ impl Proxy {
         self.state.send_modify(|state| *state = (state.0 + 1, link));
     }
 
+    /// Closes every connection and the port, for good.
+    pub fn close(&self) {
+        self.state.send_modify(|state| *state = (state.0 + 1, Link::Closed));
+    }
+
     /// Discards all data from now on, without closing a connection.
     pub fn swallow(&self) {
         self.state.send_modify(|state| *state = (state.0 + 1, Link::Swallowed));
@@ -69,7 +81,7 @@ async fn relay(mut client: TcpStream, target: String, mut state: watch::Receiver
     let (cuts, link) = *state.borrow_and_update();
     match link {
         Link::Open => {}
-        Link::Refused => return,
+        Link::Refused | Link::Closed => return,
         Link::Swallowed => return swallow(client, state).await,
     }
     let Ok(mut server) = TcpStream::connect(target).await else { return };
