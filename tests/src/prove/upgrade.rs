@@ -145,6 +145,21 @@ impl Proof {
         self.clients.wait();
     }
 
+    /// Kills the leader. The clients of the other frontends must notice nothing.
+    fn kill_leader(&mut self, at: usize) -> Result<()> {
+        self.lead(at)?;
+        eprintln!("killing the leader, {}", name(at));
+        let pause = self.clients.pause(at);
+        self.cluster.frontends[at].kill();
+        self.cluster.frontends[(at + 1) % VOTERS]
+            .mariadb()
+            .ok("CREATE DATABASE led; DROP DATABASE led");
+        start(&mut self.cluster.frontends[at]);
+        self.cluster.wait_whole();
+        drop(pause);
+        Ok(())
+    }
+
     fn lead(&self, at: usize) -> Result<()> {
         if self.cluster.leader(at) != at {
             eprintln!("making {} the leader", name(at));
@@ -161,6 +176,8 @@ impl Proof {
         let [leader, first, second] = self.cluster.leader_and_followers();
         self.restart(first, Release::New);
         self.agree("with an old leader and a new follower");
+        self.kill_leader(leader)?;
+        self.agree("after the kill of an old leader");
         self.lead(first)?;
         self.agree("with a new leader and old followers");
         self.check_level_refused(first, second);
@@ -170,6 +187,8 @@ impl Proof {
         self.restart(second, Release::New);
         self.lead(second)?;
         self.agree("with a new leader and one old follower");
+        self.kill_leader(second)?;
+        self.agree("after the kill of a new leader");
         self.restart(leader, Release::New);
         self.agree("with only the observer old");
         self.check_level_refused(first, OBSERVER);
