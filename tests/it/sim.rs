@@ -136,6 +136,11 @@ fn a_connected_majority_serves_and_so_does_each_frontend_that_says_ready() {
 }
 
 #[test]
+fn a_crash_is_followed_by_an_election_at_once_and_requests_wait_only_for_the_network() {
+    reach(Scenario::Promptness);
+}
+
+#[test]
 fn all_invariants_hold_over_many_seeds() {
     // These seeds change modules, roles and addresses more often than most others.
     let tally = batch(Variant::default(), 2).run((140_517..).take(70), |_| false);

@@ -149,7 +149,7 @@ impl World {
         context.violation().is_none()
     }
 
-    fn can_be_outvoted(&self, leader: usize) -> bool {
+    pub(super) fn can_be_outvoted(&self, leader: usize) -> bool {
         2 * self.others_than(leader).len() > self.oracle.lock().committed_voters().len()
     }
 
@@ -158,7 +158,7 @@ impl World {
         self.until(OUTVOTED_MS, "a leader whose clock is wrong hands over", is_replaced)
     }
 
-    fn newest_term(&self) -> Option<u64> {
+    pub(super) fn newest_term(&self) -> Option<u64> {
         let term = |at| Some(self.running(at)?.cluster.node().watch().borrow().term);
         self.members().into_iter().filter_map(term).max()
     }

@@ -82,6 +82,8 @@ pub enum Mutation {
     StuckLeader,
     /// A new commit rule does not end the verdict that a commit carries from its evaluation.
     OverlookedRule,
+    /// A linearizable read believes a leader that no majority backs.
+    UnconfirmedRead,
 }
 
 impl Mutation {
@@ -99,6 +101,7 @@ impl Mutation {
             Self::ImpatientHeartbeats => Some(Repair::DistantReplies),
             Self::ReadyByHearing => Some(Repair::ReadyNeedsCalls),
             Self::StuckLeader => Some(Repair::StuckLeaderYields),
+            Self::UnconfirmedRead => Some(Repair::ConfirmedReads),
             _ => None,
         }
     }

@@ -13,7 +13,8 @@ mod feeds;
 mod links;
 mod stream;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
@@ -72,6 +73,8 @@ struct State {
     /// By host, the number of times that it has changed its address.
     moved: BTreeMap<usize, u64>,
     hosts: BTreeMap<usize, Host>,
+    /// The hosts whose process has ended with its machine.
+    down: BTreeSet<usize>,
     faults: Faults,
     /// Messages by the time of their arrival in milliseconds, and then by their number.
     due: BTreeMap<(u64, u64), Message>,
@@ -85,6 +88,11 @@ struct State {
 }
 
 impl State {
+    /// Returns the host that accepts a call.
+    fn callee(&self, from: usize, to: usize) -> Option<&Host> {
+        self.hosts.get(&to).filter(|_| !self.faults.rejects(from, to))
+    }
+
     fn schedule(&mut self, at_ms: u64, message: Message) {
         self.sent += 1;
         self.due.insert((at_ms, self.sent), message);
@@ -152,6 +160,7 @@ impl Network {
 
     /// Makes `host` accept calls.
     pub fn listen(&self, host: usize, handle: Handle, service: Routes) {
+        self.state.lock().down.remove(&host);
         self.state.lock().hosts.insert(host, Host { handle, service });
     }
 
@@ -159,6 +168,7 @@ impl Network {
     /// after [`SILENT_MS`] if the machine went down.
     pub fn leave(self: &Arc<Self>, host: usize, at_once: bool) {
         self.state.lock().hosts.remove(&host);
+        self.state.lock().down.extend((!at_once).then_some(host));
         for stream in self.open_streams() {
             if stream.ends.0 == host || stream.ends.1 == host {
                 self.break_later(&stream, if at_once { 1 } else { SILENT_MS }, "the peer is gone");
@@ -309,11 +319,17 @@ impl Network {
         reply: Reply,
     ) {
         let state = self.state.lock();
-        let Some(host) = state.hosts.get(&to) else {
+        let Some(host) = state.callee(from, to) else {
+            let cause = match state.down.contains(&to) {
+                true => io::ErrorKind::HostUnreachable,
+                false => io::ErrorKind::ConnectionRefused,
+            };
             drop(state);
+            let mut status = Status::unavailable(cause.to_string());
+            status.set_source(Arc::new(io::Error::from(cause)));
             let refuse = move |_: &Arc<Self>| {
                 if let Some(reply) = reply.lock().take() {
-                    let _ = reply.send(Err(unavailable("connection refused")));
+                    let _ = reply.send(Err(status.into()));
                 }
             };
             self.send(Way::down((from, to)), 0, None, Box::new(refuse));
@@ -386,7 +402,7 @@ impl Network {
     ) {
         let (from, to) = stream.ends;
         let state = self.state.lock();
-        let Some(host) = state.hosts.get(&to) else {
+        let Some(host) = state.callee(from, to) else {
             drop(state);
             self.break_later(stream, 1, "connection refused");
             return;

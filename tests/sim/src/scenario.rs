@@ -5,8 +5,8 @@ use quorate::state_machine::FOLLOWERS_MAX;
 
 use super::plan::Plan;
 
-/// Rates of a scenario's own requests and of all faults, in millionths per millisecond. Few requests
-/// succeed among many faults.
+/// Rates of a scenario's own requests and of all faults, in millionths per millisecond. Few
+/// requests succeed among many faults.
 const REQUEST_RATE: u64 = 20_000;
 const FAULT_RATE: u64 = 1_000;
 /// Rate at which hosts switch to another release of the program, in millionths per millisecond.
@@ -44,6 +44,8 @@ pub enum Scenario {
     Branches,
     /// The cluster must serve with closed ports, a wrong MTU, a long distance or a wrong clock.
     Availability,
+    /// A crash causes an election at once, resets cause none, and requests take few round trips.
+    Promptness,
 }
 
 impl Scenario {
@@ -62,6 +64,7 @@ impl Scenario {
                 &["observers that reach only another observer", "feeds from another observer"]
             }
             Self::Availability => &super::availability::EVENTS,
+            Self::Promptness => &super::promptness::EVENTS,
             Self::Beside => &super::beside::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
             Self::Branches => &super::branches::EVENTS,
@@ -146,7 +149,7 @@ impl Scenario {
                 think_ms: 0..=100,
                 ..plan
             },
-            Self::Availability => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
+            Self::Availability | Self::Promptness => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
             Self::Moves => Plan { moves: true, ..changes(plan) },
         }
     }

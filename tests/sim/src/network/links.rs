@@ -1,4 +1,4 @@
-//! Faults of links: a cut in one direction, a closed port, and the loss of large packets.
+//! Faults of links: a cut in one direction, a closed port, a reset, and the loss of large packets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,6 +42,8 @@ pub(super) struct Faults {
     cut: BTreeSet<(usize, usize)>,
     /// Caller and callee, if a firewall drops the calls. Calls in the other direction pass.
     closed: BTreeSet<(usize, usize)>,
+    /// The same for a firewall that refuses the calls.
+    rejected: BTreeSet<(usize, usize)>,
     /// By sender and receiver, the size in bytes of the largest message that arrives.
     narrow: BTreeMap<(usize, usize), usize>,
 }
@@ -49,6 +51,10 @@ pub(super) struct Faults {
 impl Faults {
     pub fn holds_back(&self, way: Way) -> bool {
         self.cut.contains(&way.link()) || self.closed.contains(&(way.caller, way.callee))
+    }
+
+    pub fn rejects(&self, caller: usize, callee: usize) -> bool {
+        self.rejected.contains(&(caller, callee))
     }
 
     pub fn is_too_large(&self, way: Way, bytes: usize) -> bool {
@@ -69,6 +75,16 @@ impl Network {
         self.give_up_between(caller, callee);
     }
 
+    /// Refuses the further calls of one host to another.
+    pub fn reject(&self, caller: usize, callee: usize) {
+        self.state.lock().faults.rejected.insert((caller, callee));
+    }
+
+    /// Breaks all streams.
+    pub fn reset(&self) {
+        self.open_streams().iter().for_each(|stream| stream.reset("the connection was reset"));
+    }
+
     /// Loses the messages of a link that have more than this many bytes, like a wrong MTU.
     pub fn narrow(&self, from: usize, to: usize, bytes_max: usize) {
         self.state.lock().faults.narrow.insert((from, to), bytes_max);
@@ -76,8 +92,10 @@ impl Network {
 
     /// Returns whether two hosts can call each other, with messages of any size.
     pub fn connects(&self, one: usize, other: usize) -> bool {
-        let Faults { cut, closed, narrow } = &self.state.lock().faults;
-        let is_faulty = |it| cut.contains(it) || closed.contains(it) || narrow.contains_key(it);
+        let Faults { cut, closed, rejected, narrow } = &self.state.lock().faults;
+        let is_faulty = |it| {
+            [cut, closed, rejected].iter().any(|all| all.contains(it)) || narrow.contains_key(it)
+        };
         ![(one, other), (other, one)].iter().any(is_faulty)
     }
 
