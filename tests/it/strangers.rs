@@ -10,6 +10,7 @@ use quorate::proto::cluster::{
 };
 use quorate::proto::peer::peer_client::PeerClient;
 use quorate::proto::peer::probes_client::ProbesClient;
+use quorate::proto::peer::votes_client::VotesClient;
 use quorate::proto::peer::{
     AppendRequest, AttestRequest, FeedHello, FeedRequest, ForwardRequest, ProbeRequest,
     ReadIndexRequest, SnapshotPart, Vote, VoteRequest, feed_request,
@@ -111,6 +112,7 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
         Ok(request)
     };
     let mut peer = PeerClient::with_interceptor(channel(&frontend), routed);
+    let mut votes = VotesClient::with_interceptor(channel(&frontend), routed);
     let mut probes = ProbesClient::with_interceptor(channel(&frontend), routed);
 
     // No frontend could ever outvote this term.
@@ -137,7 +139,7 @@ async fn a_stranger_that_knows_the_ids_of_the_cluster_is_refused_each_call() {
         ("Feed", peer.feed(stream::iter([feed])).await.err()),
         ("InstallSnapshot", peer.install_snapshot(snapshot).await.err()),
         ("ReadIndex", peer.read_index(ReadIndexRequest::default()).await.err()),
-        ("Attest", probes.attest(AttestRequest::default()).await.err()),
+        ("Attest", votes.attest(AttestRequest::default()).await.err()),
         ("Probe", probes.probe(ProbeRequest::default()).await.err()),
         ("TransferLeader", operations.transfer_leader(transfer).await.err()),
         ("Kill", operations.kill(kill).await.err()),

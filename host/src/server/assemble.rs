@@ -148,6 +148,7 @@ impl Assembly {
     pub fn peer_services(&self) -> Routes {
         let peers = Routes::new(self.cluster.node().service()).add_service(self.copies.service());
         let peers = peers.add_service(self.cluster.node().probe_service());
+        let peers = peers.add_service(self.cluster.node().vote_service());
         let peers = peers.add_service(room::service(self.cluster.clone()));
         peers.add_service(service::service(self.operations.clone(), self.kill()))
     }
@@ -156,6 +157,7 @@ impl Assembly {
     pub fn guarded_peer_services(&self, access: &PeerAccess) -> Routes {
         let peers = Routes::new(access.guard_consensus(self.cluster.node().service()));
         let peers = peers.add_service(access.guard(self.cluster.node().probe_service()));
+        let peers = peers.add_service(access.guard(self.cluster.node().vote_service()));
         let peers = peers.add_service(access.identify(self.copies.service()));
         let peers = peers.add_service(access.identify(room::service(self.cluster.clone())));
         peers.add_service(access.identify(service::service(self.operations.clone(), self.kill())))

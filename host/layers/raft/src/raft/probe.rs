@@ -34,13 +34,12 @@ use super::clock::AgreedClock;
 use super::leadership::Leadership;
 use super::lease::Lease;
 use super::network::{GrpcChannel, Peers, Remote};
-use super::read_index::Quorum;
 use super::route::RouteCheck;
 use super::snapshot::{Receiver, Transfer};
 use super::state_machine::ApplyStatus;
 use crate::proto::peer::probes_client::ProbesClient;
 use crate::proto::peer::probes_server::{Probes as ProbesService, ProbesServer};
-use crate::proto::peer::{AttestReply, AttestRequest, ProbeReply, ProbeRequest};
+use crate::proto::peer::{ProbeReply, ProbeRequest};
 use crate::types::NodeId;
 
 /// Time between two probes of a voter. Other frontends probe half as often.
@@ -59,7 +58,6 @@ pub struct Probes {
     pub(super) peers: Arc<Peers>,
     pub(super) leadership: watch::Receiver<Leadership>,
     pub(super) lease: Arc<Lease>,
-    pub(super) quorum: Arc<Quorum>,
     pub(super) clock: Arc<AgreedClock>,
     pub(super) applying: ApplyStatus,
     pub(super) snapshots: (Arc<Transfer>, Arc<Receiver>),
@@ -236,14 +234,6 @@ fn describe(cause: Option<&Cause>, unserved: Duration) -> String {
 
 #[tonic::async_trait]
 impl ProbesService for Probes {
-    async fn attest(
-        &self,
-        request: Request<AttestRequest>,
-    ) -> Result<Response<AttestReply>, Status> {
-        self.route.check(request.metadata())?;
-        self.quorum.attest().await.map(Response::new)
-    }
-
     async fn probe(&self, request: Request<ProbeRequest>) -> Result<Response<ProbeReply>, Status> {
         self.route.check(request.metadata())?;
         let (term, leads) = {

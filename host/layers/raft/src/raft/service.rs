@@ -40,10 +40,12 @@ use super::turns::Table;
 use super::wire::WireError;
 use super::{Raft, forward, wire};
 use crate::proto::peer::peer_server::{Peer, PeerServer};
+use crate::proto::peer::votes_server::Votes;
 use crate::proto::peer::{
-    AppendReply, AppendRequest, FeedPart, FeedRequest, ForwardReply, ForwardRequest,
-    ReadIndexReply, ReadIndexRequest, SnapshotPart, SnapshotReply, TransferLeaderReply,
-    TransferLeaderRequest, TurnReply, TurnRequest, VoteReply, VoteRequest as VoteMessage,
+    AppendReply, AppendRequest, AttestReply, AttestRequest, FeedPart, FeedRequest, ForwardReply,
+    ForwardRequest, ReadIndexReply, ReadIndexRequest, SnapshotPart, SnapshotReply,
+    TransferLeaderReply, TransferLeaderRequest, TurnReply, TurnRequest, VoteReply,
+    VoteRequest as VoteMessage,
 };
 use crate::types::{NodeId, TypeConfig, Vote};
 
@@ -213,6 +215,17 @@ impl Service {
             return Ok(VoteResponse::new(response.vote, response.last_log_id, false));
         }
         self.vote_freely(request).await
+    }
+}
+
+#[tonic::async_trait]
+impl Votes for Service {
+    async fn attest(
+        &self,
+        request: Request<AttestRequest>,
+    ) -> Result<Response<AttestReply>, Status> {
+        self.route.check(request.metadata())?;
+        self.quorum.attest().await.map(Response::new)
     }
 }
 

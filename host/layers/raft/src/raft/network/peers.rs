@@ -14,6 +14,7 @@ use super::granted::SharedLogPrefix;
 use super::transport::{Dial, GrpcChannel, KEEPALIVE};
 use crate::proto::peer::peer_client::PeerClient;
 use crate::proto::peer::probes_client::ProbesClient;
+use crate::proto::peer::votes_client::VotesClient;
 use crate::raft::round_trips::RoundTrips;
 use crate::raft::route::{ROUTE_KEY, RouteCheck};
 use crate::types::NodeId;
@@ -49,6 +50,8 @@ pub(in crate::raft) struct Remote {
     pub control_probes: ProbesClient<GrpcChannel>,
     /// The last log entry that both had when the peer last voted for this frontend, if known.
     pub granted: Arc<SharedLogPrefix>,
+    /// For the confirmation of reads, on the connection for small calls.
+    pub votes: VotesClient<GrpcChannel>,
     pub read_calls: Arc<Semaphore>,
 }
 
@@ -73,6 +76,7 @@ impl Remote {
             control: client(control.clone()),
             snapshots: client(connect()?),
             bulk_probes: ProbesClient::new(bulk),
+            votes: VotesClient::new(control.clone()),
             control_probes: ProbesClient::new(control),
             granted: Arc::default(),
             read_calls: Arc::new(Semaphore::new(READ_CALLS_MAX)),

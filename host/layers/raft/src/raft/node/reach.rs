@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use super::Node;
 use crate::faults::{Repair, lacks};
+use crate::proto::peer::votes_server::VotesServer;
+use crate::raft::Service;
 use crate::raft::clock::AgreedClock;
 use crate::raft::contact::Contact;
 use crate::raft::probe::ProbeService;
@@ -88,6 +90,12 @@ impl Node {
     #[doc(hidden)]
     pub fn clock(&self) -> &AgreedClock {
         &self.probes.clock
+    }
+
+    /// Returns the service by which other frontends confirm their reads.
+    #[doc(hidden)]
+    pub fn vote_service(&self) -> VotesServer<Service> {
+        VotesServer::new(self.service.clone())
     }
 
     /// Returns the service that belongs beside [`service`](Self::service).

@@ -196,7 +196,6 @@ fn probes(
         peers: peers.clone(),
         leadership: service.leadership.clone(),
         lease: service.lease.clone(),
-        quorum: service.quorum.clone(),
         clock,
         applying: applying.clone(),
         snapshots: (transfer.clone(), service.receiver.clone()),

@@ -197,7 +197,7 @@ impl Quorum {
     async fn ask(&self, node: NodeId) -> Result<AttestReply, Status> {
         let remote = self.remote(node)?;
         let request = remote.request(AttestRequest {});
-        let mut client = remote.control_probes.clone();
+        let mut client = remote.votes.clone();
         detached(&remote, async move { client.attest(request).await }).await
     }
 

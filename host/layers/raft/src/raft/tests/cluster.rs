@@ -190,7 +190,7 @@ async fn run(
     node.admit();
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
     let serving = server().add_service(node.service()).add_service(node.probe_service());
-    let serving = serving.serve_with_incoming(incoming);
+    let serving = serving.add_service(node.vote_service()).serve_with_incoming(incoming);
     (node, (log, tokio::spawn(async move { serving.await.unwrap() })))
 }
 
