@@ -1,5 +1,5 @@
 //! Tells whose folder has a file that a table names. A writer can name any file, so only folders
-//! count. Each caller matches all cases of [`Home`]; docs/internals/folders.md has their decisions.
+//! count. docs/internals/folders.md says what the callers make of each [`Home`].
 
 use std::cell::{OnceCell, RefCell};
 

@@ -129,6 +129,15 @@ fn the_dry_run_tells_a_renamed_column_from_a_dropped_one() {
 }
 
 #[test]
+fn the_dry_run_names_a_dropped_column_whose_name_another_one_takes() {
+    let mut client = branched();
+    run(&mut client, "ALTER TABLE @.shop.orders DROP COLUMN name");
+    run(&mut client, "ALTER TABLE @.shop.orders RENAME COLUMN id TO name");
+    let details = texts(&client.sql(EXPLAIN)).remove(0).remove(8);
+    assert!(details.ends_with("drops column name; renames column id to name"), "{details}");
+}
+
+#[test]
 fn a_wrong_statement_changes_nothing() {
     let mut client = branched();
     client.sql("CREATE TAG m ON CATALOG lake");

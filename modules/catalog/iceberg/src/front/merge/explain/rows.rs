@@ -1,6 +1,6 @@
 //! The rows of `EXPLAIN MERGE BRANCH`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_guest::{Column, ReadStore, Value};
 use quorate_sql::ObjectPrivilege;
@@ -205,6 +205,12 @@ impl<'a> Rows<'a> {
         let mut old = of(&self.fork.past, old);
         let new = of(&self.fork, new);
         let new_names = BTreeMap::from_iter(found.renamed.iter().map(|it| (&it.from, &it.to)));
+        // A comparison by names misses a dropped column whose name a renamed one has taken.
+        let taken = BTreeSet::from_iter(new_names.values().copied());
+        let displaced = old
+            .columns
+            .extract_if(.., |it| taken.contains(&it.name) && !new_names.contains_key(&it.name));
+        let displaced = Vec::from_iter(displaced);
         for column in &mut old.columns {
             if let Some(name) = new_names.get(&column.name) {
                 column.name.clone_from(name);
@@ -212,14 +218,18 @@ impl<'a> Rows<'a> {
         }
         let renamed =
             Vec::from_iter(found.renamed.iter().map(|it| format!("{} to {}", it.from, it.to)));
-        let renames = [("renames", renamed.iter().map(String::as_str).collect())];
-        let kinds = ["adds", "drops", "redefines"].into_iter();
-        let columns = kinds.zip(differences(&old.columns, &new.columns)).chain(renames).filter_map(
-            |(what, names)| {
-                let noun = if names.len() == 1 { "column" } else { "columns" };
-                Some(format!("{what} {noun} {}", listed(names.into_iter())?))
-            },
-        );
+        let [added, mut dropped, redefined] = differences(&old.columns, &new.columns);
+        dropped.extend(displaced.iter().map(|it| &*it.name));
+        let kinds = [
+            ("adds", added),
+            ("drops", dropped),
+            ("redefines", redefined),
+            ("renames", renamed.iter().map(String::as_str).collect()),
+        ];
+        let columns = kinds.into_iter().filter_map(|(what, names)| {
+            let noun = if names.len() == 1 { "column" } else { "columns" };
+            Some(format!("{what} {noun} {}", listed(names.into_iter())?))
+        });
         let has_properties =
             item.replaces || found.parts.contains(&"properties") || !found.is_judged;
         let properties = has_properties.then(|| changes(&old.properties, &new.properties));
