@@ -122,11 +122,13 @@ fn a_refusal_is_in_a_system_table_and_without_its_values_in_the_audit_log() {
     assert!(!line.contains("Values"), "{line}");
 }
 
-/// In most rounds, the rule comes between the evaluation of a commit and its `apply`.
+/// In some rounds, the rule comes between the evaluation of a commit and its `apply`.
 #[test]
 fn a_refusal_is_kept_also_if_the_rule_has_come_during_the_commit() {
-    const ROUNDS: usize = 10;
+    const ROUNDS: usize = 30;
     let lake = Lake::start();
+    // With this rule, each commit carries the input for rules.
+    lake.sql("CREATE COMMIT RULE wide ON CATALOG lake CHECK (user == 'root')");
     let runtime = tokio::runtime::Runtime::new().expect("threads can be started");
     let mut writer = Client::new(lake::addresses(&lake.cluster), 0);
     let mut commits = (0..).map(|number: u64| {
