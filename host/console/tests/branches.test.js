@@ -108,6 +108,8 @@ test("the plan stops a merge that breaks a check of rows", async () => {
 test("a merge takes no change that the page has not shown", async () => {
   await tab.page.getByRole("link", { name: "Compare" }).click();
   await tab.sees("shop.offers", tab.card("Changed on lake@dev"));
+  // The page still loads the table to count its rows.
+  await tab.settle();
   await duckdb("lake@dev", "DROP TABLE offers; CREATE TABLE offers AS FROM products LIMIT 2");
   await tab.press("Merge…");
   await tab.sees("Review the branch again", tab.dialog);
