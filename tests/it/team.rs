@@ -64,7 +64,7 @@ fn only_reviewed_runs_change_a_protected_database(team: &mut Team) {
 }
 
 fn wrong_and_overlapping_builds_leave_main_as_it_was(team: &mut Team) {
-    for page in ["docs/engines/dbt.md", "docs/use/dagster.md"] {
+    for page in ["docs/engines/dbt.md", "docs/use/pipelines.md"] {
         team.machines.download(JOBS, &manual::inline(page, "pip install"));
     }
     setting::follow(&team.machines, &block("docs/use/branches.md", "CREATE DATABASE lake.raw"));

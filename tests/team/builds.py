@@ -15,12 +15,12 @@ FILES = {
     "dbt_project.yml": block("engines/dbt.md", "+full_refresh"),
     "nightly.py": block("use/pipelines.md", "# nightly.py"),
     "nightly.sh": block("use/pipelines.md", "--gate"),
-    "dagster.yaml": block("use/dagster.md", "# dagster.yaml"),
-    "shop_job.py": block("use/dagster.md", "# shop_job.py"),
+    "dagster.yaml": block("use/pipelines.md", "# dagster.yaml"),
+    "shop_job.py": block("use/pipelines.md", "# shop_job.py"),
 }
 for model in ("models/sales.sql", "models/by_day.sql", "models/by_region.sql"):
     FILES[model] = block("use/branches.md", f"-- {model}")
-DAGSTER = block("use/dagster.md", "dagster job execute").splitlines()[1]
+DAGSTER = block("use/pipelines.md", "dagster job execute").splitlines()[1]
 TIMES_100, LOSES_ROWS, _ = block("use/pipelines.md", "HAVING false").splitlines()
 
 

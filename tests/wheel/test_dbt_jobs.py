@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 import quorate
-from pages import BLOCK, DOCS, FILE, Reader, section
+from pages import BLOCK, FILE, Reader, section
 
 GUIDE = section("use/branches.md", "Publish a dbt project at once")
 # The tables at the end of the guide, which `tests/lake/test_branch_guide.py` follows in full.
@@ -88,7 +88,7 @@ def test_dagster_merges_a_good_run_and_keeps_the_branch_of_a_bad_one(reader, quo
     (folder / "packages").mkdir()
     (folder / "packages/quorate").symlink_to(Path(quorate.__file__).parent)
     reader.variables |= {"PYTHONPATH": str(folder / "packages"), "DAGSTER_DISABLE_TELEMETRY": "1"}
-    good, bad = (DOCS / "use/dagster.md").read_text("utf-8").split("\n## A bad run\n")
+    good, bad = section("use/pipelines.md", "In Dagster").split("\n### A bad run\n")
 
     reader.follow(good)
     assert lake.branches() == []
