@@ -64,7 +64,7 @@ fn wide(columns: usize) -> Value {
 
 #[test]
 fn the_manual_shows_the_input_of_a_delete() {
-    let page = include_str!("../../../../../docs/reference/rule-input.md");
+    let page = include_str!("../../../../../docs/reference/rules.md");
     let shown = page.split("```json").nth(1).unwrap().split("```").next().unwrap();
     let mut shown: Value = serde_json::from_str(shown).unwrap();
     let (mut client, mut commit) = (filled(), accident());
