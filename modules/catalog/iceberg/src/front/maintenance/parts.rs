@@ -1,5 +1,5 @@
 //! `READ TASK` and `NOTE TASK`, by which a worker reads only the part of the lake that concerns its
-//! task, and tells what it has found there. `docs/internals/workers.md` lists their forms.
+//! task, and tells what it has found there. `docs/internals/maintenance.md` lists their forms.
 //!
 //! The last row of each answer is `END`, or `CUT` if the catalog cannot give all rows.
 
