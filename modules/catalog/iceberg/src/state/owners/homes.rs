@@ -1,5 +1,5 @@
 //! Tells whose folder has a file that a table names. A writer can name any file, so only folders
-//! count. docs/internals/folders.md says what the callers make of each [`Home`].
+//! count. docs/internals/catalog.md says what the callers make of each [`Home`].
 
 use std::cell::{OnceCell, RefCell};
 
