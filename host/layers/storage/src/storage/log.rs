@@ -36,6 +36,7 @@ mod raft;
 mod rocks;
 mod sim;
 mod sizes;
+mod speed;
 mod state;
 mod tail;
 #[cfg(test)]
@@ -60,6 +61,8 @@ use parking_lot::{Condvar, Mutex};
 pub use rocks::RocksLogDevice;
 pub(in crate::storage) use rocks::{has_database, open_fence};
 pub use sim::{SimFault, SimLogDevice};
+#[doc(hidden)]
+pub use speed::DiskSpeed;
 pub use state::WriteCounters;
 use state::{Phase, Plan, State};
 pub use tail::LogOptions;

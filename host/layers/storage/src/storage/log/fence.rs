@@ -13,11 +13,14 @@
 //!
 //! Rules:
 //! - The fence is never ahead of the log. It is lowered before a truncation is written.
-//! - The fence may lag behind by [`FENCE_INTERVAL`]. It is exact once the log is idle or closed.
+//! - The fence may lag behind by [`FENCE_INTERVAL`] and its own fsyncs. It is exact once the log is
+//!   idle or closed.
 //! - Two slots are written in turn, each with a sequence number and a checksum. If a crash
 //!   interrupts a write, the other slot is intact.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -106,6 +109,15 @@ impl Log {
 pub(super) struct Fence {
     kept: Record,
     written: Option<Instant>,
+    /// The write of `kept`, if it has a thread of its own. It ends before the next write begins.
+    beside: Option<JoinHandle<Result<(), DiskError>>>,
+}
+
+impl Drop for Fence {
+    fn drop(&mut self) {
+        // After a failed write, the other slot is in force.
+        let _ = self.join();
+    }
 }
 
 impl Fence {
@@ -135,7 +147,7 @@ impl Fence {
         if found.vote < fenced.vote {
             return Err(behind("vote", show(found.vote.as_ref()), show(fenced.vote.as_ref())));
         }
-        Ok(Self { kept, written: None })
+        Ok(Self { kept, written: None, beside: None })
     }
 
     /// Returns the last entries of the members, as the file has them.
@@ -158,9 +170,9 @@ impl Fence {
         self.kept.durable != *durable || self.kept.acknowledged != *acknowledged
     }
 
-    /// Returns whether the fence was not advanced during the last [`FENCE_INTERVAL`].
-    pub fn is_due(&self, now: Instant) -> bool {
-        self.written.is_none_or(|written| now.duration_since(written) >= FENCE_INTERVAL)
+    /// Returns whether the fence was not advanced during the last `pause`.
+    pub fn is_due(&self, now: Instant, pause: Duration) -> bool {
+        self.written.is_none_or(|written| now.duration_since(written) >= pause)
     }
 
     /// Updates the fence if it lags. The next update is due [`FENCE_INTERVAL`] after `now`.
@@ -178,20 +190,70 @@ impl Fence {
         Ok(())
     }
 
+    /// Works as [`advance`](Self::advance), but only waits for the previous update.
+    pub fn advance_beside(
+        &mut self,
+        device: &Arc<dyn LogDevice>,
+        durable: &Durable,
+        acknowledged: Acknowledged,
+        now: Instant,
+    ) -> Result<(), DiskError> {
+        if !self.lags(durable, &acknowledged) {
+            return Ok(());
+        }
+        let record = self.next(*durable, acknowledged)?;
+        let target = Arc::clone(device);
+        self.kept = record.clone();
+        self.written = Some(now);
+        let thread = thread::Builder::new().name("fence".to_owned());
+        match thread.spawn(move || record.store(&*target)) {
+            Ok(beside) => self.beside = Some(beside),
+            Err(_no_thread) => self.kept.store(&**device)?,
+        }
+        Ok(())
+    }
+
+    /// Returns whether an update has a thread whose result was not taken yet.
+    pub fn is_pending(&self) -> bool {
+        self.beside.is_some()
+    }
+
+    /// Takes that result if it is there.
+    pub fn look(&mut self) -> Result<(), DiskError> {
+        if self.beside.as_ref().is_some_and(JoinHandle::is_finished) { self.join() } else { Ok(()) }
+    }
+
+    /// Waits until the last update is durable.
+    pub fn join(&mut self) -> Result<(), DiskError> {
+        let ended = self.beside.take().map(JoinHandle::join);
+        ended.map_or(Ok(()), |ended| ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    }
+
+    fn next(&mut self, durable: Durable, acknowledged: Acknowledged) -> Result<Record, DiskError> {
+        self.join()?;
+        Ok(Record { sequence: self.kept.sequence + 1, durable, acknowledged })
+    }
+
     fn write(
         &mut self,
         device: &dyn LogDevice,
         durable: Durable,
         acknowledged: Acknowledged,
     ) -> Result<(), DiskError> {
-        let kept = Record { sequence: self.kept.sequence + 1, durable, acknowledged };
-        let slot = kept.sequence % SLOTS;
-        let record = seal(&key(slot), &kept.pack());
-        let length = u32::try_from(record.len()).expect("a fence record fits into its slot");
-        let bytes = [&length.to_le_bytes()[..], &record].concat();
-        device.write_fence(slot * SLOT_BYTES as u64, &bytes)?;
+        let kept = self.next(durable, acknowledged)?;
+        kept.store(device)?;
         self.kept = kept;
         Ok(())
+    }
+}
+
+impl Record {
+    fn store(&self, device: &dyn LogDevice) -> Result<(), DiskError> {
+        let slot = self.sequence % SLOTS;
+        let record = seal(&key(slot), &self.pack());
+        let length = u32::try_from(record.len()).expect("a fence record fits into its slot");
+        let bytes = [&length.to_le_bytes()[..], &record].concat();
+        device.write_fence(slot * SLOT_BYTES as u64, &bytes)
     }
 }
 

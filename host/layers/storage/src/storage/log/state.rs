@@ -10,6 +10,7 @@ use super::fence::{Acknowledged, Durable};
 use super::group::{self, Completion, Operation, Queued};
 use super::layout::{entry_size, unseal_entry, unseal_slot};
 use super::sizes::Sizes;
+use super::speed::Syncs;
 use super::tail::{LogOptions, Tail};
 use crate::types::{Entry, LatencyCounts, LogId, Vote};
 
@@ -49,6 +50,7 @@ pub(super) struct State {
     /// The time when the writer began to write its current group of operations.
     pub writing_since: Option<Instant>,
     pub written: WriteCounters,
+    pub syncs: Syncs,
     pub queue: VecDeque<Queued>,
     /// Number of queued operations that the writer must write at once: see [`Operation::wakes`].
     pub waking: usize,
@@ -132,6 +134,7 @@ impl State {
             stopped: None,
             unreadable: None,
             writing_since: None,
+            syncs: Syncs::default(),
             written: WriteCounters::default(),
             queue: VecDeque::new(),
             waking: 0,

@@ -11,6 +11,7 @@ use super::Shared;
 use super::error::LogError;
 use super::fence::{Durable, FENCE_INTERVAL, Fence};
 use super::group::{Completion, Group};
+use super::speed::DiskSpeed;
 use super::state::{Phase, State};
 use crate::faults::crash_point;
 use crate::storage::DiskError;
@@ -40,11 +41,13 @@ pub struct LogWriter {
     written: Durable,
     /// True if `written` has changed since the last fsync.
     unsynced: bool,
+    /// False in a simulation, whose time stands still during a step.
+    has_thread: bool,
 }
 
 impl LogWriter {
     pub(super) fn new(shared: Arc<Shared>, fence: Fence, loaded: Durable) -> Self {
-        Self { shared, fence, written: loaded, unsynced: false }
+        Self { shared, fence, written: loaded, unsynced: false, has_thread: false }
     }
 
     /// Makes [`Log::writing_since`](super::Log::writing_since) return `now`, if an operation is
@@ -66,7 +69,8 @@ impl LogWriter {
                 return Step::Ended;
             }
             let operations = state.take_group();
-            state.writing_since = (!operations.is_empty()).then_some(now);
+            state.writing_since =
+                (!operations.is_empty()).then(|| state.writing_since.unwrap_or(now));
             (operations, state.phase, state.stopped.is_some())
         };
         if operations.is_empty() {
@@ -82,7 +86,7 @@ impl LogWriter {
         }
         let mut group = Group::form(operations, self.written);
         let completions = std::mem::take(&mut group.completions);
-        match self.write(group) {
+        match self.write(group, now) {
             Ok(()) => {
                 complete(completions, &Ok(()));
                 if let Err(cause) = self.settle(now) {
@@ -94,7 +98,7 @@ impl LogWriter {
         Step::Wrote
     }
 
-    fn write(&mut self, group: Group) -> Result<(), DiskError> {
+    fn write(&mut self, group: Group, now: Instant) -> Result<(), DiskError> {
         let device = &*self.shared.device;
         if let Some(last) = group.lowest {
             self.fence.lower(device, last)?;
@@ -114,11 +118,13 @@ impl LogWriter {
         self.written = group.durable;
         self.unsynced = !group.sync && (self.unsynced || moved);
         let mut state = self.shared.state.lock();
-        state.writing_since = None;
+        let since = state.writing_since.take().unwrap_or(now);
         state.written.entries += group.entries as u64;
         state.written.bytes += group.bytes as u64;
         if group.sync {
             self.shared.syncs.record(took);
+            let ended = self.present(now);
+            state.syncs.note(ended.duration_since(since), ended);
             state.set_durable(group.through, group.durable.last);
         }
         let durable = state.durable;
@@ -134,15 +140,35 @@ impl LogWriter {
     /// Updates the fence file if the last entry and the vote are durable, and the last update was
     /// at least [`FENCE_INTERVAL`] ago.
     fn settle(&mut self, now: Instant) -> Result<(), DiskError> {
-        if self.unsynced || !self.fence.is_due(now) {
+        self.fence.look()?;
+        // The log waits only for an update that hangs.
+        let pause = if self.fence.is_pending() { DiskSpeed::SLOWEST } else { FENCE_INTERVAL };
+        if self.unsynced || !self.fence.is_due(now, pause) {
             return Ok(());
         }
         self.advance_fence(now)
     }
 
     fn advance_fence(&mut self, now: Instant) -> Result<(), DiskError> {
-        let acknowledged = self.shared.state.lock().acknowledged.clone();
-        self.fence.advance(&*self.shared.device, &self.written, acknowledged, now)
+        let mut state = self.shared.state.lock();
+        let acknowledged = state.acknowledged.clone();
+        // On a slow disk, the fence would be due after each group, and double its time.
+        let is_beside = self.has_thread && state.syncs.last() >= DiskSpeed::SLOW;
+        state.writing_since = Some(self.present(now));
+        drop(state);
+        let device = &self.shared.device;
+        let advanced = if is_beside {
+            self.fence.advance_beside(device, &self.written, acknowledged, now)
+        } else {
+            self.fence.advance(&**device, &self.written, acknowledged, now)
+        };
+        self.shared.state.lock().writing_since = None;
+        advanced
+    }
+
+    /// Returns the present time within a step that began at `now`.
+    fn present(&self, now: Instant) -> Instant {
+        if self.has_thread { Instant::now() } else { now }
     }
 
     /// Makes all written operations durable, and then updates the fence file.
@@ -150,7 +176,8 @@ impl LogWriter {
         if std::mem::take(&mut self.unsynced) {
             self.shared.device.write(Vec::new(), true)?;
         }
-        self.advance_fence(now)
+        self.advance_fence(now)?;
+        self.fence.join()
     }
 
     /// Stops the log after a failure. It is unknown what reached the disk, so nothing more is
@@ -172,6 +199,7 @@ impl LogWriter {
 
     /// Runs the writer until the log is closed or dropped.
     pub(super) fn run(mut self) {
+        self.has_thread = true;
         loop {
             self.wait();
             if self.step(Instant::now()) == Step::Ended {
@@ -192,7 +220,7 @@ impl LogWriter {
             }
             let lags = !self.unsynced && self.fence.lags(&self.written, &state.acknowledged);
             state.is_idle = true;
-            let is_due = if state.stopped.is_some() || !lags {
+            let is_due = if state.stopped.is_some() || !(lags || self.fence.is_pending()) {
                 work.wait(&mut state);
                 false
             } else {

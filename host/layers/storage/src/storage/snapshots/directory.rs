@@ -140,6 +140,15 @@ impl DirectorySnapshots {
             .map_err(|error| self.failed(&error))
     }
 
+    /// Gives a transfer the files of an interrupted one. Two snapshots of a sender share most
+    /// files.
+    fn inherit(&self, path: &Path) -> io::Result<()> {
+        match names(&self.path)?.into_iter().find(|name| name.starts_with(INCOMING)) {
+            Some(earlier) if !path.exists() => fs::rename(self.path.join(earlier), path),
+            _ => Ok(()),
+        }
+    }
+
     /// Renames the folder of a complete and durable snapshot to its final name.
     fn complete(&self, folder: &Path, manifest: Manifest) -> Result<Arc<Files>, SnapshotError> {
         let path = self.path.join(format!("{SNAPSHOT}{}", manifest.name()));
@@ -436,6 +445,7 @@ impl Snapshots for DirectorySnapshots {
         let turn =
             ExclusiveUse::take(&self.receiving).ok_or(SnapshotError::Busy("being received"))?;
         let path = self.path.join(format!("{INCOMING}{}", manifest.name()));
+        self.inherit(&path).map_err(|error| self.failed(&error))?;
         self.remove_all(INCOMING, Some(&path))?;
         let incoming = IncomingFiles::begin(path, manifest, turn)?;
         let missing = incoming.missing();

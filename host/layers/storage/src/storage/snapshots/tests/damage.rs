@@ -132,6 +132,22 @@ fn a_snapshot_before_a_gap_in_the_log_is_no_base() {
 }
 
 #[test]
+fn the_files_of_an_interrupted_transfer_serve_a_newer_snapshot() {
+    let from = on_disk();
+    let to = on_disk();
+    apply(&*from.state, 20);
+    let older = from.snapshots.build(1).unwrap();
+    send(&*older, &mut *to.snapshots.receive(older.manifest().clone()).unwrap(), u64::MAX);
+    // RocksDB may merge the files before the next snapshot, so this one only has another name.
+    let mut newer = older.manifest().clone();
+    newer.last.index += 1;
+    newer.files[0].checksum ^= 1;
+    let mut expected = Vec::from_iter(newer.files.iter().map(|file| file.size));
+    expected[0] = 0;
+    assert_eq!(to.snapshots.receive(newer).unwrap().held(), expected);
+}
+
+#[test]
 fn an_interrupted_transfer_leaves_nothing_once_the_log_has_brought_its_entries() {
     let (from, dir) = (on_disk(), tempfile::tempdir().unwrap());
     apply(&*from.state, 20);
