@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_wire::Failure;
+use rustix::time::{ClockId, clock_gettime};
 use tokio::time::{Instant, sleep};
 
 use super::handover::hand_over_among;
@@ -30,6 +31,9 @@ const OUTVOTED_TIME: Duration = Duration::from_secs(1);
 const HAND_OVER_INTERVAL: Duration = Duration::from_secs(10);
 /// Running time after which the rest of a pause is logged. A new leader loses at most that much.
 const COUNT_INTERVAL: Duration = Duration::from_secs(600);
+/// The shortest sleep of a machine that counts, and the time after it in which the clocks agree
+/// anew.
+const WAKING_TIME: Duration = Duration::from_secs(60);
 /// Pause between two warnings about the time.
 const WARN_INTERVAL: Duration = Duration::from_secs(600);
 
@@ -65,13 +69,21 @@ struct Keeper<'a> {
     /// The time at which it hands over, while a majority disagrees.
     hand_over_at: Option<Instant>,
     countdown: Countdown,
+    sleeps: Sleeps,
     warned: Option<(String, Instant)>,
 }
 
 impl<'a> Keeper<'a> {
     fn new(health: &'a Health) -> Self {
         let (cluster, countdown) = (health.cluster(), Countdown::default());
-        Self { health, cluster, hand_over_at: None, countdown, warned: None }
+        Self {
+            health,
+            cluster,
+            hand_over_at: None,
+            countdown,
+            sleeps: Sleeps::after(time_asleep()),
+            warned: None,
+        }
     }
 
     async fn run(mut self) {
@@ -119,13 +131,16 @@ impl<'a> Keeper<'a> {
     }
 
     /// Goes on from this time. If it has leapt, a pause is in the log before any entry has it.
-    async fn take(&self, time_us: u64) -> Result<(), Failure> {
+    async fn take(&mut self, time_us: u64) -> Result<(), Failure> {
         let (clock, read) = (self.cluster.node().clock(), Instant::now());
         let (state_us, level) = {
             let view = self.cluster.machine().view();
             (view.time_us(), view.level())
         };
-        if let Some(age_us) = before_leap(clock.checked_us(), state_us, time_us) {
+        let has_woken = self.sleeps.has_just_ended(time_asleep());
+        let leap = before_leap(clock.checked_us(), state_us, time_us);
+        // A machine that has slept counts as one that was off.
+        if let Some(age_us) = leap.filter(|last_us| !has_woken || time_us - last_us > GAP_US_MAX) {
             if ClockCommand::check_level(level).is_ok() {
                 self.propose(ClockCommand::Pause { age_us, is_leap: true }).await?;
             }
@@ -185,6 +200,31 @@ fn before_leap(agreed_us: Option<u64>, state_us: u64, time_us: u64) -> Option<u6
     (state_us > 0 && time_us > last_us.saturating_add(step_us_max)).then_some(last_us)
 }
 
+/// Returns the time for which this machine has been suspended since its start.
+fn time_asleep() -> Duration {
+    let read = |clock| Duration::try_from(clock_gettime(clock)).unwrap_or_default();
+    read(ClockId::Boottime).saturating_sub(read(ClockId::Monotonic))
+}
+
+/// Notices that the machine has slept, as a laptop does each night.
+struct Sleeps {
+    total: Duration,
+    woken: Option<Instant>,
+}
+
+impl Sleeps {
+    fn after(total: Duration) -> Self {
+        Self { total, woken: None }
+    }
+
+    fn has_just_ended(&mut self, total: Duration) -> bool {
+        if total >= std::mem::replace(&mut self.total, total) + WAKING_TIME {
+            self.woken = Some(Instant::now());
+        }
+        self.woken.is_some_and(|woken| woken.elapsed() < WAKING_TIME)
+    }
+}
+
 /// The LSN and the rest of a pause, and the time since which this leader has seen both.
 #[derive(Default)]
 struct Countdown(Option<((Lsn, u64), Instant)>);
@@ -241,6 +281,18 @@ mod tests {
         assert_eq!([34, 35].map(|time| before(None, 10, time)), [None, Some(10)]);
         // A new cluster, and clocks that return to the time of the state.
         assert_eq!([before(None, 0, 500), before(Some(5), 100, 101)], [None, None]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_sleep_explains_a_step_of_the_clock_only_for_a_minute() {
+        let night = Duration::from_hours(10);
+        let mut sleeps = Sleeps::after(night);
+        assert_eq!(
+            [1, 2, 2].map(|nights| sleeps.has_just_ended(nights * night)),
+            [false, true, true]
+        );
+        tokio::time::advance(WAKING_TIME).await;
+        assert!(!sleeps.has_just_ended(2 * night));
     }
 
     #[tokio::test(start_paused = true)]
