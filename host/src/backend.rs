@@ -165,6 +165,9 @@ impl Backend for Services {
         context: StatementContext,
         statement: Statement,
     ) -> BoxFuture<'_, Result<Step, Failure>> {
+        let needs_module = matches!(statement, Statement::Module(_) | Statement::CheckChoice);
+        let first_start = (needs_module && self.cluster.machine().view().active().is_none())
+            .then(|| self.await_first_module(context.deadline));
         let changes = statement.may_change();
         let step = match statement {
             Statement::Module(Request::Text(text)) => {
@@ -184,6 +187,10 @@ impl Backend for Services {
             Statement::CheckChoice => step(changes, self.check_choice(context)),
             Statement::Kill { target, id } => step(changes, self.kill(context, id, target)),
             Statement::SetSettings(settings) => step(changes, self.set_settings(context, settings)),
+        };
+        let step = match first_start {
+            Some(started) => started.then(|()| step).boxed(),
+            None => step,
         };
         let step = step.map_err(|failure| self.with_awaited_votes(failure));
         step.map_ok(|it| Step::new(self.with_contact_warning(it.answer), it.has_written)).boxed()

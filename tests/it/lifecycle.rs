@@ -152,6 +152,16 @@ fn what_clients_will_miss_needs_its_token_and_a_retired_module_can_come_back() {
 }
 
 #[test]
+fn a_statement_waits_for_the_first_module_of_a_new_cluster() {
+    let dir = crate::folder();
+    let mut frontend = quorate_tests::Frontend::new(dir.path(), None, None);
+    frontend.start();
+    let client = frontend.mariadb();
+    eventually("the port answers", || client.run("SELECT 1").ok());
+    client.ok("CREATE DATABASE early");
+}
+
+#[test]
 fn a_majority_can_go_ahead_without_a_voter_that_is_away_and_it_follows() {
     let mut cluster = Cluster::start_with(3, Some(modules::KV));
     let [at, away, _] = cluster.leader_and_followers();
@@ -159,6 +169,8 @@ fn a_majority_can_go_ahead_without_a_voter_that_is_away_and_it_follows() {
     cluster.frontends[at].module(&["install", modules::KV_TWIN]).expect(0, &[]);
     let client = cluster.frontends[at].mariadb();
     client.error("ACTIVATE MODULE 'kv@1.0.1'", "is not acknowledged by frontends");
+    let down = format!("{} is down", cluster.frontends[away].address());
+    cluster.frontends[at].module(&["activate", "kv@1.0.1"]).expect(1, &[&down, "add --quorum"]);
     cluster.frontends[at].module(&["activate", "kv@1.0.1", "--quorum"]).expect(0, &[]);
     client.ok("PUT a 1");
     cluster.frontends[away].start();

@@ -1,8 +1,10 @@
 //! Finds the module that a client has chosen, and its share of this frontend.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use quorate_wire::{Failure, Reply, errors};
+use tokio::time::{Instant, timeout};
 
 use super::Services;
 use super::evaluator::Evaluator;
@@ -14,6 +16,8 @@ use crate::types::{Caller, Rejection};
 
 /// Maximum number of bytes of a name in an error. No module has a longer one.
 const NAME_BYTES_MAX: usize = 100;
+/// The longest time for which a request waits until a new cluster has activated its first module.
+const FIRST_MODULE_TIME: Duration = Duration::from_secs(30);
 
 /// Returns the module with this name, or the default module, if the caller may use it.
 ///
@@ -68,6 +72,17 @@ fn inactive(view: &MachineView, caller: &Caller, name: &str) -> Failure {
 }
 
 impl Services {
+    /// Waits for the end of a first start, as a request waits for an election. Half of the time is
+    /// left to the request, so that its error says what is missing.
+    pub(super) async fn await_first_module(&self, deadline: Instant) {
+        let machine = self.cluster.machine();
+        let mut applied = machine.subscribe();
+        let activated =
+            async { while machine.view().active().is_none() && applied.changed().await.is_ok() {} };
+        let left = deadline.saturating_duration_since(Instant::now());
+        let _ = timeout(FIRST_MODULE_TIME.min(left / 2), activated).await;
+    }
+
     /// Returns the evaluator for the module with this name, or for the default module.
     pub(super) fn evaluator_of(&self, name: Option<&str>) -> Result<Arc<Evaluator>, Failure> {
         if name.is_none() {

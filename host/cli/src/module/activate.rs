@@ -18,7 +18,8 @@ use crate::{Exit, interval, table};
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Advice of the cluster that names SQL, and the same advice for the command line.
-const ADVICE: [(&str, &str); 10] = [
+const ADVICE: [(&str, &str); 11] = [
+    ("add QUORUM", "add --quorum"),
     ("add BESIDE", "add --beside"),
     ("leave out BESIDE", "leave out --beside"),
     ("with BESIDE", "with --beside"),

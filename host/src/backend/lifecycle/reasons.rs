@@ -10,7 +10,7 @@ use super::order::Order;
 use crate::backend::{Services, blocking};
 use crate::session::StatementContext;
 use crate::state_machine::{MachineView, Migration, TrapSite};
-use crate::types::{Caller, Lsn, Outcome, Rejection, wording};
+use crate::types::{AckPolicy, Caller, Lsn, Outcome, Rejection, wording};
 use crate::wasm::ReadError;
 
 /// Stands for a reason that this frontend does not have.
@@ -48,6 +48,24 @@ impl Services {
         error.failure_for(self.sees_panics(context))
     }
 
+    /// Names the voters that cannot acknowledge the module of a refused order, and the way out.
+    async fn absent_voters(&self, order: &Order, failure: &Failure) -> Option<String> {
+        let plan = self.cluster.machine().view().plan_at(order.place(), &order.request).ok()?;
+        let needs_all = order.request.ack_policy == AckPolicy::All;
+        if !needs_all || plan.missing.is_empty() || plan.refusal.as_ref() != Some(failure) {
+            return None;
+        }
+        let mut absent = self.health.ask_all().await;
+        absent.retain(|one| one.status.is_err() && plan.missing.contains(&one.node));
+        let names = Vec::from_iter(absent.iter().map(|one| format!("{} is down", one.name())));
+        (!names.is_empty()).then(|| {
+            format!(
+                ". {}: start all voters, or add QUORUM to go on with a majority",
+                names.join(", and ")
+            )
+        })
+    }
+
     /// Returns the error for an activation that was ordered after the LSN `before`.
     pub(super) async fn refused(
         &self,
@@ -57,6 +75,8 @@ impl Services {
         mut failure: Failure,
     ) -> Failure {
         if !tells_of_trap(&failure.message) {
+            let absent = self.absent_voters(order, &failure).await;
+            failure.message.extend(absent);
             return advised(&self.cluster.machine().view(), order, failure);
         }
         // This frontend may still be running the migration. The failure is final in any case.
