@@ -26,10 +26,10 @@ mod readiness;
 mod rejections;
 mod root_password;
 mod services;
+mod slow;
 mod snapshots;
 mod space;
 mod start;
-mod sync_time;
 pub mod tasks;
 mod tuning;
 

@@ -96,7 +96,7 @@ fn a_leader_whose_fsync_hangs_is_replaced_and_comes_back() {
 }
 
 #[test]
-fn slow_fsyncs_on_every_frontend_lose_nothing_that_was_acknowledged() {
+fn slow_fsyncs_on_every_frontend_cause_no_election_and_lose_nothing() {
     let dir = crate::folder();
     let mut cluster = Cluster::start_prepared(dir.path(), 3, None, |_, frontend| {
         expose(dir.path(), frontend, "meta/log/db");
@@ -106,15 +106,39 @@ fn slow_fsyncs_on_every_frontend_lose_nothing_that_was_acknowledged() {
         writes.wait(5);
         switch_on(dir.path(), "slow 50");
         writes.wait(3);
-        // Writes take longer than a leader's lease, so no leader can stay for long, and writes may
-        // fail.
-        switch_on(dir.path(), "slow 400");
+        let term = || cluster.frontends[1].metric("quorate_term");
+        let before = term();
+        switch_on(dir.path(), "slow 800");
         for number in 0..3 {
-            let _ = client.run(&format!("SET query_timeout = 3; CREATE DATABASE slow{number}"));
+            client.ok(&format!("CREATE DATABASE slow{number}"));
         }
+        assert_eq!(term(), before);
         switch_off(dir.path());
         writes.wait(10);
     });
+    assert_sound(&mut cluster, &acknowledged);
+}
+
+#[test]
+fn a_leader_with_the_only_slow_disk_hands_over_and_status_names_the_disk() {
+    let dir = crate::folder();
+    let mut cluster = Cluster::start_prepared(dir.path(), 3, None, |at, frontend| {
+        if at == 0 {
+            expose(dir.path(), frontend, "fe1/meta");
+        }
+    });
+    assert_eq!(cluster.leader(0), 0, "the founder leads");
+    let client = cluster.frontends[1].mariadb();
+    let is_named = || client.ok("SHOW FRONTENDS").column("Problems")[0].contains("slow_disk");
+    let acknowledged = create_databases_during(&client, |_| {
+        switch_on(dir.path(), "slow 300");
+        eventually("another frontend leads", || (cluster.leader(1) != 0).then_some(()));
+        eventually("the disk is named", || is_named().then_some(()));
+        switch_off(dir.path());
+        eventually("the disk has recovered", || (!is_named()).then_some(()));
+    });
+    cluster.frontends[0].kill();
+    cluster.frontends[0].start();
     assert_sound(&mut cluster, &acknowledged);
 }
 

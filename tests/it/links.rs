@@ -2,7 +2,7 @@
 //! namespaces, which only root can create. The simulation tries many more such faults.
 
 use quorate_tests::eventually;
-use quorate_tests::prove::network::site::{OBSERVER, Site};
+use quorate_tests::prove::network::site::{OBSERVER, PROPERTIES, Site, change, request};
 use quorate_tests::prove::network::{Loss, Namespaces};
 use tempfile::TempDir;
 
@@ -82,5 +82,37 @@ fn a_cluster_keeps_its_leader_when_the_round_trip_grows_to_400_ms() {
         client.ok("SET read_consistency = 'linearizable'; SHOW DATABASES");
     }
     assert_eq!([0, 1, 2, OBSERVER].map(|at| site.write(at)), [Some(200); 4]);
+    assert_eq!(site.term(), term);
+}
+
+/// Creates a database with a property of 200 kB.
+fn write_much(site: &Site, at: usize, name: &str) {
+    site.cluster.frontends[at].mariadb().ok(&format!("CREATE DATABASE lake.{name}"));
+    let line = format!("POST {}", PROPERTIES.replace("shop", name));
+    let answer = request(site.rest_port(at), &line, &change(200_000));
+    assert!(matches!(answer, Some((200, _))), "{answer:?}");
+}
+
+#[test]
+fn frontends_behind_slow_links_catch_up_and_status_names_the_links() {
+    let Some((mut site, _dir)) = start() else { return };
+    let [leader, follower, _] = site.cluster.leader_and_followers();
+    let term = site.term();
+    let slow = [follower, OBSERVER];
+    slow.iter().for_each(|at| site.cluster.frontends[*at].kill());
+    (0..12).for_each(|number| write_much(&site, leader, &format!("missed{number}")));
+    site.switch.throttle(&slow, 2).expect("the switch runs");
+    slow.iter().for_each(|at| site.cluster.frontends[*at].start());
+    for at in slow {
+        let client = site.cluster.frontends[at].mariadb();
+        eventually("the frontend has all databases", || {
+            let shown =
+                client.run("SET read_consistency = 'any'; SHOW DATABASES FROM lake").ok()?;
+            shown.text.contains("missed11").then_some(())
+        });
+        await_log(&site, at, "slow link");
+    }
+    let shown = site.cluster.frontends[leader].mariadb().ok("SHOW FRONTENDS");
+    assert!(shown.column("Problems")[follower].contains("slow_link"), "{}", shown.text);
     assert_eq!(site.term(), term);
 }

@@ -32,7 +32,7 @@ use crate::cluster::{
 use crate::documents::{DocumentStore, Documents};
 use crate::maintenance::shadow::Shadows;
 use crate::query::Memory;
-use crate::raft::{Apply, Node, NodeOptions};
+use crate::raft::{Apply, Metered, Node, NodeOptions};
 use crate::session::{Audit, Backend, Sessions, Settings};
 use crate::state_machine::Machine;
 use crate::storage::{Identity, Log, Snapshots, StateStore};
@@ -146,7 +146,8 @@ impl Assembly {
 
     /// Returns the services for other frontends, for a network without IP addresses.
     pub fn peer_services(&self) -> Routes {
-        let peers = Routes::new(self.cluster.node().service()).add_service(self.copies.service());
+        let peers =
+            Routes::new(Metered(self.cluster.node().service())).add_service(self.copies.service());
         let peers = peers.add_service(self.cluster.node().probe_service());
         let peers = peers.add_service(self.cluster.node().vote_service());
         let peers = peers.add_service(room::service(self.cluster.clone()));
@@ -155,7 +156,7 @@ impl Assembly {
 
     /// Returns the services for other frontends, which check the address of every caller.
     pub fn guarded_peer_services(&self, access: &PeerAccess) -> Routes {
-        let peers = Routes::new(access.guard_consensus(self.cluster.node().service()));
+        let peers = Routes::new(Metered(access.guard_consensus(self.cluster.node().service())));
         let peers = peers.add_service(access.guard(self.cluster.node().probe_service()));
         let peers = peers.add_service(access.guard(self.cluster.node().vote_service()));
         let peers = peers.add_service(access.identify(self.copies.service()));
@@ -207,7 +208,7 @@ pub(super) async fn assemble_with(
     // `options.client` differs at each start. So a new connection does not get the id of one that a
     // user has seen before the restart.
     let last_connection = ConnectionId::new(identity.node, options.client);
-    let (timing, start_number) = (options.timing, options.client);
+    let start_number = options.client;
     options.execution_mode = environment.execution_mode;
     options.snapshot_rate = config.snapshots.bytes_per_second;
     options.confirmed = Some(cluster::confirmation(&machine));
@@ -270,7 +271,6 @@ pub(super) async fn assemble_with(
         health: health.clone(),
         sessions: Arc::clone(&sessions),
         log,
-        timing,
         runtime,
         disk: parts.disk,
         members: parts.members,

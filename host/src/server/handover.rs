@@ -1,5 +1,5 @@
 //! Transfers leadership away from a leader that stops, that is far behind in applying entries,
-//! whose disk is full or hangs, or that does not run at its registered address.
+//! whose disk is full or slow, or that does not run at its registered address.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,9 +11,6 @@ use crate::proto::cluster::StatusResponse;
 use crate::storage::Log;
 use crate::types::{Lsn, NodeId};
 
-/// A write to the log that takes this long counts as hanging. An fsync usually takes a thousandth
-/// of it.
-const HANG_LIMIT: Duration = Duration::from_secs(2);
 /// A leader that has this many committed entries still to apply transfers leadership, because
 /// clients wait for the answers to their writes until it has applied them all. In normal operation,
 /// about one entry is not applied yet.
@@ -22,8 +19,8 @@ const BACKLOG_MAX: u64 = 4000;
 /// has not applied any entry of a backlog for this time. Before that, it may reduce the backlog
 /// itself.
 const BACKLOG_TIMEOUT: Duration = Duration::from_secs(1);
-/// Pause between two checks of this frontend's backlog, and between two checks of its log. A leader
-/// that fails a check tries to transfer leadership each time.
+/// Pause between two checks of this frontend's backlog. A leader that fails a check tries to
+/// transfer leadership each time.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// Time limit for one attempt to transfer leadership.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,8 +63,9 @@ async fn hand_over_to(
             tracing::warn!("cannot transfer leadership: {error}");
         }
     };
-    if timeout(ATTEMPT_TIMEOUT, attempt).await.is_err() {
-        tracing::warn!("the transfer of leadership took longer than {ATTEMPT_TIMEOUT:?}");
+    let limit = ATTEMPT_TIMEOUT + cluster.node().transfer_time();
+    if timeout(limit, attempt).await.is_err() {
+        tracing::warn!("the transfer of leadership took longer than {limit:?}");
     }
     true
 }
@@ -119,31 +117,19 @@ impl Backlog {
 /// or cannot apply any, for example because it was elected soon after it had returned and still
 /// compiles its module. Only a voter that has applied at least half of the backlog takes over.
 /// Never returns.
-pub(super) async fn watch_backlog(health: Health) {
+pub(super) async fn watch_backlog(health: Health, log: Log) {
     let mut seen = Backlog::default();
     loop {
         let status = health.cluster().node().status();
         let (applied, committed) = (position(status.applied_lsn), position(status.committed_lsn));
+        // Entries that wait for the disk are no backlog: `slow.rs` judges the disk.
+        let committed = committed.min(log.durable().map_or(0, |last| last.index));
         if !status.is_leader {
             seen = Backlog::default();
         } else if seen.is_overdue(applied, committed, Instant::now()) {
             let backlog = committed.saturating_sub(applied);
             let why = format!("this frontend has not applied {backlog} committed entries yet");
             hand_over_to(&health, None, applied + backlog.div_ceil(2), &why).await;
-        }
-        sleep(LOOK_INTERVAL).await;
-    }
-}
-
-/// Transfers leadership away while a write to the log hangs. A leader whose disk does not answer
-/// cannot answer its clients, but its heartbeats keep other frontends from taking over. Never
-/// returns.
-pub(super) async fn watch_log(health: Health, log: Log) {
-    loop {
-        let since = log.writing_since().map(Instant::from_std);
-        if since.is_some_and(|since| since.elapsed() >= HANG_LIMIT) {
-            tracing::error!("the log's disk has not answered for {HANG_LIMIT:?}");
-            hand_over(&health, "the disk does not answer").await;
         }
         sleep(LOOK_INTERVAL).await;
     }

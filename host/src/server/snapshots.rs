@@ -3,7 +3,8 @@
 //! Each frontend does this independently. If a frontend needs entries that the leader has purged,
 //! the leader sends it a snapshot. Building a snapshot does not stop the application of entries. If
 //! a snapshot fails, the log grows until the next attempt. While the disk is nearly full, snapshots
-//! are taken more often, and fewer log entries are kept.
+//! are taken more often, and fewer log entries are kept. Within the limit in bytes, the log after a
+//! snapshot that is being sent stays until its receiver has caught up.
 
 use std::time::Duration;
 
@@ -137,6 +138,7 @@ impl SnapshotKeeper {
         // does not continue that one, so no other frontend could use it.
         let has_gap = status.purged_lsn > Some(newest);
         entries > 0
+            && (has_gap || !self.is_being_sent(newest))
             && (has_gap
                 || (self.is_low() && since_last >= LOW_INTERVAL)
                 || entries >= node.stagger(rules.log_entries)
@@ -144,6 +146,14 @@ impl SnapshotKeeper {
                 || (entries >= JOIN_ENTRIES_MIN && self.awaits_frontend(status.snapshot_time_us))
                 || self.has_dear_replay(newest, settled)
                 || since_last >= rules.interval)
+    }
+
+    /// Returns whether the next snapshot should wait. An interrupted transfer goes on with the
+    /// newest one, and would have to send its new files.
+    fn is_being_sent(&self, newest: Lsn) -> bool {
+        self.cluster.node().needs_of_others().snapshot == Some(newest)
+            && self.log.bytes_after(newest) < self.rules().keep_bytes
+            && !self.is_low()
     }
 
     /// Returns whether a frontend was registered after this time, and has not joined yet.
@@ -165,7 +175,9 @@ impl SnapshotKeeper {
         let purged = status.purged_lsn.unwrap_or_default().0;
         let keep_entries =
             if self.is_low() { LOW_KEEP_ENTRIES } else { u64::MAX }.min(rules.keep_entries);
-        let by_entries = applied.saturating_sub(keep_entries);
+        let needed = self.cluster.node().needs_of_others().after.filter(|_| !self.is_low());
+        let by_entries =
+            applied.saturating_sub(keep_entries).min(needed.map_or(u64::MAX, |it| it.0));
         let by_bytes = self.log.start_of_tail(rules.keep_bytes).0.saturating_sub(1);
         let upto = by_entries.max(by_bytes).min(newest);
         let batch = PURGE_ENTRIES_MIN.min(keep_entries / 10 + 1);

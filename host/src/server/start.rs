@@ -449,7 +449,7 @@ fn open_snapshots(
     }
 }
 
-/// Returns the options of the Raft node. Measures the log's disk to choose the election timing.
+/// Returns the options of the Raft node. Measures the log's disk for the first election.
 fn node_options(
     identity: &Identity,
     config: &Config,
@@ -461,10 +461,10 @@ fn node_options(
         ElectionProfile::Wan => Profile::Wan,
     };
     let sync_time = log.measure_sync_time()?;
-    let timing = Timing::new(profile, sync_time);
+    let timing = Timing::from(profile);
     let timing =
         if config.is_set("election_profile") { timing } else { timing.following_distance() };
-    tracing::info!(?sync_time, lease = ?timing.lease(), "measured the fsyncs of the log's disk");
+    tracing::info!(?sync_time, "measured the fsyncs of the log's disk");
     Ok(NodeOptions::new(identity.node, identity.cluster, identity.generation, timing))
 }
 

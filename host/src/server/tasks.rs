@@ -18,11 +18,11 @@ use tokio_util::sync::CancellationToken;
 use super::SetLogLevel;
 use super::clock::keep_time;
 use super::engine::remove_artefacts;
-use super::handover::{watch_address, watch_backlog, watch_log};
+use super::handover::{watch_address, watch_backlog};
 use super::rejections::log_rejections;
+use super::slow::watch_pace;
 use super::snapshots::SnapshotKeeper;
 use super::space::{DiskSpace, watch_space};
-use super::sync_time::watch_sync_time;
 use super::tuning::Tuning;
 use crate::backend::watch_folders;
 use crate::cluster::health::agreement::check_digests;
@@ -42,7 +42,6 @@ use crate::cluster::modules::purge::purge;
 use crate::cluster::modules::schedule::run_schedule;
 use crate::cluster::upgrade::{announce_release, log_waiting};
 use crate::cluster::{Cluster, Health};
-use crate::raft::Timing;
 use crate::session::Sessions;
 use crate::storage::Log;
 use crate::types::{ModuleDigest, NodeId};
@@ -58,7 +57,6 @@ pub(super) struct TaskParts {
     pub health: Health,
     pub sessions: Arc<Sessions>,
     pub log: Log,
-    pub timing: Timing,
     pub runtime: Runtime,
     pub disk: Arc<dyn DiskSpace>,
     pub members: Vec<(NodeId, String)>,
@@ -115,11 +113,10 @@ impl Tasks {
         let (tells_tight, is_tight) = tokio::sync::watch::channel(false);
         let snapshots = SnapshotKeeper { cluster: cluster.clone(), log: log.clone(), is_tight };
         tasks.add("snapshots", |stop| snapshots.run(stop));
-        tasks.add_loop("slow-log", watch_sync_time(log.clone(), parts.timing));
         tasks.add_loop("time", keep_time(health.clone()));
-        tasks.add_loop("backlog", watch_backlog(health.clone()));
+        tasks.add_loop("backlog", watch_backlog(health.clone(), log));
         tasks.add_loop("moved", watch_address(health.clone()));
-        tasks.add_loop("hung-log", watch_log(health.clone(), log));
+        tasks.add_loop("slow-log", watch_pace(health.clone()));
         tasks.add("disk-space", |stop| watch_space(health, parts.disk, tells_tight, stop));
         let (sessions, set_log_level) = (parts.sessions, parts.set_log_level);
         tasks.add_loop("providers", Arc::clone(sessions.logins().providers()).keep());

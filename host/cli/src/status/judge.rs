@@ -134,9 +134,10 @@ impl Frontend {
     }
 
     fn is_healthy_voter(&self) -> bool {
-        // The leader reports the cluster's time, which is no fault of its own.
-        let is_own =
-            |it: &FrontendProblem| it.kind != quorate::types::FrontendProblemKind::TimeAhead;
+        // The leader reports the cluster's time, which is no fault of its own. A slow disk
+        // still votes, and stores entries unless it lags.
+        use quorate::types::FrontendProblemKind::{SlowDisk, TimeAhead};
+        let is_own = |it: &FrontendProblem| !matches!(it.kind, TimeAhead | SlowDisk);
         self.votes && self.trouble_of(is_own).is_none()
     }
 

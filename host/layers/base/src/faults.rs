@@ -169,6 +169,12 @@ pub enum Repair {
     /// A majority confirms the LSN of each linearizable read.
     #[doc(hidden)]
     ConfirmedReads,
+    /// The answer to a heartbeat waits for no slow disk.
+    #[doc(hidden)]
+    PromptHeartbeats,
+    /// Bytes that arrive count as a sign of life.
+    #[doc(hidden)]
+    Receipts,
 }
 
 /// Takes a repair out of all frontends on this thread, or none.

@@ -35,9 +35,11 @@ mod leadership;
 mod lease;
 mod network;
 mod node;
+mod pace;
 mod probe;
 mod proposer;
 mod read_index;
+mod receipts;
 mod round_trips;
 mod route;
 mod service;
@@ -65,11 +67,17 @@ pub use network::{
 };
 pub use node::{MemberError, Node, NodeOptions, NodeStatus, StartError};
 #[doc(hidden)]
+pub use pace::Pace;
+#[doc(hidden)]
 pub use proposer::Room;
 pub use proposer::{Active, ProposeError, Proposer, Stamp};
 pub use read_index::{ReadError, ReadIndex};
+#[doc(hidden)]
+pub use receipts::Metered;
 pub use route::{ROUTE_KEY, RouteCheck};
 pub use service::{PeerService, Service};
+#[doc(hidden)]
+pub use snapshot::Needs;
 pub use snapshot::{IDLE_TIMEOUT, RATE_MAX, TRANSFERS_MAX};
 pub use stages::{StageCounts, WriteStages};
 pub use state_machine::ExecutionMode;

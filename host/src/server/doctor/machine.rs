@@ -9,8 +9,8 @@ use rustix::process::{Resource, getrlimit};
 
 use super::{Finding, Verdict, existing};
 use crate::config::Config;
-use crate::raft::Timing;
 use crate::server::engine::READ_SLOTS;
+use crate::storage::log::DiskSpeed;
 use crate::wasm::RuntimeOptions;
 
 /// Number of fsyncs that are measured, unless they take longer than [`SYNC_PATIENCE`] together.
@@ -84,7 +84,7 @@ fn sync_time(folder: &Path) -> io::Result<(Verdict, String)> {
     let mean = began.elapsed() / syncs;
     let text = format!("an fsync takes {mean:.1?} on average");
     let (verdict, effect) = match mean {
-        _ if mean > Timing::SYNC_TIME_MAX => (Verdict::Failed, "no election timeout allows that"),
+        _ if mean > DiskSpeed::SLOWEST => (Verdict::Failed, "no election timeout allows that"),
         _ if mean > SLOW_SYNC => (Verdict::Warning, "each write waits for one"),
         _ => return Ok((Verdict::Ok, text)),
     };

@@ -70,8 +70,8 @@ impl Namespaces {
     /// The same as [`new`](Self::new).
     pub fn with_addresses(addresses: &[String], program: PathBuf) -> Result<Self> {
         // Processes that were killed have left their namespaces behind.
-        remove(|creator| !Path::new(&format!("/proc/{creator}")).exists())?;
-        let own = format!("{PREFIX}{}", std::process::id());
+        remove(|_, creator| !Path::new(&format!("/proc/{creator}")).exists())?;
+        let own = format!("{PREFIX}{}-{:08x}", std::process::id(), rand::random::<u32>());
         let namespaces = Self { own, program, relays: Mutex::default() };
         let bridge = namespaces.bridge();
         ip(&format!("netns add {bridge}"))?;
@@ -164,7 +164,7 @@ impl Namespaces {
 impl Drop for Namespaces {
     fn drop(&mut self) {
         self.relays.lock().clear();
-        if let Err(error) = remove(|creator| creator == std::process::id()) {
+        if let Err(error) = remove(|name, _| name.starts_with(&self.own)) {
             eprintln!("{error:#}");
         }
     }
@@ -202,12 +202,13 @@ fn belongs_to(name: &str) -> Option<u32> {
     name.strip_prefix(PREFIX)?.split('-').next()?.parse().ok()
 }
 
-/// Removes the namespaces whose creators `which` accepts. Creators are given by their process ids.
-fn remove(which: impl Fn(u32) -> bool) -> Result<()> {
+/// Removes the namespaces that `which` accepts. It gets the name, and the process id of the
+/// creator.
+fn remove(which: impl Fn(&str, u32) -> bool) -> Result<()> {
     let Ok(names) = fs::read_dir("/run/netns") else { return Ok(()) };
     for name in names {
         let name = name?.file_name().to_string_lossy().into_owned();
-        if belongs_to(&name).is_some_and(&which) {
+        if belongs_to(&name).is_some_and(|creator| which(&name, creator)) {
             ip(&format!("netns del {name}"))?;
         }
     }

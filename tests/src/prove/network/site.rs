@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
+use rand::distr::{Alphanumeric, SampleString};
 
 use super::{Namespaces, Switch};
 use crate::{Cluster, Frontend, eventually, lake};
@@ -91,7 +92,12 @@ impl Site {
 
 /// Returns the body for [`PROPERTIES`], with a new value that fills more than a packet.
 pub fn large_change() -> String {
-    let value = format!("{:032x}", rand::random::<u128>()).repeat(64);
+    change(2048)
+}
+
+/// Returns the same with a random value of this size.
+pub fn change(bytes: usize) -> String {
+    let value = Alphanumeric.sample_string(&mut rand::rng(), bytes);
     format!(r#"{{"updates": {{"large": "{value}"}}}}"#)
 }
 

@@ -1,4 +1,4 @@
-"""A switch that loses and delays packets, for kernels without netem and nftables.
+"""A switch that loses, delays and throttles packets, for kernels without netem and nftables.
 
 Usage: switch.py COUNT. Connects the links fe0, fe1 and so on. Each line of standard input replaces
 the faults, and is acknowledged by an empty line; switch.rs describes its JSON.
@@ -19,6 +19,8 @@ ETH_P_ALL, SOL_PACKET, PACKET_VNET_HDR, PACKET_IGNORE_OUTGOING = 3, 263, 15, 23
 IP = 10 + 14
 FRAME_BYTES_MAX = 1 << 17
 SO_RCVBUFFORCE, BUFFER_BYTES = 33, 8 << 20
+# A throttled link drops a packet that would wait longer.
+QUEUE_SECONDS = 0.2
 
 
 def open_link(number):
@@ -33,7 +35,8 @@ def open_link(number):
 class Switch:
     def __init__(self, count):
         self.links = [open_link(number) for number in range(count)]
-        self.faults = {"losses": [], "round_trip_ms": 0}
+        self.faults = {"losses": [], "round_trip_ms": 0, "rates": {}}
+        self.free_at = [0] * count
         self.connections, self.old_connections = set(), set()
         self.due, self.numbers, self.last_due = [], itertools.count(), {}
 
@@ -62,6 +65,12 @@ class Switch:
         if not 0 <= receiver < len(self.links) or self.is_lost(sender, receiver, packet):
             return
         delay = self.faults["round_trip_ms"] / 2000 * random.uniform(0.9, 1.1)
+        if rate := self.faults["rates"].get(str(receiver)):
+            now = time.monotonic()
+            if self.free_at[receiver] > now + QUEUE_SECONDS:
+                return
+            self.free_at[receiver] = max(now, self.free_at[receiver]) + len(packet) / rate
+            delay += self.free_at[receiver] - now
         at = max(time.monotonic() + delay, self.last_due.get((sender, receiver), 0))
         self.last_due[sender, receiver] = at
         heapq.heappush(self.due, (at, next(self.numbers), receiver, frame))

@@ -1,10 +1,12 @@
-//! A switch in the place of the bridge between [`Namespaces`], which loses and delays packets.
+//! A switch in the place of the bridge between [`Namespaces`], which loses, delays and throttles
+//! packets.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdout, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Namespaces;
 
@@ -74,7 +76,20 @@ impl Switch {
                 "only_old": only_old, "passing": passing })
         };
         let losses: Vec<_> = losses.iter().map(described).collect();
-        let line = format!("{}\n", json!({ "losses": losses, "round_trip_ms": round_trip_ms }));
+        self.send(&json!({ "losses": losses, "round_trip_ms": round_trip_ms, "rates": {} }))
+    }
+
+    /// Replaces the faults by a limit on what each of these machines receives.
+    ///
+    /// # Errors
+    /// If the switch has ended.
+    pub fn throttle(&mut self, machines: &[usize], mbit_per_second: u64) -> Result<()> {
+        let rates = BTreeMap::from_iter(machines.iter().map(|at| (*at, mbit_per_second * 125_000)));
+        self.send(&json!({ "losses": [], "round_trip_ms": 0, "rates": rates }))
+    }
+
+    fn send(&mut self, faults: &Value) -> Result<()> {
+        let line = format!("{faults}\n");
         self.process.stdin.as_mut().context("the input is piped")?.write_all(line.as_bytes())?;
         ensure!(self.answers.read_line(&mut String::new())? > 0, "the switch has ended");
         Ok(())

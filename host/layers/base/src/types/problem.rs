@@ -49,6 +49,10 @@ pub enum FrontendProblemKind {
     TimeAhead,
     /// Nothing is deleted by age, because the time has leapt.
     DeletionPaused,
+    /// The fsyncs of its log are slow, or one hangs.
+    SlowDisk,
+    /// Entries and snapshots reach it slowly.
+    SlowLink,
     /// A kind of a later release, or a text of an earlier one.
     #[serde(other)]
     Unknown,
@@ -62,7 +66,10 @@ impl FrontendProblemKind {
 
     /// Returns whether this needs no repair. The frontend serves and votes all the same.
     pub fn is_note(self) -> bool {
-        matches!(self, Self::HttpPortDiffers | Self::SharedMachine | Self::DeletionPaused)
+        matches!(
+            self,
+            Self::HttpPortDiffers | Self::SharedMachine | Self::DeletionPaused | Self::SlowLink
+        )
     }
 }
 

@@ -33,6 +33,9 @@ use crate::types::NodeId;
 pub const COPY_TIME: Duration = Duration::from_millis(10);
 /// Time limit for one offer.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time for which a frontend gets no documents after an offer has timed out. On a slow link,
+/// the offers would take the room of the log, and none would arrive.
+const REST_TIME: Duration = Duration::from_secs(30);
 /// Maximum bytes of the documents in one offer. Further ones are left out.
 const OFFER_BYTES_MAX: usize = 16 << 20;
 /// Maximum bytes of an offer with all its locations.
@@ -60,6 +63,7 @@ struct Receiver {
     room: Arc<Semaphore>,
     /// True if it has taken the last offer within [`COPY_TIME`].
     is_prompt: AtomicBool,
+    timed_out: Mutex<Option<Instant>>,
 }
 
 impl Copies {
@@ -101,7 +105,10 @@ impl Copies {
             let Ok(room) = Arc::clone(&receiver.room).try_acquire_many_owned(bytes) else {
                 continue;
             };
-            let offer = OfferRequest { target: node.0, ..offer.clone() };
+            let mut offer = OfferRequest { target: node.0, ..offer.clone() };
+            if receiver.timed_out.lock().is_some_and(|at| at.elapsed() < REST_TIME) {
+                offer.documents.clear();
+            }
             let is_prompt = receiver.is_prompt.load(Ordering::Relaxed);
             let (to, mut client) = (Arc::clone(&receiver), receiver.client.clone());
             let sent = tokio::spawn(async move {
@@ -109,6 +116,9 @@ impl Copies {
                 let answer = timeout(OFFER_TIMEOUT, client.offer(offer)).await;
                 let is_prompt = matches!(answer, Ok(Ok(_))) && began.elapsed() <= COPY_TIME;
                 to.is_prompt.store(is_prompt, Ordering::Relaxed);
+                if answer.is_err() {
+                    *to.timed_out.lock() = Some(Instant::now());
+                }
                 drop(room);
             });
             awaited.extend(is_prompt.then_some((receiver, sent)));
@@ -132,7 +142,13 @@ impl Copies {
                 let wire = GrpcChannel(self.cluster.node().dial().dial(node, &address).ok()?);
                 let room = Arc::new(Semaphore::new(UNDER_WAY_BYTES_MAX));
                 let (client, is_prompt) = (CopiesClient::new(wire), AtomicBool::new(true));
-                Some(Arc::new(Receiver { address, client, room, is_prompt }))
+                Some(Arc::new(Receiver {
+                    address,
+                    client,
+                    room,
+                    is_prompt,
+                    timed_out: Mutex::default(),
+                }))
             });
             receivers.extend(receiver.map(|receiver| (node, receiver)));
         }

@@ -332,7 +332,11 @@ impl Service for Answering {
             response.digest_confirmed = machine.quarantine().is_none()
                 && machine.is_confirmed(Lsn(request.digest_lsn.saturating_add(1)));
         }
-        Ok(Response::new(response))
+        let mut response = Response::new(response);
+        if is_frontend {
+            self.cluster().node().pace().attach(response.metadata_mut());
+        }
+        Ok(response)
     }
 
     async fn announce(

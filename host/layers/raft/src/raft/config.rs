@@ -5,16 +5,24 @@ use std::time::Duration;
 use openraft::{Config, ConfigError, SnapshotPolicy, StepDownPolicy};
 
 use crate::faults::{Defect, Repair, has_defect, lacks};
+use crate::storage::log::DiskSpeed;
 
 /// Longest election timeout that any frontend uses on a local network, in milliseconds.
 const LONGEST_TIMEOUT_MS: u64 = 1200;
 /// Time limit for the reply to a heartbeat, in milliseconds. It allows the longest round trip.
 const HEARTBEAT_REPLY_MS: u64 = 1000;
-/// Time limit for the reply to a request for a vote, which may need a new connection.
-const VOTE_REPLY_MS: u64 = 1500;
-/// Age of a majority's last reply at which openraft refuses writes. A reply counts from the time of
+/// Time limit for the reply to a pre-vote, which may need a new connection.
+pub(super) const PRE_VOTE_TIMEOUT: Duration = Duration::from_millis(1500);
+/// Time limit for the reply to a request for a vote. It allows three of the slowest fsyncs.
+const VOTE_REPLY_MS: u64 = 3000 * DiskSpeed::SLOWEST.as_secs() + HEARTBEAT_REPLY_MS;
+/// Age of a majority's last reply at which a leader refuses writes. A reply counts from the time of
 /// its heartbeat, which may have waited for the previous reply: two round trips in all.
-const WRITING_MS: u64 = 2 * HEARTBEAT_REPLY_MS;
+pub(super) const WRITING_TIME: Duration = Duration::from_millis(2 * HEARTBEAT_REPLY_MS);
+/// Such a leader may still reach some followers, and its heartbeats would keep them from voting. So
+/// it alternates: it sends no heartbeats for this time, then sends them for this time. The silence
+/// is longer than the election timer of any frontend, or the only voter that can win might never
+/// start an election.
+pub(super) const SILENT_TIME: Duration = Duration::from_millis(5 * LONGEST_TIMEOUT_MS);
 /// Part of a timeout that is left for the network and the processor after the fsyncs that the
 /// timeout must cover, in milliseconds.
 const SLACK_MS: u64 = 50;
@@ -62,13 +70,9 @@ impl Profile {
 /// The election timing of a frontend: the timeouts of its profile, or longer ones if the log's disk
 /// is slow or the other frontends are far away.
 ///
-/// - The shortest timeout covers two fsyncs. A candidate waits at least this long before it tries
-///   again. A voter replies once its vote is durable, and may have to finish another fsync
-///   first.
-/// - The longest timeout covers three fsyncs. It is the lease of a leader, which stops its
-///   heartbeats when no majority has replied for this long. A follower that writes entries replies
-///   after at most three fsyncs: those of the earlier entries, of the fence file and of the new
-///   entries.
+/// The shortest timeout covers two fsyncs, and the longest one three, because a follower of release
+/// 0.4.0 answers heartbeats only after those. The longest timeout is the lease of a leader, which
+/// stops its heartbeats when no majority has replied for this long.
 ///
 /// The frontends of a cluster may have different timings, because their disks differ. Safety does
 /// not depend on time, because a majority confirms each read and each entry. Three rules make sure
@@ -77,9 +81,9 @@ impl Profile {
 /// - The interval between heartbeats depends on the profile only. Otherwise followers with short
 ///   timeouts would start elections while a leader with a slow disk works.
 /// - A leader without a majority sends no heartbeats for longer than the election timeout of any
-///   frontend (`quorum_loss_probe_interval`), so that the others can elect a new leader.
-/// - A voter with a slow disk can refuse a candidate that would not wait for its vote, and start an
-///   election itself (`service.rs`).
+///   frontend (`SILENT_TIME`), so that the others can elect a new leader.
+/// - A candidate waits for slow votes, and a voter with a slow disk gives that election time
+///   (`service.rs`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
     heartbeat_ms: u64,
@@ -91,21 +95,27 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// Longest fsync to which the timing can adapt. With a slower disk, a frontend may be unable to
-    /// lead or to vote in time.
+    /// Longest fsync with which the timeouts grow. Slower disks need no longer ones, because a
+    /// heartbeat does not wait for them.
     pub const SYNC_TIME_MAX: Duration = Duration::from_millis((LONGEST_TIMEOUT_MS - SLACK_MS) / 3);
 
     /// Returns the timing for a log whose disk takes `sync_time` for a small write with an fsync.
     pub fn new(profile: Profile, sync_time: Duration) -> Self {
         let (heartbeat_ms, shortest_ms, longest_ms) = profile.timers_ms();
+        let fast =
+            Self { heartbeat_ms, shortest_ms, longest_ms, vote_ms: 0, follows_distance: false };
+        fast.on_disk(sync_time)
+    }
+
+    /// Returns this timing, or a longer one if fsyncs of `sync_time` need that.
+    pub(super) fn on_disk(self, sync_time: Duration) -> Self {
         let sync_us = sync_time.min(Self::SYNC_TIME_MAX).as_micros();
         let sync_ms = u64::try_from(sync_us.div_ceil(1000)).unwrap_or(LONGEST_TIMEOUT_MS);
         Self {
-            heartbeat_ms,
-            shortest_ms: shortest_ms.max(2 * sync_ms + SLACK_MS),
-            longest_ms: longest_ms.max(3 * sync_ms + SLACK_MS),
-            vote_ms: sync_ms + SLACK_MS,
-            follows_distance: false,
+            shortest_ms: self.shortest_ms.max(2 * sync_ms + SLACK_MS),
+            longest_ms: self.longest_ms.max(3 * sync_ms + SLACK_MS),
+            vote_ms: self.vote_ms.max(sync_ms + SLACK_MS),
+            ..self
         }
     }
 
@@ -176,7 +186,7 @@ impl From<Profile> for Timing {
 /// Returns the settings for openraft. Fields that are not set here keep openraft's defaults.
 pub(super) fn config(timing: &Timing) -> Result<Config, ConfigError> {
     let limits = match lacks(Repair::DistantReplies) {
-        false => (HEARTBEAT_REPLY_MS, VOTE_REPLY_MS, WRITING_MS),
+        false => (HEARTBEAT_REPLY_MS, VOTE_REPLY_MS, VOTE_REPLY_MS + 1),
         true => (timing.heartbeat_ms, timing.shortest_ms, timing.longest_ms),
     };
     Config {
@@ -195,14 +205,8 @@ pub(super) fn config(timing: &Timing) -> Result<Config, ConfigError> {
         enable_leader_restore: Some(has_defect(Defect::LeaderRestore)),
         // A frontend that returns after a network partition must not depose a working leader.
         enable_pre_vote: Some(true),
-        // A leader that lost its majority can still reach some followers. Its heartbeats would keep
-        // them from voting, although a connected majority could elect a new leader. With this
-        // setting such a leader alternates: it sends no heartbeats for this time, then sends them
-        // for this time. The silence must be longer than the slowest election timer of all
-        // frontends, or the only voter that can win might never start an election. A shorter
-        // silence comes earlier, and is enough among equal frontends: see `lease.rs`.
-        quorum_loss_probe_interval: (!has_defect(Defect::NoQuorumProbe))
-            .then_some(5 * LONGEST_TIMEOUT_MS),
+        // `lease.rs` silences a leader that has lost its majority.
+        quorum_loss_probe_interval: None,
         // A follower whose log became shorter lost acknowledged entries. Never accept that (see
         // `fence`).
         allow_log_reversion: None,
@@ -267,10 +271,9 @@ mod tests {
 
     #[test]
     fn a_leader_without_a_majority_is_silent_until_the_slowest_frontend_starts_an_election() {
-        let silence = config(&Profile::Fast.into()).unwrap().quorum_loss_probe_interval.unwrap();
         for profile in PROFILES {
             let slowest = Timing::new(profile, Timing::SYNC_TIME_MAX).following_distance();
-            assert!(silence > 2 * slowest.at(ROUND_TRIP_MAX).longest_ms);
+            assert!(SILENT_TIME > 2 * slowest.at(ROUND_TRIP_MAX).lease());
         }
     }
 

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::Raft;
+use super::config::WRITING_TIME;
 
 /// The age in a message of a frontend that has had no contact since its start.
 const NEVER_MS: u64 = u64::MAX;
@@ -44,6 +45,13 @@ impl MajorityContact {
         let acked = metrics.last_quorum_acked.as_ref().map(|at| at.elapsed());
         let age = if is_alone { Some(Duration::ZERO) } else { acked };
         self.note(age.and_then(|age| Instant::now().checked_sub(age)));
+    }
+
+    /// Returns whether this leader may log commands. Without a majority it refuses them, so that
+    /// their clients know the outcome.
+    pub fn allows_writes(&self, raft: &Raft) -> bool {
+        self.look(raft);
+        self.age().is_some_and(|age| age < WRITING_TIME)
     }
 
     fn note(&self, at: Option<Instant>) {

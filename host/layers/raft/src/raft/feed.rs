@@ -27,6 +27,7 @@
 
 mod batches;
 mod follow;
+mod inlet;
 mod serve;
 
 use std::time::Duration;
@@ -55,12 +56,12 @@ pub const HOPS_MAX: u32 = 3;
 /// Maximum number of bytes of entries that a sender may have sent to a subscriber and the
 /// subscriber has not made durable yet.
 pub const CREDIT_BYTES: u64 = 4 << 20;
-/// A sender ends the feed of a subscriber that has entries to store and stores none for this long.
+/// A sender ends the feed of a subscriber that has entries to store and is silent for this long.
 pub const LAG_TIMEOUT: Duration = Duration::from_secs(30);
 /// A frontend without contact with a leader for this long serves no feeds, and its subscribers
 /// leave it.
 pub const SILENCE_MAX: Duration = Duration::from_secs(3);
-/// A subscriber leaves a sender that sends nothing for this long.
+/// A subscriber leaves a sender that sends no byte for this long, and for two round trips.
 pub const IDLE_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Interval between two pulses: messages in which the sender reports its vote, its last applied

@@ -24,6 +24,7 @@ use super::leadership::Leadership;
 use super::network::Remote;
 use super::probe::Unanswered;
 use super::proposer::{Answer, ProposalBatch, ProposalClass, Queue};
+use super::receipts::{Flow, is_receipt};
 use super::stages::WriteStages;
 use crate::proto::peer::{Fate, ForwardReply, ForwardRequest};
 use crate::types::{
@@ -55,6 +56,7 @@ pub(super) struct Link {
     /// commands and of their bytes, and the proposers who wait for their outcomes.
     pending: BTreeMap<u64, (Instant, usize, usize, ProposalBatch)>,
     unanswered: Arc<Unanswered>,
+    flow: Flow,
     groups: u64,
     /// The encoded outcomes of a group that have arrived so far, while more messages of the same
     /// reply are due.
@@ -71,13 +73,22 @@ impl Link {
     ) -> Result<Self, Status> {
         let (requests, queue) = mpsc::channel(GROUPS_MAX);
         let mut client = leader.bulk.clone();
-        let call = client.forward(leader.request(ReceiverStream::new(queue)));
+        let call = client.forward(leader.upload(ReceiverStream::new(queue)));
         let replies = timeout(OPEN_TIMEOUT, call)
             .await
             .map_err(|_| Status::unavailable("the leader did not accept the stream"))??
             .into_inner();
         let (pending, outcomes) = (BTreeMap::new(), Vec::new());
-        Ok(Self { requests, replies, pending, unanswered, groups: 0, outcomes, stages })
+        Ok(Self {
+            requests,
+            replies,
+            pending,
+            unanswered,
+            flow: leader.flow.clone(),
+            groups: 0,
+            outcomes,
+            stages,
+        })
     }
 
     /// Returns the number of groups of commands that the leader has not answered yet.
@@ -110,6 +121,11 @@ impl Link {
     pub async fn settle(&mut self) -> Option<usize> {
         let reply = loop {
             let reply = match self.replies.message().await {
+                Ok(Some(reply)) if is_receipt(&reply) => {
+                    self.flow.note();
+                    self.unanswered.answered(usize::MAX);
+                    continue;
+                }
                 Ok(Some(reply)) => reply,
                 Ok(None) => return None,
                 Err(status) => {

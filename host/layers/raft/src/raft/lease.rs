@@ -2,8 +2,8 @@
 //!
 //! openraft fixes its timers at the start, and uses them as the time limits of its calls too. So it
 //! gets long ones, which allow any distance, and this layer keeps the lease and the election timer
-//! itself, by the measured round trips. No lease is needed for safety: a majority confirms each
-//! read and each entry.
+//! itself, by the measured round trips and fsyncs. No lease is needed for safety: a majority
+//! confirms each read and each entry.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
@@ -15,10 +15,12 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::Raft;
+use super::config::{SILENT_TIME, Timing, WRITING_TIME};
+use super::pace::Paces;
 use super::read_index::read_state;
 use super::round_trips::RoundTrips;
 use crate::faults::{Defect, Repair, has_defect, lacks};
-use crate::types::Vote;
+use crate::types::{LeaderId, Vote};
 
 /// The time without replies of a majority in which a leader sends no heartbeats, in leases. A
 /// leader that hears nothing would keep the followers that hear it from electing another. The
@@ -30,6 +32,9 @@ const HOLD_BACK_TIME: Duration = Duration::from_secs(3);
 /// The facts by which this frontend judges a lease.
 pub(super) struct Lease {
     pub round_trips: Arc<RoundTrips>,
+    pub paces: Arc<Paces>,
+    /// The candidate of the vote that the log had at the start. That election is long over.
+    loaded: Option<LeaderId>,
     /// While this frontend leads: the heartbeat intervals since the last reply of a majority. A
     /// pause of this process adds none.
     unanswered: AtomicU32,
@@ -65,16 +70,48 @@ impl Standing {
 }
 
 impl Lease {
-    pub fn new(round_trips: Arc<RoundTrips>) -> Self {
+    pub fn new(round_trips: Arc<RoundTrips>, paces: Arc<Paces>) -> Self {
         let (unanswered, term, handed_over, is_neglected) = Default::default();
         Self {
             round_trips,
+            loaded: paces.log.positions().vote.map(|vote| vote.leader_id),
+            paces,
             unanswered,
             term,
             handed_over,
             is_neglected,
             stream_ended: Notify::new(),
             crashed: watch::Sender::new(None),
+        }
+    }
+
+    /// Returns the election timing for the present distance and disk.
+    pub fn timing(&self) -> Timing {
+        self.round_trips.timing(self.paces.log.speed().usual)
+    }
+
+    /// Returns the time without a leader that has a majority after which this frontend is not
+    /// ready.
+    pub fn contact_limit(&self) -> Duration {
+        let timing = self.timing();
+        timing.contact_limit().max(2 * timing.lease() + self.paces.election_time())
+    }
+
+    /// Returns whether this frontend has voted in an election that slow disks may still delay.
+    pub fn is_electing(&self, standing: &Standing) -> bool {
+        !standing.vote.committed && standing.age < self.quiet_time(&standing.vote)
+    }
+
+    /// Returns the time after a vote, or after its leader's last message, before which the random
+    /// timeout does not begin.
+    pub fn quiet_time(&self, vote: &Vote) -> Duration {
+        match vote.committed {
+            true if self.is_handed_over(vote.leader_id.term) => {
+                self.timing().lease() + self.paces.election_time()
+            }
+            true => self.timing().lease(),
+            false if Some(vote.leader_id) == self.loaded => Duration::ZERO,
+            false => self.paces.election_time(),
         }
     }
 
@@ -127,7 +164,7 @@ impl Lease {
         if intervals == 0 {
             return 0;
         }
-        let timing = self.round_trips.timing();
+        let timing = self.timing();
         let leases = (timing.heartbeat() * intervals).as_millis() / timing.lease().as_millis();
         u32::try_from(leases).unwrap_or(u32::MAX)
     }
@@ -150,7 +187,12 @@ impl Lease {
 
     /// Returns whether this leader must send no heartbeat now.
     pub fn is_silent(&self) -> bool {
-        self.is_deaf() && SILENT_LEASES.contains(&self.leases_unanswered())
+        let unanswered = self.round_trips.heartbeat() * self.unanswered.load(Ordering::Relaxed);
+        let is_turn =
+            |time: Duration| (time.as_millis() / SILENT_TIME.as_millis()).is_multiple_of(2);
+        let is_long_silence = unanswered.checked_sub(WRITING_TIME).is_some_and(is_turn);
+        (is_long_silence || SILENT_LEASES.contains(&self.leases_unanswered()))
+            && !has_defect(Defect::NoQuorumProbe)
     }
 
     /// Returns whether this frontend, or the leader that it follows, has a lease.
@@ -158,7 +200,7 @@ impl Lease {
         if standing.leads {
             return self.leases_unanswered() == 0;
         }
-        let is_fresh = standing.age < self.round_trips.timing().lease();
+        let is_fresh = standing.age < self.timing().lease();
         standing.vote.committed
             && is_fresh
             && !self.is_neglected()

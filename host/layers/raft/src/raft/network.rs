@@ -12,6 +12,7 @@ mod granted;
 mod peers;
 mod shortcut;
 mod transport;
+mod watchdog;
 
 use std::future::Future;
 use std::sync::Arc;
@@ -39,9 +40,11 @@ pub use transport::{Called, Dial, GrpcChannel, SecureTcp, Tcp, Transport};
 
 use self::early_vote::Ends;
 use self::shortcut::Shortcut;
+use super::config::PRE_VOTE_TIMEOUT;
 use super::contact::MajorityContact;
 use super::fence::Fence;
 use super::lease::Lease;
+use super::pace::Paces;
 use super::snapshot::{self, Handle, Snapshot, Transfer};
 use super::terms::TermLimit;
 use super::wire::{self, WireError};
@@ -84,7 +87,8 @@ impl Network {
     ) -> Self {
         let (peers, transfer) = (Arc::clone(peers), Arc::clone(transfer));
         let majority = MajorityContact::default();
-        let lease = Arc::new(Lease::new(Arc::clone(&peers.round_trips)));
+        let lease =
+            Arc::new(Lease::new(Arc::clone(&peers.round_trips), Arc::new(Paces::new(log.clone()))));
         Self { own, peers, transfer, fence: fence.clone(), majority, lease, log: log.clone() }
     }
 
@@ -240,7 +244,8 @@ impl RaftNetworkV2<TypeConfig> for Sender {
                     given_up: Notify::new(),
                 });
                 let requests = Arc::clone(&shortcut).requests(input);
-                let replies = append::open(&shortcut.remote, requests).await?;
+                let replies =
+                    append::open(&shortcut.remote, requests, self.transfer.holds.clone()).await?;
                 let (fence, ends) = (self.fence.clone(), self.ends());
                 let checked =
                     replies.map(move |reply| fence.check_reply(ends.peer, ends.in_append(reply?)));
@@ -256,8 +261,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
     ) -> Result<VoteResponse<TypeConfig>, Error> {
         let remote = self.remote()?;
         let mut client = remote.control.clone();
-        let request =
-            wire::vote_request_out(&rpc, self.lease.round_trips.patience(), &self.fence.known());
+        let request = wire::vote_request_out(&rpc, option.hard_ttl(), &self.fence.known());
         let call = client.vote(remote.request(request));
         let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
         let mut response = self.voted(&rpc, reply)?;
@@ -273,10 +277,10 @@ impl RaftNetworkV2<TypeConfig> for Sender {
     ) -> Result<VoteResponse<TypeConfig>, Error> {
         let remote = self.remote()?;
         let mut client = remote.control.clone();
-        let request =
-            wire::vote_request_out(&rpc, self.lease.round_trips.patience(), &self.fence.known());
+        let request = wire::vote_request_out(&rpc, option.hard_ttl(), &self.fence.known());
         let (began, call) = (Instant::now(), client.pre_vote(remote.request(request)));
-        let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
+        let reply =
+            self.call(RPCTypes::Vote, option.hard_ttl().min(PRE_VOTE_TIMEOUT), call).await?;
         // Without a leader there are no probes.
         self.lease.round_trips.note(self.target, began.elapsed());
         let mut response = self.voted(&rpc, reply)?;

@@ -322,7 +322,9 @@ impl Node {
                 };
                 let _ = leadership.wait_for(other).await;
             };
-            let limit = HANDOVER_TIMEOUT + HANDOVER_ROUND_TRIPS * self.round_trip();
+            let limit = HANDOVER_TIMEOUT
+                + HANDOVER_ROUND_TRIPS * self.round_trip()
+                + self.service.lease.paces.entry_time();
             if timeout(limit, handover).await.is_err() {
                 crate::logging::warn!(%successor, "no other voter took over leadership in time; stopping anyway");
             }

@@ -34,6 +34,7 @@ use super::clock::AgreedClock;
 use super::leadership::Leadership;
 use super::lease::Lease;
 use super::network::{GrpcChannel, Peers, Remote};
+use super::pace::Pace;
 use super::route::RouteCheck;
 use super::snapshot::{Receiver, Transfer};
 use super::state_machine::ApplyStatus;
@@ -174,7 +175,7 @@ impl Probes {
         let request = ProbeRequest { padding: Bytes::from(vec![0; padding_bytes]) };
         let began = Instant::now();
         let reply = match timeout(TIMEOUT, client.probe(remote.request(request))).await {
-            Ok(Ok(reply)) => Some(reply.into_inner()),
+            Ok(Ok(reply)) => Some(reply),
             Ok(Err(status)) if status.code() == Code::Unimplemented => None,
             Ok(Err(status)) => return Err(Cause::Unreachable(status.message().to_owned())),
             Err(_elapsed) if padding_bytes > 0 => {
@@ -184,7 +185,8 @@ impl Probes {
         };
         let took = began.elapsed();
         self.lease.round_trips.note(peer, took);
-        Ok(Answer { reply, took })
+        self.lease.paces.note_report(peer, reply.as_ref().and_then(|it| Pace::read(it.metadata())));
+        Ok(Answer { reply: reply.map(Response::into_inner), took })
     }
 
     /// Returns the time since the leader last served this frontend, or since the log stopped
@@ -246,7 +248,7 @@ impl ProbesService for Probes {
             let unserved = findings.served.elapsed().max(unfed).min(findings.following.elapsed());
             (unserved, findings.cause == Some(Cause::DoesNotCommit))
         };
-        Ok(Response::new(ProbeReply {
+        let mut response = Response::new(ProbeReply {
             term,
             leads,
             is_stuck,
@@ -255,6 +257,8 @@ impl ProbesService for Probes {
             unserved_ms: u64::try_from(unserved.as_millis()).unwrap_or(u64::MAX),
             clock_us: self.clock.machine_us(),
             agreed_us: self.clock.checked_us(),
-        }))
+        });
+        self.lease.paces.own().attach(response.metadata_mut());
+        Ok(response)
     }
 }

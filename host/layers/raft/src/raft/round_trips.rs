@@ -71,14 +71,9 @@ impl RoundTrips {
         self.timing.heartbeat()
     }
 
-    /// Returns the time that a voter has to store its vote, before this frontend stands again.
-    pub fn patience(&self) -> Duration {
-        self.timing.shortest()
-    }
-
-    /// Returns the election timing for the present distance.
-    pub fn timing(&self) -> Timing {
-        self.timing.at(self.longest())
+    /// Returns the election timing for the present distance, and for fsyncs of `sync_time`.
+    pub fn timing(&self, sync_time: Duration) -> Timing {
+        self.timing.on_disk(sync_time).at(self.longest())
     }
 }
 

@@ -7,10 +7,8 @@
 //! granted before the frontend is admitted, and none if the voter or the candidate has lost entries
 //! that it had acknowledged (see `fence`).
 //!
-//! A candidate with a fast disk stands again after its short election timeout, and the vote of one
-//! with a slow disk would come too late. The candidate would request it again in the next term, and
-//! each request would keep the voter from starting an election itself. The voter prevents that when
-//! it answers the pre-vote: see `answer_impatient`.
+//! A voter that has just voted grants no pre-vote until its disk has had time for that election. A
+//! candidate of release 0.4.0 does not wait for a slow vote: see `answer_impatient`.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -24,7 +22,6 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tonic::{Request, Response, Status, Streaming};
 
-use super::config::Timing;
 use super::contact::MajorityContact;
 use super::feed::Feeds;
 use super::fence::Fence;
@@ -33,12 +30,14 @@ use super::leadership::Leadership;
 use super::lease::{Lease, Standing};
 use super::proposer::Queue;
 use super::read_index::Quorum;
+use super::receipts::{Arrivals, Flow};
 use super::route::RouteCheck;
 use super::snapshot::Receiver;
 use super::terms::TermLimit;
 use super::turns::Table;
 use super::wire::WireError;
 use super::{Raft, forward, wire};
+use crate::faults::{Repair, lacks};
 use crate::proto::peer::peer_server::{Peer, PeerServer};
 use crate::proto::peer::votes_server::Votes;
 use crate::proto::peer::{
@@ -47,11 +46,13 @@ use crate::proto::peer::{
     TransferLeaderReply, TransferLeaderRequest, TurnReply, TurnRequest, VoteReply,
     VoteRequest as VoteMessage,
 };
-use crate::types::{NodeId, TypeConfig, Vote};
+use crate::types::{LogId, NodeId, TypeConfig, Vote};
 
 /// Longest time that openraft may take on this frontend to answer a heartbeat. The leader gives up
 /// the call earlier. The time is long because the answer waits for the disk.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time after which a heartbeat is answered without openraft, if that is possible.
+const HEARTBEAT_PATIENCE: Duration = Duration::from_millis(20);
 
 /// The gRPC service that the other frontends call.
 pub type PeerService = PeerServer<Service>;
@@ -66,13 +67,11 @@ pub struct Service {
     pub(super) confirmed: Option<Confirmed>,
     pub(super) receiver: Arc<Receiver>,
     pub(super) feeds: Arc<Feeds>,
-    pub(super) timing: Timing,
     pub(super) lease: Arc<Lease>,
     /// The time from which on this frontend grants votes. Before, it votes only for the successor
     /// in a leadership transfer.
     pub(super) votes_from: Instant,
-    /// The last heartbeat that this frontend could answer. The answer waits until earlier entries
-    /// are durable, and may come too late for the leader.
+    /// The last heartbeat that this frontend could answer.
     pub(super) heard: LeaderContact,
     /// The last heartbeat that has arrived, answered or not.
     pub(super) called: LeaderContact,
@@ -190,7 +189,31 @@ impl Service {
         let VoteResponse { vote, last_log_id, .. } =
             self.raft.pre_vote(request.clone()).await.map_err(stopped)?;
         let is_current = request.last_log_id >= last_log_id && request.vote >= vote;
-        Ok(VoteResponse::new(vote, last_log_id, is_current && !self.has_lease().await?))
+        let standing = Standing::read(&self.raft).await?;
+        let disturbs = request.vote != vote && self.lease.is_electing(&standing);
+        let is_free = !disturbs && !self.lease.holds(&standing);
+        Ok(VoteResponse::new(vote, last_log_id, is_current && is_free))
+    }
+
+    /// Returns whether the answer to a heartbeat is known before the disk has finished its writes.
+    /// The answer only says that this frontend has granted no later vote, and has `previous` on its
+    /// disk. The log gets each vote before it is granted.
+    fn can_vouch(&self, vote: Vote, previous: Option<LogId>) -> bool {
+        let log = &self.lease.paces.log;
+        log.positions().vote <= Some(vote)
+            && log.durable() >= previous
+            && !log.speed().hangs()
+            && !lacks(Repair::PromptHeartbeats)
+    }
+
+    /// Returns the messages of a call that brings entries or a snapshot, and measures the link.
+    fn measured<T>(
+        &self,
+        request: Request<Streaming<T>>,
+    ) -> impl Stream<Item = Result<T, Status>> + use<T> {
+        let arrivals = Arrivals::of(&request);
+        let paces = Arc::clone(&self.lease.paces);
+        request.into_inner().inspect(move |_| paces.note_message(arrivals.take_message()))
     }
 
     /// Answers the pre-vote of a candidate that would not wait until this frontend has stored its
@@ -210,7 +233,7 @@ impl Service {
     ) -> Result<VoteResponse<TypeConfig>, Status> {
         let silence = self.called.age();
         if response.last_log_id == request.last_log_id
-            && silence.is_some_and(|silence| silence < self.timing.own_election())
+            && silence.is_some_and(|silence| silence < self.lease.timing().own_election())
         {
             return Ok(VoteResponse::new(response.vote, response.last_log_id, false));
         }
@@ -244,7 +267,8 @@ impl Peer for Service {
         // openraft takes a stream without errors. The first error therefore ends the stream, and
         // requests before it are still answered.
         let raft = self.raft.clone();
-        let requests = tokio_stream::StreamExt::map_while(request.into_inner(), move |request| {
+        let arrivals = Arrivals::of(&request);
+        let requests = tokio_stream::StreamExt::map_while(self.measured(request), move |request| {
             request
                 .and_then(|request| append_in(&raft, sender, request))
                 .map_err(|status| crate::logging::debug!(%status, "an append stream ended"))
@@ -257,7 +281,7 @@ impl Peer for Service {
         });
         let replies = self.raft.stream_append(requests.chain(end));
         let replies = replies.map(|reply| reply.map(wire::appended_out).map_err(stopped));
-        Ok(Response::new(Box::pin(replies)))
+        Ok(Response::new(Box::pin(arrivals.among(replies, self.lease.paces.inflow.clone()))))
     }
 
     async fn heartbeat(
@@ -276,9 +300,10 @@ impl Peer for Service {
         let (previous, last) =
             (request.prev_log_id, request.entries.last().map(|entry| entry.log_id));
         let (raft, heard, fence) = (self.raft.clone(), self.heard.clone(), self.fence.clone());
+        let vote = request.vote;
         // The leader may give up the call, which drops this handler. On a slow disk the reply takes
         // longer, but shows that this frontend follows a leader.
-        let answered = tokio::spawn(async move {
+        let mut answered = tokio::spawn(async move {
             let response = timeout(HEARTBEAT_TIMEOUT, raft.append_entries(request)).await;
             let response = response
                 .map_err(|_elapsed| Status::deadline_exceeded("the log's disk does not answer"))?
@@ -290,7 +315,15 @@ impl Peer for Service {
             }
             Ok::<_, Status>(response)
         });
-        let response = answered.await.map_err(stopped)??;
+        let response = match timeout(HEARTBEAT_PATIENCE, &mut answered).await {
+            Ok(response) => response.map_err(stopped)??,
+            Err(_elapsed) if last.is_none() && self.can_vouch(vote, previous) => {
+                self.heard.note(arrived);
+                self.majority.hear(arrived, age_ms);
+                AppendEntriesResponse::Success
+            }
+            Err(_elapsed) => answered.await.map_err(stopped)??,
+        };
         let result = response.into_stream_result(previous, last.or(previous));
         Ok(Response::new(wire::appended_out(result)))
     }
@@ -303,7 +336,7 @@ impl Peer for Service {
         let candidate = request.vote.leader_id.node_id;
         self.raft.trigger().reset_backoff([candidate]).await.map_err(stopped)?;
         let mut response = self.would_vote(&request).await?;
-        if response.vote_granted && patience < self.timing.vote_time() {
+        if response.vote_granted && patience < self.lease.timing().vote_time() {
             response = self.answer_impatient(request, response).await?;
         }
         Ok(Response::new(wire::voted_out(&response, &self.fence.known())))
@@ -340,8 +373,9 @@ impl Peer for Service {
         self.route.check(request.metadata())?;
         let (queue, leadership) = (self.queue.clone(), self.leadership.clone());
         let confirmed = self.confirmed.clone();
+        let arrivals = Arrivals::of(&request);
         let replies = forward::serve(request.into_inner(), queue, leadership, confirmed);
-        Ok(Response::new(Box::pin(replies)))
+        Ok(Response::new(Box::pin(arrivals.among(replies, Flow::default()))))
     }
 
     async fn install_snapshot(
@@ -349,7 +383,9 @@ impl Peer for Service {
         request: Request<Streaming<SnapshotPart>>,
     ) -> Result<Response<Self::InstallSnapshotStream>, Status> {
         self.route.check(request.metadata())?;
-        Ok(Response::new(Box::pin(self.receiver.serve(request.into_inner()))))
+        let arrivals = Arrivals::of(&request);
+        let replies = self.receiver.serve(self.measured(request).boxed());
+        Ok(Response::new(Box::pin(arrivals.among(replies, self.lease.paces.inflow.clone()))))
     }
 
     async fn read_index(

@@ -14,14 +14,18 @@
 //!
 //! Limits: at most [`TRANSFERS_MAX`] outgoing transfers and one incoming transfer at a time; a rate
 //! of [`RATE_MAX`] if no other is configured; [`IDLE_TIMEOUT`] without progress. The total time is
-//! not limited. After an interruption only the missing bytes are sent.
+//! not limited. After an interruption only the missing bytes are sent. The sender
+//! [holds] the log after the snapshot.
 
+mod holds;
 mod receive;
 mod send;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) use holds::Holds;
+pub use holds::Needs;
 use openraft::storage::SnapshotMeta;
 pub(super) use receive::Receiver;
 pub(super) use send::{Transfer, send};

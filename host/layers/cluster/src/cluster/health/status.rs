@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::cluster::health::commits::{CommitAges, CommitTimeline, micros};
@@ -14,6 +15,7 @@ use crate::cluster::membership::announce::AddressRecord;
 use crate::cluster::{Cluster, VERSION};
 use crate::documents::Documents;
 use crate::proto::cluster::{StatusRequest, StatusResponse};
+use crate::raft::Pace;
 use crate::types::{Frontend, Lsn, NodeId};
 use crate::wasm::Module;
 
@@ -79,6 +81,8 @@ struct Inner {
     address: Arc<AddressRecord>,
     documents: Documents,
     last_seen: LastSeen,
+    /// The pace in the last answer of each other frontend.
+    paces: Mutex<BTreeMap<NodeId, Pace>>,
     is_leaving: AtomicBool,
 }
 
@@ -91,7 +95,15 @@ impl Health {
         documents: Documents,
     ) -> Self {
         let (last_seen, is_leaving) = (LastSeen::default(), AtomicBool::new(false));
-        let inner = Inner { cluster, commits, address, documents, last_seen, is_leaving };
+        let inner = Inner {
+            cluster,
+            commits,
+            address,
+            documents,
+            last_seen,
+            paces: Mutex::default(),
+            is_leaving,
+        };
         Self { inner: Arc::new(inner) }
     }
 
@@ -193,12 +205,21 @@ impl Health {
         self.inner.last_seen.merged(heard)
     }
 
+    /// Returns the pace of a frontend that was just asked.
+    pub(in crate::cluster) fn pace(&self, one: &Asked) -> Option<Pace> {
+        if one.node == self.cluster().identity().node {
+            return Some(self.cluster().node().pace());
+        }
+        self.inner.paces.lock().get(&one.node).copied().filter(|_| one.status.is_ok())
+    }
+
     /// Asks all registered frontends for their status at once. Takes at most one second.
     pub async fn ask_all(&self) -> Vec<Asked> {
         let cluster = self.cluster();
         let frontends = cluster.machine().view().frontends();
         cluster.close_unregistered(&frontends);
         self.inner.last_seen.retain(&frontends);
+        self.inner.paces.lock().retain(|node, _| frontends.iter().any(|(known, _)| known == node));
         join_all(frontends.into_iter().map(|(node, frontend)| async move {
             if node == cluster.identity().node {
                 let status = self.status();
@@ -270,7 +291,11 @@ impl Health {
         };
         let limit = self.cluster().at_distance(STATUS_TIMEOUT);
         match tokio::time::timeout(limit, client.status(request)).await {
-            Ok(Ok(response)) => Ok(response.into_inner()),
+            Ok(Ok(response)) => {
+                let pace = Pace::read(response.metadata()).unwrap_or_default();
+                self.inner.paces.lock().insert(node, pace);
+                Ok(response.into_inner())
+            }
             Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition => {
                 Err(status.message().to_owned())
             }

@@ -47,10 +47,15 @@ impl Subscription {
         let node = self.cluster.node();
         let (mut backoff, mut leader_time) = (PAUSE, LEADER_UPSTREAM_TIME);
         let mut none_accepted = false;
+        // Only the sender of an interrupted snapshot has the rest of its files.
+        let mut interrupted = None;
         loop {
             self.until_subscribing(true).await;
             none_accepted = 'round: {
-                for (id, address) in self.upstreams(none_accepted).await {
+                let mut upstreams = self.upstreams(none_accepted).await;
+                upstreams.sort_by_key(|(id, _)| Some(*id) != interrupted);
+                for (id, address) in upstreams {
+                    let before = node.status();
                     let began = Instant::now();
                     let end = tokio::select! {
                         () = self.until_subscribing(false) => break 'round false,
@@ -58,10 +63,17 @@ impl Subscription {
                             // If no other frontend accepts this observer, it returns to the leader
                             // and stays longer.
                             leader_time.advance();
+                            interrupted = None;
                             break 'round false;
                         }
                         end = node.follow(id, &address) => end,
                     };
+                    let now = node.status();
+                    if now.applied_lsn > before.applied_lsn && now.snapshot_incoming.is_none() {
+                        interrupted = None;
+                    } else if now.snapshot_bytes_received > before.snapshot_bytes_received {
+                        interrupted = Some(id);
+                    }
                     match end {
                         FeedEnd::Stopped(_) => return,
                         FeedEnd::Diverged { .. } => crate::logging::error!("{end}"),
@@ -107,7 +119,9 @@ impl Subscription {
             // Two frontends are this one and the leader, so there is no other upstream.
             if !leads || self.cluster.machine().view().frontends().len() <= 2 {
                 since = None;
-            } else if since.get_or_insert_with(Instant::now).elapsed() >= patience {
+            } else if since.get_or_insert_with(Instant::now).elapsed() >= patience
+                && !self.cluster.node().is_receiving()
+            {
                 return;
             }
         }

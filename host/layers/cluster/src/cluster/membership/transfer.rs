@@ -125,7 +125,12 @@ impl Operations {
             to: to.0,
             force,
         };
-        match timeout(CALL_TIMEOUT, client.transfer_leader(request)).await {
+        match timeout(
+            CALL_TIMEOUT + self.cluster().node().transfer_time(),
+            client.transfer_leader(request),
+        )
+        .await
+        {
             Ok(called) => called.map(drop),
             Err(_elapsed) => Err(Status::unavailable("the leader does not answer")),
         }

@@ -123,7 +123,7 @@ fn said(module: &ModuleStatus, node: NodeId) -> Option<&Option<String>> {
 /// Checks a module on this frontend and installs it through the log. Then waits until every voter
 /// has acknowledged or refused it, the deadline passes, or the remaining voters seem to be down.
 /// Installing the same file again is no error. The deadline moves by the time that this frontend
-/// needs to compile the module.
+/// needs to compile the module, and by that of each committed chunk.
 ///
 /// # Errors
 /// [`errors::UNUSABLE_MODULE`] for a file that is no usable module; a refusal by the state; no
@@ -144,8 +144,9 @@ pub async fn install(
     }
     let began = Instant::now();
     let manifest = inspect(cluster, component.clone()).await?;
-    let deadline = deadline + began.elapsed();
-    upload(cluster, caller, manifest.digest, &component, deadline).await?;
+    let patience = deadline.saturating_duration_since(began);
+    upload(cluster, caller, manifest.digest, &component, patience).await?;
+    let deadline = Instant::now() + patience;
     let command = HostCommand::InstallModule { manifest: manifest.clone(), signature };
     let lsn = cluster.run(caller, command, deadline).await?;
     let acknowledgements = acknowledgements(cluster, manifest.digest, deadline).await;
@@ -188,7 +189,7 @@ async fn upload(
     caller: &Caller,
     digest: ModuleDigest,
     component: &Bytes,
-    deadline: Instant,
+    patience: Duration,
 ) -> Result<(), Failure> {
     let view = cluster.machine().view();
     let is_there = |module: &ModuleStatus| {
@@ -206,7 +207,7 @@ async fn upload(
     for (index, from) in (chunks..).zip(rest) {
         let bytes = component.slice(from..component.len().min(from + CHUNK_BYTES));
         let command = HostCommand::PutModuleChunk { digest, index, bytes };
-        cluster.run(caller, command, deadline).await?;
+        cluster.run(caller, command, Instant::now() + patience).await?;
     }
     Ok(())
 }

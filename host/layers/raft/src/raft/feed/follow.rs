@@ -1,8 +1,12 @@
 //! Receives the committed log feed of another frontend, the upstream.
 
+use std::collections::VecDeque;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::{Fuse, FusedFuture};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use tokio::sync::{mpsc, watch};
@@ -10,13 +14,16 @@ use tokio::time::{Instant, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 
-use super::{CREDIT_BYTES, HOPS_MAX, IDLE_TIMEOUT, OPEN_TIMEOUT, SILENCE_MAX, Upstream};
+use super::inlet::Inlet;
+use super::{CREDIT_BYTES, HOPS_MAX, OPEN_TIMEOUT, SILENCE_MAX, Upstream};
 use crate::faults::{Defect, has_defect};
 use crate::proto::peer::feed_part::Part;
 use crate::proto::peer::feed_request::Request as Asked;
-use crate::proto::peer::{FeedBatch, FeedHello, FeedPart, FeedPulse, FeedRequest};
+use crate::proto::peer::{FeedBatch, FeedHello, FeedPulse, FeedRequest};
 use crate::raft::contact::MajorityContact;
 use crate::raft::network::Peers;
+use crate::raft::pace::Paces;
+use crate::raft::receipts::Arrivals;
 use crate::raft::terms::TermLimit;
 use crate::raft::{Raft, wire};
 use crate::types::{Entry, LogId, NodeId, Vote, decode_entry};
@@ -60,6 +67,32 @@ pub(in crate::raft) struct Follower {
     /// still lists it as one.
     pub aside: watch::Sender<bool>,
     pub majority: MajorityContact,
+    paces: Arc<Paces>,
+}
+
+/// Consecutive entries that have arrived under one vote.
+struct Run {
+    vote: Vote,
+    previous: Option<LogId>,
+    entries: Vec<Entry>,
+    bytes: usize,
+}
+
+impl Run {
+    fn add_to(self, runs: &mut VecDeque<Self>) {
+        match runs.back_mut() {
+            Some(last) if last.is_continued_by(&self) => {
+                last.entries.extend(self.entries);
+                last.bytes += self.bytes;
+            }
+            _ => runs.push_back(self),
+        }
+    }
+
+    fn is_continued_by(&self, next: &Self) -> bool {
+        let last = self.entries.last().map(|entry| entry.log_id).or(self.previous);
+        self.vote == next.vote && last == next.previous
+    }
 }
 
 /// Publishes that there is no upstream when this value is dropped, so also when `follow` is
@@ -73,9 +106,14 @@ impl Drop for Following<'_> {
 }
 
 impl Follower {
-    pub fn new(raft: Raft, peers: Arc<Peers>, majority: MajorityContact) -> Self {
+    pub fn new(
+        raft: Raft,
+        peers: Arc<Peers>,
+        majority: MajorityContact,
+        paces: Arc<Paces>,
+    ) -> Self {
         let (upstream, aside) = (watch::Sender::new(None), watch::Sender::new(false));
-        Self { raft, peers, upstream, aside, majority }
+        Self { raft, peers, upstream, aside, majority, paces }
     }
 
     /// Receives the committed log entries that the frontend `node` sends (its committed log feed),
@@ -100,22 +138,50 @@ impl Follower {
         let hello = FeedRequest { request: Some(Asked::Hello(hello)) };
         requests.try_send(hello).expect("the queue is empty");
         let mut client = remote.bulk.clone();
-        let call = client.feed(remote.request(ReceiverStream::new(queue)));
+        let arrivals = Arrivals::default();
+        let mut request = remote.request(ReceiverStream::new(queue));
+        request.extensions_mut().insert(arrivals.clone());
+        let call = client.feed(request);
         let opened = timeout(OPEN_TIMEOUT, call).await;
         let opened = opened.map_err(|_| lost(node, "it does not answer"))?;
-        let mut parts = opened.map_err(|status| ended(node, &status))?.into_inner();
+        let parts = opened.map_err(|status| ended(node, &status))?.into_inner();
+        let inlet = Inlet {
+            parts,
+            arrivals,
+            requests,
+            flow: remote.flow.clone(),
+            paces: Arc::clone(&self.paces),
+            round_trips: Arc::clone(&self.peers.round_trips),
+            last_pulse: None,
+        };
+        self.take(node, address, inlet).await
+    }
+
+    /// Goes on reading while entries are stored, and then stores all that have come with one fsync.
+    /// The credit limits them.
+    async fn take(&self, node: NodeId, address: &str, mut inlet: Inlet) -> Result<(), FeedEnd> {
+        let requests = inlet.requests.clone();
         let mut vote = None;
+        let mut waiting: VecDeque<Run> = VecDeque::new();
+        let mut storing = pin!(Fuse::terminated());
         loop {
-            let part = timeout(IDLE_TIMEOUT, parts.message()).await;
-            let part = part.map_err(|_| lost(node, "it stopped sending"))?;
-            let Some(FeedPart { part: Some(part) }) =
-                part.map_err(|status| ended(node, &status))?
-            else {
-                return Ok(());
+            if storing.is_terminated()
+                && let Some(run) = waiting.pop_front()
+            {
+                storing.set(self.store(node, run, &requests).fuse());
+            }
+            let part = tokio::select! {
+                biased;
+                stored = &mut storing => {
+                    stored?;
+                    continue;
+                }
+                part = inlet.next() => part.map_err(|status| ended(node, &status))?,
             };
             self.check_standing(node)?;
             match part {
-                Part::Pulse(pulse) => {
+                None => return Ok(()),
+                Some(Part::Pulse(pulse)) => {
                     let at = Upstream {
                         node,
                         address: address.to_owned(),
@@ -129,21 +195,37 @@ impl Follower {
                         .filter(|new| vote != Some(*new))
                     {
                         vote = Some(newer);
-                        let applied = self.raft.metrics().borrow_watched().local_committed;
-                        self.append(node, newer, applied, Vec::new()).await?;
+                        let previous = self.raft.metrics().borrow_watched().local_committed;
+                        waiting.push_back(Run {
+                            vote: newer,
+                            previous,
+                            entries: Vec::new(),
+                            bytes: 0,
+                        });
                     }
                 }
-                Part::Batch(batch) => {
+                Some(Part::Batch(batch)) => {
                     let vote = vote.ok_or_else(|| lost(node, "entries came before a vote"))?;
                     let bytes = batch.entries.iter().map(bytes::Bytes::len).sum::<usize>();
                     let (previous, entries) = entries(node, batch, TermLimit::of(&vote))?;
-                    self.append(node, vote, previous, entries).await?;
-                    let credit = FeedRequest { request: Some(Asked::Credit(bytes as u64)) };
-                    let granted = requests.send(credit).await;
-                    granted.map_err(|_| lost(node, "the upstream is gone"))?;
+                    Run { vote, previous, entries, bytes }.add_to(&mut waiting);
                 }
             }
         }
+    }
+
+    async fn store(
+        &self,
+        node: NodeId,
+        run: Run,
+        requests: &mpsc::Sender<FeedRequest>,
+    ) -> Result<(), FeedEnd> {
+        self.append(node, run.vote, run.previous, run.entries).await?;
+        if run.bytes == 0 {
+            return Ok(());
+        }
+        let credit = FeedRequest { request: Some(Asked::Credit(run.bytes as u64)) };
+        requests.send(credit).await.map_err(|_| lost(node, "the upstream is gone"))
     }
 
     /// Returns the last entry that this frontend knows to be committed. The feed begins after it.

@@ -1,5 +1,6 @@
 //! Sends the committed log feed to other frontends, the subscribers.
 
+use std::collections::VecDeque;
 use std::future::pending;
 use std::io;
 use std::pin::pin;
@@ -12,7 +13,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::VoteRequest;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep_until, timeout};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
@@ -102,6 +103,7 @@ impl Feeds {
                 pulses: pulses(),
                 position: None,
                 credit: 0,
+                unstored: VecDeque::new(),
             };
             if let Err(status) = feed.run().await {
                 crate::logging::debug!(%subscriber, %status, "a feed ended");
@@ -168,6 +170,13 @@ struct Feed<'a> {
     position: Option<LogId>,
     /// Bytes of entries that may still be sent.
     credit: u64,
+    /// The batches for which no credit has come back.
+    unstored: VecDeque<Unstored>,
+}
+
+struct Unstored {
+    bytes: u64,
+    last: LogId,
 }
 
 impl Feed<'_> {
@@ -187,7 +196,11 @@ impl Feed<'_> {
         self.pulse().await?;
         let mut needs_snapshot = self.check().await?;
         if !needs_snapshot
-            && self.feeds.transfer.faster_than(&self.feeds.log, self.position).is_some()
+            && self
+                .feeds
+                .transfer
+                .faster_than(&self.feeds.log, self.subscriber, self.position)
+                .is_some()
             && let Err(status) = self.snapshot().await
         {
             crate::logging::info!(subscriber = %self.subscriber, %status, "sending the log after all");
@@ -211,7 +224,10 @@ impl Feed<'_> {
                 lagging_since = Instant::now();
             }
             tokio::select! {
-                request = self.requests.message() => self.take(request?)?,
+                request = self.requests.message() => {
+                    self.take(request?)?;
+                    lagging_since = Instant::now();
+                }
                 changed = applied.changed(), if !has_more => {
                     changed.map_err(|_| Status::unavailable("this frontend is stopping"))?;
                 }
@@ -294,11 +310,21 @@ impl Feed<'_> {
         match request.and_then(|request| request.request) {
             Some(Asked::Credit(bytes)) => {
                 self.credit = self.credit.saturating_add(bytes);
+                self.note_stored(bytes);
                 Ok(())
             }
             Some(Asked::Hello(_)) => Err(Status::invalid_argument("a feed has one hello")),
             None => Err(Status::cancelled("the subscriber is gone")),
         }
+    }
+
+    fn note_stored(&mut self, mut bytes: u64) {
+        let mut stored = None;
+        while let Some(batch) = self.unstored.pop_front_if(|batch| batch.bytes <= bytes) {
+            bytes -= batch.bytes;
+            stored = Some(batch.last);
+        }
+        self.feeds.transfer.holds.advance(self.subscriber, stored);
     }
 
     async fn pulse(&mut self) -> Result<(), Status> {
@@ -341,17 +367,25 @@ impl Feed<'_> {
         }
         let previous = self.position.as_ref().map(wire::log_id_out);
         self.position = Some(portion.last);
+        self.unstored.push_back(Unstored { bytes: portion.bytes as u64, last: portion.last });
         self.credit = self.credit.saturating_sub(portion.bytes as u64);
         self.put(Part::Batch(FeedBatch { previous, entries: portion.entries })).await
     }
 
-    async fn put(&self, part: Part) -> Result<(), Status> {
-        let part = FeedPart { part: Some(part) };
-        let sent = timeout(LAG_TIMEOUT, self.parts.send(Ok(part))).await;
-        match sent {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(_)) => Err(Status::cancelled("the subscriber is gone")),
-            Err(_elapsed) => Err(Status::deadline_exceeded("the subscriber does not read")),
+    async fn put(&mut self, part: Part) -> Result<(), Status> {
+        let parts = self.parts.clone();
+        let mut sent = pin!(parts.send(Ok(FeedPart { part: Some(part) })));
+        loop {
+            tokio::select! {
+                biased;
+                sent = &mut sent => {
+                    return sent.map_err(|_| Status::cancelled("the subscriber is gone"));
+                }
+                request = self.requests.message() => self.take(request?)?,
+                () = sleep(LAG_TIMEOUT) => {
+                    return Err(Status::deadline_exceeded("the subscriber does not read"));
+                }
+            }
         }
     }
 

@@ -14,8 +14,8 @@
 //! After a commit, openraft often sends a notice: a request without entries, which only tells the
 //! peer the commit position. The reply confirms no new entry, and would wake two of openraft's
 //! tasks. openraft therefore gets it only if the last contact that it knows of is older than
-//! [`CONTACT_INTERVAL`]. It needs such replies when disks are slow: heartbeats then fail while
-//! entries are written, and a leader without contact to a majority stops its heartbeats.
+//! [`CONTACT_INTERVAL`]. It needs such replies from followers of 0.4.0, whose answers to
+//! heartbeats wait for slow disks.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -34,18 +34,24 @@ use tonic::Status;
 use super::granted::SharedLogPrefix;
 use super::{Error, Remote, failed, unusable};
 use crate::proto::peer;
+use crate::raft::receipts::{Flow, is_receipt};
+use crate::raft::snapshot::Holds;
 use crate::raft::terms::TermLimit;
 use crate::raft::wire;
-use crate::types::{LeaderId, LogId, TypeConfig};
+use crate::storage::log::DiskSpeed;
+use crate::types::{LeaderId, LogId, NodeId, TypeConfig};
 
 /// Maximum number of bytes of unanswered requests. At this limit no more entries are read until
 /// replies arrive. The last request may exceed it.
 const UNANSWERED_BYTES_MAX: usize = 8 << 20;
+/// The same as a number of requests. A peer stores at most 64 with one fsync, so a slow disk keeps
+/// up only if the later entries wait here, and form larger requests.
+const UNANSWERED_REQUESTS_MAX: usize = 128;
 /// Longest wait until the peer accepts the stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(1);
-/// Longest time that a request may stay unanswered. Then the stream is closed and opened again. The
-/// time is long because a reply waits for the peer's disk.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longest time without a reply or a [receipt](crate::raft::receipts) while requests are
+/// unanswered. Then the stream is closed and opened again. It allows two of the slowest fsyncs.
+const ANSWER_TIMEOUT: Duration = DiskSpeed::SLOWEST.saturating_mul(2);
 /// Time after a contact that openraft knows of, during which it gets no reply to a notice. Much
 /// shorter than the lease of a leader.
 const CONTACT_INTERVAL: Duration = Duration::from_millis(10);
@@ -109,7 +115,8 @@ impl Unanswered {
             return Poll::Ready(None);
         }
         self.sender = Some(context.waker().clone());
-        self.is_held = self.bytes >= UNANSWERED_BYTES_MAX;
+        self.is_held =
+            self.bytes >= UNANSWERED_BYTES_MAX || self.requests.len() >= UNANSWERED_REQUESTS_MAX;
         if self.is_held {
             return Poll::Pending;
         }
@@ -139,6 +146,7 @@ type Reply = Result<StreamAppendResult<TypeConfig>, Error>;
 pub(super) async fn open<S>(
     remote: &Remote,
     requests: S,
+    holds: Holds,
 ) -> Result<impl Stream<Item = Reply> + Send + use<S>, Error>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
@@ -146,7 +154,7 @@ where
     let window = Arc::new(Window::default());
     let messages = messages(requests, window.clone());
     let mut client = remote.bulk.clone();
-    let opened = timeout(OPEN_TIMEOUT, client.append(remote.request(messages))).await;
+    let opened = timeout(OPEN_TIMEOUT, client.append(remote.upload(messages))).await;
     let opened = opened
         .map_err(|_| failed(&Status::unavailable("the append stream did not open")))
         .and_then(|opened| opened.map_err(|status| failed(&status)));
@@ -158,7 +166,9 @@ where
     }
     let messages = opened?.into_inner();
     let granted = remote.granted.clone();
-    Ok(Replies { messages, window, granted, contact: None }.into_stream())
+    let flow = remote.flow.clone();
+    Ok(Replies { messages, window, granted, contact: None, peer: remote.node, flow, holds }
+        .into_stream())
 }
 
 /// Converts openraft's requests into messages.
@@ -182,6 +192,9 @@ struct Replies<M> {
     /// The time when the last request was sent to which openraft got the reply. `None` before the
     /// first one.
     contact: Option<Instant>,
+    peer: NodeId,
+    flow: Flow,
+    holds: Holds,
 }
 
 impl<M> Drop for Replies<M> {
@@ -226,6 +239,9 @@ where
             // The peer still has all entries that it shared with this leader when it voted for it.
             let shared = unanswered.leader.and_then(|leader| self.granted.shared(leader));
             let reply = reply.map(|result| result.map(|matched| matched.max(shared)));
+            if let Ok(Ok(matched)) = &reply {
+                self.holds.advance(self.peer, *matched);
+            }
             match reply {
                 Ok(Ok(_)) if is_needless => {}
                 reply => {
@@ -239,20 +255,33 @@ where
     async fn next_in_time(&mut self) -> Option<Result<peer::AppendReply, Error>> {
         let broken =
             |reason: &dyn ToString| Error::Network(NetworkError::from_string(reason.to_string()));
-        // The time of the oldest request is read only when the timer ends.
-        let mut limit = Instant::now() + ANSWER_TIMEOUT;
+        let mut heard = Instant::now();
         loop {
+            let limit = self.limit(heard);
+            if limit <= Instant::now() {
+                return Some(Err(broken(&"the peer did not answer an append in time")));
+            }
             match timeout_at(limit, self.messages.next()).await {
-                Ok(reply) => return reply.map(|reply| reply.map_err(|status| broken(&status))),
-                Err(_elapsed) => {
-                    let oldest = self.window.lock().requests.front().map(|sent| sent.at);
-                    limit = oldest.unwrap_or_else(Instant::now) + ANSWER_TIMEOUT;
-                    if limit <= Instant::now() {
-                        return Some(Err(broken(&"the peer did not answer an append in time")));
-                    }
+                Ok(Some(Ok(reply))) if is_receipt(&reply) => {
+                    heard = Instant::now();
+                    self.flow.note();
+                    self.holds.advance(self.peer, None);
                 }
+                Ok(reply) => return reply.map(|reply| reply.map_err(|status| broken(&status))),
+                Err(_elapsed) => {}
             }
         }
+    }
+
+    /// Returns the time at which the stream ends, if nothing comes after `heard`. openraft purges
+    /// no entries that a stream needs, so progress does not excuse a peer that delays a purge.
+    fn limit(&self, heard: Instant) -> Instant {
+        let since = match self.window.lock().requests.front() {
+            None => Instant::now(),
+            Some(oldest) if self.holds.delays_purge(oldest.previous) => oldest.at,
+            Some(oldest) => oldest.at.max(heard),
+        };
+        since + ANSWER_TIMEOUT
     }
 }
 
@@ -271,7 +300,7 @@ mod tests {
     use tokio_stream::wrappers::UnboundedReceiverStream;
 
     use super::*;
-    use crate::types::{Entry, EntryPayload, NodeId, Vote};
+    use crate::types::{Entry, EntryPayload, Vote};
 
     const LEADER: LeaderId = LeaderId { term: 1, node_id: NodeId(1) };
     const VOTE: Vote = Vote { leader_id: LEADER, committed: true };
@@ -317,6 +346,7 @@ mod tests {
         peer: mpsc::UnboundedSender<Result<peer::AppendReply, Status>>,
         replies: BoxStream<'static, Reply>,
         granted: Arc<SharedLogPrefix>,
+        holds: Holds,
         woken: Arc<Flag>,
     }
 
@@ -324,15 +354,23 @@ mod tests {
         fn new() -> Self {
             let (window, granted) =
                 (Arc::new(Window::default()), Arc::<SharedLogPrefix>::default());
+            let holds = Holds::default();
             let (due, requests) = mpsc::unbounded_channel();
             let requests = Requests { due: requests, window: window.clone() };
             let (peer, replies) = mpsc::unbounded_channel();
             let replies = UnboundedReceiverStream::new(replies);
             let messages = messages(requests, window.clone()).boxed();
-            let replies =
-                Replies { messages: replies, window, granted: granted.clone(), contact: None };
+            let replies = Replies {
+                messages: replies,
+                window,
+                granted: granted.clone(),
+                contact: None,
+                peer: NodeId(2),
+                flow: Flow::default(),
+                holds: holds.clone(),
+            };
             let replies = replies.into_stream().boxed();
-            Self { due, messages, peer, replies, granted, woken: Arc::default() }
+            Self { due, messages, peer, replies, granted, holds, woken: Arc::default() }
         }
 
         /// Makes openraft's next request one with the entries after `previous` up to `last`.
@@ -424,6 +462,20 @@ mod tests {
         assert_eq!(link.reply(), Some(7));
         link.answer(Ok(Some(at(9))));
         assert_eq!(link.reply(), Some(9));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn receipts_keep_a_stream_until_it_delays_a_purge() {
+        let mut link = Link::new();
+        link.request(4, 9);
+        assert!(link.sends());
+        for upto in 0..=5 {
+            assert_eq!(link.reply(), None);
+            advance(ANSWER_TIMEOUT / 2).await;
+            link.holds.note_purge(crate::types::Lsn(upto));
+            link.peer.send(Ok(peer::AppendReply::default())).unwrap();
+        }
+        assert!(matches!(link.replies.next().now_or_never(), Some(Some(Err(_)))));
     }
 
     #[tokio::test]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -11,10 +12,11 @@ use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Server;
 
 use super::granted::SharedLogPrefix;
-use super::transport::{Dial, GrpcChannel, KEEPALIVE};
+use super::transport::{Dial, GrpcChannel};
 use crate::proto::peer::peer_client::PeerClient;
 use crate::proto::peer::probes_client::ProbesClient;
 use crate::proto::peer::votes_client::VotesClient;
+use crate::raft::receipts::{Flow, RECEIPTS_KEY};
 use crate::raft::round_trips::RoundTrips;
 use crate::raft::route::{ROUTE_KEY, RouteCheck};
 use crate::types::NodeId;
@@ -27,7 +29,7 @@ pub const MESSAGE_BYTES_MAX: usize = 8 << 20;
 /// stream, and for each connection.
 pub(super) const WINDOW_BYTES: (u32, u32) = (4 << 20, 16 << 20);
 /// A server pings a client that has sent nothing for this time. If the client's machine has
-/// disappeared, that ends its streams. Clients ping more often ([`KEEPALIVE`]), so that their next
+/// disappeared, that ends its streams. Clients ping more often, so that their next
 /// call finds a connection that works.
 const CLIENT_SILENT: Duration = Duration::from_secs(10);
 
@@ -37,6 +39,7 @@ const READ_CALLS_MAX: usize = 64;
 /// One peer: its connections, and the route that every call to it contains. A connection is made
 /// when it is first used, and again after it broke.
 pub(in crate::raft) struct Remote {
+    pub node: NodeId,
     address: String,
     route: AsciiMetadataValue,
     /// For streams of entries and commands.
@@ -53,6 +56,10 @@ pub(in crate::raft) struct Remote {
     /// For the confirmation of reads, on the connection for small calls.
     pub votes: VotesClient<GrpcChannel>,
     pub read_calls: Arc<Semaphore>,
+    /// The progress of large messages on the connection for entries and commands.
+    pub flow: Flow,
+    /// True if `fe.log` says that no snapshot can be sent to this peer.
+    pub is_outage_logged: AtomicBool,
 }
 
 impl Remote {
@@ -70,6 +77,7 @@ impl Remote {
         };
         let (bulk, control) = (connect()?, connect()?);
         Ok(Self {
+            node,
             address: address.to_owned(),
             route,
             bulk: client(bulk.clone()),
@@ -80,6 +88,8 @@ impl Remote {
             control_probes: ProbesClient::new(control),
             granted: Arc::default(),
             read_calls: Arc::new(Semaphore::new(READ_CALLS_MAX)),
+            flow: Flow::default(),
+            is_outage_logged: AtomicBool::new(false),
         })
     }
 
@@ -88,6 +98,13 @@ impl Remote {
     pub fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.metadata_mut().insert(ROUTE_KEY, self.route.clone());
+        request
+    }
+
+    /// Creates a call whose replies have [receipts](crate::raft::receipts) among them.
+    pub fn upload<T>(&self, messages: T) -> Request<T> {
+        let mut request = self.request(messages);
+        request.metadata_mut().insert(RECEIPTS_KEY, AsciiMetadataValue::from_static("1"));
         request
     }
 }
@@ -182,7 +199,7 @@ impl Peers {
 pub fn server() -> Server {
     Server::builder()
         .http2_keepalive_interval(Some(CLIENT_SILENT))
-        .http2_keepalive_timeout(Some(KEEPALIVE))
+        .http2_keepalive_timeout(Some(CLIENT_SILENT))
         .initial_stream_window_size(WINDOW_BYTES.0)
         .initial_connection_window_size(WINDOW_BYTES.1)
 }

@@ -89,7 +89,8 @@ impl Shortcut {
     fn choose(&self, request: &Request) -> bool {
         // A request without entries may get no reply.
         let last = request.entries.last().map(|entry| entry.log_id);
-        let faster = last.and_then(|last| self.transfer.faster_than(&self.log, Some(last)));
+        let faster =
+            last.and_then(|last| self.transfer.faster_than(&self.log, self.target, Some(last)));
         let Some(snapshot) = faster else { return false };
         *self.chosen.lock() = Some((snapshot, request.vote));
         true

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, poll_fn};
+use futures_util::{FutureExt, TryFutureExt};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use tonic::body::Body;
@@ -21,12 +21,16 @@ use tonic::transport::{Channel, Endpoint};
 use tower::service_fn;
 
 use super::peers::WINDOW_BYTES;
+use super::watchdog::Watched;
+use crate::raft::receipts::Arrivals;
 use crate::security::{CONNECT_TIMEOUT, Names, Stream, Tls};
 use crate::types::{Address, NodeId};
 
 /// A client pings a connection without traffic after this time, and closes it after the same time
-/// without a reply.
+/// without any byte: see [`Watched`].
 pub(super) const KEEPALIVE: Duration = Duration::from_secs(1);
+/// The time for the answer to a ping while other bytes arrive.
+const PING_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// The future response to a call.
 pub type Called = BoxFuture<'static, Result<http::Response<Body>, StdError>>;
@@ -119,7 +123,7 @@ impl Transport for Line {
 }
 
 impl Target {
-    async fn connect(self: Arc<Self>) -> io::Result<TokioIo<Stream>> {
+    async fn connect(self: Arc<Self>) -> io::Result<TokioIo<Watched<Stream>>> {
         let Address { host, port } = &self.to;
         let stream = match &self.tls {
             Some(tls) => tls.connect(&self.to).await?,
@@ -131,7 +135,7 @@ impl Target {
             Stream::Closed => None,
         };
         *self.reached.lock() = peer.map(|address| address.ip());
-        Ok(TokioIo::new(stream))
+        Ok(TokioIo::new(Watched::new(stream)))
     }
 }
 
@@ -147,7 +151,7 @@ fn endpoint(address: &str) -> Result<Endpoint, String> {
     let endpoint = endpoint.map_err(|error| error.to_string())?;
     Ok(endpoint
         .http2_keep_alive_interval(KEEPALIVE)
-        .keep_alive_timeout(KEEPALIVE)
+        .keep_alive_timeout(PING_TIMEOUT)
         .keep_alive_while_idle(true)
         .initial_stream_window_size(WINDOW_BYTES.0)
         .initial_connection_window_size(WINDOW_BYTES.1))
@@ -177,7 +181,10 @@ impl Service<http::Request<Body>> for GrpcChannel {
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, request: http::Request<Body>) -> Called {
-        self.0.call(request)
+    fn call(&mut self, mut request: http::Request<Body>) -> Called {
+        let Some(arrivals) = request.extensions_mut().remove::<Arrivals>() else {
+            return self.0.call(request);
+        };
+        self.0.call(request).map_ok(|response| response.map(|body| arrivals.count(body))).boxed()
     }
 }

@@ -178,7 +178,7 @@ impl Node {
         self.raft.trigger().transfer_leader(id).await.map_err(|error| stopped(&error))?;
         let mut leadership = self.leadership.clone();
         let taken = leadership.wait_for(|now| now.leader.as_ref().is_some_and(|at| at.id == id));
-        match timeout(TRANSFER_TIMEOUT, taken).await {
+        match timeout(TRANSFER_TIMEOUT + self.transfer_time(), taken).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(stopped(&error)),
             Err(_elapsed) => Err(MemberError::NotTakenOver(id)),

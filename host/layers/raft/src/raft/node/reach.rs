@@ -1,5 +1,6 @@
 //! The contact of a frontend with its leader, in both directions.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +10,10 @@ use crate::proto::peer::votes_server::VotesServer;
 use crate::raft::Service;
 use crate::raft::clock::AgreedClock;
 use crate::raft::contact::Contact;
+use crate::raft::pace::Pace;
 use crate::raft::probe::ProbeService;
+use crate::storage::log::DiskSpeed;
+use crate::types::NodeId;
 
 impl Node {
     /// Returns the time since this frontend last had contact with a leader. An observer has contact
@@ -32,7 +36,7 @@ impl Node {
         self.service.majority.look(&self.raft);
         let age = self.service.majority.age();
         let silence = age.unwrap_or_else(|| self.started.elapsed());
-        let limit = self.service.lease.round_trips.timing().contact_limit();
+        let limit = self.service.lease.contact_limit();
         Contact { has_begun: age.is_some(), silence, limit }
     }
 
@@ -79,6 +83,30 @@ impl Node {
     #[doc(hidden)]
     pub fn round_trip(&self) -> Duration {
         self.service.lease.round_trips.longest()
+    }
+
+    /// Returns the speed of this frontend's disk and link.
+    #[doc(hidden)]
+    pub fn pace(&self) -> Pace {
+        self.service.lease.paces.own()
+    }
+
+    /// Returns, on a leader, the other voters that answer. Those of 0.4.0 report no disk.
+    #[doc(hidden)]
+    pub fn other_disks(&self) -> BTreeMap<NodeId, Option<DiskSpeed>> {
+        self.service.lease.paces.disks()
+    }
+
+    /// Returns the time that slow disks may add to a transfer of leadership.
+    #[doc(hidden)]
+    pub fn transfer_time(&self) -> Duration {
+        self.service.lease.paces.transfer_time()
+    }
+
+    /// Returns whether large entries or a snapshot are arriving.
+    #[doc(hidden)]
+    pub fn is_receiving(&self) -> bool {
+        self.service.lease.paces.inflow.is_moving() || self.service.receiver.progress().is_some()
     }
 
     #[cfg(test)]

@@ -7,7 +7,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::{Instant, interval, sleep, timeout};
 
 use super::Node;
-use crate::raft::snapshot::blocking;
+use crate::raft::snapshot::{Needs, blocking};
 use crate::storage::SnapshotError;
 use crate::types::Lsn;
 
@@ -69,6 +69,13 @@ impl Node {
         Ok(Lsn(last.index))
     }
 
+    /// Returns the snapshot and the entries that other frontends are still getting from this one.
+    #[doc(hidden)]
+    pub fn needs_of_others(&self) -> Needs {
+        let applied = self.applying.applied.borrow().map_or(0, |last| last.index);
+        self.transfer.holds.needs(Lsn(applied))
+    }
+
     /// Tells openraft to purge the log up to an LSN, but only entries that the newest snapshot
     /// contains. Does not wait for the purge. A leader purges entries only when no unanswered
     /// append to a follower needs them. A follower that does not reply therefore delays the purge
@@ -77,6 +84,7 @@ impl Node {
     /// # Errors
     /// If consensus has stopped.
     pub async fn purge(&self, upto: Lsn) -> Result<(), SnapshotError> {
+        self.transfer.holds.note_purge(upto);
         let asked = self.raft.trigger().purge_log(upto.0).await;
         asked.map_err(|error| SnapshotError::Refused(error.to_string()))
     }

@@ -87,7 +87,8 @@ impl Node {
         let applied = applying.applied.clone();
         let receiver =
             Receiver::new(raft.clone(), applied, snapshots.clone(), (cluster, generation));
-        let follower = Follower::new(raft.clone(), peers.clone(), majority.clone());
+        let follower =
+            Follower::new(raft.clone(), peers.clone(), majority.clone(), lease.paces.clone());
         let distance = Distance::new(&follower);
         let feeds = Feeds::new(
             raft.clone(),
@@ -106,8 +107,7 @@ impl Node {
             confirmed: options.confirmed,
             receiver: Arc::new(receiver),
             feeds: Arc::new(feeds),
-            votes_from: Instant::now() + timing.lease(),
-            timing,
+            votes_from: Instant::now() + lease.timing().lease(),
             lease,
             heard: distance.heard.clone(),
             called: LeaderContact::default(),
@@ -161,7 +161,12 @@ impl Node {
             lease: lease.clone(),
             is_eligible,
         };
-        let timers = Timers { raft: raft.clone(), lease, majority, is_eligible: eligibility };
+        let timers = Timers {
+            raft: raft.clone(),
+            lease,
+            majority: majority.clone(),
+            is_eligible: eligibility,
+        };
         let batcher = Batcher {
             own: self.id,
             raft,
@@ -170,6 +175,7 @@ impl Node {
             leadership,
             stamp: self.stamp.clone(),
             active,
+            majority,
             unanswered: self.probes.unanswered.clone(),
         };
         let probes = self.probes.clone().run().boxed();

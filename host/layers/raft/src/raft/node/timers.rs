@@ -1,7 +1,17 @@
 //! Sends the heartbeats of a leader, and starts an election when a voter's leader is silent or has
 //! crashed.
 //!
-//! openraft's own timers never run: see [`lease`](crate::raft::lease).
+//! openraft decides who may win: a voter stores its vote before it answers, votes only grow, and a
+//! winner has the votes of a majority whose logs are not ahead of its own. Its timers never run.
+//! These rules are ours:
+//!
+//! - A voter stands when its [`lease`](crate::raft::lease) and a random time have passed.
+//! - It stands at once if the leader's port is closed, or if it cannot call the leader for long.
+//! - After a vote, it gives slow disks time for that election.
+//! - A leader that hears no majority pauses its heartbeats.
+//!
+//! They only decide when an election begins. Raft is safe with elections at any time, and no read
+//! relies on a lease. So a wrong rule or clock can cost a pause, but no entry and no stale read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -104,13 +114,15 @@ impl Timers {
                 self.eligible().await?;
                 self.stand(&Standing::read(&self.raft).await.ok()?).await?;
                 // Only its disk delays this election, and another one would not be faster.
-                sleep(Timing::SYNC_TIME_MAX * 10).await;
+                sleep(Timing::SYNC_TIME_MAX * 10 + self.lease.paces.transfer_time()).await;
             },
             Duty::Nothing => std::future::pending().await,
         }
     }
 
     async fn call(&self) -> Option<()> {
+        // openraft does nothing else while a new leader stores its vote. That is no silence.
+        Standing::read(&self.raft).await.ok()?;
         let (interval, mut known) = (self.timing().heartbeat(), None);
         loop {
             self.majority.look(&self.raft);
@@ -168,11 +180,12 @@ impl Timers {
             self.eligible().await?;
             let standing = Standing::read(&self.raft).await.ok()?;
             let timing = self.timing();
-            let lease = if standing.vote.committed { timing.lease() } else { Duration::ZERO };
+            let lease = self.lease.quiet_time(&standing.vote);
             sleep((lease + timing.election_timeout()).saturating_sub(standing.age)).await;
             let now = Standing::read(&self.raft).await.ok()?;
             // The distance may have grown meanwhile.
-            let is_overdue = !self.lease.holds(&now) && now.age >= lease + timing.shortest();
+            let is_overdue = !self.lease.holds(&now)
+                && now.age >= self.lease.quiet_time(&now.vote) + timing.shortest();
             let is_overdue = is_overdue || self.lease.is_neglected();
             if is_overdue && now.vote == standing.vote && *self.is_eligible.borrow() {
                 return Some(now);
@@ -200,6 +213,6 @@ impl Timers {
     }
 
     fn timing(&self) -> Timing {
-        self.lease.round_trips.timing()
+        self.lease.timing()
     }
 }

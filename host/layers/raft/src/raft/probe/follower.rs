@@ -15,9 +15,13 @@ const WARN_AFTER: Duration = Duration::from_secs(2);
 /// Time between two such warnings.
 const WARN_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The last applied LSN, and the bytes of all snapshots that have arrived.
+/// The arrival of the log at one moment.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Progress(u64, u64);
+pub(super) struct Progress {
+    applied_lsn: u64,
+    snapshot_bytes: u64,
+    last_receipt: Option<Instant>,
+}
 
 impl Probes {
     /// Probes a leader. Never returns.
@@ -41,8 +45,11 @@ impl Probes {
 
     async fn try_leader(&self, leader: &Leader) -> Result<Service, Cause> {
         let remote = self.peers.get(leader.id, &leader.address).map_err(Cause::Unreachable)?;
-        let padding_bytes = self.unanswered.padding_bytes();
-        let line = (&*remote, remote.bulk_probes.clone());
+        // Receipts show that the connection works, and a probe would wait behind their messages.
+        let is_busy = remote.flow.is_moving();
+        let padding_bytes = if is_busy { 0 } else { self.unanswered.padding_bytes() };
+        let client = if is_busy { &remote.control_probes } else { &remote.bulk_probes };
+        let line = (&*remote, client.clone());
         let answer = self.probe(leader.id, line, padding_bytes).await?;
         self.lease.round_trips.keep_only(leader.id);
         self.unanswered.answered(padding_bytes);
@@ -60,14 +67,14 @@ impl Probes {
         let mut findings = self.findings.lock();
         let since = findings.starved.filter(|(_, before)| *before == progress);
         findings.leader_lsn = reply.applied_lsn;
-        let is_behind = progress.0 < reply.applied_lsn;
+        let is_behind = progress.applied_lsn < reply.applied_lsn;
         findings.starved = is_behind.then(|| since.unwrap_or_else(|| (Instant::now(), progress)));
         if reply.is_stuck { Err(Cause::DoesNotCommit) } else { Ok(Service::of(reply.is_unproven)) }
     }
 
     /// Returns whether the leader has had time to hand over, and still cannot be called.
     fn is_neglected(&self) -> bool {
-        let (lease, findings) = (self.lease.round_trips.timing().lease(), self.findings.lock());
+        let (lease, findings) = (self.lease.timing().lease(), self.findings.lock());
         let unserved = findings.served.max(findings.following).elapsed();
         matches!(findings.cause, Some(Cause::Unreachable(_))) && unserved >= WARN_AFTER + 2 * lease
     }
@@ -94,7 +101,11 @@ impl Probes {
     }
 
     fn progress(&self) -> Progress {
-        Progress(self.applied_lsn(), self.snapshots.1.bytes())
+        Progress {
+            applied_lsn: self.applied_lsn(),
+            snapshot_bytes: self.snapshots.1.bytes(),
+            last_receipt: self.lease.paces.inflow.last(),
+        }
     }
 
     /// Like [`starved`](Self::starved), but only while the entries are not in the log either. A

@@ -15,7 +15,7 @@ use crate::types::{LogId, NodeId};
 
 /// Least time in which an entry must commit, if no voter gets further meanwhile.
 const COMMIT_TIME_MIN: Duration = Duration::from_secs(2);
-/// The same in leases, for slow disks.
+/// The same in leases.
 const COMMIT_LEASES: u32 = 4;
 /// The round trips that come on top. TCP needs them for the largest entry after an idle time.
 const COMMIT_ROUND_TRIPS: u32 = 8;
@@ -24,8 +24,15 @@ const PATIENCE_LEASES: u32 = 2;
 /// The round trips that come on top: those of a new connection and of a call.
 const PATIENCE_ROUND_TRIPS: u32 = 4;
 
-/// The last committed entry, and the last entry that each voter has.
-type Progress = (Option<LogId>, Vec<Option<LogId>>);
+/// The replication of the log at one moment.
+#[derive(PartialEq, Eq)]
+struct Progress {
+    committed: Option<LogId>,
+    /// The last entry that each voter has.
+    matched: Vec<Option<LogId>>,
+    last_receipt: Option<Instant>,
+}
+
 /// By voter, the time of its last answer, and whether it has complained in that answer.
 type Answers = BTreeMap<NodeId, (Instant, bool)>;
 
@@ -85,7 +92,7 @@ impl Probes {
         self.clock.note(voter, answer.at(), answer.reply.as_ref().map(|reply| reply.clock_us));
         let trips = &self.lease.round_trips;
         let patience = INTERVAL
-            + PATIENCE_LEASES * trips.timing().lease()
+            + PATIENCE_LEASES * self.lease.timing().lease()
             + PATIENCE_ROUND_TRIPS * trips.longest().max(answer.took);
         let unserved = answer.reply.filter(|reply| reply.term == term).map(|it| it.unserved_ms);
         unserved.is_some_and(|ms| Duration::from_millis(ms) >= patience)
@@ -96,13 +103,19 @@ impl Probes {
     fn commits(&self, waiting: &mut Option<(Instant, Progress)>) -> Result<(), Cause> {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let matched = |voter| *metrics.replication.as_ref()?.get(&voter)?;
-        let voters = metrics.membership_config.voter_ids();
-        let progress = (metrics.local_committed, voters.map(matched).collect());
+        let voters = || metrics.membership_config.voter_ids();
+        let others = voters().filter(|voter| *voter != self.own);
+        let progress = Progress {
+            committed: metrics.local_committed,
+            matched: voters().map(matched).collect(),
+            last_receipt: others.filter_map(|it| self.peers.member(it).ok()?.flow.last()).max(),
+        };
         let is_open = metrics.last_log_index > metrics.local_committed.map(|last| last.index);
         let since = waiting.take().filter(|(_, before)| *before == progress).map(|(at, _)| at);
         *waiting = is_open.then(|| (since.unwrap_or_else(Instant::now), progress));
         let trips = &self.lease.round_trips;
-        let limit = COMMIT_TIME_MIN.max(COMMIT_LEASES * trips.timing().lease())
+        let limit = COMMIT_TIME_MIN.max(COMMIT_LEASES * self.lease.timing().lease())
+            + self.lease.paces.entry_time()
             + COMMIT_ROUND_TRIPS * trips.longest();
         match waiting {
             Some((since, _)) if since.elapsed() >= limit && !lacks(Repair::StuckLeaderYields) => {

@@ -26,6 +26,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::faults::{Defect, has_defect};
 use crate::raft::Raft;
+use crate::raft::contact::MajorityContact;
 use crate::raft::forward::{GROUPS_MAX, Link};
 use crate::raft::leadership::Leadership;
 use crate::raft::network::Peers;
@@ -51,6 +52,7 @@ pub(in crate::raft) struct Batcher {
     pub leadership: watch::Receiver<Leadership>,
     pub stamp: Stamp,
     pub active: Option<Active>,
+    pub majority: MajorityContact,
     pub unanswered: Arc<crate::raft::probe::Unanswered>,
 }
 
@@ -173,9 +175,12 @@ impl Batcher {
                     {
                         wait.fail();
                     }
-                    if let Some(batch) = self.queue.pack(target.origin(active.as_ref()))
-                        && !target.submit(batch).await
-                    {
+                    let Some(batch) = self.queue.pack(target.origin(active.as_ref())) else {
+                        continue;
+                    };
+                    if current.is_leader && !self.majority.allows_writes(&self.raft) {
+                        batch.refuse(&Answer::NotAppended);
+                    } else if !target.submit(batch).await {
                         return false;
                     }
                 }

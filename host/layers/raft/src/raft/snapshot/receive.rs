@@ -9,6 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::TryStreamExt;
+use futures_util::stream::BoxStream;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
@@ -16,7 +18,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
-use tonic::{Status, Streaming};
+use tonic::Status;
 
 use super::{IDLE_TIMEOUT, blocking, described};
 use crate::proto::peer::snapshot_part::Part;
@@ -51,7 +53,7 @@ pub(in crate::raft) struct Receiver {
     progress: Mutex<Option<(u64, u64)>>,
 }
 
-type Parts = Streaming<SnapshotPart>;
+type Parts = BoxStream<'static, Result<SnapshotPart, Status>>;
 type Replies = ReceiverStream<Result<SnapshotReply, Status>>;
 
 impl Receiver {
@@ -265,7 +267,7 @@ impl Drop for Done<'_> {
 
 /// Returns the next part, or `None` at the end of the stream.
 async fn next(parts: &mut Parts) -> Result<Option<Part>, Status> {
-    match timeout(IDLE_TIMEOUT, parts.message()).await {
+    match timeout(IDLE_TIMEOUT, parts.try_next()).await {
         Ok(Ok(None)) => Ok(None),
         Ok(Ok(Some(SnapshotPart { part: Some(part) }))) => Ok(Some(part)),
         Ok(Ok(Some(_))) => Err(Status::invalid_argument("a part of a transfer is empty")),
@@ -275,5 +277,8 @@ async fn next(parts: &mut Parts) -> Result<Option<Part>, Status> {
 }
 
 fn refused(error: SnapshotError) -> Status {
-    Status::failed_precondition(error.to_string())
+    match error {
+        SnapshotError::Busy(_) => Status::unavailable(error.to_string()),
+        _ => Status::failed_precondition(error.to_string()),
+    }
 }

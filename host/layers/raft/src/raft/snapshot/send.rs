@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use openraft::errors::{NetworkError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::raft::SnapshotResponse;
-use tokio::sync::{Semaphore, mpsc};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Status, Streaming};
+use tonic::{Code, Status, Streaming};
 
-use super::{Handle, IDLE_TIMEOUT, OVERHEAD, RATE_MIN, TRANSFERS_MAX, blocking};
+use super::{Handle, Holds, IDLE_TIMEOUT, OVERHEAD, RATE_MIN, TRANSFERS_MAX, blocking};
 use crate::proto::peer::snapshot_part::Part;
 use crate::proto::peer::snapshot_reply::Reply;
 use crate::proto::peer::{SnapshotChunk, SnapshotHeader, SnapshotPart, SnapshotReply};
@@ -20,8 +20,9 @@ use crate::raft::network::{self, Remote};
 use crate::raft::terms::TermLimit;
 use crate::raft::wire;
 use crate::storage::Log;
+use crate::storage::log::DiskSpeed;
 use crate::storage::snapshots::Snapshots;
-use crate::types::{LogId, Lsn, TypeConfig, Vote};
+use crate::types::{LogId, Lsn, NodeId, TypeConfig, Vote};
 
 /// Maximum number of chunks that are read from disk and not sent yet.
 const PARTS_QUEUED_MAX: usize = 2;
@@ -36,6 +37,7 @@ type Response = SnapshotResponse<TypeConfig>;
 /// The snapshots, the limits and the counter that all outgoing transfers of a frontend share.
 pub(in crate::raft) struct Transfer {
     pub snapshots: Arc<dyn Snapshots>,
+    pub holds: Holds,
     /// Estimated time that a snapshot takes besides its bytes.
     overhead: Duration,
     /// Has one permit for each transfer that may still begin.
@@ -49,7 +51,14 @@ impl Transfer {
     pub fn new(snapshots: Arc<dyn Snapshots>, bytes_per_second: u64) -> Self {
         let turns = Semaphore::new(TRANSFERS_MAX);
         let bytes_per_second = AtomicU64::new(bytes_per_second);
-        Self { snapshots, overhead: OVERHEAD, turns, bytes_per_second, sent: AtomicU64::new(0) }
+        Self {
+            snapshots,
+            holds: Holds::default(),
+            overhead: OVERHEAD,
+            turns,
+            bytes_per_second,
+            sent: AtomicU64::new(0),
+        }
     }
 
     /// Replaces the estimate [`OVERHEAD`].
@@ -59,8 +68,15 @@ impl Transfer {
 
     /// Returns the newest snapshot if it is faster than the entries of `log` that it replaces, for
     /// a frontend that has the entries up to `position`. The estimate uses sizes, and no clock.
-    pub fn faster_than(&self, log: &Log, position: Option<LogId>) -> Option<Handle> {
-        let newest = self.snapshots.newest()?;
+    pub fn faster_than(
+        &self,
+        log: &Log,
+        receiver: NodeId,
+        position: Option<LogId>,
+    ) -> Option<Handle> {
+        // The estimate assumes a fast link. On a slow one, each snapshot would be followed by
+        // another.
+        let newest = self.snapshots.newest().filter(|_| !self.holds.is_catching_up(receiver))?;
         let (from, to) = (position.map_or(0, |id| id.index), newest.manifest().last.index);
         let entries = to.checked_sub(from)?;
         let bytes = log.bytes_after(Lsn(from)).saturating_sub(log.bytes_after(Lsn(to)));
@@ -104,63 +120,132 @@ pub(in crate::raft) async fn send(
         let reason = format!("{TRANSFERS_MAX} snapshots are being sent already");
         return Err(Error::Unreachable(Unreachable::from_string(reason)));
     };
+    let sending = Sending { remote, transfer, snapshot };
     tokio::select! {
         closed = cancel => Err(Error::Closed(closed)),
-        sent = run(remote, transfer, vote, snapshot) => sent,
+        sent = sending.run(vote) => sent,
     }
 }
 
-async fn run(
-    remote: &Remote,
-    transfer: &Transfer,
-    vote: Vote,
+/// One attempt to send a snapshot.
+struct Sending<'a> {
+    remote: &'a Remote,
+    transfer: &'a Transfer,
     snapshot: Handle,
-) -> Result<Response, Error> {
-    let (parts, queue) = mpsc::channel(PARTS_QUEUED_MAX);
-    let header =
-        SnapshotHeader { vote: Some(wire::vote_out(&vote)), manifest: snapshot.manifest().seal() };
-    let first = SnapshotPart { part: Some(Part::Header(header)) };
-    parts.try_send(first).expect("the queue is empty");
-    let mut client = remote.snapshots.clone();
-    let call = client.install_snapshot(remote.request(ReceiverStream::new(queue)));
-    let mut replies = within(IDLE_TIMEOUT, call).await?.into_inner();
-    let mut held = match next(&mut replies).await? {
-        Reply::Held(held) => held.bytes,
-        Reply::Vote(voted) => return answered(voted, &vote),
-    };
-    held.resize(snapshot.manifest().files.len(), 0);
-    let mut pace = TransferPace { due: Instant::now() };
-    for (number, file) in snapshot.manifest().files.iter().enumerate() {
-        let mut offset = held[number];
-        while offset < file.size {
-            let (source, from) = (Arc::clone(&snapshot), offset);
-            let chunk = blocking(&transfer.snapshots, move |_| source.read(number, from)).await;
-            // A damaged snapshot does not affect the state, and another snapshot can be taken.
-            let chunk = chunk.map_err(|error| {
-                crate::logging::error!("cannot send a snapshot: {error}");
-                Error::Unreachable(Unreachable::new(&error))
-            })?;
-            let length = chunk.len() as u64;
-            let file = u32::try_from(number).expect("a manifest's files are few");
-            let chunk = SnapshotChunk { file, offset, bytes: chunk };
-            let part = SnapshotPart { part: Some(Part::Chunk(chunk)) };
-            let accepted = timeout(IDLE_TIMEOUT, parts.send(part)).await;
-            match accepted {
-                Ok(Ok(())) => {}
-                // The receiver ended the stream. Its reply holds the reason.
-                Ok(Err(_)) => return ending(&mut replies, &vote).await,
-                Err(_elapsed) => return Err(stuck()),
+}
+
+impl Sending<'_> {
+    async fn run(&self, vote: Vote) -> Result<Response, Error> {
+        let (parts, queue) = mpsc::channel(PARTS_QUEUED_MAX);
+        let manifest = self.snapshot.manifest().seal();
+        let header = SnapshotHeader { vote: Some(wire::vote_out(&vote)), manifest };
+        let first = SnapshotPart { part: Some(Part::Header(header)) };
+        parts.try_send(first).expect("the queue is empty");
+        let mut client = self.remote.snapshots.clone();
+        let call = client.install_snapshot(self.remote.upload(ReceiverStream::new(queue)));
+        let opened = timeout(IDLE_TIMEOUT, call).await.map_err(|_elapsed| stuck())?;
+        let mut replies = opened.map_err(|status| self.interrupted(&status))?.into_inner();
+        let progress = Notify::new();
+        let held = match self.next(&mut replies, &progress).await? {
+            Reply::Held(held) => held.bytes,
+            Reply::Vote(voted) => return answered(voted, &vote),
+        };
+        self.remote.is_outage_logged.store(false, Ordering::Relaxed);
+        progress.notify_one();
+        let last = tokio::select! {
+            biased;
+            last = self.next(&mut replies, &progress) => last?,
+            Err(error) = self.send_files(parts, held, &progress) => return Err(error),
+        };
+        let Reply::Vote(voted) = last else {
+            return Err(Error::Network(NetworkError::from_string(
+                "the peer sent held bytes twice",
+            )));
+        };
+        let response = answered(voted, &vote)?;
+        let is_installed = response.vote == vote;
+        self.transfer.holds.note_end(self.remote.node, is_installed);
+        self.transfer.sent.fetch_add(is_installed.into(), Ordering::Relaxed);
+        Ok(response)
+    }
+
+    async fn send_files(
+        &self,
+        parts: mpsc::Sender<SnapshotPart>,
+        mut held: Vec<u64>,
+        progress: &Notify,
+    ) -> Result<(), Error> {
+        let Self { transfer, snapshot, .. } = self;
+        held.resize(snapshot.manifest().files.len(), 0);
+        let mut pace = TransferPace { due: Instant::now() };
+        for (number, file) in snapshot.manifest().files.iter().enumerate() {
+            let mut offset = held[number];
+            while offset < file.size {
+                let (source, from) = (Arc::clone(snapshot), offset);
+                let chunk = blocking(&transfer.snapshots, move |_| source.read(number, from)).await;
+                // A damaged snapshot does not affect the state, and another snapshot can be taken.
+                let chunk = chunk.map_err(|error| {
+                    crate::logging::error!("cannot send a snapshot: {error}");
+                    transfer.holds.note_end(self.remote.node, false);
+                    Error::Unreachable(Unreachable::new(&error))
+                })?;
+                let length = chunk.len() as u64;
+                let file = u32::try_from(number).expect("a manifest's files are few");
+                let chunk = SnapshotChunk { file, offset, bytes: chunk };
+                if parts.send(SnapshotPart { part: Some(Part::Chunk(chunk)) }).await.is_err() {
+                    // The receiver ended the stream. Its reply holds the reason.
+                    return Ok(());
+                }
+                progress.notify_one();
+                offset += length;
+                sleep_until(pace.after(length, transfer.rate())).await;
             }
-            offset += length;
-            sleep_until(pace.after(length, transfer.rate())).await;
+        }
+        Ok(())
+    }
+
+    /// Waits for a reply, as long as receipts come or chunks leave.
+    async fn next(
+        &self,
+        replies: &mut Streaming<SnapshotReply>,
+        progress: &Notify,
+    ) -> Result<Reply, Error> {
+        // In the end the receiver syncs each file, and sends nothing meanwhile.
+        let files = u32::try_from(self.snapshot.manifest().files.len()).unwrap_or(u32::MAX);
+        let patience = IDLE_TIMEOUT + files * DiskSpeed::SLOWEST;
+        let mut heard = Instant::now();
+        loop {
+            tokio::select! {
+                biased;
+                () = progress.notified() => heard = Instant::now(),
+                reply = replies.message() => match reply {
+                    Ok(Some(SnapshotReply { reply: Some(reply) })) => return Ok(reply),
+                    Ok(Some(_receipt)) => heard = Instant::now(),
+                    Ok(None) => {
+                        let reason = "the peer ended the transfer without a reply";
+                        return Err(Error::Network(NetworkError::from_string(reason)));
+                    }
+                    Err(status) => return Err(self.interrupted(&status)),
+                },
+                () = sleep(IDLE_TIMEOUT / 2) => if heard.elapsed() >= patience {
+                    return Err(stuck());
+                },
+            }
+            let last = Lsn(self.snapshot.manifest().last.index);
+            self.transfer.holds.note_sending(self.remote.node, last);
         }
     }
-    drop(parts);
-    let ended = ending(&mut replies, &vote).await;
-    if ended.is_ok() {
-        transfer.sent.fetch_add(1, Ordering::Relaxed);
+
+    fn interrupted(&self, status: &Status) -> Error {
+        let to = self.remote.node;
+        if status.code() == Code::FailedPrecondition {
+            self.transfer.holds.note_end(to, false);
+        }
+        if !self.remote.is_outage_logged.swap(true, Ordering::Relaxed) {
+            crate::logging::warn!(%to, %status, "sending a snapshot was interrupted");
+        }
+        network::failed(status).into()
     }
-    ended
 }
 
 /// Keeps a transfer within its rate limit.
@@ -177,41 +262,11 @@ impl TransferPace {
     }
 }
 
-async fn ending(replies: &mut Streaming<SnapshotReply>, sent: &Vote) -> Result<Response, Error> {
-    match next(replies).await? {
-        Reply::Vote(vote) => answered(vote, sent),
-        Reply::Held(_) => {
-            Err(Error::Network(NetworkError::from_string("the peer sent held bytes twice")))
-        }
-    }
-}
-
 /// Converts the receiver's vote into the response to a transfer under the vote `sent`.
 fn answered(vote: crate::proto::peer::Vote, sent: &Vote) -> Result<Response, Error> {
     let vote = wire::vote_in(Some(vote), TermLimit::of(sent))
         .map_err(|error| Error::Unreachable(Unreachable::from_string(error)))?;
     Ok(Response::new(vote))
-}
-
-async fn next(replies: &mut Streaming<SnapshotReply>) -> Result<Reply, Error> {
-    let reply = within(IDLE_TIMEOUT, replies.message()).await?;
-    reply.and_then(|reply| reply.reply).ok_or_else(|| {
-        Error::Network(NetworkError::from_string("the peer ended the transfer without a reply"))
-    })
-}
-
-async fn within<T>(
-    limit: Duration,
-    call: impl Future<Output = Result<T, Status>>,
-) -> Result<T, Error> {
-    match timeout(limit, call).await {
-        Ok(Ok(answer)) => Ok(answer),
-        Ok(Err(status)) => {
-            crate::logging::warn!(%status, "sending a snapshot was interrupted");
-            Err(network::failed(&status).into())
-        }
-        Err(_elapsed) => Err(stuck()),
-    }
 }
 
 fn stuck() -> Error {

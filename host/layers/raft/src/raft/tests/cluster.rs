@@ -189,7 +189,9 @@ async fn run(
     let node = Node::start(options.clone(), log.clone(), apply, snapshots).await.unwrap();
     node.admit();
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
-    let serving = server().add_service(node.service()).add_service(node.probe_service());
+    let serving = server()
+        .add_service(crate::raft::Metered(node.service()))
+        .add_service(node.probe_service());
     let serving = serving.add_service(node.vote_service()).serve_with_incoming(incoming);
     (node, (log, tokio::spawn(async move { serving.await.unwrap() })))
 }

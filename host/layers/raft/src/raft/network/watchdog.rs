@@ -1,0 +1,165 @@
+//! Closes a connection on which nothing arrives.
+//!
+//! hyper would close one whose ping is not answered in time, even while other bytes arrive. But on
+//! a slow link the ping waits behind megabytes.
+
+use std::io::{self, IoSlice};
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::{Instant, Sleep, sleep};
+
+use super::transport::KEEPALIVE;
+
+/// The silence after which hyper has sent a ping, and a near peer has answered it.
+const PINGED: Duration = KEEPALIVE.saturating_add(Duration::from_millis(100));
+/// The size of a write that may fill the queues of a slow link.
+const LARGE_BYTES: usize = 16 << 10;
+/// The time after such a write in which the queues may be full, and drop packets.
+const CONGESTED_TIME: Duration = Duration::from_secs(60);
+/// The time for the answer to a ping, or for any other byte, on such a link.
+const CONGESTED_PATIENCE: Duration = Duration::from_secs(4);
+
+pub(super) struct Watched<S> {
+    stream: S,
+    timer: Pin<Box<Sleep>>,
+    /// The time for the answer begins only now, so a pause of this process does not use it up.
+    is_pinged: bool,
+    is_full: bool,
+    last_large: Option<Instant>,
+}
+
+impl<S> Watched<S> {
+    pub fn new(stream: S) -> Self {
+        Self {
+            stream,
+            timer: Box::pin(sleep(PINGED)),
+            is_pinged: false,
+            is_full: false,
+            last_large: None,
+        }
+    }
+
+    fn note_life(&mut self) {
+        self.is_pinged = false;
+        self.timer.as_mut().reset(Instant::now() + PINGED);
+    }
+
+    fn poll_silence<T>(&mut self, context: &mut Context<'_>) -> Poll<io::Result<T>> {
+        loop {
+            ready!(self.timer.as_mut().poll(context));
+            if std::mem::replace(&mut self.is_pinged, true) {
+                let silent = io::Error::new(io::ErrorKind::TimedOut, "the peer sends nothing");
+                return Poll::Ready(Err(silent));
+            }
+            let is_congested = self.last_large.is_some_and(|at| at.elapsed() < CONGESTED_TIME);
+            let patience = if is_congested { CONGESTED_PATIENCE } else { KEEPALIVE };
+            self.timer.as_mut().reset(Instant::now() + patience);
+        }
+    }
+
+    /// hyper reads nothing while its ping waits for room in the socket. So a write that waits also
+    /// watches the time, and new room is a sign of life.
+    fn after_write<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        bytes: usize,
+        written: Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        if bytes >= LARGE_BYTES {
+            self.last_large = Some(Instant::now());
+        }
+        if written.is_pending() {
+            self.is_full = true;
+            return self.poll_silence(context);
+        }
+        if bytes > 0 && std::mem::take(&mut self.is_full) {
+            self.note_life();
+        }
+        written
+    }
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let read = Pin::new(&mut self.stream).poll_read(context, buffer);
+        if read.is_pending() {
+            return self.poll_silence(context);
+        }
+        self.note_life();
+        read
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        data: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.stream).poll_write(context, data);
+        self.after_write(context, data.len(), written)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        data: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.stream).poll_write_vectored(context, data);
+        self.after_write(context, data.iter().map(|slice| slice.len()).sum(), written)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.stream.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let flushed = Pin::new(&mut self.stream).poll_flush(context);
+        self.after_write(context, 0, flushed)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_full_socket_is_closed_although_nobody_reads_it() {
+        let (near, _far) = duplex(1);
+        let written = Watched::new(near).write_all(b"ab").await;
+        assert_eq!(written.map_err(|error| error.kind()), Err(io::ErrorKind::TimedOut));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_lives_while_any_bytes_arrive() -> io::Result<()> {
+        for (written, patience) in [(1, KEEPALIVE), (LARGE_BYTES, CONGESTED_PATIENCE)] {
+            let (near, mut far) = duplex(LARGE_BYTES);
+            let mut near = Watched::new(near);
+            near.write_all(&vec![0; written]).await?;
+            for byte in 0..5 {
+                let late = async {
+                    sleep(KEEPALIVE + patience).await;
+                    far.write_u8(byte).await
+                };
+                assert_eq!(tokio::try_join!(near.read_u8(), late)?.0, byte);
+            }
+            let last = Instant::now();
+            assert_eq!(near.read_u8().await.map_err(|it| it.kind()), Err(io::ErrorKind::TimedOut));
+            assert_eq!(last.elapsed(), PINGED + patience);
+        }
+        Ok(())
+    }
+}

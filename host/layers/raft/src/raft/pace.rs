@@ -1,0 +1,175 @@
+//! The speed of each frontend's disk and link. Time limits follow it, and operators see it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use prost::Message as _;
+use tokio::time::Instant;
+use tonic::metadata::{MetadataMap, MetadataValue};
+
+use super::receipts::{Flow, Message};
+use crate::proto::peer;
+use crate::storage::Log;
+use crate::storage::log::DiskSpeed;
+use crate::types::{FrontendProblem, FrontendProblemKind, NodeId};
+
+const PACE_KEY: &str = "quorate-pace-bin";
+/// The time for which the report of another frontend counts.
+const REPORT_AGE_MAX: Duration = Duration::from_secs(2);
+/// The fsyncs until an entry is durable: those of earlier entries, of the fence file, and its own.
+const ENTRY_SYNCS: u32 = 3;
+/// The fsyncs of an election: the candidate stores its vote, and then a voter does.
+const ELECTION_SYNCS: u32 = 2 * ENTRY_SYNCS;
+
+/// The smallest message whose time says something about the link.
+const MEASURED_BYTES_MIN: usize = 128 << 10;
+/// A link below this rate is slow, in bytes per second: 20 Mbit/s.
+const SLOW_RATE: u64 = 2_500_000;
+/// The time that messages in a row must have taken at such a rate.
+const SLOW_TIME: Duration = Duration::from_secs(3);
+/// The time without large messages after which a link is no longer known to be slow.
+const LINK_MEMORY: Duration = Duration::from_secs(30);
+
+/// The speed of one frontend.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Pace {
+    /// The speed of its log's disk.
+    pub disk: DiskSpeed,
+    /// The bytes per second at which entries and snapshots arrive, if that is slow.
+    pub slow_link: Option<u64>,
+}
+
+impl Pace {
+    /// Describes a slow disk and a slow link to an operator.
+    pub fn problems(self) -> impl Iterator<Item = FrontendProblem> {
+        let sync_time = if self.disk.hangs() { self.disk.writing } else { self.disk.usual };
+        let disk = (self.disk.is_slow || self.disk.hangs()).then(|| {
+            FrontendProblemKind::SlowDisk.of(format!(
+                "slow disk: an fsync of the log takes {} ms. Look for other load on that disk, or \
+                 move meta_dir to a faster one",
+                sync_time.as_millis()
+            ))
+        });
+        let link = self.slow_link.map(|bytes_per_second| {
+            FrontendProblemKind::SlowLink.of(format!(
+                "slow link: entries and snapshots arrive at {:.1} Mbit/s",
+                bytes_per_second as f64 / 125_000.0
+            ))
+        });
+        disk.into_iter().chain(link)
+    }
+
+    /// Adds this pace to an answer.
+    pub fn attach(self, metadata: &mut MetadataMap) {
+        let us = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
+        let message = peer::Pace {
+            usual_sync_us: us(self.disk.usual),
+            last_sync_us: us(self.disk.last),
+            writing_us: us(self.disk.writing),
+            is_disk_slow: self.disk.is_slow,
+            slow_link_bytes_per_second: self.slow_link,
+        };
+        metadata.insert_bin(PACE_KEY, MetadataValue::from_bytes(&message.encode_to_vec()));
+    }
+
+    /// Reads the pace of an answer. Releases before 0.5.0 send none.
+    pub fn read(metadata: &MetadataMap) -> Option<Self> {
+        let message = peer::Pace::decode(metadata.get_bin(PACE_KEY)?.to_bytes().ok()?).ok()?;
+        let disk = DiskSpeed {
+            usual: Duration::from_micros(message.usual_sync_us),
+            last: Duration::from_micros(message.last_sync_us),
+            writing: Duration::from_micros(message.writing_us),
+            is_slow: message.is_disk_slow,
+        };
+        Some(Self { disk, slow_link: message.slow_link_bytes_per_second })
+    }
+}
+
+/// The pace of this frontend, and the disks of the frontends that it probes.
+pub(super) struct Paces {
+    pub log: Log,
+    /// The progress of large entries and snapshots on their way to this frontend.
+    pub inflow: Flow,
+    slow_link: Mutex<Option<SlowLink>>,
+    reports: Mutex<BTreeMap<NodeId, Report>>,
+}
+
+struct Report {
+    disk: Option<DiskSpeed>,
+    at: Instant,
+}
+
+/// Large messages that have all arrived slowly.
+struct SlowLink {
+    took: Duration,
+    bytes_per_second: u64,
+    at: Instant,
+}
+
+impl Paces {
+    pub fn new(log: Log) -> Self {
+        Self {
+            log,
+            inflow: Flow::default(),
+            slow_link: Mutex::default(),
+            reports: Mutex::default(),
+        }
+    }
+
+    pub fn own(&self) -> Pace {
+        let disk = self.log.speed();
+        let link = self.slow_link.lock();
+        let link = link.as_ref().filter(|it| it.took >= SLOW_TIME && it.at.elapsed() < LINK_MEMORY);
+        Pace { disk, slow_link: link.map(|link| link.bytes_per_second) }
+    }
+
+    /// Measures the link by a message with entries or with a part of a snapshot.
+    pub fn note_message(&self, message: Option<Message>) {
+        let Some(message) = message.filter(|it| it.bytes >= MEASURED_BYTES_MIN) else { return };
+        let took = message.began.elapsed();
+        let rate = message.bytes as u128 * 1_000_000 / took.as_micros().max(1);
+        let bytes_per_second = u64::try_from(rate).unwrap_or(u64::MAX);
+        let mut link = self.slow_link.lock();
+        let took = took + link.take().map_or(Duration::ZERO, |before| before.took);
+        *link = (bytes_per_second < SLOW_RATE).then(|| SlowLink {
+            took,
+            bytes_per_second,
+            at: Instant::now(),
+        });
+    }
+
+    pub fn note_report(&self, peer: NodeId, pace: Option<Pace>) {
+        let report = Report { disk: pace.map(|pace| pace.disk), at: Instant::now() };
+        self.reports.lock().insert(peer, report);
+    }
+
+    /// Returns the frontends that have just answered a probe, each with its disk if it tells.
+    pub fn disks(&self) -> BTreeMap<NodeId, Option<DiskSpeed>> {
+        let mut reports = self.reports.lock();
+        reports.retain(|_, report| report.at.elapsed() < REPORT_AGE_MAX);
+        reports.iter().map(|(peer, report)| (*peer, report.disk)).collect()
+    }
+
+    /// Returns the time that the slowest of these disks may need for an entry.
+    pub fn entry_time(&self) -> Duration {
+        ENTRY_SYNCS * self.slowest()
+    }
+
+    /// Returns the time that such disks may need for a transfer of leadership.
+    pub fn transfer_time(&self) -> Duration {
+        (ENTRY_SYNCS + ELECTION_SYNCS) * self.slowest()
+    }
+
+    /// Returns the time that disks like the own one usually need for an election.
+    pub fn election_time(&self) -> Duration {
+        ELECTION_SYNCS * self.log.speed().usual.min(DiskSpeed::SLOWEST)
+    }
+
+    fn slowest(&self) -> Duration {
+        let disks = self.disks().into_values().flatten().chain([self.log.speed()]);
+        let working = disks.filter(|disk| !disk.hangs());
+        working.map(|disk| disk.worst()).max().unwrap_or_default().min(DiskSpeed::SLOWEST)
+    }
+}
