@@ -141,6 +141,11 @@ fn a_crash_is_followed_by_an_election_at_once_and_requests_wait_only_for_the_net
 }
 
 #[test]
+fn slow_disks_and_links_cause_no_needless_election_and_no_second_snapshot() {
+    reach(Scenario::Slowness);
+}
+
+#[test]
 fn all_invariants_hold_over_many_seeds() {
     // These seeds change modules, roles and addresses more often than most others.
     let tally = batch(Variant::default(), 2).run((140_517..).take(70), |_| false);

@@ -129,9 +129,21 @@ pub(super) async fn ask(
     question: Question,
     token: u64,
 ) -> Operation {
+    ask_within(PATIENCE, context, sender, connection, question, token).await
+}
+
+/// Works as [`ask`], with another time limit.
+pub(super) async fn ask_within(
+    patience: Duration,
+    context: &Context,
+    sender: (u64, usize),
+    connection: &Connection,
+    question: Question,
+    token: u64,
+) -> Operation {
     let request = Request::Bytes(question.request().pack());
     let (began, began_ms) = (context.moment(), context.now_ms());
-    let answered = timeout(PATIENCE, connection.ask(request)).await;
+    let answered = timeout(patience, connection.ask(request)).await;
     let ended = context.moment();
     let answer = match answered.ok().flatten() {
         None => Answer::Lost,

@@ -61,6 +61,7 @@ mod queries;
 pub mod release;
 mod scenario;
 mod shrinking;
+mod slowness;
 mod snapshots;
 mod stalls;
 mod standing;

@@ -84,6 +84,10 @@ pub enum Mutation {
     OverlookedRule,
     /// A linearizable read believes a leader that no majority backs.
     UnconfirmedRead,
+    /// The answer to a heartbeat waits for the disk.
+    LateHeartbeats,
+    /// Only complete messages count as signs of life.
+    NoReceipts,
 }
 
 impl Mutation {
@@ -102,6 +106,8 @@ impl Mutation {
             Self::ReadyByHearing => Some(Repair::ReadyNeedsCalls),
             Self::StuckLeader => Some(Repair::StuckLeaderYields),
             Self::UnconfirmedRead => Some(Repair::ConfirmedReads),
+            Self::LateHeartbeats => Some(Repair::PromptHeartbeats),
+            Self::NoReceipts => Some(Repair::Receipts),
             _ => None,
         }
     }

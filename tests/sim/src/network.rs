@@ -18,7 +18,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
-use body::{Incoming, Piece, collect, next_piece};
+use body::{Incoming, Paced, Piece, collect};
 use bytes::Bytes;
 use feeds::{Feed, Known};
 use links::{Faults, GIVEN_UP_MS, Way};
@@ -235,6 +235,7 @@ impl Network {
         let lost = dice.chance(state.weather.loss);
         let is_too_large = state.faults.is_too_large(way, bytes);
         let mut at = self.context.now_ms() + delay;
+        at += state.faults.queue(way, bytes, self.context.now_ms());
         match &stream {
             Some(stream) => {
                 if lost {
@@ -435,10 +436,11 @@ impl Network {
     }
 
     /// Sends the pieces of a body through a stream.
-    async fn pump(self: Arc<Self>, stream: Arc<Stream>, mut body: Body, up: bool) {
+    async fn pump(self: Arc<Self>, stream: Arc<Stream>, body: Body, up: bool) {
         let way = if up { Way::up(stream.ends) } else { Way::down(stream.ends) };
+        let mut pieces = Paced::new(body);
         loop {
-            let piece = next_piece(&mut body).await;
+            let piece = pieces.next(&self, way).await;
             if stream.broken.load(Ordering::Relaxed) {
                 return;
             }

@@ -32,7 +32,11 @@ pub(super) const EVENTS: [&str; 3] =
 
 impl World {
     /// Returns false after a violation.
-    pub(super) fn is_prompt(&mut self) -> bool {
+    pub(super) fn is_timely(&mut self) -> bool {
+        self.is_prompt() && self.bears_slowness()
+    }
+
+    fn is_prompt(&mut self) -> bool {
         if self.plan.scenario != Some(Scenario::Promptness)
             && self.context.mutation != Some(Mutation::UnconfirmedRead)
         {
@@ -46,7 +50,12 @@ impl World {
             Self::read_at_deposed_leader,
             Self::count_round_trips,
         ];
-        checks.into_iter().all(|check| {
+        self.passes(&checks)
+    }
+
+    /// Runs each check on a calm cluster. A check gets the host of the leader.
+    pub(super) fn passes(&mut self, checks: &[fn(&mut Self, usize)]) -> bool {
+        checks.iter().all(|check| {
             self.rest(FAULT_MS);
             if let Some((leader, _)) = self.agreed_leader().filter(|it| self.can_be_outvoted(it.0))
             {
@@ -57,7 +66,7 @@ impl World {
         })
     }
 
-    fn rest(&mut self, time_ms: u64) {
+    pub(super) fn rest(&mut self, time_ms: u64) {
         self.happens(time_ms, |_| false);
     }
 

@@ -46,6 +46,8 @@ pub enum Scenario {
     Availability,
     /// A crash causes an election at once, resets cause none, and requests take few round trips.
     Promptness,
+    /// Disks slow down and links get narrow. All writes are answered, without a needless election.
+    Slowness,
 }
 
 impl Scenario {
@@ -65,6 +67,7 @@ impl Scenario {
             }
             Self::Availability => &super::availability::EVENTS,
             Self::Promptness => &super::promptness::EVENTS,
+            Self::Slowness => &super::slowness::EVENTS,
             Self::Beside => &super::beside::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
             Self::Branches => &super::branches::EVENTS,
@@ -150,6 +153,11 @@ impl Scenario {
                 ..plan
             },
             Self::Availability | Self::Promptness => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
+            // The faults leave the operator time to add observers.
+            Self::Slowness if plan.has_changes() => {
+                Plan { observers: 2, turns: false, ..changes(plan) }
+            }
+            Self::Slowness => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
             Self::Moves => Plan { moves: true, ..changes(plan) },
         }
     }

@@ -207,7 +207,7 @@ impl World {
         if self.plan.has_changes() && !self.hand_over_to_nobody() {
             return;
         }
-        if self.heal() && self.endure() && self.is_prompt() && self.finish_maintenance() {
+        if self.heal() && self.endure() && self.is_timely() && self.finish_maintenance() {
             self.check_at_the_end();
             self.check_maintenance();
             self.clean_the_warehouse();

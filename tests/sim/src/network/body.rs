@@ -4,6 +4,7 @@ use std::any::Any;
 use std::collections::VecDeque;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use http_body::Frame;
@@ -12,6 +13,12 @@ use tokio::sync::mpsc;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::HeaderMap;
+
+use super::Network;
+use super::links::Way;
+
+/// The size of a full frame of HTTP/2.
+const FRAME_BYTES: usize = 16 << 10;
 
 /// A frame of a body.
 #[derive(Debug, Clone)]
@@ -31,7 +38,7 @@ impl Piece {
 }
 
 /// Returns the next frame of a body, or `None` at its end.
-pub(super) async fn next_piece(body: &mut Body) -> Option<Result<Piece, Status>> {
+async fn next_piece(body: &mut Body) -> Option<Result<Piece, Status>> {
     let frame = match body.frame().await? {
         Ok(frame) => frame,
         Err(status) => return Some(Err(status)),
@@ -40,6 +47,32 @@ pub(super) async fn next_piece(body: &mut Body) -> Option<Result<Piece, Status>>
         Ok(mut data) => Piece::Data(data.copy_to_bytes(data.remaining())),
         Err(frame) => Piece::Trailers(frame.into_trailers().unwrap_or_default()),
     }))
+}
+
+/// The frames of a stream. On a slow link they are small, and each waits for room as TCP would.
+pub(super) struct Paced {
+    body: Body,
+    rest: Bytes,
+}
+
+impl Paced {
+    pub fn new(body: Body) -> Self {
+        Self { body, rest: Bytes::new() }
+    }
+
+    pub async fn next(&mut self, network: &Network, way: Way) -> Option<Result<Piece, Status>> {
+        if self.rest.is_empty() {
+            match next_piece(&mut self.body).await {
+                Some(Ok(Piece::Data(data))) if network.state.lock().faults.is_slow(way) => {
+                    self.rest = data
+                }
+                piece => return piece,
+            }
+        }
+        let queued_ms = network.state.lock().faults.queue(way, 0, network.context.now_ms());
+        tokio::time::sleep(Duration::from_millis(queued_ms)).await;
+        Some(Ok(Piece::Data(self.rest.split_to(self.rest.len().min(FRAME_BYTES)))))
+    }
 }
 
 /// Returns all frames of a body.

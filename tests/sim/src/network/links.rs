@@ -1,4 +1,5 @@
-//! Faults of links: a cut in one direction, a closed port, a reset, and the loss of large packets.
+//! Faults of links: a cut in one direction, a closed port, a reset, the loss of large packets, and
+//! a limited bandwidth.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,6 +47,14 @@ pub(super) struct Faults {
     rejected: BTreeSet<(usize, usize)>,
     /// By sender and receiver, the size in bytes of the largest message that arrives.
     narrow: BTreeMap<(usize, usize), usize>,
+    /// By receiver, the bottleneck that all its messages pass.
+    slow: BTreeMap<usize, Bottleneck>,
+}
+
+struct Bottleneck {
+    bytes_per_second: u64,
+    /// The time at which its queue is empty, in microseconds.
+    free_at_us: u64,
 }
 
 impl Faults {
@@ -55,6 +64,18 @@ impl Faults {
 
     pub fn rejects(&self, caller: usize, callee: usize) -> bool {
         self.rejected.contains(&(caller, callee))
+    }
+
+    pub fn is_slow(&self, way: Way) -> bool {
+        self.slow.contains_key(&way.link().1)
+    }
+
+    /// Queues bytes at the bottleneck of a way. Returns the milliseconds until they have passed.
+    pub fn queue(&mut self, way: Way, bytes: usize, now_ms: u64) -> u64 {
+        let Some(link) = self.slow.get_mut(&way.link().1) else { return 0 };
+        let takes_us = bytes as u64 * 1_000_000 / link.bytes_per_second;
+        link.free_at_us = link.free_at_us.max(now_ms * 1000) + takes_us;
+        link.free_at_us / 1000 - now_ms
     }
 
     pub fn is_too_large(&self, way: Way, bytes: usize) -> bool {
@@ -90,9 +111,14 @@ impl Network {
         self.state.lock().faults.narrow.insert((from, to), bytes_max);
     }
 
+    /// Limits the bandwidth of all messages to a host together.
+    pub fn throttle(&self, to: usize, bytes_per_second: u64) {
+        self.state.lock().faults.slow.insert(to, Bottleneck { bytes_per_second, free_at_us: 0 });
+    }
+
     /// Returns whether two hosts can call each other, with messages of any size.
     pub fn connects(&self, one: usize, other: usize) -> bool {
-        let Faults { cut, closed, rejected, narrow } = &self.state.lock().faults;
+        let Faults { cut, closed, rejected, narrow, .. } = &self.state.lock().faults;
         let is_faulty = |it| {
             [cut, closed, rejected].iter().any(|all| all.contains(it)) || narrow.contains_key(it)
         };
