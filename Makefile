@@ -264,9 +264,13 @@ endurance: test-build  ## random faults under write load for half an hour; then 
 prove-ha: test-build  ## failover, transfer, observers, membership: measured under write load, accounted
 	$(proof) ha $(args)
 
-prove-pauses: test-build  ## pauses of writes during faults of links and clocks, beside etcd; needs root
-	@xtask/setup.sh etcd
-	$(proof) pauses
+prove-pauses: production  ## pauses of writes during faults of disks, links and clocks, beside etcd; needs root
+	@xtask/setup.sh client etcd
+	QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate $(proof) pauses $(args)
+
+prove-distance: production  ## round trips of appends and loads between distant frontends; needs root
+	@xtask/setup.sh client lake >/dev/null
+	QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate $(proof) distance
 
 prove-modules: test-build  ## activations and migrations under write load, accounted
 	$(proof) modules $(args)

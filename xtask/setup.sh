@@ -26,7 +26,7 @@
 #   nginx      Debian's nginx, for the test of a proxy. Prints its path
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   qemu       qemu-x86_64, which emulates old processors
-#   etcd       etcd, for the comparison in `make bench`
+#   etcd       etcd and strace, for the comparisons in `make bench` and `make prove-pauses`
 #   pods       dnsmasq, the name server for the pods of `make prove-kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed). Prints their folder
@@ -117,7 +117,7 @@ for part in "${parts[@]}"; do
     nginx) show /nginx install_nginx ;;
     promtool) show /promtool install_once promtool promtool fill_promtool ;;
     qemu) install_packages qemu-user ;;
-    etcd) install_packages etcd-server ;;
+    etcd) install_packages etcd-server strace ;;
     pods) install_packages dnsmasq-base ;;
     lake-tools) show '' install_beside_lake tools "Zamboni, dbt and Polars" ;;
     lake-clients) show '' install_beside_lake clients "Polars, Sail and dlt" ;;

@@ -8,6 +8,7 @@
 //! [`history`](crate::endurance::history).
 
 pub mod answers;
+pub mod distance;
 pub mod failover;
 pub mod idle;
 pub mod kills;

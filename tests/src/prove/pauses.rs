@@ -1,13 +1,16 @@
-//! Measures the longest pause of writes during faults of machines, links and clocks, beside etcd:
-//! `make prove-pauses`.
+//! Measures the longest pause of writes during faults of machines, disks, links and clocks, beside
+//! etcd: `make prove-pauses`.
 //!
-//! Each system has three voters in network namespaces, and default settings. A write of 2 kB begins
-//! every [`INTERVAL`] at each voter that the fault leaves in the connected majority.
+//! Each system has three voters in network namespaces, and default settings. A client writes
+//! without a break at each follower that the fault leaves in the connected majority.
 
+mod chart;
+mod disks;
+mod load;
 mod systems;
 
-use std::path::Path;
-use std::thread::{self, sleep};
+use std::path::{Path, PathBuf};
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
@@ -16,14 +19,24 @@ use rustix::process::Signal;
 use super::network::Loss;
 use super::network::site::Site;
 use crate::send_signal;
+use disks::SlowDisk;
+use load::Load;
 use systems::{Etcd, System};
 
-/// Time between two writes at one voter.
-const INTERVAL: Duration = Duration::from_millis(100);
+/// The time after which a client begins the next write beside an unanswered one.
+const PATIENCE: Duration = Duration::from_millis(50);
+/// The sizes of a usual write, and of one on a slow link.
+const WRITE_BYTES: usize = 2048;
+const LARGE_WRITE_BYTES: usize = 200_000;
+/// The time for which clients write before a fault.
+const LEAD_IN: Duration = Duration::from_millis(500);
+/// The number of kills whose median counts, and the time until the restart.
+const KILLS: usize = 7;
+const KILL_TIME: Duration = Duration::from_secs(3);
 /// Duration of a fault.
 const FAULT_TIME: Duration = Duration::from_secs(12);
 /// Time after a fault in which connections recover.
-const REST: Duration = Duration::from_secs(4);
+const REST: Duration = Duration::from_secs(2);
 /// The round trips without writes, in milliseconds.
 const IDLE_ROUND_TRIPS_MS: [u64; 3] = [100, 200, 400];
 
@@ -44,9 +57,15 @@ enum Fault {
     Distance(u64),
     /// The wall clock is ahead by this many hours.
     Clock(i64),
+    /// Each fsync takes this many milliseconds.
+    SlowDisks(u64),
+    SlowLeaderDisk(u64),
+    /// Each voter receives this many Mbit/s.
+    SlowLinks(u64),
+    SlowFollowerLink(u64),
 }
 
-const FAULTS: [(Fault, &str); 15] = [
+const FAULTS: [(Fault, &str); 21] = [
     (Fault::Kill, "`kill -9` of the leader"),
     (Fault::Stop, "`SIGSTOP` of the leader"),
     (Fault::CutOff, "the leader is cut off"),
@@ -62,51 +81,146 @@ const FAULTS: [(Fault, &str); 15] = [
     (Fault::Distance(400), "the round trip grows to 400 ms"),
     (Fault::Clock(-1), "the leader's clock is an hour back"),
     (Fault::Clock(8 * 24), "the leader's clock is 8 days ahead"),
+    (Fault::SlowDisks(400), "all fsyncs take 0.4 s"),
+    (Fault::SlowDisks(800), "all fsyncs take 0.8 s"),
+    (Fault::SlowDisks(2000), "all fsyncs take 2 s"),
+    (Fault::SlowLeaderDisk(600), "the leader's fsyncs take 0.6 s"),
+    (Fault::SlowFollowerLink(2), "one follower's link has 2 Mbit/s"),
+    (Fault::SlowLinks(2), "all links have 2 Mbit/s, and writes 200 kB"),
 ];
 
-/// Prints a table in Markdown.
+/// The options of the measurement.
+#[derive(Debug, clap::Args)]
+pub struct Options {
+    /// Cause only the faults whose description contains this text
+    #[arg(long, default_value = "")]
+    only: String,
+    /// File for the chart, in SVG
+    #[arg(long)]
+    chart: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy)]
+struct Outcome {
+    /// The longest time without an acknowledged write at one of the voters.
+    pause: Duration,
+    elections: u64,
+    /// The number of writes that were never acknowledged.
+    failed: usize,
+}
+
+/// A system has no outcome if it cannot have the fault.
+struct Row {
+    name: &'static str,
+    ours: Option<Outcome>,
+    theirs: Option<Outcome>,
+}
+
+/// Lets the systems take turns at each fault, and prints a table in Markdown.
 ///
 /// # Errors
-/// If the network cannot be created, or etcd is not installed.
-pub fn run(dir: &Path) -> Result<()> {
-    let ours = column(&mut Site::start(dir, std::env::current_exe()?)?)?;
-    let theirs = column(&mut Etcd::start(dir)?)?;
-    let idle = IDLE_ROUND_TRIPS_MS.map(|ms| format!("a round trip of {ms} ms, and no writes"));
-    let names = FAULTS.iter().map(|(_, name)| *name).chain(idle.iter().map(String::as_str));
-    println!("| fault | Quorate | etcd |\n|---|---|---|");
-    for (name, (ours, theirs)) in names.zip(ours.iter().zip(&theirs)) {
-        println!("| {name} | {ours} | {theirs} |");
+/// If the network cannot be created, or etcd or strace is not installed.
+pub fn run(dir: &Path, options: &Options) -> Result<()> {
+    let mut site = Site::start(dir, std::env::current_exe()?)?;
+    let mut etcd = Etcd::start(dir)?;
+    println!("| fault | Quorate | new terms | failed writes | etcd | new terms | failed writes |");
+    println!("|---|--:|--:|--:|--:|--:|--:|");
+    let mut rows = Vec::new();
+    for (fault, name) in FAULTS.into_iter().filter(|(_, name)| name.contains(&options.only)) {
+        let row = Row { name, ours: median(&mut site, fault)?, theirs: median(&mut etcd, fault)? };
+        println!("| {name} | {} | {} |", cells(row.ours), cells(row.theirs));
+        rows.push(row);
+        sleep(REST);
+    }
+    for round_trip_ms in IDLE_ROUND_TRIPS_MS {
+        let name = format!("a round trip of {round_trip_ms} ms, and no writes");
+        if name.contains(&options.only) {
+            let [ours, theirs] = idle_elections([&mut site, &mut etcd], round_trip_ms)?;
+            println!("| {name} | | {ours} | | | {theirs} | |");
+        }
+    }
+    if let Some(file) = &options.chart {
+        std::fs::write(file, chart::svg(&rows)?)?;
     }
     Ok(())
 }
 
-fn column(system: &mut impl System) -> Result<Vec<String>> {
-    let mut cells = Vec::new();
-    for (fault, name) in FAULTS {
-        let cell = match pause(system, fault)? {
-            None => "not tried".to_owned(),
-            Some(pause) if pause + Duration::from_secs(1) >= FAULT_TIME => "all".to_owned(),
-            Some(pause) => format!("{:.1} s", pause.as_secs_f64()),
-        };
-        eprintln!("{name}: {cell}");
-        cells.push(cell);
+fn cells(outcome: Option<Outcome>) -> String {
+    let Some(Outcome { pause, elections, failed }) = outcome else {
+        return "not tried | |".to_owned();
+    };
+    if pause + Duration::from_secs(1) >= FAULT_TIME {
+        return format!("all | {elections} | {failed}");
     }
-    for round_trip_ms in IDLE_ROUND_TRIPS_MS {
-        let term = system.term();
-        system.switch().set(&[], round_trip_ms)?;
-        sleep(2 * FAULT_TIME);
-        system.switch().set(&[], 0)?;
-        let elections = system.term() - term;
-        eprintln!("{round_trip_ms} ms without writes: {elections} elections");
-        cells.push(format!("{elections} elections"));
-        sleep(REST);
-    }
-    Ok(cells)
+    format!("{:.3} s | {elections} | {failed}", pause.as_secs_f64())
 }
 
-/// Causes a fault and ends it. Returns the longest pause, or `None` if the system cannot have it.
-fn pause(system: &mut impl System, fault: Fault) -> Result<Option<Duration>> {
+fn idle_elections(mut systems: [&mut dyn System; 2], round_trip_ms: u64) -> Result<[u64; 2]> {
+    let before = systems.each_ref().map(|system| system.term());
+    for (round_trip_ms, time) in [(round_trip_ms, 2 * FAULT_TIME), (0, REST)] {
+        systems.iter_mut().try_for_each(|system| system.switch().set(&[], round_trip_ms))?;
+        sleep(time);
+    }
+    Ok([0, 1].map(|at| systems[at].term() - before[at]))
+}
+
+fn median(system: &mut impl System, fault: Fault) -> Result<Option<Outcome>> {
+    let mut outcomes = Vec::from_iter(measure(system, fault)?);
+    while matches!(fault, Fault::Kill) && outcomes.len() < KILLS {
+        sleep(REST);
+        outcomes.extend(measure(system, fault)?);
+    }
+    outcomes.sort_by_key(|outcome| outcome.pause);
+    if outcomes.len() > 1 {
+        eprintln!("pauses: {:.0?}", Vec::from_iter(outcomes.iter().map(|outcome| outcome.pause)));
+    }
+    Ok(outcomes.get(outcomes.len() / 2).copied())
+}
+
+/// Causes a fault and ends it while clients write.
+fn measure(system: &mut impl System, fault: Fault) -> Result<Option<Outcome>> {
     let leader = system.leader();
+    if matches!(fault, Fault::Clock(_)) && !system.set_clock(leader, 0) {
+        return Ok(None);
+    }
+    let term = system.term();
+    let followers = if matches!(fault, Fault::Bridge | Fault::SlowFollowerLink(_)) { 1 } else { 2 };
+    let start = |step| match fault {
+        // More writes at once would only wait for the link.
+        Fault::SlowLinks(_) => {
+            Load::start(system.writer((leader + step) % 3, LARGE_WRITE_BYTES), FAULT_TIME)
+        }
+        _ => Load::start(system.writer((leader + step) % 3, WRITE_BYTES), PATIENCE),
+    };
+    let loads = Vec::from_iter((1..=followers).map(start));
+    sleep(LEAD_IN);
+    let began = Instant::now();
+    let slow_disks = cause(system, fault, leader)?;
+    sleep(if matches!(fault, Fault::Kill) { KILL_TIME } else { FAULT_TIME });
+    let ended = Instant::now();
+    loads.iter().for_each(Load::stop);
+    drop(slow_disks);
+    match fault {
+        Fault::Kill => system.restart(leader)?,
+        Fault::Stop => send_signal(system.process(leader), Signal::CONT),
+        Fault::Clock(_) => drop(system.set_clock(leader, 0)),
+        _ => system.switch().set(&[], 0)?,
+    }
+    let writes = Vec::from_iter(loads.into_iter().map(Load::join));
+    let longest = |writes: &Vec<Option<Instant>>| {
+        let during = writes.iter().flatten().copied().filter(|at| (began..ended).contains(at));
+        let mut times = Vec::from_iter(during.chain([began, ended]));
+        times.sort_unstable();
+        times.windows(2).map(|pair| pair[1] - pair[0]).max()
+    };
+    Ok(Some(Outcome {
+        pause: writes.iter().filter_map(longest).max().unwrap_or_default(),
+        elections: system.term() - term,
+        failed: writes.iter().flatten().filter(|write| write.is_none()).count(),
+    }))
+}
+
+fn cause(system: &mut impl System, fault: Fault, leader: usize) -> Result<Vec<SlowDisk>> {
     let [near, far] = [1, 2].map(|step| (leader + step) % 3);
     let (from, to) = (Loss::from(leader), Loss::to(leader));
     let closed = |at| Loss { port: Some(system.peer_port(at)), ..Loss::to(at) };
@@ -120,37 +234,20 @@ fn pause(system: &mut impl System, fault: Fault) -> Result<Option<Duration>> {
         Fault::ClosedPort => vec![closed(leader)],
         Fault::CannotCall => [near, far].map(|at| Loss { from: Some(leader), ..closed(at) }).into(),
         Fault::Mtu => vec![Loss { over_bytes: 1400, ..from }],
-        Fault::Kill | Fault::Stop | Fault::Distance(_) | Fault::Clock(_) => Vec::new(),
+        _ => Vec::new(),
     };
-    let asked = if matches!(fault, Fault::Bridge) { vec![near] } else { vec![near, far] };
     match fault {
         Fault::Kill => send_signal(system.process(leader), Signal::KILL),
         Fault::Stop => send_signal(system.process(leader), Signal::STOP),
-        Fault::Clock(hours) if !system.set_clock(leader, hours) => return Ok(None),
+        Fault::Clock(hours) => drop(system.set_clock(leader, hours)),
         Fault::Distance(round_trip_ms) => system.switch().set(&[], round_trip_ms)?,
+        Fault::SlowDisks(ms) => {
+            return (0..3).map(|at| SlowDisk::of(system.process(at), ms)).collect();
+        }
+        Fault::SlowLeaderDisk(ms) => return Ok(vec![SlowDisk::of(system.process(leader), ms)?]),
+        Fault::SlowLinks(rate) => system.switch().throttle(&[leader, near, far], rate)?,
+        Fault::SlowFollowerLink(rate) => system.switch().throttle(&[far], rate)?,
         _ => system.switch().set(&losses, 0)?,
     }
-    let began = Instant::now();
-    let start = |at| thread::spawn(system.writer(at));
-    let mut writes: Vec<Vec<_>> = asked.iter().map(|_| Vec::new()).collect();
-    while began.elapsed() < FAULT_TIME {
-        writes.iter_mut().zip(&asked).for_each(|(all, at)| all.push(start(*at)));
-        sleep(INTERVAL);
-    }
-    let ended = Instant::now();
-    match fault {
-        Fault::Kill => system.restart(leader)?,
-        Fault::Stop => send_signal(system.process(leader), Signal::CONT),
-        Fault::Clock(_) => drop(system.set_clock(leader, 0)),
-        _ => system.switch().set(&[], 0)?,
-    }
-    let longest = |writes: Vec<thread::JoinHandle<Option<Instant>>>| {
-        let answered = writes.into_iter().filter_map(|write| write.join().ok().flatten());
-        let mut times: Vec<_> = answered.filter(|at| *at < ended).chain([began, ended]).collect();
-        times.sort_unstable();
-        times.windows(2).map(|pair| pair[1] - pair[0]).max()
-    };
-    let pause = writes.into_iter().filter_map(longest).max();
-    sleep(REST);
-    Ok(pause)
+    Ok(Vec::new())
 }

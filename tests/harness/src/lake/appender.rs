@@ -138,7 +138,10 @@ impl Appender {
     }
 
     /// Writes the manifest list of a new snapshot, and returns the body of the commit.
-    fn commit(&self, metadata: &Value, id: i64, row: usize) -> Result<Value> {
+    ///
+    /// # Errors
+    /// If the metadata is incomplete, or a list cannot be read or written.
+    pub fn commit(&self, metadata: &Value, id: i64, row: usize) -> Result<Value> {
         let list = format!("{}/metadata/snap-{id}.avro", text(&metadata["location"])?);
         let (commit, parent_list, sequence) = append_to(metadata, id, &list)?;
         let parent_list = parent_list.map(|url| anyhow::Ok(std::fs::read(local(url)?)?));

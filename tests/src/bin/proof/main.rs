@@ -15,7 +15,7 @@ use quorate_tests::modules::{
     CATALOG_1, CATALOG_2, FAULTY, KV, KV_2, KV_TWIN, LEASE, SEATS, SEATS_2, SEATS_BY_HAND,
 };
 use quorate_tests::prove::network::Internal;
-use quorate_tests::prove::{Selection, lake, maintenance, pauses, upgrade, writers};
+use quorate_tests::prove::{Selection, distance, lake, maintenance, pauses, upgrade, writers};
 
 /// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
 /// time.
@@ -32,8 +32,10 @@ enum Command {
     Endurance(endurance::Arguments),
     /// Measures failover, transfers, observers and membership changes under write load
     Ha(ha::Arguments),
-    /// Measures the pauses of writes during faults of links and clocks, beside etcd. Needs root
-    Pauses,
+    /// Measures the pauses of writes during faults, beside etcd. Needs root
+    Pauses(pauses::Options),
+    /// Counts the round trips of appends and loads between distant frontends. Needs root
+    Distance,
     /// Measures activations, migrations and a large drop under write load
     Modules(modules::Arguments),
     /// Appends to Iceberg tables during kills and module changes, and lets two engines count the
@@ -65,7 +67,8 @@ enum Command {
         #[command(flatten)]
         options: upgrade::Options,
     },
-    /// Puts the machine code of this repository's modules among the compiled modules that tests share
+    /// Puts the machine code of this repository's modules among the compiled modules that tests
+    /// share
     Precompile,
     #[command(flatten)]
     Internal(Internal),
@@ -103,7 +106,8 @@ fn main() -> Result<()> {
         Command::Applications => quorate_tests::bench::applications::run(),
         Command::Endurance(arguments) => endurance::run(arguments),
         Command::Ha(arguments) => ha::run(&arguments),
-        Command::Pauses => pauses::run(tempfile::tempdir()?.path()),
+        Command::Pauses(options) => pauses::run(tempfile::tempdir()?.path(), &options),
+        Command::Distance => distance::run(tempfile::tempdir()?.path()),
         Command::Modules(arguments) => modules::run(&arguments),
         Command::Lake { selection, options } => {
             selection.prove(|LakePart::Appends, dir| lake::run(dir, &options))

@@ -1,14 +1,16 @@
 //! The two systems whose pauses are compared.
 
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::process::Command;
+use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use crate::prove::network::site::{PROPERTIES, Site, large_change, request};
+use super::load::Writer;
+use crate::prove::network::site::{PROPERTIES, Site, change, request};
 use crate::prove::network::{Namespaces, Switch, address};
-use crate::{Server, eventually};
+use crate::{Ended, Server, binary, eventually};
 
 const MEMBERS: usize = 3;
 const CLIENT_PORT: u16 = 2379;
@@ -26,23 +28,18 @@ pub(super) trait System {
     fn restart(&mut self, at: usize) -> Result<()>;
     /// Sets the lead of a voter's wall clock. Returns false if that is not possible.
     fn set_clock(&self, at: usize, hours: i64) -> bool;
-    /// Returns the port, the path and the body of a write.
-    fn write_request(&self, at: usize) -> (u16, &'static str, String);
-
-    /// Returns a function that writes once, and returns the time of the acknowledgement.
-    fn writer(&self, at: usize) -> Box<dyn FnOnce() -> Option<Instant> + Send> {
-        let (port, path, body) = self.write_request(at);
-        Box::new(move || {
-            let (status, _) = request(port, &format!("POST {path}"), &body)?;
-            (status == 200).then(Instant::now)
-        })
-    }
+    /// Returns a function that writes a value of this size at a voter.
+    fn writer(&self, at: usize, bytes: usize) -> Writer;
 
     fn await_writes(&self) {
         for at in 0..MEMBERS {
-            eventually("a voter takes a write", || self.writer(at)());
+            eventually("a voter takes a write", || self.writer(at, 3)().then_some(()));
         }
     }
+}
+
+fn post(port: u16, path: &str, body: &str) -> bool {
+    matches!(request(port, &format!("POST {path}"), body), Some((200, _)))
 }
 
 impl System for Site {
@@ -75,11 +72,13 @@ impl System for Site {
 
     fn set_clock(&self, at: usize, hours: i64) -> bool {
         self.cluster.frontends[at].set_clock(hours);
-        true
+        // The optimised program ignores that, as it ignores all injected faults.
+        Ended::of(Command::new(binary()).arg("--version")).expect(0, &[]).contains("crash points")
     }
 
-    fn write_request(&self, at: usize) -> (u16, &'static str, String) {
-        (self.rest_port(at), PROPERTIES, large_change())
+    fn writer(&self, at: usize, bytes: usize) -> Writer {
+        let port = self.rest_port(at);
+        Arc::new(move || post(port, PROPERTIES, &change(bytes)))
     }
 }
 
@@ -158,9 +157,10 @@ impl System for Etcd {
         false
     }
 
-    fn write_request(&self, at: usize) -> (u16, &'static str, String) {
+    fn writer(&self, at: usize, bytes: usize) -> Writer {
         // Both are in Base64.
-        let body = format!(r#"{{"key": "a2V5", "value": "{}"}}"#, "YWJj".repeat(683));
-        (self.ports[at], "/v3/kv/put", body)
+        let body = format!(r#"{{"key": "a2V5", "value": "{}"}}"#, "YWJj".repeat(bytes / 3));
+        let port = self.ports[at];
+        Arc::new(move || post(port, "/v3/kv/put", &body))
     }
 }
