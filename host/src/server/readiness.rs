@@ -39,6 +39,12 @@ impl Readiness {
         if !status.stalled.is_empty() {
             return Some(format!("does not apply entries: {}", status.stalled));
         }
+        if status.snapshot_bytes_total > 0 {
+            return Some(format!(
+                "catching up: {} of the {} bytes of a snapshot have arrived",
+                status.snapshot_bytes_held, status.snapshot_bytes_total
+            ));
+        }
         if !status.contact_problem.is_empty() {
             return Some(status.contact_problem);
         }

@@ -50,6 +50,7 @@ impl World {
                 Self::slow_other_disk,
                 Self::slow_leaders_disk,
                 Self::slow_all_links,
+                Self::slow_upstream,
                 Self::catch_up_slowly,
                 Self::slow_all_disks,
             ]),
@@ -112,6 +113,22 @@ impl World {
             }
             let load = world.load(&[world.last_member_but(leader)], LARGE_BYTES);
             world.finish(load);
+        });
+    }
+
+    /// The large value takes the upstream at least eight seconds.
+    fn slow_upstream(&mut self, leader: usize) {
+        let observer = self.last_member_but(leader);
+        let upstream = self.running(observer).and_then(|it| it.cluster.node().upstream());
+        let is_upstream = |at: &usize| {
+            upstream.as_ref().is_some_and(|it| it.address == self.network.address(*at))
+        };
+        let Some(upstream) = self.others_than(leader).into_iter().find(is_upstream) else { return };
+        self.with_elections(0, "the link of an upstream is slow", |world| {
+            world.network.throttle(upstream, *BANDWIDTH.start());
+            let load = world.load(&[leader], LARGE_BYTES);
+            world.finish(load);
+            world.await_catch_up(observer, leader, PHASE_MS);
         });
     }
 

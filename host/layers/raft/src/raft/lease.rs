@@ -200,7 +200,8 @@ impl Lease {
         if standing.leads {
             return self.leases_unanswered() == 0;
         }
-        let is_fresh = standing.age < self.timing().lease();
+        // Heartbeats may wait in the queue of a link, behind the entries that are arriving.
+        let is_fresh = standing.age < self.timing().lease() || self.paces.inflow.is_moving();
         standing.vote.committed
             && is_fresh
             && !self.is_neglected()

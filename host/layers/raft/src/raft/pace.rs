@@ -23,7 +23,7 @@ const ENTRY_SYNCS: u32 = 3;
 const ELECTION_SYNCS: u32 = 2 * ENTRY_SYNCS;
 
 /// The smallest message whose time says something about the link.
-const MEASURED_BYTES_MIN: usize = 128 << 10;
+pub(super) const MEASURED_BYTES_MIN: usize = 128 << 10;
 /// A link below this rate is slow, in bytes per second: 20 Mbit/s.
 const SLOW_RATE: u64 = 2_500_000;
 /// The time that messages in a row must have taken at such a rate.
@@ -54,7 +54,8 @@ impl Pace {
         });
         let link = self.slow_link.map(|bytes_per_second| {
             FrontendProblemKind::SlowLink.of(format!(
-                "slow link: entries and snapshots arrive at {:.1} Mbit/s",
+                "slow link: entries and snapshots arrive at {:.1} Mbit/s. The limit may be at \
+                 their sender",
                 bytes_per_second as f64 / 125_000.0
             ))
         });
@@ -133,6 +134,9 @@ impl Paces {
         let bytes_per_second = u64::try_from(rate).unwrap_or(u64::MAX);
         let mut link = self.slow_link.lock();
         let took = took + link.take().map_or(Duration::ZERO, |before| before.took);
+        if bytes_per_second < SLOW_RATE && took >= SLOW_TIME {
+            self.inflow.note();
+        }
         *link = (bytes_per_second < SLOW_RATE).then(|| SlowLink {
             took,
             bytes_per_second,

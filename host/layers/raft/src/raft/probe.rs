@@ -189,6 +189,10 @@ impl Probes {
         Ok(Answer { reply: reply.map(Response::into_inner), took })
     }
 
+    pub(super) fn leader_lsn(&self) -> u64 {
+        self.findings.lock().leader_lsn
+    }
+
     /// Returns the time since the leader last served this frontend, or since the log stopped
     /// arriving if that is longer.
     pub(super) fn trouble(&self) -> Duration {

@@ -79,9 +79,9 @@ impl Arrivals {
         }
     }
 
-    /// Notes that a message is complete.
-    pub fn take_message(&self) -> Option<Message> {
-        self.0.counts.lock().message.take()
+    /// Notes that a message is complete. One below `bytes_min` counts as a part of the next.
+    pub fn take_message(&self, bytes_min: usize) -> Option<Message> {
+        self.0.counts.lock().message.take_if(|message| message.bytes >= bytes_min)
     }
 
     pub fn note_answer(&self) {

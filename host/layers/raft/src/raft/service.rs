@@ -28,11 +28,12 @@ use super::fence::Fence;
 use super::forward::Confirmed;
 use super::leadership::Leadership;
 use super::lease::{Lease, Standing};
+use super::pace::MEASURED_BYTES_MIN;
 use super::proposer::Queue;
 use super::read_index::Quorum;
-use super::receipts::{Arrivals, Flow};
+use super::receipts::{Arrivals, Flow, RECEIPTS_KEY};
 use super::route::RouteCheck;
-use super::snapshot::Receiver;
+use super::snapshot::{Parts, Receiver};
 use super::terms::TermLimit;
 use super::turns::Table;
 use super::wire::WireError;
@@ -206,16 +207,6 @@ impl Service {
             && !lacks(Repair::PromptHeartbeats)
     }
 
-    /// Returns the messages of a call that brings entries or a snapshot, and measures the link.
-    fn measured<T>(
-        &self,
-        request: Request<Streaming<T>>,
-    ) -> impl Stream<Item = Result<T, Status>> + use<T> {
-        let arrivals = Arrivals::of(&request);
-        let paces = Arc::clone(&self.lease.paces);
-        request.into_inner().inspect(move |_| paces.note_message(arrivals.take_message()))
-    }
-
     /// Answers the pre-vote of a candidate that would not wait until this frontend has stored its
     /// vote. `response` grants it.
     ///
@@ -268,7 +259,10 @@ impl Peer for Service {
         // requests before it are still answered.
         let raft = self.raft.clone();
         let arrivals = Arrivals::of(&request);
-        let requests = tokio_stream::StreamExt::map_while(self.measured(request), move |request| {
+        let counted = arrivals.clone();
+        let paces = Arc::clone(&self.lease.paces);
+        let requests = tokio_stream::StreamExt::map_while(request.into_inner(), move |request| {
+            paces.note_message(counted.take_message(0));
             request
                 .and_then(|request| append_in(&raft, sender, request))
                 .map_err(|status| crate::logging::debug!(%status, "an append stream ended"))
@@ -384,8 +378,22 @@ impl Peer for Service {
     ) -> Result<Response<Self::InstallSnapshotStream>, Status> {
         self.route.check(request.metadata())?;
         let arrivals = Arrivals::of(&request);
-        let replies = self.receiver.serve(self.measured(request).boxed());
-        Ok(Response::new(Box::pin(arrivals.among(replies, self.lease.paces.inflow.clone()))))
+        let wish = request.metadata().get(RECEIPTS_KEY).cloned();
+        let counted = arrivals.clone();
+        let paces = Arc::clone(&self.lease.paces);
+        // Chunks follow each other without a pause, so small ones are measured together.
+        let messages = request
+            .into_inner()
+            .inspect(move |_| paces.note_message(counted.take_message(MEASURED_BYTES_MIN)));
+        let replies = self
+            .receiver
+            .serve(Parts { messages: messages.boxed(), are_confirmed: wish.is_some() });
+        let mut response =
+            Response::new(arrivals.among(replies, self.lease.paces.inflow.clone()).boxed());
+        if let Some(wish) = wish {
+            response.metadata_mut().insert(RECEIPTS_KEY, wish);
+        }
+        Ok(response)
     }
 
     async fn read_index(

@@ -8,6 +8,7 @@
 //!  vote, manifest ───────────────────> vote and manifest acceptable?
 //!             <─────────────────────── bytes held of each file
 //!  chunks of missing bytes ──────────> checked file by file, durable
+//!             <─────────────────────── a confirmation of each chunk
 //!  end of stream ────────────────────> complete: installed through openraft
 //!             <─────────────────────── its vote
 //! ```
@@ -20,6 +21,7 @@
 mod holds;
 mod receive;
 mod send;
+mod window;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +29,7 @@ use std::time::Duration;
 pub(super) use holds::Holds;
 pub use holds::Needs;
 use openraft::storage::SnapshotMeta;
-pub(super) use receive::Receiver;
+pub(super) use receive::{Parts, Receiver};
 pub(super) use send::{Transfer, send};
 
 use crate::storage::snapshots::{Manifest, Snapshots, StoredSnapshot};

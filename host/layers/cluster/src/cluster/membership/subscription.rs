@@ -10,6 +10,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use rand::SeedableRng;
+use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use tokio::time::{Instant, sleep};
 
@@ -27,6 +29,11 @@ const LASTED: Duration = Duration::from_secs(2);
 /// First and maximum time with the leader as upstream before the other frontends are tried again.
 const LEADER_UPSTREAM_TIME: Backoff =
     Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
+/// The longest time for which the sender of an interrupted snapshot is asked again.
+const RESUME_TIME_MAX: Duration = Duration::from_secs(30);
+const RESUME_PAUSE: Duration = Duration::from_millis(500);
+/// The number of attempts in a row. A damaged snapshot would arrive again and again.
+const RESUMES_MAX: usize = 100;
 /// Minimum pause between two readings of the state. Under load every entry changes it, and
 /// examining each change would cost more than applying the entry.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
@@ -47,15 +54,12 @@ impl Subscription {
         let node = self.cluster.node();
         let (mut backoff, mut leader_time) = (PAUSE, LEADER_UPSTREAM_TIME);
         let mut none_accepted = false;
-        // Only the sender of an interrupted snapshot has the rest of its files.
-        let mut interrupted = None;
+        // A frontend that is restarted during a snapshot begins with the same sender again.
+        let mut order = StdRng::seed_from_u64(self.cluster.identity().node.0);
         loop {
             self.until_subscribing(true).await;
             none_accepted = 'round: {
-                let mut upstreams = self.upstreams(none_accepted).await;
-                upstreams.sort_by_key(|(id, _)| Some(*id) != interrupted);
-                for (id, address) in upstreams {
-                    let before = node.status();
+                for (id, address) in self.upstreams(none_accepted, &mut order).await {
                     let began = Instant::now();
                     let end = tokio::select! {
                         () = self.until_subscribing(false) => break 'round false,
@@ -63,17 +67,14 @@ impl Subscription {
                             // If no other frontend accepts this observer, it returns to the leader
                             // and stays longer.
                             leader_time.advance();
-                            interrupted = None;
                             break 'round false;
                         }
-                        end = node.follow(id, &address) => end,
+                        () = node.until_upstream_lags() => {
+                            crate::logging::info!("looking for another upstream: {address} lags");
+                            continue;
+                        }
+                        end = self.follow(id, &address) => end,
                     };
-                    let now = node.status();
-                    if now.applied_lsn > before.applied_lsn && now.snapshot_incoming.is_none() {
-                        interrupted = None;
-                    } else if now.snapshot_bytes_received > before.snapshot_bytes_received {
-                        interrupted = Some(id);
-                    }
                     match end {
                         FeedEnd::Stopped(_) => return,
                         FeedEnd::Diverged { .. } => crate::logging::error!("{end}"),
@@ -91,6 +92,30 @@ impl Subscription {
             let share = rand::random_range(0.5..1.0);
             sleep(backoff.advance().mul_f64(share)).await;
         }
+    }
+
+    /// Follows an upstream. Only the sender of an interrupted snapshot has the rest of its files,
+    /// so that one is asked again, for as long as another sender would need to get as far.
+    async fn follow(&self, id: NodeId, address: &str) -> FeedEnd {
+        let node = self.cluster.node();
+        let mut invested = Duration::ZERO;
+        let mut limit = Instant::now();
+        for _ in 1..RESUMES_MAX {
+            let before = node.status();
+            let began = Instant::now();
+            let end = node.follow(id, address).await;
+            let now = node.status();
+            if now.snapshot_bytes_received > before.snapshot_bytes_received {
+                invested += began.elapsed();
+                limit = Instant::now() + invested.min(RESUME_TIME_MAX);
+            }
+            let is_installed = now.snapshot_lsn > before.last_lsn;
+            if is_installed || Instant::now() >= limit || !matches!(end, FeedEnd::Lost { .. }) {
+                return end;
+            }
+            sleep(RESUME_PAUSE).await;
+        }
+        node.follow(id, address).await
     }
 
     /// Waits until this frontend has to subscribe if `wanted`, otherwise until it no longer has to.
@@ -143,7 +168,7 @@ impl Subscription {
     /// Returns the frontends to subscribe to, in order of preference. The registry of this frontend
     /// may be so old that all frontends in it are gone. After a round in which `none_accepted`
     /// this one, the list continues with the members that the log names, and with the helpers.
-    async fn upstreams(&self, none_accepted: bool) -> Vec<(NodeId, String)> {
+    async fn upstreams(&self, none_accepted: bool, order: &mut StdRng) -> Vec<(NodeId, String)> {
         let own = self.cluster.identity().node;
         let leader = self.cluster.node().watch().borrow().leader.as_ref().map(|leader| leader.id);
         let registered = self.cluster.machine().view().frontends().into_iter();
@@ -165,7 +190,7 @@ impl Subscription {
             }
         }
         ranked.retain(|(_, node, _)| *node != own);
-        ranked.shuffle(&mut rand::rng());
+        ranked.shuffle(order);
         ranked.sort_by_key(|(rank, ..)| *rank);
         ranked.into_iter().map(|(_, node, address)| (node, address)).collect()
     }

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -68,6 +69,8 @@ pub(in crate::raft) struct Follower {
     pub aside: watch::Sender<bool>,
     pub majority: MajorityContact,
     paces: Arc<Paces>,
+    /// The last LSN that the upstream has applied, by its last pulse.
+    pub upstream_lsn: Arc<AtomicU64>,
 }
 
 /// Consecutive entries that have arrived under one vote.
@@ -113,7 +116,7 @@ impl Follower {
         paces: Arc<Paces>,
     ) -> Self {
         let (upstream, aside) = (watch::Sender::new(None), watch::Sender::new(false));
-        Self { raft, peers, upstream, aside, majority, paces }
+        Self { raft, peers, upstream, aside, majority, paces, upstream_lsn: Arc::default() }
     }
 
     /// Receives the committed log entries that the frontend `node` sends (its committed log feed),
@@ -189,6 +192,8 @@ impl Follower {
                         heard: (Instant::now(), Duration::from_millis(pulse.silence_ms)),
                     };
                     self.heard(at)?;
+                    self.upstream_lsn
+                        .store(pulse.applied.map_or(0, |id| id.index), Ordering::Relaxed);
                     let age_ms = pulse.majority_age_ms.unwrap_or(pulse.silence_ms);
                     self.majority.hear(Instant::now(), age_ms);
                     if let Some(newer) = vote_of(node, &pulse, TermLimit::here(&self.raft))?

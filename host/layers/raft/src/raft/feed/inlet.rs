@@ -34,7 +34,7 @@ impl Inlet {
                 biased;
                 part = self.parts.message() => {
                     self.arrivals.note_answer();
-                    self.paces.note_message(self.arrivals.take_message());
+                    self.paces.note_message(self.arrivals.take_message(0));
                     let part = part?.and_then(|part| part.part);
                     if let Some(Part::Pulse(pulse)) = &part {
                         self.last_pulse = Some(*pulse);

@@ -56,7 +56,7 @@ pub(in crate::raft) struct Remote {
     /// For the confirmation of reads, on the connection for small calls.
     pub votes: VotesClient<GrpcChannel>,
     pub read_calls: Arc<Semaphore>,
-    /// The progress of large messages on the connection for entries and commands.
+    /// The progress of large messages on the streams that this frontend has opened.
     pub flow: Flow,
     /// True if `fe.log` says that no snapshot can be sent to this peer.
     pub is_outage_logged: AtomicBool,

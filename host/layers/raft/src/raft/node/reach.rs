@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Node;
@@ -14,6 +15,9 @@ use crate::raft::pace::Pace;
 use crate::raft::probe::ProbeService;
 use crate::storage::log::DiskSpeed;
 use crate::types::NodeId;
+
+/// The time by which an upstream may be behind the leader, beside that of slow disks.
+const UPSTREAM_LAG: Duration = Duration::from_secs(2);
 
 impl Node {
     /// Returns the time since this frontend last had contact with a leader. An observer has contact
@@ -101,6 +105,19 @@ impl Node {
     #[doc(hidden)]
     pub fn transfer_time(&self) -> Duration {
         self.service.lease.paces.transfer_time()
+    }
+
+    /// Waits until the upstream of this observer is itself far behind the leader.
+    #[doc(hidden)]
+    pub async fn until_upstream_lags(&self) {
+        loop {
+            let goal = self.probes.leader_lsn();
+            tokio::time::sleep(UPSTREAM_LAG + self.service.lease.paces.entry_time()).await;
+            let lags = self.follower.upstream_lsn.load(Ordering::Relaxed) < goal;
+            if lags && self.upstream().is_some() && !self.is_receiving() {
+                return;
+            }
+        }
     }
 
     /// Returns whether large entries or a snapshot are arriving.

@@ -165,6 +165,7 @@ impl Node {
             raft: raft.clone(),
             lease,
             majority: majority.clone(),
+            peers: self.peers.clone(),
             is_eligible: eligibility,
         };
         let batcher = Batcher {

@@ -20,12 +20,14 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use openraft::raft::TransferLeaderRequest;
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::raft::Raft;
 use crate::raft::config::Timing;
 use crate::raft::contact::MajorityContact;
 use crate::raft::lease::{Lease, Standing};
+use crate::raft::network::Peers;
+use crate::raft::read_index::is_majority;
 use crate::types::TypeConfig;
 
 /// The time that a voter has for its pre-vote after a crash, beside the round trips.
@@ -66,6 +68,7 @@ impl Duty {
 pub(super) struct Timers {
     pub raft: Raft,
     pub lease: Arc<Lease>,
+    pub peers: Arc<Peers>,
     pub majority: MajorityContact,
     /// True while this frontend may stand for election.
     pub is_eligible: watch::Receiver<bool>,
@@ -133,8 +136,22 @@ impl Timers {
                 let metrics = metrics.borrow_watched();
                 (metrics.last_quorum_acked, metrics.membership_config.voter_ids().eq([metrics.id]))
             };
-            self.lease.note_interval(std::mem::replace(&mut known, acked) != acked || is_alone);
+            let is_answered = std::mem::replace(&mut known, acked) != acked || is_alone;
+            let has_receipts = !is_answered && self.has_receipts_of_majority();
+            if has_receipts {
+                self.majority.hear(Instant::now(), 0);
+            }
+            self.lease.note_interval(is_answered || has_receipts);
         }
+    }
+
+    fn has_receipts_of_majority(&self) -> bool {
+        let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
+        let heard = membership.voter_ids().filter(|voter| {
+            voter == self.raft.node_id()
+                || self.peers.member(*voter).is_ok_and(|it| it.flow.is_moving())
+        });
+        is_majority(&heard.collect(), membership.membership().get_joint_config())
     }
 
     async fn stand_after_silences(&self) -> Option<()> {
@@ -189,6 +206,10 @@ impl Timers {
             let is_overdue = is_overdue || self.lease.is_neglected();
             if is_overdue && now.vote == standing.vote && *self.is_eligible.borrow() {
                 return Some(now);
+            }
+            // Entries that are arriving extend the lease, but do not renew the vote.
+            if self.lease.paces.inflow.is_moving() {
+                sleep(timing.election_timeout()).await;
             }
         }
     }

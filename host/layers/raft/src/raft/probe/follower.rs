@@ -76,7 +76,9 @@ impl Probes {
     fn is_neglected(&self) -> bool {
         let (lease, findings) = (self.lease.timing().lease(), self.findings.lock());
         let unserved = findings.served.max(findings.following).elapsed();
-        matches!(findings.cause, Some(Cause::Unreachable(_))) && unserved >= WARN_AFTER + 2 * lease
+        matches!(findings.cause, Some(Cause::Unreachable(_)))
+            && unserved >= WARN_AFTER + 2 * lease
+            && !self.lease.paces.inflow.is_moving()
     }
 
     fn warn(&self, leader: &Leader, warned: &mut Option<Instant>) {

@@ -139,7 +139,9 @@ impl Probes {
         let is_excused = if is_stuck {
             self.snapshots.0.is_sending()
         } else {
-            lacks(Repair::UncalledLeaderYields)
+            // The answers to the voters' calls may wait behind entries on a slow link.
+            let is_receiving = |voter| self.peers.member(voter).is_ok_and(|it| it.flow.is_moving());
+            lacks(Repair::UncalledLeaderYields) || complaining.iter().copied().any(is_receiving)
         };
         let sets = metrics.membership_config.membership().get_joint_config();
         let served = voters(false).map(|(voter, _)| *voter).chain([self.own]).collect();

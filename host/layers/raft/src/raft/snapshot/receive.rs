@@ -34,7 +34,7 @@ use crate::types::{ClusterId, Generation, LogId, Vote};
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval of the checks whether the cancelled transfer has ended.
 const TAKEOVER_PAUSE: Duration = Duration::from_millis(10);
-/// A transfer has two replies: the bytes held, and the vote.
+/// Maximum number of replies that wait to be sent.
 const REPLIES_QUEUED_MAX: usize = 2;
 
 /// Receives snapshots, one at a time.
@@ -53,7 +53,13 @@ pub(in crate::raft) struct Receiver {
     progress: Mutex<Option<(u64, u64)>>,
 }
 
-type Parts = BoxStream<'static, Result<SnapshotPart, Status>>;
+/// The messages of a sender.
+pub(in crate::raft) struct Parts {
+    pub messages: BoxStream<'static, Result<SnapshotPart, Status>>,
+    /// True if the sender wants a confirmation of each chunk.
+    pub are_confirmed: bool,
+}
+
 type Replies = ReceiverStream<Result<SnapshotReply, Status>>;
 
 impl Receiver {
@@ -146,6 +152,10 @@ impl Receiver {
             let known = self.vote();
             if known > vote {
                 return Ok(known);
+            }
+            if parts.are_confirmed {
+                let reply = Some(Reply::Held(SnapshotHeld::default()));
+                replies.send(Ok(SnapshotReply { reply })).await.map_err(gone)?;
             }
             let length = bytes.len() as u64;
             self.bytes.fetch_add(length, Ordering::Relaxed);
@@ -267,7 +277,7 @@ impl Drop for Done<'_> {
 
 /// Returns the next part, or `None` at the end of the stream.
 async fn next(parts: &mut Parts) -> Result<Option<Part>, Status> {
-    match timeout(IDLE_TIMEOUT, parts.try_next()).await {
+    match timeout(IDLE_TIMEOUT, parts.messages.try_next()).await {
         Ok(Ok(None)) => Ok(None),
         Ok(Ok(Some(SnapshotPart { part: Some(part) }))) => Ok(Some(part)),
         Ok(Ok(Some(_))) => Err(Status::invalid_argument("a part of a transfer is empty")),

@@ -5,18 +5,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use openraft::errors::{NetworkError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::raft::SnapshotResponse;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore, mpsc};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status, Streaming};
 
+use super::window::Window;
 use super::{Handle, Holds, IDLE_TIMEOUT, OVERHEAD, RATE_MIN, TRANSFERS_MAX, blocking};
 use crate::proto::peer::snapshot_part::Part;
 use crate::proto::peer::snapshot_reply::Reply;
 use crate::proto::peer::{SnapshotChunk, SnapshotHeader, SnapshotPart, SnapshotReply};
 use crate::raft::network::{self, Remote};
+use crate::raft::receipts::RECEIPTS_KEY;
 use crate::raft::terms::TermLimit;
 use crate::raft::wire;
 use crate::storage::Log;
@@ -26,6 +30,8 @@ use crate::types::{LogId, Lsn, NodeId, TypeConfig, Vote};
 
 /// Maximum number of chunks that are read from disk and not sent yet.
 const PARTS_QUEUED_MAX: usize = 2;
+/// The least number of chunks into which the rate limit divides a second.
+const BURSTS_PER_SECOND: u64 = 20;
 /// Estimated time in which a frontend stores and applies a small log entry, in microseconds.
 const ENTRY_US: u64 = 100;
 /// Estimated number of bytes of log entries that a frontend stores and applies in a microsecond.
@@ -120,7 +126,8 @@ pub(in crate::raft) async fn send(
         let reason = format!("{TRANSFERS_MAX} snapshots are being sent already");
         return Err(Error::Unreachable(Unreachable::from_string(reason)));
     };
-    let sending = Sending { remote, transfer, snapshot };
+    let sending =
+        Sending { remote, transfer, snapshot, window: Mutex::default(), confirmed: Notify::new() };
     tokio::select! {
         closed = cancel => Err(Error::Closed(closed)),
         sent = sending.run(vote) => sent,
@@ -132,6 +139,9 @@ struct Sending<'a> {
     remote: &'a Remote,
     transfer: &'a Transfer,
     snapshot: Handle,
+    /// `None` if the receiver confirms no chunks, as in release 0.4.0.
+    window: Mutex<Option<Window>>,
+    confirmed: Notify,
 }
 
 impl Sending<'_> {
@@ -144,7 +154,9 @@ impl Sending<'_> {
         let mut client = self.remote.snapshots.clone();
         let call = client.install_snapshot(self.remote.upload(ReceiverStream::new(queue)));
         let opened = timeout(IDLE_TIMEOUT, call).await.map_err(|_elapsed| stuck())?;
-        let mut replies = opened.map_err(|status| self.interrupted(&status))?.into_inner();
+        let opened = opened.map_err(|status| self.interrupted(&status))?;
+        *self.window.lock() = opened.metadata().contains_key(RECEIPTS_KEY).then(Window::new);
+        let mut replies = opened.into_inner();
         let progress = Notify::new();
         let held = match self.next(&mut replies, &progress).await? {
             Reply::Held(held) => held.bytes,
@@ -152,15 +164,19 @@ impl Sending<'_> {
         };
         self.remote.is_outage_logged.store(false, Ordering::Relaxed);
         progress.notify_one();
-        let last = tokio::select! {
-            biased;
-            last = self.next(&mut replies, &progress) => last?,
-            Err(error) = self.send_files(parts, held, &progress) => return Err(error),
+        let ended = async {
+            loop {
+                match self.next(&mut replies, &progress).await? {
+                    Reply::Vote(voted) => return Ok::<_, Error>(voted),
+                    Reply::Held(_) => self.window.lock().iter_mut().for_each(Window::confirm),
+                }
+                self.confirmed.notify_one();
+            }
         };
-        let Reply::Vote(voted) = last else {
-            return Err(Error::Network(NetworkError::from_string(
-                "the peer sent held bytes twice",
-            )));
+        let voted = tokio::select! {
+            biased;
+            voted = ended => voted?,
+            Err(error) = self.send_files(parts, held, &progress) => return Err(error),
         };
         let response = answered(voted, &vote)?;
         let is_installed = response.vote == vote;
@@ -184,24 +200,40 @@ impl Sending<'_> {
                 let (source, from) = (Arc::clone(snapshot), offset);
                 let chunk = blocking(&transfer.snapshots, move |_| source.read(number, from)).await;
                 // A damaged snapshot does not affect the state, and another snapshot can be taken.
-                let chunk = chunk.map_err(|error| {
+                let mut chunk = chunk.map_err(|error| {
                     crate::logging::error!("cannot send a snapshot: {error}");
                     transfer.holds.note_end(self.remote.node, false);
                     Error::Unreachable(Unreachable::new(&error))
                 })?;
-                let length = chunk.len() as u64;
                 let file = u32::try_from(number).expect("a manifest's files are few");
-                let chunk = SnapshotChunk { file, offset, bytes: chunk };
-                if parts.send(SnapshotPart { part: Some(Part::Chunk(chunk)) }).await.is_err() {
-                    // The receiver ended the stream. Its reply holds the reason.
-                    return Ok(());
+                while !chunk.is_empty() {
+                    let bytes = self.take(&mut chunk).await;
+                    let length = bytes.len() as u64;
+                    let part = Some(Part::Chunk(SnapshotChunk { file, offset, bytes }));
+                    if parts.send(SnapshotPart { part }).await.is_err() {
+                        // The receiver ended the stream. Its reply holds the reason.
+                        return Ok(());
+                    }
+                    progress.notify_one();
+                    offset += length;
+                    sleep_until(pace.after(length, transfer.rate())).await;
                 }
-                progress.notify_one();
-                offset += length;
-                sleep_until(pace.after(length, transfer.rate())).await;
             }
         }
         Ok(())
+    }
+
+    /// Waits for room in the window, and takes as many bytes of `read` as may be sent.
+    async fn take(&self, read: &mut Bytes) -> Bytes {
+        let burst = usize::try_from(self.transfer.rate() / BURSTS_PER_SECOND).unwrap_or(usize::MAX);
+        let wanted = read.len().min(burst);
+        loop {
+            let taken = self.window.lock().as_mut().map_or(Some(wanted), |it| it.take(wanted));
+            match taken {
+                Some(bytes) => return read.split_to(bytes),
+                None => self.confirmed.notified().await,
+            }
+        }
     }
 
     /// Waits for a reply, as long as receipts come or chunks leave.
@@ -220,7 +252,10 @@ impl Sending<'_> {
                 () = progress.notified() => heard = Instant::now(),
                 reply = replies.message() => match reply {
                     Ok(Some(SnapshotReply { reply: Some(reply) })) => return Ok(reply),
-                    Ok(Some(_receipt)) => heard = Instant::now(),
+                    Ok(Some(_receipt)) => {
+                        heard = Instant::now();
+                        self.remote.flow.note();
+                    }
                     Ok(None) => {
                         let reason = "the peer ended the transfer without a reply";
                         return Err(Error::Network(NetworkError::from_string(reason)));
