@@ -42,6 +42,8 @@ pub(super) struct Lease {
     term: AtomicU64,
     /// The latest term whose leader is known to have handed over.
     handed_over: AtomicU64,
+    /// The latest term for which this frontend has granted a pre-vote.
+    promised: AtomicU64,
     /// True if this follower's calls to its leader have failed for long.
     is_neglected: AtomicBool,
     /// Wakes the task that looks whether the leader's port is closed.
@@ -79,6 +81,7 @@ impl Lease {
             unanswered,
             term,
             handed_over,
+            promised: AtomicU64::new(0),
             is_neglected,
             stream_ended: Notify::new(),
             crashed: watch::Sender::new(None),
@@ -206,6 +209,17 @@ impl Lease {
             && is_fresh
             && !self.is_neglected()
             && !self.has_crashed(&standing.vote)
+    }
+
+    /// Notes a granted pre-vote. Its candidate gets the vote even if a heartbeat renews the lease
+    /// meanwhile: the new term deposes the leader anyway, and a refusal would cost another
+    /// election.
+    pub fn note_promise(&self, term: u64) {
+        self.promised.store(term, Ordering::Relaxed);
+    }
+
+    pub fn has_promised(&self, term: u64) -> bool {
+        self.promised.load(Ordering::Relaxed) == term
     }
 
     /// Notes that the leader with this vote hands over.

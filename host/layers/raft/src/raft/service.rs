@@ -330,6 +330,9 @@ impl Peer for Service {
         let candidate = request.vote.leader_id.node_id;
         self.raft.trigger().reset_backoff([candidate]).await.map_err(stopped)?;
         let mut response = self.would_vote(&request).await?;
+        if response.vote_granted {
+            self.lease.note_promise(request.vote.leader_id.term);
+        }
         if response.vote_granted && patience < self.lease.timing().vote_time() {
             response = self.answer_impatient(request, response).await?;
         }
@@ -338,7 +341,8 @@ impl Peer for Service {
 
     async fn vote(&self, request: Request<VoteMessage>) -> Result<Response<VoteReply>, Status> {
         let request = self.ballot(request)?;
-        let response = if request.leadership_transfer || !self.has_lease().await? {
+        let is_promised = self.lease.has_promised(request.vote.leader_id.term);
+        let response = if request.leadership_transfer || is_promised || !self.has_lease().await? {
             self.vote_freely(request).await?
         } else {
             VoteResponse { vote_granted: false, ..self.would_vote(&request).await? }
