@@ -1,7 +1,7 @@
 // Tests of the life of a branch: it is created, written by DuckDB, compared, merged and dropped.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { afterEach, test } from "node:test";
 import { Cluster, eventually, python } from "./cluster.js";
 import { HOSTILE, HOSTILE_NAME } from "./lake.js";
 import { visit } from "./visit.js";
@@ -37,6 +37,8 @@ async function prepare() {
 visit(cluster, prepare, (opened) => {
   tab = opened;
 });
+// The next test may drop or rename a table that the page is still loading.
+afterEach(() => tab.settle());
 
 test("a form creates a branch, now or at a tag", async () => {
   await tab.go("lake", "lake");

@@ -1,7 +1,7 @@
 // Tests of the pages with diffs, and of the partitions and files of a table.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { afterEach, test } from "node:test";
 import { SCREENS } from "./browser.js";
 import { Cluster, eventually } from "./cluster.js";
 import { engines } from "./engines.js";
@@ -38,6 +38,8 @@ table("orders").overwrite(table("orders").scan().to_arrow())`,
 visit(cluster, prepare, (opened) => {
   tab = opened;
 });
+// The next test may drop or rename a table that the page is still loading.
+afterEach(() => tab.settle());
 
 /** @param {string} name */
 const follow = (name) => tab.page.getByRole("link", { name, exact: true }).click();

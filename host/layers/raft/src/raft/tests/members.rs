@@ -36,7 +36,7 @@ async fn a_member_that_moved_is_reached_where_it_is_now() {
     cluster.members[leader].node.set_addresses(BTreeMap::from([moved.clone()])).await.unwrap();
     assert_eq!(cluster.agreed().await, 1);
     for member in &cluster.members {
-        assert_eq!(member.node.status().addresses[&moved.0], moved.1);
+        until("it knows", || member.node.status().addresses[&moved.0] == moved.1).await;
     }
     // The moved member leads, and the others forward commands to its new address.
     cluster.members[leader].node.transfer_leader(moved.0).await.unwrap();
