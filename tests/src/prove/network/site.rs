@@ -44,7 +44,13 @@ impl Site {
             namespaces.place(at, frontend).expect("the frontend can be connected");
             frontend.allow_clock_changes();
         };
-        let mut cluster = Cluster::start_prepared(dir, OBSERVER, None, place);
+        let mut cluster = Cluster::start_prepared(dir, 1, None, place);
+        // The optimised program sees that the namespaces are one machine.
+        cluster.frontends[0].mariadb().ok("ADMIN SET FRONTEND CONFIG ('allow_colocated' = 'true')");
+        for at in 1..OBSERVER {
+            cluster.add_prepared("FOLLOWER", 0, |frontend| place(at, frontend));
+        }
+        cluster.wait_whole();
         cluster.add_prepared("OBSERVER", 0, |frontend| place(OBSERVER, frontend));
         cluster.wait_whole();
         lake::create(&cluster, &dir.join("lake"));
