@@ -129,7 +129,7 @@ pub fn run(dir: &Path, options: &Options) -> Result<()> {
     for (fault, name) in FAULTS.into_iter().filter(|(_, name)| name.contains(&options.only)) {
         let row = Row { name, ours: median(&mut site, fault)?, theirs: median(&mut etcd, fault)? };
         println!("| {name} | {} | {} |", cells(row.ours), cells(row.theirs));
-        rows.push(row);
+        rows.extend(row.ours.is_some().then_some(row));
         sleep(REST);
     }
     for round_trip_ms in IDLE_ROUND_TRIPS_MS {
@@ -172,7 +172,7 @@ fn median(system: &mut impl System, fault: Fault) -> Result<Option<Outcome>> {
     }
     outcomes.sort_by_key(|outcome| outcome.pause);
     if outcomes.len() > 1 {
-        eprintln!("pauses: {:.0?}", Vec::from_iter(outcomes.iter().map(|outcome| outcome.pause)));
+        eprintln!("pauses: {:.2?}", Vec::from_iter(outcomes.iter().map(|outcome| outcome.pause)));
     }
     Ok(outcomes.get(outcomes.len() / 2).copied())
 }
