@@ -246,7 +246,11 @@ mod tests {
                 let settings = Settings::new();
                 let derived = (config.login_without_majority(), config.console_rows());
                 let of_apps = (config.allows_origin(value), config.max_event_streams());
-                format!("{:?} {derived:?} {of_apps:?}", Config { settings, ..config.clone() })
+                let slow = config.slow_request_ms();
+                format!(
+                    "{:?} {derived:?} {of_apps:?} {slow}",
+                    Config { settings, ..config.clone() }
+                )
             };
             assert_ne!(without(&before), without(&after), "{} has no effect", key.name);
         }

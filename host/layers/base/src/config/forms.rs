@@ -5,7 +5,7 @@ use std::path::Path;
 use super::keys::{Key, Kind, LOG_LEVEL, lookup};
 
 /// Keys whose values are words of a fixed list.
-const WORDS: [&str; 4] = ["election_profile", "module_engine", "tls", "join_as"];
+const WORDS: [&str; 5] = ["election_profile", "module_engine", "tls", "join_as", "sys_log_format"];
 /// Keys whose defaults could lose data or call a service, if the writer has meant another value.
 const NEVER_GUESSED: [&str; 3] = ["meta_dir", "backup_keep", "storage_keys_from_metadata"];
 /// The levels of the log, from the quietest.

@@ -161,6 +161,8 @@ pub const KEYS: &[Key] = &[
     running(Text, "sys_log_level", LOG_LEVEL, "log filter, such as info,openraft=warn"),
     start(Text, "sys_log_dir", "", "directory of fe.log and fe.audit.log; empty: standard error"),
     start(Flag, "sys_log_to_console", "false", "whether both logs go to standard output instead"),
+    start(Text, "sys_log_format", "plaintext", "form of the lines of fe.log: plaintext or json"),
+    running(Long, "qe_slow_log_ms", "1000", "ms from which a request is logged as slow; 0: all"),
     start(Int, "log_roll_size_mb", "256", "size in MiB at which a new log file begins"),
     start(Int, "sys_log_roll_num", "8", "number of old files of fe.log to keep"),
     start(Int, "audit_log_roll_num", "8", "number of old files of fe.audit.log to keep"),

@@ -2,7 +2,7 @@
 
 use std::num::{NonZeroU16, NonZeroU32};
 
-use super::{ConfigError, Settings, Value};
+use super::{Config, ConfigError, Settings, Value};
 
 /// The settings of `fe.log` and `fe.audit.log`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,11 +22,29 @@ impl LogSettings {
         let get = |key| Value::of(settings, key);
         let files = |key| get(key).parsed("a number between 1 and 65535").map(NonZeroU16::get);
         let size: NonZeroU32 = get("log_roll_size_mb").parsed("a number of MiB above 0")?;
+        get("qe_slow_log_ms").parsed::<i64>("a number of milliseconds")?;
+        if !["plaintext", "json"].contains(&get("sys_log_format").text()) {
+            return Err(get("sys_log_format").wrong("plaintext or json"));
+        }
         Ok(Self {
             to_console: get("sys_log_to_console").parsed("true or false")?,
             file_bytes: u64::from(size.get()) << 20,
             program_files: files("sys_log_roll_num")?,
             audit_files: files("audit_log_roll_num")?,
         })
+    }
+}
+
+impl Config {
+    /// Returns whether the lines of `fe.log` are JSON objects.
+    #[doc(hidden)]
+    pub fn is_log_json(&self) -> bool {
+        Value::of(&self.settings, "sys_log_format").text() == "json"
+    }
+
+    /// Returns the value of `qe_slow_log_ms`. With a negative one, no request is slow.
+    #[doc(hidden)]
+    pub fn slow_request_ms(&self) -> u64 {
+        Value::of(&self.settings, "qe_slow_log_ms").text().parse().unwrap_or(u64::MAX)
     }
 }
