@@ -3,7 +3,9 @@
 //! read new files, because messages name users and addresses.
 
 mod file;
+mod form;
 mod lines;
+mod repeats;
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
@@ -13,9 +15,9 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use file::Rolling;
+use form::Form;
 use lines::Lines;
 use quorate::config::Config;
-use quorate::config::secrets::Secrets;
 use quorate::server::SetLogLevel;
 use quorate::session::{Audit, AuditFormat, LineQueue};
 use tracing_subscriber::EnvFilter;
@@ -34,26 +36,30 @@ pub const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 type Output = Box<dyn Write + Send>;
 
 /// Starts both logs according to the configuration. Returns a function that changes the log level,
-/// the queue of the program's lines, and the audit log. The caller must [finish](LineQueue::finish)
-/// the queue before the process ends.
-pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, LineQueue<Vec<u8>>, Audit)> {
+/// the program's lines, and the audit log. The caller must [finish](Lines::finish) the lines before
+/// the process ends. Needs a tokio runtime.
+pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, Lines, Audit)> {
     let filter = filter(&config.sys_log_level)
         .with_context(|| format!("invalid sys_log_level '{}'", config.sys_log_level))?;
     let (file, has_colours, audit_file) = outputs(config)?;
+    let form = Form { is_json: config.is_log_json(), secrets: config.secrets() };
     let queue =
-        write_to(file, config.secrets()).context("cannot start the thread that writes the log")?;
+        write_to(file, form.clone()).context("cannot start the thread that writes the log")?;
+    let lines = Lines::new(queue.clone(), form.is_json);
+    tokio::spawn(lines.clone().run());
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)
-        .with_writer(Lines::new(queue.clone()))
+        .with_writer(lines.clone())
         .with_ansi(has_colours)
+        .event_format(form)
         .with_filter_reloading();
     let handle = log.reload_handle();
     log.try_init().map_err(|error| anyhow!("cannot start the log: {error}"))?;
     // The process may end after a panic, and the lines before it can tell the reason.
-    let (print, before) = (std::panic::take_hook(), queue.clone());
+    let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         print(panic);
-        before.finish(FINISH_TIMEOUT);
+        queue.finish(FINISH_TIMEOUT);
     }));
     let set_level: SetLogLevel = Arc::new(move |level| {
         let filter = self::filter(level).map_err(|error| error.to_string())?;
@@ -62,7 +68,7 @@ pub fn start(config: &Config) -> anyhow::Result<(SetLogLevel, LineQueue<Vec<u8>>
     let format = if config.audit_log_json { AuditFormat::Json } else { AuditFormat::Text };
     let audit = audit_file.map(|file| Audit::start(file, format, config.frontend_address.clone()));
     let audit = audit.transpose().context("cannot start the audit log")?;
-    Ok((set_level, queue, audit.unwrap_or_else(Audit::off)))
+    Ok((set_level, lines, audit.unwrap_or_else(Audit::off)))
 }
 
 /// Returns the output of the program's log, whether it is a terminal, and that of the audit log.
@@ -94,13 +100,20 @@ fn filter(text: &str) -> Result<EnvFilter, ParseError> {
 
 /// Starts the thread that writes the program's log to a file. The log has a notice in place of
 /// lines that were lost.
-fn write_to(mut file: Output, secrets: Secrets) -> io::Result<LineQueue<Vec<u8>>> {
+fn write_to(mut file: Output, Form { is_json, secrets }: Form) -> io::Result<LineQueue<Vec<u8>>> {
     let write = move |mut lines: Vec<Vec<u8>>, lost: u64| {
         if lost > 0 {
-            let notice = format!("[{lost} lines are missing: the disk was slow or full]\n");
+            let notice = format!("{lost} lines are missing: the disk was slow or full");
+            let notice = if is_json {
+                let fields = [("message".to_owned(), notice.into())].into_iter().collect();
+                form::line(tracing::Level::WARN, module_path!(), fields)
+            } else {
+                format!("[{notice}]\n")
+            };
             lines.insert(0, notice.into_bytes());
         }
-        if !secrets.is_empty() {
+        // The values in a line of JSON have lost their secrets already.
+        if !is_json && !secrets.is_empty() {
             let hidden = |line: &Vec<u8>| secrets.hide(&String::from_utf8_lossy(line)).into_bytes();
             lines = lines.iter().map(hidden).collect();
         }
@@ -123,7 +136,7 @@ mod tests {
     fn the_end_of_the_log_tells_how_many_lines_are_missing() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join(PROGRAM);
-        let queue = write_to(Box::new(File::create(&path).unwrap()), Secrets::default()).unwrap();
+        let queue = write_to(Box::new(File::create(&path).unwrap()), Form::default()).unwrap();
         queue.push(b"first\n".to_vec(), 6);
         queue.push(Vec::new(), WAITING_BYTES_MAX + 1);
         assert!(queue.finish(Duration::from_secs(60)));

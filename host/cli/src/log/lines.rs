@@ -1,10 +1,9 @@
-//! Writes each event as one line, and limits the lines of each place in the code.
+//! Writes each event as one line, unless [`Repeats`] leaves it out.
 //!
-//! Events contain texts of clients. A text with a line break must not look like another event, and
-//! a client that repeats a mistake must not push everything else out of the log.
+//! Events contain texts of clients. A text with a line break must not look like another event.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -12,49 +11,62 @@ use quorate::session::LineQueue;
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
-/// The maximum number of lines that one place in the code writes within [`WINDOW`]. Details (levels
-/// `debug` and `trace`) are not limited, because only an operator can turn them on.
-const LINES_MAX: u32 = 600;
-const WINDOW: Duration = Duration::from_secs(60);
+use super::repeats::{LeftOut, Repeats};
 
-/// Writes events to a queue.
+/// Time between two looks for repetitions that have ended.
+const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Writes events to a queue. Clones share the queue and the counts.
+#[derive(Clone)]
 pub struct Lines {
     queue: LineQueue<Vec<u8>>,
-    /// The current window of each place in the code, by the name of the event.
-    windows: Mutex<BTreeMap<&'static str, Window>>,
-}
-
-struct Window {
-    since: Instant,
-    lines: u32,
+    is_json: bool,
+    repeats: Arc<Mutex<Repeats>>,
 }
 
 /// Writes one event.
 pub struct Line<'a> {
-    /// `None` if the event is left out.
-    queue: Option<&'a LineQueue<Vec<u8>>>,
-    /// The number of similar events that were left out before this one.
-    left_out: u32,
+    lines: &'a Lines,
+    /// The place in the code.
+    place: &'static str,
+    level: Level,
 }
 
 impl Lines {
-    pub fn new(queue: LineQueue<Vec<u8>>) -> Self {
-        Self { queue, windows: Mutex::default() }
+    pub fn new(queue: LineQueue<Vec<u8>>, is_json: bool) -> Self {
+        Self { queue, is_json, repeats: Arc::default() }
     }
 
-    /// Counts an event. Returns `None` if it must be left out. The first event of a window returns
-    /// how many events from the same place in the code were left out in the previous window, and
-    /// all others return 0.
-    fn count(&self, event: &'static str, now: Instant) -> Option<u32> {
-        let mut windows = self.windows.lock();
-        let window = windows.entry(event).or_insert(Window { since: now, lines: 0 });
-        let mut left_out = 0;
-        if now.saturating_duration_since(window.since) >= WINDOW {
-            left_out = window.lines.saturating_sub(LINES_MAX);
-            *window = Window { since: now, lines: 0 };
+    /// Tells how many lines were left out, whenever that is due. Never returns.
+    pub async fn run(self) {
+        loop {
+            tokio::time::sleep(LOOK_INTERVAL).await;
+            self.tell(self.repeats.lock().take_due(Instant::now()));
         }
-        window.lines = window.lines.saturating_add(1);
-        (window.lines <= LINES_MAX).then_some(left_out)
+    }
+
+    /// Tells the remaining counts, and waits as [`LineQueue::finish`] does.
+    pub fn finish(&self, timeout: Duration) -> bool {
+        self.tell(self.repeats.lock().take_all());
+        self.queue.finish(timeout)
+    }
+
+    /// Writes the last line of each series, with the number of those before it.
+    fn tell(&self, due: Vec<LeftOut>) {
+        for LeftOut { last, count } in due {
+            let more = count - 1;
+            self.push(match last.strip_suffix('}').filter(|_| self.is_json) {
+                _ if more == 0 => last,
+                Some(members) => format!("{members},\"left_out\":{more}}}"),
+                None => format!("{last} [{more} more lines like this were left out]"),
+            });
+        }
+    }
+
+    fn push(&self, line: String) {
+        let line = (line + "\n").into_bytes();
+        let bytes = line.len();
+        self.queue.push(line, bytes);
     }
 }
 
@@ -62,37 +74,27 @@ impl<'a> MakeWriter<'a> for Lines {
     type Writer = Line<'a>;
 
     fn make_writer(&'a self) -> Line<'a> {
-        Line { queue: Some(&self.queue), left_out: 0 }
+        Line { lines: self, place: "", level: Level::TRACE }
     }
 
     fn make_writer_for(&'a self, event: &Metadata<'_>) -> Line<'a> {
-        if *event.level() > Level::INFO {
-            return self.make_writer();
-        }
-        match self.count(event.name(), Instant::now()) {
-            Some(left_out) => Line { left_out, ..self.make_writer() },
-            None => Line { queue: None, left_out: 0 },
-        }
+        Line { lines: self, place: event.name(), level: *event.level() }
     }
 }
 
 impl Write for Line<'_> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        let Some(queue) = self.queue else { return Ok(event.len()) };
-        let mut line = Vec::with_capacity(event.len());
-        for byte in event.strip_suffix(b"\n").unwrap_or(event) {
-            match byte {
-                b'\n' => line.extend(b"\\n"),
-                b'\r' => line.extend(b"\\r"),
-                byte => line.push(*byte),
-            }
+        let line = String::from_utf8_lossy(event.strip_suffix(b"\n").unwrap_or(event));
+        let line = line.replace('\n', "\\n").replace('\r', "\\r");
+        // Both forms begin with the time, which has neither a blank nor a comma.
+        let timeless = line.trim_start_matches(|c| c != ' ' && c != ',');
+        let warning = (self.level <= Level::WARN).then_some(timeless);
+        // Details are not limited, because only an operator can turn them on.
+        if self.level > Level::INFO
+            || self.lines.repeats.lock().admits(self.place, &line, warning, Instant::now())
+        {
+            self.lines.push(line);
         }
-        if self.left_out > 0 {
-            write!(line, " [{} more lines like this were left out]", self.left_out)?;
-        }
-        line.push(b'\n');
-        let bytes = line.len();
-        queue.push(line, bytes);
         Ok(event.len())
     }
 
@@ -104,37 +106,47 @@ impl Write for Line<'_> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use std::fs::{File, read_to_string};
+    use std::fs::read_to_string;
 
-    use super::super::write_to;
+    use serde_json::{Value, json};
+
+    use super::super::{Form, write_to};
     use super::*;
 
-    #[test]
-    fn a_text_with_line_breaks_stays_one_line() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("log");
-        let lines = Lines::new(
-            write_to(Box::new(File::create(&path).unwrap()), Default::default()).unwrap(),
-        );
-        lines.make_writer().write_all(b"WARN user=x\r\n2026-12-17 INFO forged\n").unwrap();
-        let mut line = lines.make_writer();
-        line.left_out = 3;
-        line.write_all(b"next\n").unwrap();
-        assert!(lines.queue.finish(Duration::from_secs(60)));
-        assert_eq!(
-            read_to_string(&path).unwrap(),
-            "WARN user=x\\r\\n2026-12-17 INFO forged\nnext [3 more lines like this were left out]\n"
-        );
+    /// Returns the log of five equal warnings of a library, and of two equal notes.
+    fn logged(is_json: bool) -> Vec<String> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut form = Form { is_json, ..Form::default() };
+        form.secrets.add("hunter2");
+        let queue = write_to(Box::new(file.reopen().unwrap()), form.clone()).unwrap();
+        let lines = Lines::new(queue, is_json);
+        let log = tracing_subscriber::fmt().with_ansi(false).event_format(form);
+        tracing::subscriber::with_default(log.with_writer(lines.clone()).finish(), || {
+            (0..5).for_each(|_| tracing::warn!(target: "h2", to = 7, "a \"hunter2\"\r\nb"));
+            (0..2).for_each(|_| tracing::info!("note"));
+        });
+        assert!(lines.finish(Duration::from_secs(60)));
+        read_to_string(file.path()).unwrap().lines().map(str::to_owned).collect()
     }
 
     #[test]
-    fn one_place_cannot_fill_the_log() {
-        let queue = write_to(Box::new(io::sink()), Default::default()).unwrap();
-        let (lines, now) = (Lines::new(queue), Instant::now());
-        let written = (0..LINES_MAX + 50).filter(|_| lines.count("one", now).is_some()).count();
-        assert_eq!(written, LINES_MAX as usize);
-        assert_eq!(lines.count("other", now), Some(0));
-        assert_eq!(lines.count("one", now + WINDOW), Some(50));
-        assert_eq!(lines.count("one", now + WINDOW), Some(0));
+    fn a_repeated_text_with_line_breaks_is_one_line_and_a_count() {
+        let lines = logged(false);
+        let first = r#"Z  WARN h2: a "***"\r\nb to=7"#;
+        assert_eq!(lines.len(), 4, "{lines:?}");
+        assert!(lines[0].ends_with(first), "{lines:?}");
+        assert!(lines[3].ends_with(&format!("{first} [3 more lines like this were left out]")));
+    }
+
+    #[test]
+    fn each_line_of_json_is_an_object_without_secrets() {
+        let parse = |line: &String| serde_json::from_str(line).unwrap();
+        let lines: Vec<Value> = logged(true).iter().map(parse).collect();
+        assert_eq!(lines.len(), 4, "{lines:?}");
+        let last = json!({
+            "timestamp": lines[3]["timestamp"], "level": "WARN", "target": "h2",
+            "message": "a \"***\"\r\nb", "fields": {"to": 7}, "left_out": 3,
+        });
+        assert_eq!(lines[3], last);
     }
 }
