@@ -1,13 +1,14 @@
-//! The logs of a frontend: opened again at SIGHUP, or written to standard output.
+//! The logs of a frontend: where they go, and what they tell about a request.
 
 use std::fs::{self, File};
 use std::io::{Write, pipe};
 use std::process::Command;
 
 use quorate_tests::daemon::Daemon;
-use quorate_tests::{Ended, Frontend, binary, eventually};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, lake};
 use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::process::Signal;
+use serde_json::Value;
 
 #[test]
 fn renamed_logs_are_opened_again_at_a_hangup_and_no_event_is_lost() {
@@ -78,4 +79,36 @@ fn the_start_script_tells_the_version() {
     let mut script = Command::new(xtask::workspace().join("bin/start_fe.sh"));
     let told = Ended::of(script.arg("--version").env("QUORATE_HOME", dir.path())).expect(0, &[]);
     assert_eq!(told, Ended::of(Command::new(binary()).arg("--version")).out);
+}
+
+#[test]
+fn the_id_of_a_slow_request_leads_to_its_stages_and_to_the_audit_log() {
+    let dir = crate::folder();
+    let warehouse = crate::folder();
+    let logs = dir.path().join("logs");
+    let mut first = Frontend::new(dir.path(), None, None);
+    first.configure("sys_log_dir", logs.display());
+    first.configure("sys_log_format", "JSON");
+    first.configure("qe_slow_log_ms", 0);
+    first.start_and_wait();
+    let cluster = Cluster::grow(dir.path(), first);
+    lake::create(&cluster, warehouse.path());
+    let frontend = &cluster.frontends[0];
+    assert_eq!(frontend.ask("POST", "/v1/lake/namespaces", r#"{"namespace": ["shop"]}"#).0, 200);
+    let table = r#"{"name": "orders", "schema": {"type": "struct", "fields": []}}"#;
+    let path = "/v1/lake/namespaces/shop/tables";
+    assert_eq!(frontend.ask_with("POST", path, "X-Request-ID: job-7\r\n", table).0, 200);
+    let line = |name: &str| {
+        eventually(&format!("{name} has the id"), || {
+            let text = fs::read_to_string(logs.join(name)).ok()?;
+            let mut whole = text.split_inclusive('\n').filter(|line| line.ends_with('\n'));
+            whole.find(|line| line.contains("job-7")).map(str::to_owned)
+        })
+    };
+    assert!(line("fe.audit.log").contains("|QueryId=job-7|"));
+    let slow: Value = serde_json::from_str(&line("fe.log")).expect("the line is JSON");
+    assert_eq!(slow["fields"]["operation"], "create_table");
+    for stage in ["total_ms", "evaluate_ms", "write_files_ms", "propose_ms"] {
+        assert!(slow["fields"][stage].is_f64(), "{stage}: {slow}");
+    }
 }

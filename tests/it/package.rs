@@ -261,6 +261,7 @@ fn the_dashboard_and_the_alerts_ask_for_metrics_that_a_leader_offers() {
             if kind == "summary" || kind == "histogram" {
                 offered.extend([format!("{name}_sum"), format!("{name}_count")]);
             }
+            offered.extend((kind == "histogram").then(|| format!("{name}_bucket")));
         }
         let lacking = asked.iter().filter(|name| !offered.contains(**name));
         let lacking: Vec<_> = lacking.map(|name| (*name).to_owned()).collect();

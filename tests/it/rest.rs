@@ -139,3 +139,24 @@ fn each_http_port_names_the_other_to_a_client_that_has_mixed_them_up() {
         "{body}"
     );
 }
+
+#[test]
+fn each_endpoint_of_the_catalog_has_a_histogram_of_its_own() {
+    let warehouse = crate::folder();
+    let cluster = Cluster::start(1);
+    lake::create(&cluster, warehouse.path());
+    let frontend = &cluster.frontends[0];
+    let config = frontend.ask("GET", "/v1/config?warehouse=lake", "").1;
+    let config: Value = serde_json::from_str(&config).expect("the answer is JSON");
+    let count = |operation: &str| {
+        let labels = format!(r#"protocol="rest",operation="{operation}",le="+Inf""#);
+        frontend.metric(&format!("quorate_request_duration_seconds_bucket{{{labels}}}"))
+    };
+    for endpoint in config["endpoints"].as_array().expect("the catalog lists its endpoints") {
+        let endpoint = endpoint.as_str().expect("an endpoint is a text").replace(['{', '}'], "");
+        let (method, path) = endpoint.split_once(' ').expect("an endpoint has a method");
+        frontend.ask(method, path, "");
+        assert_eq!(count(&method.to_lowercase()), None, "{endpoint} has no name");
+    }
+    assert_eq!(count("commit_table"), Some(1.0));
+}

@@ -29,6 +29,7 @@ mod prompt;
 mod recover;
 mod repair;
 mod replay;
+mod routes;
 mod script;
 mod settings;
 mod signals;

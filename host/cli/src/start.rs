@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::daemon::Starter;
 use super::lake::worker::inside::{self, Inside};
 use super::settings::Source;
-use super::{Exit, allocator, exit, log, table};
+use super::{Exit, allocator, exit, log, routes, table};
 
 /// The catalog module, with which a new cluster starts.
 pub static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
@@ -164,6 +164,7 @@ async fn serve(
         }
         () = starter.relay(waits) => return Ok(()),
     };
+    frontend.local().name_routes(routes::ICEBERG);
     let identity = frontend.identity();
     let name = format!("frontend {} of cluster {}", identity.node, identity.cluster);
     tracing::info!("{name} serves clients");

@@ -8,6 +8,7 @@ use quorate_wire::{Failure, errors};
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
+use crate::session::trace::TimedStage;
 use crate::session::{Consistency, StatementContext};
 use crate::types::{LogPosition, Lsn};
 
@@ -42,6 +43,7 @@ impl Barrier {
     /// If no leader answers or the deadline passes first, if the state is quarantined, or if the
     /// client has seen a position that is not part of this frontend's log.
     pub async fn wait(&self, context: &StatementContext) -> Result<(), Failure> {
+        let _stage = TimedStage::Barrier.enter();
         self.cluster.machine().usable()?;
         if let Some(position) = context.foreign_position
             && context.consistency != Consistency::Any
@@ -122,6 +124,7 @@ impl Barrier {
     /// # Errors
     /// If no leader answers or the deadline passes first, or if this frontend shuts down.
     pub async fn catch_up(&self, deadline: Instant) -> Result<(), Failure> {
+        let _stage = TimedStage::Barrier.enter();
         let lsn = self.confirm(deadline).await?;
         self.cluster.wait_applied(lsn, deadline).await
     }

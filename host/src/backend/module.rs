@@ -28,6 +28,7 @@ use self::turns::Progress;
 use super::Services;
 use crate::cluster::Cluster;
 use crate::raft::{ProposeError, Room};
+use crate::session::trace::TimedStage;
 use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext, Step};
 use crate::state_machine::Active;
 use crate::types::{AnyAction, Caller, Lsn, Outcome, Rejection};
@@ -268,6 +269,7 @@ impl Services {
             self.discard(written);
             return Ok(Ended::Again(lsn, Rejection::ModuleChanged.failure()));
         }
+        let _stage = TimedStage::Apply.enter();
         let known = Instant::now();
         self.cluster.wait_written(lsn, context.deadline).await;
         self.cluster.wait_confirmed(lsn, context.deadline).await?;

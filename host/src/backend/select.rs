@@ -8,6 +8,7 @@ use quorate_wire::{Body, Column, Failure, Listing, Reply, Value};
 use super::relations::Snapshot;
 use super::{Services, blocking};
 use crate::query;
+use crate::session::trace::TimedStage;
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::MachineView;
 
@@ -21,6 +22,7 @@ impl Services {
         scope: query::Scope,
         sql: String,
     ) -> Result<Answer, Failure> {
+        let _stage = TimedStage::Query.enter();
         let snapshot = self.snapshot(&context, &sql).await?.with_session(&scope, &sql);
         let mut limits = self.limits(&context);
         // The variable can only lower the limit of the configuration.

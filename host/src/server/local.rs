@@ -10,6 +10,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::backend::interrupted;
 use crate::cluster::Cluster;
+use crate::session::trace::NamedRoute;
 use crate::session::{Consistency, Sessions};
 
 /// Runs statements in a frontend, and adds to its metrics. Works on any runtime. Drop all clones
@@ -63,6 +64,12 @@ impl Local {
     /// Returns whether the applied state has an active module.
     pub fn has_module(&self) -> bool {
         self.cluster.machine().view().active().is_some()
+    }
+
+    /// Names routes at `rest_port` for metrics and logs. Only the first call counts.
+    #[doc(hidden)]
+    pub fn name_routes(&self, routes: &'static [NamedRoute]) {
+        self.sessions.requests().name_routes(routes);
     }
 
     /// Sets the text that `/metrics` adds to its own: whole lines in Prometheus' format.

@@ -1,7 +1,7 @@
 //! Applies changes of replicated settings while this frontend runs.
 //!
 //! Most parts of the program read a value from the configuration whenever they need it. The session
-//! limit, the snapshot rate and the filter of the program's log are stored elsewhere, and are set
+//! limit, the snapshot rate and the settings of the program's log are stored elsewhere, and are set
 //! here after each change.
 
 use std::sync::Arc;
@@ -62,6 +62,7 @@ impl Tuning {
     /// call.
     fn apply(&self, config: &Config, level: &mut String) {
         self.sessions.set_limit(config.qe_max_connection);
+        self.sessions.requests().set_slow_ms(config.slow_request_ms());
         self.cluster.node().set_snapshot_rate(config.snapshots.bytes_per_second);
         if let Some(set) = &self.set_log_level
             && *level != config.sys_log_level

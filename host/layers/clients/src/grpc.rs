@@ -362,6 +362,29 @@ mod tests {
         tokio::time::timeout(Duration::from_secs(60), received).await.unwrap();
     }
 
+    #[tokio::test]
+    async fn a_call_is_counted_once_and_its_answer_or_error_has_its_id() {
+        let (fake, sessions) = Fake::sessions(1);
+        fake.close(&[]);
+        let tally = Arc::clone(sessions.requests());
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let endpoint = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(serve(listener, Arc::new(FakeServices(sessions)), CancellationToken::new()));
+        let mut client = ClientClient::connect(endpoint).await.unwrap();
+        let call = |login| {
+            let request = Some(execute_request::Request::Statement("SELECT 1".to_owned()));
+            let mut call = by(login, ExecuteRequest { request, ..ExecuteRequest::default() });
+            call.metadata_mut().insert("x-request-id", "job-7".parse().unwrap());
+            call
+        };
+        let answer = client.execute(call("etl:p w%")).await.unwrap();
+        assert_eq!(answer.metadata().get("x-request-id").unwrap(), "job-7");
+        let counted: Vec<_> = tally.durations().into_keys().collect();
+        assert_eq!(counted, [session::trace::Protocol::Grpc.operation("select")]);
+        let refused = client.execute(call("etl:wrong")).await.unwrap_err();
+        assert_eq!(refused.metadata().get("x-request-id").unwrap(), "job-7");
+    }
+
     /// Adds a user and password to a message.
     fn by<T>(login: &str, message: T) -> Request<T> {
         let mut request = Request::new(message);

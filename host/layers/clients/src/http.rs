@@ -11,8 +11,9 @@ mod proc;
 
 use std::sync::Arc;
 
-use axum::extract::{ConnectInfo, Extension, Query, State};
+use axum::extract::{ConnectInfo, Extension, Query, Request, State};
 use axum::http::StatusCode;
+use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use axum::{Json, Router, middleware};
@@ -26,6 +27,7 @@ use tokio::sync::Semaphore;
 
 use crate::config::networks::Trusted;
 use crate::session::credentials::Peer;
+use crate::session::trace::{Protocol, Trace, of_method};
 use crate::session::{FrontendServices, signpost};
 use crate::types::Caller;
 
@@ -52,7 +54,17 @@ fn routes(services: Arc<dyn FrontendServices>) -> Router {
     console::routes(&services)
         .route("/v1/{*path}", any(signpost::to_rest))
         .merge(others)
+        .layer(middleware::from_fn_with_state(Arc::clone(&services), traced))
         .with_state(services)
+}
+
+/// Gives a request an id, and counts its duration.
+async fn traced(State(services): Services, request: Request, next: Next) -> Response {
+    let operation = Protocol::Http.operation(of_method(request.method().as_str()));
+    let trace = Trace::of_headers(services.sessions().requests(), operation, request.headers());
+    let mut response = trace.scope(next.run(request)).await;
+    trace.id.add_to(response.headers_mut());
+    response
 }
 
 /// Returns the part of a reason that a client may read. Strangers get no details, which can name

@@ -40,6 +40,7 @@ use crate::config::Port;
 use crate::query::Held;
 use crate::session::credentials::{Peer, challenged};
 use crate::session::front::Front;
+use crate::session::trace::{TimedStage, Trace};
 use crate::session::web::{self, Listener};
 use crate::session::{FrontendServices, HostRoute, HttpReply, Session, signpost};
 
@@ -70,6 +71,15 @@ async fn handle(
     ConnectInfo(peer): ConnectInfo<Peer>,
     request: Request,
 ) -> Response {
+    let tally = services.sessions().requests();
+    let operation = tally.of_route(request.method().as_str(), request.uri().path());
+    let trace = Trace::of_headers(tally, operation, request.headers());
+    let mut response = trace.scope(respond(services, peer, request)).await;
+    trace.id.add_to(response.headers_mut());
+    response
+}
+
+async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Request) -> Response {
     let began = Instant::now();
     let sessions = services.sessions();
     let target = request.uri().clone();
@@ -122,10 +132,12 @@ async fn reply(
     if let Some(preflight) = origin.and_then(|_| origins::preflight(&parts)) {
         return Ok((preflight, None));
     }
+    let logging_in = TimedStage::Login.enter();
     if oauth::asks_for_token(&parts) {
         return Ok((oauth::answer(services.sessions(), peer, &parts, body).await, None));
     }
     let (login, user) = acting::log_in(services.sessions(), peer, &parts.headers).await?;
+    drop(logging_in);
     let mut session = services.sessions().open(peer.address)?;
     session.admit(login);
     if let Some(user) = user {
@@ -134,12 +146,14 @@ async fn reply(
     let memory = &services.sessions().settings().memory;
     let mut held = Held::none(&memory.part("a request", usize::MAX, BODY_BYTES_FREE));
     let killed = session.killed();
+    let receiving = TimedStage::Receive.enter();
     let body = tokio::select! {
         body = body::receive(body, &parts.headers, &mut held, session.read_timeout()) => body?,
         () = killed.cancelled() => {
             return Err(Failure::of(errors::INTERRUPTED, "the request was interrupted"));
         }
     };
+    drop(receiving);
     let request = module_request(parts, body);
     if let Some(route) = HostRoute::of(&request)
         && let Some(replied) = Box::pin(own_reply(services, &mut session, route, &request)).await?

@@ -61,6 +61,8 @@ mod steps;
 mod tally;
 #[cfg(test)]
 mod tests;
+#[doc(hidden)]
+pub mod trace;
 mod variables;
 pub mod web;
 

@@ -16,6 +16,7 @@ use crate::backend::blocking;
 use crate::cluster::copies::COPY_TIME;
 use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME, Tentative};
 use crate::documents::{READS_MAX, unknown_delegation};
+use crate::session::trace::TimedStage;
 use crate::session::{Request, StatementContext};
 use crate::wasm::{Document, ReadAs, Writing};
 
@@ -168,6 +169,7 @@ impl Services {
         readings: &BTreeMap<String, ReadAs>,
         reading: &mut Reading,
     ) -> Result<(), Failure> {
+        let _stage = TimedStage::ReadFiles.enter();
         let count = reading.all.len() + wanted.len();
         check_count("read", count, READS_MAX)?;
         let how = |location: &str| readings.get(location).copied().unwrap_or_default();
@@ -290,6 +292,7 @@ impl Services {
         Writing { claims, owned, documents, deletions, .. }: &Writing,
         begun: Option<Tentative>,
     ) -> Result<Written, Failure> {
+        let _stage = TimedStage::WriteFiles.enter();
         check_count("write", claims.len().max(owned.len()), DOCUMENTS_MAX)?;
         let documents = match &begun {
             Some(begun) => begun.documents.clone(),
@@ -344,6 +347,7 @@ impl Services {
     ) -> Result<Result<Vec<Bytes>, String>, Failure> {
         match (request, &reply.body) {
             (Request::Http(_), Body::Http(answer)) => {
+                let _stage = TimedStage::ReadFiles.enter();
                 Box::pin(self.contents_of(context, answer, written)).await
             }
             _ => Ok(Ok(Vec::new())),

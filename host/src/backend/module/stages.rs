@@ -28,6 +28,7 @@ use super::failures::{passing, rejected};
 use super::turns::{OwnTurn, Progress, Waited};
 use super::{Ended, Services};
 use crate::cluster::modules::shares::Admitted;
+use crate::session::trace::TimedStage;
 use crate::session::{Answer, FollowUp, Request, StatementContext};
 use crate::state_machine::MachineView;
 use crate::types::{Action, AnyAction, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection};
@@ -64,6 +65,22 @@ enum RequestStage {
     CatchUp { command: PendingCommand, lsn: Lsn },
     /// Ends the turn, answers, and lets go of the documents that the applied command has replaced.
     Finish { command: PendingCommand, reply: Reply, lsn: Lsn },
+}
+
+impl RequestStage {
+    /// Returns the stage as the line about a slow request names it.
+    fn timed(&self) -> TimedStage {
+        match self {
+            Self::Begin | Self::Confirm => TimedStage::Barrier,
+            Self::Evaluate | Self::Decide { .. } => TimedStage::Evaluate,
+            Self::Queue { .. } => TimedStage::Turn,
+            Self::List { .. } => TimedStage::Query,
+            Self::Admit(_) => TimedStage::Admit,
+            Self::Propose(_) => TimedStage::Propose,
+            Self::CatchUp { .. } => TimedStage::Apply,
+            Self::Reply { .. } | Self::Finish { .. } => TimedStage::Finish,
+        }
+    }
 }
 
 /// The reason why no stage follows.
@@ -167,6 +184,7 @@ impl<'a> StagedRequest<'a> {
         let mut stage = Stage::Begin;
         loop {
             self.assert_may_enter(&stage);
+            let _stage = stage.timed().enter();
             let next = match stage {
                 Stage::Begin => self.begin().await,
                 Stage::Evaluate => self.evaluate().await,

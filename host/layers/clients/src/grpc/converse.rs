@@ -35,6 +35,7 @@ use crate::proto::client::{
 };
 use crate::query::{Held, Memory};
 use crate::session::credentials::CheckedClient;
+use crate::session::trace::{Protocol, QueryId, Trace};
 use crate::session::{Session, Sessions};
 
 /// The memory of requests and answers above which a stream is not read, in bytes.
@@ -54,6 +55,8 @@ struct Unread {
 
 /// A stream of requests.
 struct Conversation {
+    /// The id of the call, with which the id of each request begins.
+    id: QueryId,
     requests: Streaming<ConverseRequest>,
     undecoded: Undecoded,
     sessions: Arc<Sessions>,
@@ -88,6 +91,7 @@ pub fn converse(
     let (answers, queue) = unbounded_channel();
     let unread = Arc::new(Unread { answers: Mutex::new(queue), taken: Notify::new() });
     let conversation = Conversation {
+        id: Trace::current_id().unwrap_or_else(QueryId::random),
         requests,
         undecoded,
         sessions: Arc::clone(sessions),
@@ -197,7 +201,15 @@ impl Conversation {
             let mut held = Held::existing(&self.memory, REQUEST_BYTES);
             let client = self.admit(&request, &mut held);
             let refusal = client.as_ref().err().map(status);
-            running.push(answer(Arc::clone(&self.sessions), client, id, request, held));
+            let operation = Protocol::Grpc.operation("other");
+            let trace = Trace::begin(self.sessions.requests(), operation, self.id.part(id), None);
+            running.push(trace.scope(answer(
+                Arc::clone(&self.sessions),
+                client,
+                id,
+                request,
+                held,
+            )));
             if let Some(refusal) = refusal
                 && self.session.is_released()
             {

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use super::convert;
 use crate::proto::client::{ExecuteRequest, ExecuteResponse, execute_request};
 use crate::session::credentials::CheckedClient;
+use crate::session::trace::Trace;
 use crate::session::{self, Answer, Consistency, Sessions, Statement, StatementContext, Steps};
 use crate::types::{Generation, LogPosition, Lsn};
 
@@ -48,6 +49,7 @@ async fn run(
     let position = LogPosition { generation, lsn };
     match request.request {
         Some(execute_request::Request::Payload(payload)) => {
+            Trace::rename("payload");
             let began = Instant::now();
             let mut context = StatementContext {
                 caller: client.login.caller.clone(),

@@ -20,6 +20,7 @@ use crate::incoming::Caller;
 use crate::session::FrontendServices;
 use crate::session::credentials::{self, CheckedClient};
 use crate::session::front::forwarded;
+use crate::session::trace::{Protocol, TimedStage, Trace};
 
 /// Passes calls on to two kinds of services. The main one only gets the calls of trusted clients
 /// that could log in. It finds the client among the extensions of each request. The open ones
@@ -78,16 +79,32 @@ where
             caller.address.set_ip(client);
             caller.certificate = None;
         }
-        async move {
-            match admit(&*services, &head).await {
+        let operation = Protocol::Grpc.operation(operation(head.uri.path()));
+        let trace = Trace::of_headers(services.sessions().requests(), operation, &head.headers);
+        let id = trace.id.clone();
+        let call = async move {
+            let mut response = match admit(&*services, &head).await {
                 Ok(client) => {
                     head.extensions.insert(client);
-                    main.call(Request::from_parts(head, body)).await
+                    main.call(Request::from_parts(head, body)).await?
                 }
-                Err(refusal) => Ok(refusal.into_http()),
-            }
-        }
-        .boxed()
+                Err(refusal) => refusal.into_http(),
+            };
+            id.add_to(response.headers_mut());
+            Ok(response)
+        };
+        trace.scope(call).boxed()
+    }
+}
+
+/// Returns the operation of a call. A statement or a payload replaces it by its own.
+fn operation(path: &str) -> &'static str {
+    match path.rsplit('/').next() {
+        Some("Converse") => "converse",
+        Some("InstallModule") => "install_module",
+        Some("SaveSnapshot") => "save_snapshot",
+        Some("Subscribe") => "subscribe",
+        _ => "other",
     }
 }
 
@@ -96,6 +113,7 @@ async fn admit(
     services: &dyn FrontendServices,
     head: &Parts,
 ) -> Result<Arc<CheckedClient>, Status> {
+    let _stage = TimedStage::Login.enter();
     let caller = head.extensions.get::<Caller>();
     let caller = caller.ok_or_else(|| Status::internal("the address of the client is unknown"))?;
     let address = caller.address.ip().to_canonical();

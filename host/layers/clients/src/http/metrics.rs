@@ -10,6 +10,7 @@ mod process;
 mod backups;
 mod modules;
 
+use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 use std::time::Duration;
 
@@ -19,6 +20,7 @@ use axum::response::{IntoResponse, Response};
 
 use super::Services;
 use crate::security::TlsStatus;
+use crate::session::trace::{BOUNDS_US, Durations, Operation};
 use crate::session::{Counted, DocumentCounts, FrontendStatus, HealthReport, HttpCounted};
 use crate::types::{LATENCY_BOUNDS_US, LatencyCounts, Rejection};
 
@@ -39,6 +41,7 @@ pub(super) async fn metrics(State(services): Services) -> Response {
         counted: sessions.counted(),
         latencies: sessions.latencies(QUANTILES),
         http: sessions.http().counted(),
+        requests: sessions.requests().durations(),
         is_open: sessions.logins().accounts().is_open(),
         audit_dropped: sessions.audit().dropped(),
     };
@@ -66,6 +69,7 @@ struct Facts {
     counted: Counted,
     latencies: Option<[Duration; QUANTILES.len()]>,
     http: HttpCounted,
+    requests: BTreeMap<Operation, Durations>,
     /// True if `root` has no password.
     is_open: bool,
     audit_dropped: u64,
@@ -100,6 +104,26 @@ impl Text {
     fn counter(&mut self, name: &str, help: &str, value: impl Display) {
         self.metric(name, "counter", help);
         self.value(name, &[], value);
+    }
+
+    /// Writes the samples of a histogram. The last bucket has no bound.
+    fn histogram(
+        &mut self,
+        name: &str,
+        labels: &[(&str, &str)],
+        bounds_us: &[u64],
+        buckets: &[u64],
+        sum: Duration,
+    ) {
+        let bounds = bounds_us.iter().map(|micros| (*micros as f64 / MICROS).to_string());
+        let mut count = 0;
+        for (bound, found) in bounds.chain(["+Inf".to_owned()]).zip(buckets) {
+            count += found;
+            let labels = [labels, &[("le", bound.as_str())]].concat();
+            self.value(&format!("{name}_bucket"), &labels, count);
+        }
+        self.value(&format!("{name}_sum"), labels, sum.as_secs_f64());
+        self.value(&format!("{name}_count"), labels, count);
     }
 
     fn summary(&mut self, name: &str, help: &str, sum: impl Display, count: u64) {
@@ -233,6 +257,7 @@ impl Facts {
         text.value(name, &[("part", "level")], u8::from(waiting.level.is_some()));
         text.value(name, &[("part", "catalog")], u8::from(waiting.module));
         modules::of_modules(&self.frontend.modules, text);
+        of_requests(&self.requests, text);
         of_stages(&self.frontend.stages, text);
         of_documents(&self.frontend.documents, text);
         of_turns(&self.frontend, text);
@@ -246,15 +271,17 @@ fn of_stages(stages: &[(&str, LatencyCounts)], text: &mut Text) {
     let name = "quorate_write_stage_seconds";
     text.metric(name, "histogram", "Time that writes spent in each stage, in s.");
     for (stage, times) in stages {
-        let bounds = LATENCY_BOUNDS_US.map(|micros| (micros as f64 / MICROS).to_string());
-        let bounds = bounds.iter().map(String::as_str).chain(["+Inf"]);
-        let mut count = 0;
-        for (bound, found) in bounds.zip(times.buckets) {
-            count += found;
-            text.value(&format!("{name}_bucket"), &[("stage", stage), ("le", bound)], count);
-        }
-        text.value(&format!("{name}_sum"), &[("stage", stage)], times.sum.as_secs_f64());
-        text.value(&format!("{name}_count"), &[("stage", stage)], count);
+        text.histogram(name, &[("stage", stage)], &LATENCY_BOUNDS_US, &times.buckets, times.sum);
+    }
+}
+
+/// Writes a histogram for each operation that a client has asked for.
+fn of_requests(requests: &BTreeMap<Operation, Durations>, text: &mut Text) {
+    let name = "quorate_request_duration_seconds";
+    text.metric(name, "histogram", "Time until an answer began or the client left, in s.");
+    for (operation, times) in requests {
+        let labels = [("protocol", operation.protocol.name()), ("operation", operation.name)];
+        text.histogram(name, &labels, &BOUNDS_US, &times.buckets, times.sum);
     }
 }
 

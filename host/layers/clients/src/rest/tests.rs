@@ -306,3 +306,13 @@ async fn a_change_is_in_doubt_if_the_backend_cannot_tell_and_a_read_can_be_repea
         assert_eq!(errno.value, code.number.to_string());
     }
 }
+
+#[tokio::test]
+async fn each_answer_has_the_id_of_its_request() {
+    let mut client = Client::connect().await;
+    let (head, _) = client.ask("GET /echo HTTP/1.1", b"").await;
+    assert!(head.contains("x-request-id: "), "{head}");
+    client.fake.close(&[]);
+    let (head, _) = client.ask("GET /echo HTTP/1.1\r\nX-Request-ID: job-7", b"").await;
+    assert!(head.starts_with("http/1.1 401") && head.contains("x-request-id: job-7\r"), "{head}");
+}

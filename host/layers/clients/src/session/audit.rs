@@ -19,6 +19,7 @@ pub use event::{AuditEvent, AuditKind};
 use quorate_wire::Failure;
 
 use super::line_queue::LineQueue;
+use super::trace::Trace;
 use crate::access::{Login, without_token};
 
 /// Maximum memory of events that wait for the disk. Further events are dropped.
@@ -136,9 +137,16 @@ impl Audit {
         });
     }
 
-    /// Records an event. Does not wait for the disk.
+    /// Records an event. Does not wait for the disk. An event without an id gets that of the
+    /// request during which it is recorded.
     pub fn record(&self, event: AuditEvent) {
         if let Some(queue) = &self.0 {
+            let mut event = event;
+            if event.query_id.is_empty()
+                && let Some(id) = Trace::current_id()
+            {
+                event.query_id = id.to_string();
+            }
             let bytes = event.bytes();
             queue.push(event, bytes);
         }

@@ -13,6 +13,7 @@ use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, 
 use crate::query::{Held, Zone, size};
 use crate::session::diagnostics::shortened;
 use crate::session::running::{Effect, Running};
+use crate::session::trace::{Trace, of_statement};
 use crate::session::{
     Answer, AuditEvent, AuditKind, Request, Session, Statement, Steps, signed, variables,
 };
@@ -119,6 +120,11 @@ impl Session {
     /// long, 1045 if the user was dropped, 1317 after `KILL`, 3024 after `query_timeout`, and every
     /// error of the backend and the module.
     pub async fn execute(&mut self, sql: &str) -> Result<Reply, Failure> {
+        let trace = Trace::of_statement(self.sessions.requests(), of_statement(sql));
+        trace.scope(self.execute_traced(sql, &trace)).await
+    }
+
+    async fn execute_traced(&mut self, sql: &str, trace: &Trace) -> Result<Reply, Failure> {
         self.forget_answer();
         let began = Instant::now();
         let (mut keeps_warnings, mut is_query) = (false, false);
@@ -171,7 +177,7 @@ impl Session {
             self.record(&result);
         }
         self.sessions.note(began, result.is_err());
-        self.last_query_id = self.entry.take_query_id();
+        self.last_query_id = trace.id.to_string();
         self.audit(&Ended {
             began,
             error: result.as_ref().map_or_else(|failure| failure.code, |_| 0),
@@ -189,14 +195,15 @@ impl Session {
     pub async fn execute_bytes(&mut self, request: Vec<u8>) -> Result<Reply, Failure> {
         self.forget_answer();
         let (began, length) = (Instant::now(), request.len());
+        let trace = Trace::of_statement(self.sessions.requests(), "payload");
         let result = match self.refresh_user() {
-            Ok(()) => self.ask(Statement::Module(Request::Bytes(request)), "").await,
+            Ok(()) => trace.scope(self.ask(Statement::Module(Request::Bytes(request)), "")).await,
             Err(failure) => Err(failure),
         };
         let result = result.map_err(shortened);
         self.record(&result);
         self.sessions.note(began, result.is_err());
-        self.last_query_id = self.entry.take_query_id();
+        self.last_query_id = trace.id.to_string();
         self.audit(&Ended {
             began,
             error: result.as_ref().map_or_else(|failure| failure.code, |_| 0),

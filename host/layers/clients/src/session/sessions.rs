@@ -20,6 +20,7 @@ use crate::config::networks::Trusted;
 use crate::query::Memory;
 use crate::session::http::HttpTally;
 use crate::session::tally::{Counted, Tally};
+use crate::session::trace::{QueryId, RequestTally, Trace};
 use crate::session::variables::{self, Values};
 use crate::session::{Audit, Backend, Session, signed};
 use crate::types::{Caller, ConnectionId, Generation};
@@ -89,6 +90,7 @@ pub struct Sessions {
     statements: AtomicU64,
     tally: Tally,
     http: HttpTally,
+    requests: Arc<RequestTally>,
     draining: AtomicBool,
     last_steps: CancellationToken,
     started: Instant,
@@ -119,6 +121,7 @@ impl Sessions {
             statements: AtomicU64::new(0),
             tally: Tally::new(),
             http: HttpTally::default(),
+            requests: Arc::new(RequestTally::new()),
             draining: AtomicBool::new(false),
             last_steps: CancellationToken::new(),
             started: Instant::now(),
@@ -158,7 +161,7 @@ impl Sessions {
                 database: None,
                 since: Instant::now(),
                 statement: None,
-                query: rand::random(),
+                query: None,
             }),
         });
         entries.by_id.insert(id, Arc::clone(&entry));
@@ -201,6 +204,12 @@ impl Sessions {
     /// Returns the counter of the HTTP requests that the module answers.
     pub fn http(&self) -> &HttpTally {
         &self.http
+    }
+
+    /// Returns the durations of requests by operation.
+    #[doc(hidden)]
+    pub fn requests(&self) -> &Arc<RequestTally> {
+        &self.requests
     }
 
     /// Returns the latencies of statements at the quantiles `parts`, over the last one to two
@@ -379,8 +388,8 @@ struct State {
     since: Instant,
     /// The text of the running statement, and the token with which `KILL` cancels it.
     statement: Option<(String, CancellationToken)>,
-    /// The id of the running statement, or else of the next one.
-    query: u128,
+    /// The id of the running or last statement.
+    query: Option<QueryId>,
 }
 
 impl Entry {
@@ -406,6 +415,7 @@ impl Entry {
         let shown = sql[..sql.floor_char_boundary(INFO_BYTES_MAX)].to_owned();
         let mut state = self.state.lock();
         state.since = Instant::now();
+        state.query = Some(Trace::current_id().unwrap_or_else(QueryId::random));
         state.statement = Some((shown, killed.clone()));
         killed
     }

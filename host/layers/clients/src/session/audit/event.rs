@@ -43,7 +43,7 @@ pub struct AuditEvent {
     pub rows: u64,
     /// The id of the session. 0 outside of a session.
     pub session: u64,
-    /// The value of `LAST_QUERY_ID()` after the statement. Empty if there is none.
+    /// The id of the request, as in `X-Request-ID` or `LAST_QUERY_ID()`. Empty if there is none.
     pub query_id: String,
     /// True for a query.
     pub is_query: bool,

@@ -32,26 +32,15 @@ impl Sessions {
 }
 
 impl Entry {
-    /// Returns the id of the statement that has ended, and chooses that of the next one.
-    pub fn take_query_id(&self) -> String {
-        let ended = std::mem::replace(&mut self.state.lock().query, rand::random());
-        uuid(ended)
-    }
-
     fn current(&self) -> Option<CurrentQuery> {
         let state = self.state.lock();
         Some(CurrentQuery {
             text: state.statement.as_ref()?.0.clone(),
-            id: uuid(state.query),
+            id: state.query.as_ref()?.to_string(),
             connection: self.id,
             database: state.database.clone().unwrap_or_default(),
             user: state.user.as_ref()?.1.clone(),
             elapsed: state.since.elapsed(),
         })
     }
-}
-
-fn uuid(id: u128) -> String {
-    let hex = format!("{id:032x}");
-    format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
 }

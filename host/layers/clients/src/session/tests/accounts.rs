@@ -239,6 +239,8 @@ async fn the_audit_log_has_logins_refusals_and_statements_without_passwords() {
     assert!(lines[2].contains("|Client=10.0.0.7|") && lines[2].contains("|Lsn=1|Stmt=WRITE"));
     assert!(lines[3].contains("|Stmt=CREATE USER"), "{text}");
     assert!(lines[4].contains("|State=ERR|ErrorCode=1064|"), "{text}");
+    let id = format!("|QueryId={}|", session.last_query_id);
+    assert!(lines[4].contains(&id) && !lines[3].contains(&id), "{text}");
     assert!(!text.contains("hunter2"), "{text}");
 }
 
