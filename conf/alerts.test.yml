@@ -267,3 +267,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateRuleFails",job="fe",rule="bad"}', value: 1}
           - {labels: '{alertname="QuorateRuleKeepsRefusing",job="fe",rule="strict"}', value: 1}
+  - name: root stays without a password in one cluster, and soon gets one in another
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_ready{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_root_without_password{job="fe",instance="a"}', values: 1x60}
+      - {series: 'quorate_root_without_password{job="fe",instance="b"}', values: 1x60}
+      - {series: 'quorate_root_without_password{job="new",instance="c"}', values: 1x10 0x50}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuorateOpenRoot",job="fe"}', value: 1}

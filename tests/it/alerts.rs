@@ -20,3 +20,21 @@ fn every_alert_has_a_test_that_prometheus_passes() {
     let said = [tested.stdout, tested.stderr].concat();
     assert!(tested.status.success(), "{}", String::from_utf8_lossy(&said));
 }
+
+#[test]
+fn every_alert_links_to_its_section_of_the_manual() {
+    const PAGE: &str = "docs/operate/alerts.md";
+    let text = |name| fs::read_to_string(xtask::workspace().join(name)).expect("the file exists");
+    let rules = text("conf/alerts.yml");
+    let mut alerts = Vec::new();
+    for rule in rules.split("- alert: ").skip(1) {
+        let alert = rule.lines().next().expect("an alert has a name");
+        let anchor = alert.to_lowercase();
+        let link = format!("runbook_url: file:///usr/share/doc/quorate/{PAGE}#{anchor}\n");
+        assert!(rule.contains(&link), "{alert} lacks {link}");
+        alerts.push(alert);
+    }
+    let page = text(PAGE);
+    let sections: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("## ")).collect();
+    assert_eq!(sections, alerts);
+}
