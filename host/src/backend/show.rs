@@ -23,7 +23,8 @@ impl Services {
         mut context: StatementContext,
     ) -> Result<Answer, Failure> {
         context.consistency = Consistency::Linearizable;
-        context.deadline = context.deadline.min(Instant::now() + CONFIRM_TIMEOUT);
+        let limit = self.cluster.node().patience(CONFIRM_TIMEOUT);
+        context.deadline = context.deadline.min(Instant::now() + limit);
         let confirmed = self.barrier.wait(&context).await;
         let rows = self.health.frontends().await;
         let mut answer = self.here(rows);

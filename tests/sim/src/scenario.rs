@@ -152,12 +152,13 @@ impl Scenario {
                 think_ms: 0..=100,
                 ..plan
             },
-            Self::Availability | Self::Promptness => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
             // The faults leave the operator time to add observers.
-            Self::Slowness if plan.has_changes() => {
+            Self::Promptness | Self::Slowness if plan.has_changes() => {
                 Plan { observers: 2, turns: false, ..changes(plan) }
             }
-            Self::Slowness => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
+            Self::Availability | Self::Promptness | Self::Slowness => {
+                Plan { chaos_ms: plan.chaos_ms / 4, ..plan }
+            }
             Self::Moves => Plan { moves: true, ..changes(plan) },
         }
     }

@@ -16,6 +16,7 @@
 //! names the host of the frontend, or by the secret. `cluster::membership::peer_access` compares
 //! the host with the registry.
 
+mod attempts;
 mod certificate;
 mod credentials;
 mod files;
@@ -59,9 +60,6 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(30);
 const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Interval of these warnings.
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
-/// Longest time to establish a TCP connection to one address of another frontend.
-#[doc(hidden)]
-pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The TLS of one frontend.
 pub struct Tls {
@@ -185,7 +183,7 @@ impl Tls {
     pub async fn connect(&self, to: &Address) -> io::Result<Stream> {
         let mode = self.mode(Port::EditLog);
         let current = self.current.load_full().filter(|_| mode != TlsMode::Off);
-        let tcp = || self.names.connect(&to.host, to.port, CONNECT_TIMEOUT);
+        let tcp = || self.names.connect_to_peer(&to.host, to.port);
         let mut problem = None;
         for caller in current.iter().flat_map(|current| &current.callers) {
             match caller.connect(tcp().await?, &to.host).await {

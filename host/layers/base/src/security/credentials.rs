@@ -34,8 +34,8 @@ use crate::config::{Port, TlsMode, TlsSettings};
 pub(super) const PEER_PROTOCOL: &[u8] = b"quorate/1";
 const HTTP_2: &[u8] = b"h2";
 const HTTP_1: &[u8] = b"http/1.1";
-/// Longest duration of a TLS handshake with another frontend.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Longest duration of a TLS handshake with another frontend: two trips through full queues.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The TLS configurations from one reading of the files.
 pub(super) struct Credentials {

@@ -17,6 +17,8 @@ use tokio::net::{TcpStream, lookup_host};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::attempts;
+
 /// Time from the start of a look-up after which callers use the last known addresses.
 const PATIENCE: Duration = Duration::from_millis(100);
 /// A look-up that takes this long is reported as slow.
@@ -105,6 +107,18 @@ impl Names {
             }
         }
         Err(failure)
+    }
+
+    /// Connects to another frontend, also through a router whose queue holds seconds of data.
+    ///
+    /// # Errors
+    /// If the host has no address, or none answers.
+    #[doc(hidden)]
+    pub async fn connect_to_peer(&self, host: &str, port: u16) -> io::Result<TcpStream> {
+        let mut addresses = self.addresses(host).await?;
+        addresses.truncate(ADDRESSES_MAX);
+        let stream = attempts::first(addresses, |ip| TcpStream::connect((ip, port))).await?;
+        stream.set_nodelay(true).map(|()| stream)
     }
 
     /// Returns whether a name is known to lead to other addresses than `ip` now. Does not wait, but

@@ -50,12 +50,13 @@ pub enum FrontendProblemKind {
     /// Nothing is deleted by age, because the time has leapt.
     DeletionPaused,
     /// The fsyncs of its log are slow, or one hangs.
-    SlowDisk,
+    SlowDisk = 17,
     /// Entries and snapshots reach it slowly.
     SlowLink,
     /// A kind of a later release, or a text of an earlier one.
+    // Serde needs it last, and its number is released.
     #[serde(other)]
-    Unknown,
+    Unknown = 16,
 }
 
 impl FrontendProblemKind {

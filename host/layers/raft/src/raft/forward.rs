@@ -74,7 +74,7 @@ impl Link {
         let (requests, queue) = mpsc::channel(GROUPS_MAX);
         let mut client = leader.bulk.clone();
         let call = client.forward(leader.upload(ReceiverStream::new(queue)));
-        let replies = timeout(OPEN_TIMEOUT, call)
+        let replies = timeout(leader.round_trips.patience(OPEN_TIMEOUT), call)
             .await
             .map_err(|_| Status::unavailable("the leader did not accept the stream"))??
             .into_inner();

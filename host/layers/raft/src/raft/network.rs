@@ -87,8 +87,8 @@ impl Network {
     ) -> Self {
         let (peers, transfer) = (Arc::clone(peers), Arc::clone(transfer));
         let majority = MajorityContact::default();
-        let lease =
-            Arc::new(Lease::new(Arc::clone(&peers.round_trips), Arc::new(Paces::new(log.clone()))));
+        let paces = Arc::new(Paces::new(log.clone(), Arc::clone(&peers.round_trips)));
+        let lease = Arc::new(Lease::new(Arc::clone(&peers.round_trips), paces));
         Self { own, peers, transfer, fence: fence.clone(), majority, lease, log: log.clone() }
     }
 

@@ -1,6 +1,7 @@
 //! The speed of each frontend's disk and link. Time limits follow it, and operators see it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -9,6 +10,7 @@ use tokio::time::Instant;
 use tonic::metadata::{MetadataMap, MetadataValue};
 
 use super::receipts::{Flow, Message};
+use super::round_trips::RoundTrips;
 use crate::proto::peer;
 use crate::storage::Log;
 use crate::storage::log::DiskSpeed;
@@ -93,6 +95,7 @@ pub(super) struct Paces {
     pub log: Log,
     /// The progress of large entries and snapshots on their way to this frontend.
     pub inflow: Flow,
+    round_trips: Arc<RoundTrips>,
     slow_link: Mutex<Option<SlowLink>>,
     reports: Mutex<BTreeMap<NodeId, Report>>,
 }
@@ -110,9 +113,10 @@ struct SlowLink {
 }
 
 impl Paces {
-    pub fn new(log: Log) -> Self {
+    pub fn new(log: Log, round_trips: Arc<RoundTrips>) -> Self {
         Self {
             log,
+            round_trips,
             inflow: Flow::default(),
             slow_link: Mutex::default(),
             reports: Mutex::default(),
@@ -136,6 +140,7 @@ impl Paces {
         let took = took + link.take().map_or(Duration::ZERO, |before| before.took);
         if bytes_per_second < SLOW_RATE && took >= SLOW_TIME {
             self.inflow.note();
+            self.round_trips.note_slow_link();
         }
         *link = (bytes_per_second < SLOW_RATE).then(|| SlowLink {
             took,
@@ -144,7 +149,15 @@ impl Paces {
         });
     }
 
+    /// Notes what another frontend says of its link.
+    pub fn note_link(&self, pace: Pace) {
+        if pace.slow_link.is_some() {
+            self.round_trips.note_slow_link();
+        }
+    }
+
     pub fn note_report(&self, peer: NodeId, pace: Option<Pace>) {
+        self.note_link(pace.unwrap_or_default());
         let report = Report { disk: pace.map(|pace| pace.disk), at: Instant::now() };
         self.reports.lock().insert(peer, report);
     }

@@ -174,7 +174,8 @@ impl Probes {
     ) -> Result<Answer, Cause> {
         let request = ProbeRequest { padding: Bytes::from(vec![0; padding_bytes]) };
         let began = Instant::now();
-        let reply = match timeout(TIMEOUT, client.probe(remote.request(request))).await {
+        let limit = remote.round_trips.patience(TIMEOUT);
+        let reply = match timeout(limit, client.probe(remote.request(request))).await {
             Ok(Ok(reply)) => Some(reply),
             Ok(Err(status)) if status.code() == Code::Unimplemented => None,
             Ok(Err(status)) => return Err(Cause::Unreachable(status.message().to_owned())),

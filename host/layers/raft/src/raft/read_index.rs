@@ -225,7 +225,8 @@ async fn confirm(
         let ask =
             async { quorum.confirm(leader.ok_or_else(|| stopped("there is no leader"))?).await };
         let mut seen = leadership.clone();
-        let limit = ASK_TIMEOUT + ASK_ROUND_TRIPS * quorum.peers.round_trips.longest();
+        let round_trips = &quorum.peers.round_trips;
+        let limit = round_trips.patience(ASK_TIMEOUT) + ASK_ROUND_TRIPS * round_trips.longest();
         let asked = tokio::select! {
             asked = timeout(limit, ask) => asked,
             _ = seen.changed() => Ok(Err(Status::unavailable("leadership changed"))),

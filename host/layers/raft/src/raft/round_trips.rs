@@ -21,10 +21,15 @@ pub(super) const ROUND_TRIP_MAX: Duration = Duration::from_millis(600);
 const TIME_PER_PLACE: Duration = Duration::from_millis(10);
 const PLACES_MAX: u8 = 16;
 
+/// The time that a small call may wait in a router, behind the entries that fill a slow link.
+const QUEUE_TIME: Duration = Duration::from_secs(3);
+
 /// The round trips of this frontend's calls.
 pub(super) struct RoundTrips {
     timing: Timing,
     peers: Mutex<BTreeMap<NodeId, Samples>>,
+    /// The time when a link of the cluster was last known to be slow.
+    slow_link: Mutex<Option<Instant>>,
 }
 
 struct Samples {
@@ -34,7 +39,18 @@ struct Samples {
 
 impl RoundTrips {
     pub fn new(timing: Timing) -> Self {
-        Self { timing, peers: Mutex::default() }
+        Self { timing, peers: Mutex::default(), slow_link: Mutex::default() }
+    }
+
+    pub fn note_slow_link(&self) {
+        *self.slow_link.lock() = Some(Instant::now());
+    }
+
+    /// Returns the time limit of a call that has `limit` while no link is slow. A sender's link
+    /// delays the calls to all of its peers, so the link of any frontend counts.
+    pub fn patience(&self, limit: Duration) -> Duration {
+        let is_slow = self.slow_link.lock().is_some_and(|at| at.elapsed() < MEMORY);
+        if is_slow { limit + QUEUE_TIME } else { limit }
     }
 
     /// Records the time of a call whose answer waits for no disk.
@@ -83,6 +99,16 @@ mod tests {
     use crate::raft::Profile;
 
     const MS: Duration = Duration::from_millis(1);
+
+    #[tokio::test(start_paused = true)]
+    async fn calls_get_more_time_only_for_a_while_after_a_link_was_slow() {
+        let trips = RoundTrips::new(Profile::Lan.into());
+        assert_eq!(trips.patience(MS), MS);
+        trips.note_slow_link();
+        assert_eq!(trips.patience(MS), MS + QUEUE_TIME);
+        tokio::time::advance(MEMORY).await;
+        assert_eq!(trips.patience(MS), MS);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn the_distance_follows_lasting_changes_and_no_few_slow_answers() {

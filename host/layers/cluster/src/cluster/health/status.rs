@@ -213,7 +213,8 @@ impl Health {
         self.inner.paces.lock().get(&one.node).copied().filter(|_| one.status.is_ok())
     }
 
-    /// Asks all registered frontends for their status at once. Takes at most one second.
+    /// Asks all registered frontends for their status at once. Takes at most one second, unless a
+    /// link is long or slow.
     pub async fn ask_all(&self) -> Vec<Asked> {
         let cluster = self.cluster();
         let frontends = cluster.machine().view().frontends();
@@ -289,10 +290,11 @@ impl Health {
             let cause = self.cluster().node().dial().name_problem(&frontend.address());
             cause.map_or(symptom.clone(), |cause| format!("{symptom}: {cause}"))
         };
-        let limit = self.cluster().at_distance(STATUS_TIMEOUT);
+        let limit = self.cluster().node().patience(self.cluster().at_distance(STATUS_TIMEOUT));
         match tokio::time::timeout(limit, client.status(request)).await {
             Ok(Ok(response)) => {
                 let pace = Pace::read(response.metadata()).unwrap_or_default();
+                self.cluster().node().note_link(pace);
                 self.inner.paces.lock().insert(node, pace);
                 Ok(response.into_inner())
             }

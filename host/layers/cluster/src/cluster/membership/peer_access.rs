@@ -85,7 +85,13 @@ struct KnownAddresses {
     /// call.
     provisional: BTreeMap<CallerId, Instant>,
     /// The latest refused caller, until it is logged.
-    refused: Option<CallerId>,
+    refused: Option<Refused>,
+}
+
+struct Refused {
+    ip: IpAddr,
+    certificate: Option<Arc<PeerCertificate>>,
+    sender: Option<NodeId>,
 }
 
 /// The caller of the service of `cluster.proto`. It is stored in the request's extensions.
@@ -131,7 +137,9 @@ impl PeerAccess {
                 return Ok(request);
             }
             access.shared.cluster.node().note_refused_call();
-            access.shared.known.lock().refused = Some(caller.id());
+            let refused =
+                Refused { ip: caller.ip, certificate: caller.certificate.clone(), sender };
+            access.shared.known.lock().refused = Some(refused);
             Err(caller.refusal())
         })
     }
@@ -222,16 +230,17 @@ impl PeerAccess {
     }
 
     /// Logs the latest refused caller, which may be a frontend behind NAT, or one with the
-    /// certificate of another one.
+    /// certificate of another one. A caller that has joined since is no problem.
     fn report(&self) {
         let refused = self.shared.known.lock().refused.take();
-        match refused {
-            Some((ip, Some(_))) => {
+        let Some(Refused { ip, certificate, sender }) = refused else { return };
+        match certificate {
+            Some(certificate) if !self.is_certified(&certificate, sender) => {
                 crate::logging::warn!(
                     "refused a call to edit_log_port from {ip}: {FOREIGN_CERTIFICATE}"
                 );
             }
-            Some((ip, None)) if !self.is_frontend(ip) => {
+            None if !self.is_frontend(ip) => {
                 crate::logging::warn!(
                     "refused a call to edit_log_port: {}",
                     advice(ip, self.port())

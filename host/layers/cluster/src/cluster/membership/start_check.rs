@@ -112,7 +112,7 @@ pub(super) async fn ask_others(cluster: &Cluster, helpers: &[String], limit: Dur
 pub(super) async fn ask(cluster: &Cluster, mut client: Client, limit: Duration) -> Answer {
     // Any frontend may answer, because the known ones may have been replaced.
     let request = question(cluster, NodeId(0), cluster.identity().node);
-    match timeout(limit, client.status(request)).await {
+    match timeout(cluster.node().patience(limit), client.status(request)).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(Some(status)),
         Err(_elapsed) => Err(None),

@@ -145,7 +145,7 @@ impl Follower {
         let mut request = remote.request(ReceiverStream::new(queue));
         request.extensions_mut().insert(arrivals.clone());
         let call = client.feed(request);
-        let opened = timeout(OPEN_TIMEOUT, call).await;
+        let opened = timeout(remote.round_trips.patience(OPEN_TIMEOUT), call).await;
         let opened = opened.map_err(|_| lost(node, "it does not answer"))?;
         let parts = opened.map_err(|status| ended(node, &status))?.into_inner();
         let inlet = Inlet {

@@ -42,6 +42,7 @@ pub(in crate::raft) struct Remote {
     pub node: NodeId,
     address: String,
     route: AsciiMetadataValue,
+    pub round_trips: Arc<RoundTrips>,
     /// For streams of entries and commands.
     pub bulk: PeerClient<GrpcChannel>,
     /// For small calls that must not wait behind entries, such as heartbeats and votes.
@@ -63,13 +64,8 @@ pub(in crate::raft) struct Remote {
 }
 
 impl Remote {
-    fn new(
-        dial: &dyn Dial,
-        node: NodeId,
-        address: &str,
-        route: AsciiMetadataValue,
-    ) -> Result<Self, String> {
-        let connect = || dial.dial(node, address).map(GrpcChannel);
+    fn new(peers: &Peers, node: NodeId, address: &str) -> Result<Self, String> {
+        let connect = || peers.dial.dial(node, address).map(GrpcChannel);
         let client = |channel| {
             PeerClient::new(channel)
                 .max_decoding_message_size(MESSAGE_BYTES_MAX)
@@ -79,7 +75,8 @@ impl Remote {
         Ok(Self {
             node,
             address: address.to_owned(),
-            route,
+            route: peers.route.stamp(node),
+            round_trips: Arc::clone(&peers.round_trips),
             bulk: client(bulk.clone()),
             control: client(control.clone()),
             snapshots: client(connect()?),
@@ -157,7 +154,7 @@ impl Peers {
         if let Some(remote) = book.remotes.get(&node).filter(|remote| remote.address == address) {
             return Ok(remote.clone());
         }
-        let remote = Remote::new(&*self.dial, node, &address, self.route.stamp(node))
+        let remote = Remote::new(self, node, &address)
             .map_err(|error| format!("frontend {node}: address '{address}': {error}"))?;
         let remote = Arc::new(remote);
         book.remotes.insert(node, remote.clone());

@@ -15,6 +15,7 @@ use futures_util::future::{BoxFuture, poll_fn};
 use futures_util::{FutureExt, TryFutureExt};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tonic::body::Body;
 use tonic::codegen::{Service, StdError, http};
 use tonic::transport::{Channel, Endpoint};
@@ -23,7 +24,7 @@ use tower::service_fn;
 use super::peers::WINDOW_BYTES;
 use super::watchdog::Watched;
 use crate::raft::receipts::Arrivals;
-use crate::security::{CONNECT_TIMEOUT, Names, Stream, Tls};
+use crate::security::{Names, Stream, Tls};
 use crate::types::{Address, NodeId};
 
 /// A client pings a connection without traffic after this time, and closes it after the same time
@@ -125,9 +126,10 @@ impl Transport for Line {
 impl Target {
     async fn connect(self: Arc<Self>) -> io::Result<TokioIo<Watched<Stream>>> {
         let Address { host, port } = &self.to;
+        let began = Instant::now();
         let stream = match &self.tls {
             Some(tls) => tls.connect(&self.to).await?,
-            None => Stream::Plain(self.names.connect(host, *port, CONNECT_TIMEOUT).await?),
+            None => Stream::Plain(self.names.connect_to_peer(host, *port).await?),
         };
         let peer = match &stream {
             Stream::Plain(socket) => socket.peer_addr().ok(),
@@ -135,7 +137,7 @@ impl Target {
             Stream::Closed => None,
         };
         *self.reached.lock() = peer.map(|address| address.ip());
-        Ok(TokioIo::new(Watched::new(stream)))
+        Ok(TokioIo::new(Watched::new(stream, began.elapsed())))
     }
 }
 

@@ -17,7 +17,9 @@ use super::transport::KEEPALIVE;
 const PINGED: Duration = KEEPALIVE.saturating_add(Duration::from_millis(100));
 /// The size of a write that may fill the queues of a slow link.
 const LARGE_BYTES: usize = 16 << 10;
-/// The time after such a write in which the queues may be full, and drop packets.
+/// A delay of a ping's answer, or of a new connection, that shows full queues.
+const LATE: Duration = Duration::from_millis(700);
+/// The time after such a write or delay in which the queues may be full, and drop packets.
 const CONGESTED_TIME: Duration = Duration::from_secs(60);
 /// The time for the answer to a ping, or for any other byte, on such a link.
 const CONGESTED_PATIENCE: Duration = Duration::from_secs(4);
@@ -26,35 +28,38 @@ pub(super) struct Watched<S> {
     stream: S,
     timer: Pin<Box<Sleep>>,
     /// The time for the answer begins only now, so a pause of this process does not use it up.
-    is_pinged: bool,
+    pinged: Option<Instant>,
     is_full: bool,
-    last_large: Option<Instant>,
+    congested: Option<Instant>,
 }
 
 impl<S> Watched<S> {
-    pub fn new(stream: S) -> Self {
+    /// Watches a stream that took `connect_time` to open.
+    pub fn new(stream: S, connect_time: Duration) -> Self {
         Self {
             stream,
             timer: Box::pin(sleep(PINGED)),
-            is_pinged: false,
+            pinged: None,
             is_full: false,
-            last_large: None,
+            congested: (connect_time >= LATE).then(Instant::now),
         }
     }
 
     fn note_life(&mut self) {
-        self.is_pinged = false;
+        if self.pinged.take().is_some_and(|at| at.elapsed() >= LATE) {
+            self.congested = Some(Instant::now());
+        }
         self.timer.as_mut().reset(Instant::now() + PINGED);
     }
 
     fn poll_silence<T>(&mut self, context: &mut Context<'_>) -> Poll<io::Result<T>> {
         loop {
             ready!(self.timer.as_mut().poll(context));
-            if std::mem::replace(&mut self.is_pinged, true) {
+            if self.pinged.replace(Instant::now()).is_some() {
                 let silent = io::Error::new(io::ErrorKind::TimedOut, "the peer sends nothing");
                 return Poll::Ready(Err(silent));
             }
-            let is_congested = self.last_large.is_some_and(|at| at.elapsed() < CONGESTED_TIME);
+            let is_congested = self.congested.is_some_and(|at| at.elapsed() < CONGESTED_TIME);
             let patience = if is_congested { CONGESTED_PATIENCE } else { KEEPALIVE };
             self.timer.as_mut().reset(Instant::now() + patience);
         }
@@ -69,7 +74,7 @@ impl<S> Watched<S> {
         written: Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         if bytes >= LARGE_BYTES {
-            self.last_large = Some(Instant::now());
+            self.congested = Some(Instant::now());
         }
         if written.is_pending() {
             self.is_full = true;
@@ -139,19 +144,25 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_full_socket_is_closed_although_nobody_reads_it() {
         let (near, _far) = duplex(1);
-        let written = Watched::new(near).write_all(b"ab").await;
+        let written = Watched::new(near, Duration::ZERO).write_all(b"ab").await;
         assert_eq!(written.map_err(|error| error.kind()), Err(io::ErrorKind::TimedOut));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_connection_lives_while_any_bytes_arrive() -> io::Result<()> {
-        for (written, patience) in [(1, KEEPALIVE), (LARGE_BYTES, CONGESTED_PATIENCE)] {
+        let none = Duration::ZERO;
+        for (written, connect_time, delay, patience) in [
+            (1, none, LATE / 2, KEEPALIVE),
+            (1, none, KEEPALIVE, CONGESTED_PATIENCE),
+            (1, LATE, CONGESTED_PATIENCE, CONGESTED_PATIENCE),
+            (LARGE_BYTES, none, CONGESTED_PATIENCE, CONGESTED_PATIENCE),
+        ] {
             let (near, mut far) = duplex(LARGE_BYTES);
-            let mut near = Watched::new(near);
+            let mut near = Watched::new(near, connect_time);
             near.write_all(&vec![0; written]).await?;
             for byte in 0..5 {
                 let late = async {
-                    sleep(KEEPALIVE + patience).await;
+                    sleep(KEEPALIVE + delay).await;
                     far.write_u8(byte).await
                 };
                 assert_eq!(tokio::try_join!(near.read_u8(), late)?.0, byte);

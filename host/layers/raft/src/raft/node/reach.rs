@@ -89,6 +89,18 @@ impl Node {
         self.service.lease.round_trips.longest()
     }
 
+    /// Returns the time limit of a call that has `limit` while no link is slow.
+    #[doc(hidden)]
+    pub fn patience(&self, limit: Duration) -> Duration {
+        self.service.lease.round_trips.patience(limit)
+    }
+
+    /// Notes what another frontend says of its link.
+    #[doc(hidden)]
+    pub fn note_link(&self, pace: Pace) {
+        self.service.lease.paces.note_link(pace);
+    }
+
     /// Returns the speed of this frontend's disk and link.
     #[doc(hidden)]
     pub fn pace(&self) -> Pace {

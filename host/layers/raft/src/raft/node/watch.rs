@@ -103,7 +103,7 @@ impl Watch {
                 format!("{} has handed over, and its log says why", previous.address)
             }
             Some((_, previous)) if is_member(self.raft.node_id()) => {
-                format!("a majority heard nothing of {}", previous.address)
+                format!("a majority has lost contact with {}", previous.address)
             }
             Some((_, previous)) => {
                 format!("the logs of the voters say why not {}", previous.address)

@@ -245,6 +245,7 @@ async fn detached<T: Send + 'static>(
     call: impl Future<Output = Result<Response<T>, Status>> + Send + 'static,
 ) -> Result<T, Status> {
     let place = Arc::clone(&remote.read_calls).acquire_owned().await.map_err(stopped)?;
-    let ended = tokio::spawn(timeout(CALL_TIMEOUT, call).inspect(move |_| drop(place)));
+    let limit = remote.round_trips.patience(CALL_TIMEOUT);
+    let ended = tokio::spawn(timeout(limit, call).inspect(move |_| drop(place)));
     ended.await.map_err(stopped)?.map_err(stopped)?.map(Response::into_inner)
 }
