@@ -134,11 +134,17 @@ impl Layout {
             !lacks_column || name.is_empty(),
             "the header has no column namespace, and '{name}' has no dot; {FORM}"
         );
+        let dotted = cell(self.namespace.unwrap_or(self.name));
+        ensure!(
+            !dotted.ends_with('.'),
+            "a name ends with a full stop; remove it, or add the part that follows"
+        );
         let is_named = !name.is_empty() && !namespace.split('.').any(str::is_empty);
         ensure!(is_named, "a namespace or name is missing; {FORM}");
         let document = cell(self.document);
-        let is_text = |text: &&str| !text.contains(['\0', char::REPLACEMENT_CHARACTER]);
-        ensure!([&namespace, &name, document].iter().all(is_text), "save the file as UTF-8");
+        let has = |sign: char| [&namespace, &name, document].iter().any(|it| it.contains(sign));
+        ensure!(!has(char::REPLACEMENT_CHARACTER), "save the file as UTF-8");
+        ensure!(!has('\0'), "a name or path has a NUL character; remove it");
         let is_shifted = cells.iter().any(|other| is_document(other));
         let is_plain = !namespace.contains(char::is_control) && !name.contains(char::is_control);
         ensure!(is_plain, "a name has a control character; remove it");
