@@ -93,6 +93,9 @@ package: production  ## the same as a Debian package and as a tarball
 	@rm -f $(target)/package/quorate_*.deb $(target)/package/quorate-*.tar.gz
 	@xtask/package.sh $(target)/package/production/quorate $(target)/package
 
+client-wheel:     ## only the Python client, for any platform; compiles nothing
+	@python3 -B xtask/client_wheel.py $(target)/package/client
+
 help-all:         ## all other targets: single kinds of tests, proofs, benchmarks
 	@sed -n '1,/^help-all:/d; s/^### /\n/p; s/^\([a-z-]*\):.*## /  make \1\t/p' Makefile | expand -t 26
 

@@ -127,8 +127,14 @@ def has_open_transaction(connection: DuckDBPyConnection) -> bool:
 def _with_public_cas(ca_file: Path, connection: DuckDBPyConnection) -> str:
     """DuckDB has one list of CAs for the catalog and the store, which a public CA may certify."""
     public = ssl.get_default_verify_paths().cafile
-    file = tempfile.NamedTemporaryFile(suffix=".crt")
-    weakref.finalize(connection, file.close)
-    file.write(ca_file.read_bytes() + b"\n" + (Path(public).read_bytes() if public else b""))
-    file.flush()
+    # Windows has no such file. PyIceberg brings one.
+    if public is None and find_spec("certifi"):
+        import certifi
+
+        public = certifi.where()
+    trusted = ca_file.read_bytes() + b"\n" + (Path(public).read_bytes() if public else b"")
+    # On Windows, DuckDB could not read a temporary file that is still open.
+    with tempfile.NamedTemporaryFile(suffix=".crt", delete=False) as file:
+        weakref.finalize(connection, Path(file.name).unlink, missing_ok=True)
+        file.write(trusted)
     return file.name

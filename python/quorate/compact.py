@@ -5,7 +5,6 @@ To compact a table, run: ALTER TABLE catalog.database.table EXECUTE rewrite_data
 
 import argparse
 import os
-import resource
 import sys
 import traceback
 from importlib import metadata
@@ -32,6 +31,9 @@ def missing() -> list[str]:
 
 def limit_resources() -> None:
     """Limits memory and threads. The libraries read their variables when they are imported."""
+    # Windows lacks this module.
+    import resource
+
     given = [one for one in resource.getrlimit(resource.RLIMIT_DATA) if one >= 0]
     limit = min([MEMORY_BYTES_MAX, *given])
     resource.setrlimit(resource.RLIMIT_DATA, (limit, limit))
@@ -67,6 +69,8 @@ def main() -> None:
     parser.add_argument("--check", action="store_true", help="tell whether all is installed")
     parser.add_argument("--protocol", choices=["1"], help=argparse.SUPPRESS)
     options = parser.parse_args()
+    if sys.platform != "linux":
+        sys.exit("quorate-compact works for the program `quorate`, which runs only on Linux.")
     if lacking := missing():
         sys.exit(
             f"quorate-compact needs {' and '.join(lacking)}. Install Quorate's wheel with its "

@@ -25,7 +25,11 @@ def find() -> Path:
     for path in [Path(__file__).parent.parent / "bin" / "quorate", *recorded]:
         if path.name == "quorate" and path.is_file():
             return path.resolve()
-    raise QuorateError("the package lacks the program `quorate`; install the wheel again")
+    raise QuorateError(
+        "a temporary catalog needs the program `quorate`, which this installation lacks. Only the "
+        "wheel for Linux (`make wheel`) has it: install that with pip's --force-reinstall, or use "
+        "a running cluster with quorate.connect()"
+    )
 
 
 def environment() -> dict[str, str]:
