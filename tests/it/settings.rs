@@ -151,3 +151,33 @@ fn the_doctor_does_not_succeed_without_a_check_that_applies() {
     daemon.started(&["--module", modules::KV]);
     assert_eq!(left_out(&[]), "");
 }
+
+#[test]
+fn the_doctor_lists_what_is_unsafe_for_production_by_the_state_of_the_cluster() {
+    let dir = crate::folder();
+    let daemon = Daemon::new(&dir.path().join("fe"));
+    let verdicts = |more: &[&str]| {
+        let out = Ended::of(daemon.command("doctor", more).arg("--json")).out;
+        let all: serde_json::Value = serde_json::from_str(&out).expect("it prints JSON");
+        ["password", "backups"].map(|check| {
+            assert!(!all["left_out"].to_string().contains(check), "{out}");
+            let mut findings = all["findings"].as_array().into_iter().flatten();
+            findings.find(|one| one["check"] == check).expect("it is listed")["status"].clone()
+        })
+    };
+    let file = write(dir.path(), "password", "secret\n");
+    assert_eq!(verdicts(&[]), ["warning", "warning"]);
+    assert_eq!(verdicts(&["--set", &format!("root_password_file={file}")]), ["ok", "warning"]);
+    daemon.started(&["--module", modules::KV]);
+    assert_eq!(verdicts(&[]), ["warning", "warning"]);
+    let backups = dir.path().join("backups");
+    fs::create_dir(&backups).expect("a test may create folders");
+    daemon.mariadb().ok(&format!(
+        "ADMIN SET FRONTEND CONFIG ('backup_location' = 'file://{}'); \
+         SET PASSWORD = PASSWORD('secret')",
+        backups.display()
+    ));
+    assert_eq!(verdicts(&["--password-file", &file]), ["ok", "ok"]);
+    daemon.stop(&[]).expect(0, &[]);
+    assert_eq!(verdicts(&[]), ["skipped", "skipped"]);
+}

@@ -1,5 +1,7 @@
 //! `quorate doctor`: checks a frontend and its machine, before a start or while it runs.
 
+mod production;
+
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
@@ -82,7 +84,8 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     }
 }
 
-/// Makes the checks. Adds those that have nothing to look at to `needless`: they are not left out.
+/// Makes the checks. Adds those to `needless` that cannot change the exit code: they only advise,
+/// or have nothing to look at.
 async fn findings(
     arguments: &Arguments,
     config: &Config,
@@ -103,6 +106,7 @@ async fn findings(
     }
     let (mut warehouses, mut is_listed) = (arguments.warehouse.clone(), false);
     let endpoints = endpoints(arguments, config);
+    let mut answering = None;
     if endpoints.is_empty() {
         let text = "no frontend runs here; to compare clocks and find warehouses, name one with --endpoints";
         needless.push(Verdict::Skipped.of("cluster", text));
@@ -112,6 +116,7 @@ async fn findings(
             let asked = async {
                 let mut client = connector.connect(address).await.map_err(|exit| exit.error)?;
                 found.push(clock(&mut client, address, config).await?);
+                answering.get_or_insert_with(|| client.clone());
                 if !is_listed {
                     found.extend(frontends(&mut client).await?);
                     if warehouses.is_empty() {
@@ -129,14 +134,16 @@ async fn findings(
             }
         }
     }
+    let is_of_cluster = arguments.start.joins() || !endpoints.is_empty();
+    needless.extend(production::check(config, is_of_cluster, answering).await);
     if warehouses.is_empty() {
-        let list = if is_listed || endpoints.is_empty() { needless } else { &mut found };
+        let list = if is_listed || endpoints.is_empty() { &mut *needless } else { &mut found };
         list.push(Verdict::Skipped.of("warehouse", "none is known; name one with --warehouse"));
     }
     let probes = stream::iter(&warehouses).map(|url| check_warehouse(config, url));
     found.extend(probes.buffered(PROBES_AT_ONCE).collect::<Vec<_>>().await);
     let secrets = config.secrets();
-    found.iter_mut().for_each(|one| one.message = secrets.hide(&one.message));
+    found.iter_mut().chain(needless).for_each(|one| one.message = secrets.hide(&one.message));
     Ok(found)
 }
 

@@ -58,7 +58,7 @@ pub fn examine(config: &Config, joins: bool) -> Vec<Finding> {
     let mut found = files(config, joins);
     found.extend(secrets(config));
     found.extend(certificates(config));
-    found.extend(folders(config));
+    found.extend(folders(config, joins));
     found.push(ports::address(config));
     let process = user(&config.meta_dir).unwrap_or_else(|error| {
         let text = format!("cannot find out whether a frontend runs: {error}; {AS_ITS_USER}");
@@ -150,7 +150,7 @@ fn existing(path: &Path) -> &Path {
 }
 
 /// Checks that the frontend can write its folders.
-fn folders(config: &Config) -> Vec<Finding> {
+fn folders(config: &Config, joins: bool) -> Vec<Finding> {
     let (meta_dir, mut found) = (&config.meta_dir, Vec::new());
     let all = [
         ("meta_dir", meta_dir),
@@ -197,8 +197,12 @@ fn folders(config: &Config) -> Vec<Finding> {
             format!("{shown} has files of another program; choose an empty meta_dir"),
         ),
         (true, _) => Verdict::Ok.of("folders", format!("{shown} has the data of a frontend")),
-        _ => Verdict::Ok
+        _ if joins || config.members.is_set() => Verdict::Ok
             .of("folders", format!("{shown} has no data: a start founds or joins a cluster")),
+        _ => Verdict::Ok.of(
+            "folders",
+            format!("{shown} has no data: a start without --helper founds a NEW cluster"),
+        ),
     });
     found
 }
