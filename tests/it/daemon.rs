@@ -5,7 +5,7 @@ use std::path::Path;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use quorate_tests::{Daemon, Ended, Output, eventually};
+use quorate_tests::{Daemon, Ended, Output, eventually, run_program};
 use rustix::process::Signal;
 
 /// Returns state, parent and session of a process, from its `stat` file.
@@ -46,6 +46,23 @@ fn a_daemon_that_cannot_start_says_why_to_who_starts_it_and_leaves_nothing() {
     daemon.configure("host_type", "DNS");
     daemon.start(&[]).expect(2, &["IP or FQDN"]);
     assert!(!daemon.meta_dir().exists());
+}
+
+#[test]
+fn a_founding_a_restart_and_a_join_differ_on_the_terminal() {
+    let dir = crate::folder();
+    let first = Daemon::new(&dir.path().join("fe1"));
+    let founded = first.start(&[]).expect(0, &["note: founded the NEW", "fe1/meta had no data"]);
+    assert!(founded.starts_with("frontend 1 of") && founded.lines().count() == 1, "{founded}");
+    first.stop(&[]).expect(0, &[]);
+    let restarted = first.start(&[]);
+    assert!(restarted.code == Some(0) && !restarted.err.contains("note:"), "{restarted:?}");
+
+    let second = Daemon::new(&dir.path().join("fe2"));
+    first.mariadb().ok(&format!("ALTER SYSTEM ADD OBSERVER '{}'", second.address()));
+    second.start(&["--helper", &first.address()]).expect(0, &["note: joined cluster"]);
+    let drop = format!("ALTER SYSTEM DROP OBSERVER '{}'", second.address());
+    run_program(["sql", "--endpoints", &first.rpc(), &drop]).expect(0, &["cannot return"]);
 }
 
 #[test]

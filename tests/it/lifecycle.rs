@@ -119,7 +119,9 @@ fn what_clients_will_miss_needs_its_token_and_a_retired_module_can_come_back() {
     {
         client.error(&format!("ACTIVATE MODULE 'faulty@1.0.0' BREAKING '{wrong}'"), told);
     }
-    cluster.frontends[0].module(&["activate", "faulty@1.0.0", "--breaking", token]).expect(0, &[]);
+    cluster.frontends[0]
+        .module(&["activate", "faulty@1.0.0", "--breaking", token])
+        .expect(0, &["note: a rollback"]);
     let plan = client.ok("EXPLAIN ROLLBACK MODULE");
     assert_eq!(property(&plan, "Verdict"), "it would be activated");
     client.ok("ROLLBACK MODULE");
@@ -133,12 +135,12 @@ fn what_clients_will_miss_needs_its_token_and_a_retired_module_can_come_back() {
     assert_eq!(compiled(digest), 2 * cluster.frontends.len());
 
     client.error("RETIRE MODULE 'kv@1.0.0'", "is active");
-    cluster.frontends[at].module(&["retire", "faulty@1.0.0"]).expect(0, &[]);
+    cluster.frontends[at].module(&["retire", "faulty@1.0.0"]).expect(0, &["your own copy"]);
     let retired = client.ok("SHOW MODULE 'faulty@1.0.0'");
     assert_eq!(property(&retired, "State"), "RETIRED");
     eventually("the compiled files are removed", || (compiled(digest) == 0).then_some(()));
     client.error("PURGE MODULE 'kv'", "module 'kv@1.0.0' is installed");
-    cluster.frontends[at].module(&["purge", "faulty"]).expect(0, &[]);
+    cluster.frontends[at].module(&["purge", "faulty"]).expect(0, &["for good"]);
     eventually("the rows of the module are removed", || {
         let told = client.run("PURGE MODULE 'faulty'").err()?;
         told.contains("there are no rows of a module 'faulty'").then_some(())

@@ -8,6 +8,7 @@
 //! | line | means |
 //! |---|---|
 //! | `waits` reason | the start waits for something that an operator may have to do |
+//! | `notes` step | the start has taken a step with lasting consequences |
 //! | `enters` reason | the frontend has joined and waits for the state; no action is needed |
 //! | `serves` name | the frontend serves clients |
 //! | `failed` reason | the frontend exits |
@@ -25,7 +26,7 @@ use tokio::sync::watch;
 
 use super::systemd::Systemd;
 use super::waiting::StartLimit;
-use super::{Exit, exit, log, start, table};
+use super::{Exit, exit, lasting, log, start, table};
 
 /// Time limit for the start of the frontend, without compilations. If it does not serve clients by
 /// then, the parent exits with an error, and the frontend keeps running.
@@ -98,6 +99,7 @@ fn follow(config: &Config, socket: UnixStream, mut child: Child) -> Result<(), E
                 table::print_error(reason);
                 reason.clone_into(&mut waits);
             }
+            Some(("notes", step)) => lasting::tell(step),
             Some(("enters", reason)) => reason.clone_into(&mut waits),
             Some(("failed", reason)) => failed = Some(reason.to_owned()),
             _ => {}
@@ -130,6 +132,19 @@ impl Starter {
         rustix::process::setsid().context("cannot start a new session")?;
         let socket = io::stdin().as_fd().try_clone_to_owned().context("cannot use the socket")?;
         Ok(Self { parent: Some(UnixStream::from(socket)), systemd })
+    }
+
+    /// Returns a function that reports a lasting step. Without a folder for logs, the log itself is
+    /// on the terminal.
+    pub fn notes(&self, config: &Config) -> io::Result<impl Fn(&str) + Sync + use<>> {
+        let parent = self.parent.as_ref().map(UnixStream::try_clone).transpose()?;
+        let has_log_file = !config.sys_log_dir.as_os_str().is_empty();
+        let secrets = config.secrets();
+        Ok(move |step: &str| match &parent {
+            Some(socket) => send(socket, "notes", &secrets.hide(step)),
+            None if has_log_file => lasting::tell(&secrets.hide(step)),
+            None => {}
+        })
     }
 
     /// Reports each new reason why the start waits. Never returns.
@@ -168,10 +183,9 @@ impl Starter {
     }
 
     fn tell(&mut self, word: &str, text: &str) {
-        let Some(socket) = &mut self.parent else { return };
-        let line = text.replace('\n', " ");
-        // The parent may have been interrupted. The frontend keeps running then.
-        let _ = writeln!(socket, "{word} {line}");
+        if let Some(socket) = &self.parent {
+            send(socket, word, text);
+        }
     }
 
     fn leave(&mut self) {
@@ -181,4 +195,10 @@ impl Starter {
             let _ = socket.shutdown(std::net::Shutdown::Both);
         }
     }
+}
+
+fn send(mut parent: &UnixStream, word: &str, text: &str) {
+    let line = text.replace('\n', " ");
+    // The parent may have been interrupted. The frontend keeps running then.
+    let _ = writeln!(parent, "{word} {line}");
 }

@@ -28,7 +28,7 @@ use super::client::{Client, Connector, execute, rows};
 use super::login::LoginArguments;
 use super::signals::{StopSignals, stdin_closed};
 use super::waiting::StartLimit;
-use super::{Exit, log, table};
+use super::{Exit, lasting, log, table};
 
 /// Time limit for the start, without compilations. If not all frontends have joined by then, all
 /// are stopped.
@@ -124,6 +124,11 @@ pub async fn run(mut arguments: Arguments) -> Result<(), Exit> {
         .collect::<anyhow::Result<Vec<_>>>()?;
     if arguments.reset {
         reset(&arguments.dir).map_err(Exit::usage)?;
+    }
+    let is_new = !members.iter().any(|it| quorate::config::has_data(&it.dir.join("meta")));
+    if is_new && !arguments.temporary {
+        let dir = std::path::absolute(&arguments.dir)?;
+        lasting::tell(&format!("founding a NEW cluster, because {} has none", dir.display()));
     }
     let done = tokio::select! {
         failed = serve(&arguments, &mut members, connector) => failed,
@@ -426,6 +431,7 @@ fn reset(dir: &Path) -> anyhow::Result<()> {
     let members: Vec<_> = members.filter(|member| member.join("fe.pid").exists()).collect();
     // Without an earlier run here, the tables would be those of another cluster.
     if !members.is_empty() {
+        lasting::tell(&format!("deleting the cluster in {} and its tables", dir.display()));
         lake::reset(dir)?;
     }
     for member in members {

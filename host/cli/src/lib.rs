@@ -19,6 +19,7 @@ mod exit;
 mod help;
 mod interval;
 mod lake;
+mod lasting;
 pub mod load;
 mod log;
 mod login;
@@ -98,7 +99,7 @@ enum Command {
     Convert(convert::Arguments),
     /// Show the changed tables, columns and rows of a branch, or between two points in time
     Diff(diff::Arguments),
-    /// Check configuration, files, ports, clock, disk and warehouses; takes the options of start
+    /// Check settings, machine, warehouses and safety for production; takes the options of start
     Doctor(doctor::Arguments),
     /// Import Iceberg tables, check and clean up their files, run a maintenance worker
     Lake(lake::Arguments),

@@ -27,7 +27,7 @@ use quorate_lake::statements::{failure_in, is_transient};
 use quorate_wire::errors;
 
 use super::client::{Client, Endpoints, call_error, execute, rows};
-use super::{Exit, table, waiting};
+use super::{Exit, lasting, table, waiting};
 
 /// Number of bytes of a module's file in one message of an upload.
 const PART_BYTES: usize = 512 << 10;
@@ -150,6 +150,7 @@ async fn change(endpoints: &Endpoints, statement: &str, done: &str) -> Result<()
     let mut client = endpoints.connect().await?;
     let response = execute(&mut client, statement, TIMEOUT).await?;
     table::print(&format!("{done} at LSN {}", response.lsn))?;
+    lasting::of_statement(statement).inspect(|note| lasting::tell(note));
     Ok(())
 }
 

@@ -21,7 +21,7 @@ use self::input::{Input, Line};
 use self::plan::Plan;
 use self::script::{Place, Statement};
 use super::client::{Client, Endpoints, call_error, rows};
-use super::{Exit, table};
+use super::{Exit, lasting, table};
 
 /// The time that a frontend gets to report that a statement has reached its time limit.
 const REPORT_TIME: Duration = Duration::from_secs(10);
@@ -176,7 +176,9 @@ impl Session {
             Format::Table if statement.is_vertical => Format::Vertical,
             format => format,
         };
+        let note = lasting::foresee(&mut self.client, &statement.text, self.timeout).await;
         send(&mut self.client, request, self.timeout, format).await?;
+        note.inspect(|note| lasting::tell(note));
         self.place.follow(&statement.text);
         if let Some(module) = chosen {
             self.module = module;

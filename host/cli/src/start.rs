@@ -154,17 +154,24 @@ async fn serve(
         audit,
         progress,
     };
+    let notes = starter.notes(&config)?;
     let frontend = tokio::select! {
         // A stop during the start makes `Frontend::start` fail. That is not an error, so check
         // `stop` first.
         biased;
         () = stops.stop.cancelled() => return Ok(()),
-        started = Frontend::start(options, stops.stop.clone()).boxed_local() => {
+        started = Frontend::start_telling(options, stops.stop.clone(), &notes).boxed_local() => {
             started.map_err(|error| Exit::new(exit::code(error.ending()), error))?
         }
         () = starter.relay(waits) => return Ok(()),
     };
     frontend.local().name_routes(routes::ICEBERG);
+    if reset_from.is_some() {
+        notes(
+            "this start replaces the password of root in the whole cluster, as soon as a leader \
+             answers; leave out --reset-root-password-from at the next start",
+        );
+    }
     let identity = frontend.identity();
     let name = format!("frontend {} of cluster {}", identity.node, identity.cluster);
     tracing::info!("{name} serves clients");

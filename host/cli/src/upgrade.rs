@@ -20,7 +20,7 @@ use self::plan::{Catalog, Plan};
 use crate::client::{Client, Endpoints, execute, rows};
 use crate::module::{self, TIMEOUT, activate, check};
 use crate::start::CATALOG;
-use crate::{Exit, table, waiting};
+use crate::{Exit, lasting, table, waiting};
 
 /// Maximum time that frontends get to announce their levels.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -75,7 +75,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     if arguments.plan {
         return Ok(());
     }
-    if !arguments.yes && stdin().is_terminal() && !is_confirmed()? {
+    if !arguments.yes && stdin().is_terminal() && !is_confirmed(&plan)? {
         return Err(anyhow!("nothing was changed").into());
     }
     if plan.level < Level::NEWEST {
@@ -102,7 +102,10 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     Ok(table::print("the upgrade is finished")?)
 }
 
-fn is_confirmed() -> std::io::Result<bool> {
+fn is_confirmed(plan: &Plan) -> std::io::Result<bool> {
+    if plan.level < Level::NEWEST {
+        lasting::tell("this cannot be undone; to go back you will need a backup from before it");
+    }
     table::print_error("Go on? [y/N]");
     let mut answer = String::new();
     stdin().read_line(&mut answer)?;
@@ -118,7 +121,9 @@ async fn raise_level(client: &mut Client) -> Result<(), Exit> {
         Ok(silent.map(|frontend| frontend.address).collect::<Vec<_>>().join(", "))
     })
     .await?;
-    let lsn = execute(client, &format!("ALTER SYSTEM SET LEVEL {level}"), TIMEOUT).await?.lsn;
+    let statement = format!("ALTER SYSTEM SET LEVEL {level}");
+    let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
+    lasting::of_statement(&statement).inspect(|note| lasting::tell(note));
     Ok(table::print(&format!("level {level} is in force at LSN {lsn}"))?)
 }
 
@@ -160,5 +165,6 @@ async fn replace(
     check::check(client, to, Some(0), timeout, &BREAKS).await?;
     let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
     table::print(&format!("{to} is active at LSN {lsn}"))?;
+    lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
     activate::watch_migration(client).await
 }

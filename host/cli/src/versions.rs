@@ -12,7 +12,7 @@ use quorate_sql::{quote_ident, quote_string};
 
 use super::client::{Endpoints, latest_rows, result_set};
 use super::sql::{Format, send};
-use super::{Exit, exit, table};
+use super::{Exit, exit, lasting, table};
 
 mod verdict;
 
@@ -251,12 +251,25 @@ impl Old {
 }
 
 pub async fn branch(Branch { target, verb }: Branch) -> Result<(), Exit> {
+    let note = match &verb {
+        BranchVerb::Create { replace: true, .. } => {
+            Some("any earlier branch of this name is discarded, with its unmerged changes")
+        }
+        BranchVerb::Drop { .. } => Some("any unmerged changes of the branch are discarded"),
+        _ => None,
+    };
+    run_branch(&target, verb).await?;
+    note.inspect(|note| lasting::tell(note));
+    Ok(())
+}
+
+async fn run_branch(target: &Target, verb: BranchVerb) -> Result<(), Exit> {
     let statement = match verb {
         BranchVerb::Create { new, expire_after, replace, pin } => {
             let property = |time| format!(" PROPERTIES ('expire-after' = {})", quote_string(time));
             let properties = expire_after.as_deref().map(property).unwrap_or_default();
             let kind = if replace { "OR REPLACE BRANCH" } else { "BRANCH" };
-            let creation = new.statement(kind, &target) + &properties;
+            let creation = new.statement(kind, target) + &properties;
             if pin {
                 return target.pin(&creation).await;
             }
@@ -264,7 +277,7 @@ pub async fn branch(Branch { target, verb }: Branch) -> Result<(), Exit> {
         }
         BranchVerb::List => format!("SHOW BRANCHES FROM {}", target.catalog()),
         BranchVerb::Drop { old, condition } => {
-            old.statement("BRANCH", &target) + &condition.clause()
+            old.statement("BRANCH", target) + &condition.clause()
         }
         BranchVerb::Other(words) => return Err(without_verb("branch", &words)),
     };
@@ -275,7 +288,11 @@ pub async fn tag(Tag { target, verb }: Tag) -> Result<(), Exit> {
     let statement = match verb {
         TagVerb::Create(new) => new.statement("TAG", &target),
         TagVerb::List => format!("SHOW TAGS FROM {}", target.catalog()),
-        TagVerb::Drop(old) => old.statement("TAG", &target),
+        TagVerb::Drop(old) => {
+            target.run(&old.statement("TAG", &target)).await?;
+            lasting::tell("maintenance may now delete the files that only this tag has kept");
+            return Ok(());
+        }
         TagVerb::Other(words) => return Err(without_verb("tag", &words)),
     };
     target.run(&statement).await.map(drop)

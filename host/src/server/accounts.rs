@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate_wire::Failure;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 use crate::access::{ACCOUNTS_AGE_MAX, AccountSource};
 use crate::backend::open_access;
@@ -89,8 +90,9 @@ fn predates_limit(view: &MachineView) -> bool {
 }
 
 /// Warns once if `root` has no password. Waits for a leader before, because a frontend that has
-/// just joined does not know the accounts yet.
-pub(super) async fn warn_of_open_access(cluster: Cluster) {
+/// just joined does not know the accounts yet. Until `protected`, this start may set a password.
+pub(super) async fn warn_of_open_access(cluster: Cluster, protected: CancellationToken) {
+    protected.cancelled().await;
     let source = AppliedAccounts::new(cluster.clone());
     while source.catch_up().await.is_err() {
         tokio::time::sleep(RETRY_PAUSE).await;

@@ -53,10 +53,12 @@ impl<'a> Arrival<'a> {
     }
 
     /// Returns the identity, and the addresses of other frontends to ask while this one runs.
+    /// Calls `tell` for each lasting change of the directory.
     pub async fn identity(
         self,
         directory: &DataDirectory,
         stop: &CancellationToken,
+        tell: &(dyn Fn(&str) + Sync),
     ) -> Result<(Identity, Vec<String>), StartError> {
         let Self { options, frontend, environment, dial, .. } = self;
         let members = &options.config.members;
@@ -67,7 +69,7 @@ impl<'a> Arrival<'a> {
             return Err(Expulsion::Disputed { other, address: frontend.address() }.into());
         }
         if environment.notes.get(Note::Obsolete)?.is_some() {
-            set_aside(directory)?;
+            set_aside(directory, tell)?;
         }
         if let Some(identity) = directory.identity()? {
             if !members.is_set() {
@@ -78,10 +80,11 @@ impl<'a> Arrival<'a> {
             if !survey::is_dropped(dial, &contacts, &identity).await {
                 return Ok((identity, contacts));
             }
-            set_aside(directory)?;
+            set_aside(directory, tell)?;
         }
         let entered = stop.run_until_cancelled(self.enter(directory, &helpers, stop)).await;
-        let identity = match entered.ok_or(JoinError::Stopped)?? {
+        let joined = entered.ok_or(JoinError::Stopped)??;
+        let identity = match &joined {
             Some(joined) => {
                 directory.set_members(&joined.members)?;
                 joined.identity
@@ -89,6 +92,13 @@ impl<'a> Arrival<'a> {
             None => bootstrap::founder(rand::random()),
         };
         directory.set_identity(&identity)?;
+        if joined.is_some() {
+            tell(&format!("joined cluster {} as a new frontend", identity.cluster));
+        } else {
+            let notice = founding(&options.config, &identity);
+            tracing::warn!("{notice}");
+            tell(&notice);
+        }
         // The frontend may end before its state has its registration.
         environment.notes.set(Note::Host, Some(frontend.host.clone()))?;
         Ok((identity, contacts))
@@ -184,13 +194,29 @@ impl<'a> Arrival<'a> {
     }
 }
 
-fn set_aside(directory: &DataDirectory) -> Result<(), StartError> {
+/// Says that a cluster was founded, why, and how to mend that if it was a mistake.
+fn founding(config: &Config, identity: &Identity) -> String {
+    let meta_dir = std::path::absolute(&config.meta_dir);
+    let meta_dir = meta_dir.as_ref().unwrap_or(&config.meta_dir).display();
+    let rest = if config.members.is_set() {
+        "nor had the other initial_members. If you expected data, stop them all, and check their \
+         meta_dir and its mount"
+    } else {
+        "and no --helper was given. If you meant to join or to restart, stop this frontend, move \
+         that directory away, and start with --helper or with the right meta_dir"
+    };
+    format!("founded the NEW, empty cluster {}: {meta_dir} had no data, {rest}", identity.cluster)
+}
+
+fn set_aside(directory: &DataDirectory, tell: &dyn Fn(&str)) -> Result<(), StartError> {
     let place = directory.set_aside()?;
-    tracing::warn!(
+    let notice = format!(
         "this frontend was dropped, or its cluster was never completed, so it joins anew; its old \
          data is in {}, which may be deleted",
         place.display()
     );
+    tracing::warn!("{notice}");
+    tell(&notice);
     Ok(())
 }
 

@@ -63,6 +63,7 @@ impl RootPassword {
         let file = self.file.display();
         let mut said = Instant::now();
         loop {
+            let was_receiving = cluster.node().is_receiving();
             match self.try_set(cluster).await {
                 Ok(false) => return,
                 Ok(true) if self.replaces => {
@@ -78,7 +79,7 @@ impl RootPassword {
                 }
                 // A founder needs a moment until it leads.
                 Err(failure) if said.elapsed() >= SAY_INTERVAL => {
-                    report(&failure);
+                    report(&failure, was_receiving || cluster.node().is_receiving());
                     said = Instant::now();
                 }
                 Err(_) => {}
@@ -123,12 +124,13 @@ pub(super) fn peek(file: &Path) -> io::Result<Option<String>> {
     if file.metadata()?.file_type().is_fifo() { Ok(None) } else { read(file).map(Some) }
 }
 
-/// Logs a failed attempt. Only a file that cannot be used needs an operator.
-fn report(failure: &Failure) {
-    if failure.code == errors::LAGGING.number {
-        tracing::info!("the password of root is checked when this frontend has caught up");
-    } else if failure.code == errors::UNREADABLE_FILE.number {
+/// Logs a failed attempt. Only a file that cannot be used needs an operator. A frontend that is
+/// receiving a snapshot may get no answer from a leader, although the cluster has a majority.
+fn report(failure: &Failure, is_receiving: bool) {
+    if failure.code == errors::UNREADABLE_FILE.number {
         tracing::error!("cannot set the password of root: {failure}");
+    } else if is_receiving || failure.code == errors::LAGGING.number {
+        tracing::info!("the password of root is checked when this frontend has caught up");
     } else {
         tracing::warn!("cannot check or set the password of root yet: {failure}");
     }

@@ -1,6 +1,7 @@
 //! Starts a frontend of this program: ports, data directory and identity first, then its parts, and
 //! the services for clients last. Stops it in the reverse order.
 
+mod clients;
 mod probes;
 mod stop;
 
@@ -14,6 +15,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+use self::clients::serve_clients;
 use self::probes::Probes;
 use super::accounts::warn_of_open_access;
 use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble_with};
@@ -25,13 +27,12 @@ use super::handover::hand_over;
 use super::identity::Arrival;
 use super::listeners::Listeners;
 use super::local::Local;
-use super::protection::{self, serve_protected};
 use super::readiness::Readiness;
 use super::root_password::RootPassword;
 use super::services::{LiveEvents, LocalServices, Subscriptions};
 use super::space::{Disk, DiskSpace};
 use super::tasks::{RunningTasks, Tasks};
-use super::{RequiredAction, SetLogLevel, StartError, engine};
+use super::{RequiredAction, SetLogLevel, StartError, engine, protection};
 use crate::cluster::membership::peer_access::PeerAccess;
 use crate::cluster::membership::redial::Redial;
 use crate::cluster::membership::standing::{Expelled, Expulsion};
@@ -49,7 +50,6 @@ use crate::storage::{
     RocksLogDevice, RocksStateOptions, STATE_BUFFER_BYTES, Snapshots, StateDirectories, StateError,
 };
 use crate::types::{Frontend as Registered, FrontendKind, ModuleDigest, NodeId, Ports};
-use crate::{grpc, mysql, rest};
 
 /// The options of a start.
 #[derive(Clone)]
@@ -107,6 +107,17 @@ impl Frontend {
     /// # Errors
     /// The reason why it cannot start. A failed first start leaves no files behind.
     pub async fn start(options: StartOptions, stop: CancellationToken) -> Result<Self, StartError> {
+        Self::start_telling(options, stop, &|_| {}).await
+    }
+
+    /// Works as [`start`](Self::start), and calls `tell` with a sentence about each lasting step,
+    /// such as the founding of a cluster. The step stays in force if the start fails afterwards.
+    #[doc(hidden)]
+    pub async fn start_telling(
+        options: StartOptions,
+        stop: CancellationToken,
+        tell: &(dyn Fn(&str) + Sync),
+    ) -> Result<Self, StartError> {
         let config = &options.config;
         refuse_second(config)?;
         let (tls, watching) = watched_tls(config)?;
@@ -123,7 +134,7 @@ impl Frontend {
         let entered = Entered::new(DataDirectory::open(&config.meta_dir)?);
         let port = (&listeners.edit_log, &limits, &tls);
         let arrival = Arrival::new(&options, (&registered, &environment), &dial, port);
-        let (identity, helpers) = arrival.identity(entered.directory(), &stop).await?;
+        let (identity, helpers) = arrival.identity(entered.directory(), &stop, tell).await?;
         let directory = entered.keep();
 
         probes.step("opening the databases");
@@ -160,11 +171,7 @@ impl Frontend {
 
         let stop_peers = CancellationToken::new();
         let access = serve_peers(&assembly, listeners.edit_log, &limits, &tls, &stop_peers);
-        if let Err(error) = may_serve(assembly.admit().await, &options, &assembly.cluster).await {
-            assembly.cluster.node().shutdown().await;
-            stop_peers.cancel();
-            return Err(error);
-        }
+        may_serve(assembly.admit().await, &options, &assembly.cluster, &stop_peers).await?;
 
         let Assembly { cluster, health, report, expelled, sessions, mut tasks, .. } = assembly;
         let protected = protection::begin(options.root_password, &cluster, &mut tasks);
@@ -186,7 +193,7 @@ impl Frontend {
         });
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
-        add_tasks(&mut tasks, &cluster, access, watching);
+        add_tasks(&mut tasks, &cluster, access, watching, protected);
         probes.open(services, &mut tasks);
         Ok(Self {
             directory,
@@ -299,14 +306,23 @@ impl Frontend {
     }
 }
 
-/// Checks that a frontend which the others have admitted can let clients in.
+/// Checks that the others admit this frontend, and that it can let clients in. Stops its node and
+/// its server for the others if not.
 async fn may_serve(
     admitted: Result<(), Expulsion>,
     options: &StartOptions,
     cluster: &Cluster,
+    stop_peers: &CancellationToken,
 ) -> Result<(), StartError> {
-    admitted?;
-    protection::check(options, cluster).await
+    let checked = match admitted {
+        Ok(()) => protection::check(options, cluster).await,
+        Err(expulsion) => Err(expulsion.into()),
+    };
+    if checked.is_err() {
+        cluster.node().shutdown().await;
+        stop_peers.cancel();
+    }
+    checked
 }
 
 /// Returns the source of backups, and adds the task that takes them on a schedule.
@@ -351,9 +367,10 @@ fn add_tasks(
     cluster: &Cluster,
     access: PeerAccess,
     certificates: AbortOnDropHandle<()>,
+    protected: CancellationToken,
 ) {
     tasks.add_loop("peer access", access.run());
-    tasks.add_loop("open access", warn_of_open_access(cluster.clone()));
+    tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));
     tasks.add_loop("state-flush", flush_state(cluster.clone()));
     tasks.add_loop("certificates", async move { certificates.await.expect("it never panics") });
 }
@@ -385,34 +402,6 @@ fn serve_peers(
     let stopped = stop.clone().cancelled_owned();
     tokio::spawn(server.serve_with_incoming_shutdown(connections, stopped));
     access
-}
-
-/// Serves clients at the ports for MySQL, gRPC and HTTP requests to the module, from the time when
-/// `protected` is cancelled until `draining` is.
-fn serve_clients(
-    clients: &ClientRuntime,
-    [query, rpc, rest]: [Vec<TcpListener>; 3],
-    services: &Arc<dyn FrontendServices>,
-    [protected, draining]: [&CancellationToken; 2],
-) {
-    let (drains, last_steps) = (draining.clone(), services.sessions().last_steps().clone());
-    clients.serve(async move {
-        drains.cancelled().await;
-        last_steps.cancel();
-    });
-    let tokens = || (protected.clone(), draining.clone());
-    for listener in query {
-        let server = mysql::serve(listener, Arc::clone(services), draining.clone());
-        clients.serve(serve_protected(tokens(), server));
-    }
-    for listener in rpc {
-        let server = grpc::serve(listener, Arc::clone(services), draining.clone());
-        clients.serve(serve_protected(tokens(), server));
-    }
-    for listener in rest {
-        let server = rest::serve(listener, Arc::clone(services), draining.clone());
-        clients.serve(serve_protected(tokens(), server));
-    }
 }
 
 /// Opens log and state at the same time. The log may have to recover its WAL meanwhile.

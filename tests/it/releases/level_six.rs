@@ -53,7 +53,9 @@ pub(super) fn verify_and_upgrade(archive: &str) -> Release {
     // A later release must also migrate the rows in the layer of the branch.
     let catalog = "SELECT Version FROM quorate.modules WHERE Name = 'catalog' AND State = 'ACTIVE'";
     if release.sql("root", catalog) != [VERSION] {
-        release.quorate(&["upgrade", "--yes"]).expect(0, &["no table loses a property"]);
+        release
+            .quorate(&["upgrade", "--yes"])
+            .expect(0, &["no table loses a property", "cannot be lowered"]);
     }
     release
 }

@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::catalog::Source;
 use super::rest::{Kind, Object, Registration};
-use crate::{Exit, table};
+use crate::{Exit, lasting, table};
 
 #[derive(Args)]
 pub struct Arguments {
@@ -35,5 +35,8 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         table::print_error(&format!("left out the property {name:?}, which steers clients"));
     }
     table::print(&format!("registered {object}"))?;
+    if replace {
+        lasting::tell(&format!("{object} no longer has any commit that this file lacks"));
+    }
     Ok(())
 }

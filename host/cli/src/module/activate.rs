@@ -12,7 +12,7 @@ use quorate_lake::statements::retold;
 use super::TIMEOUT;
 use crate::client::{Client, Endpoints, execute, rows};
 use crate::interval::{HOURS, MINUTES, SECONDS};
-use crate::{Exit, interval, table};
+use crate::{Exit, interval, lasting, table};
 
 /// Pause between two readings of a migration's progress.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
@@ -151,6 +151,7 @@ async fn run(
     }
     let statement = format!("{what} FROM {}{how}", from(&plan));
     let lsn = execute(client, &statement, TIMEOUT).await.map_err(advised)?.lsn;
+    lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
     let to = property(&plan, "To").filter(|_| property(&plan, "Place").is_some());
     let beside = to.as_deref().and_then(|to| to.split_once('@')).map(|(name, _)| name);
     if later {
@@ -169,7 +170,7 @@ fn reworded(text: &str) -> String {
 }
 
 /// Returns the first value of a property of a plan.
-pub(super) fn property(plan: &Rows, name: &str) -> Option<String> {
+pub fn property(plan: &Rows, name: &str) -> Option<String> {
     plan.rows.iter().find_map(|row| match &row.values[..] {
         [property, value] if table::text(property) == name => Some(table::text(value)),
         _ => None,

@@ -216,6 +216,8 @@ async fn retire_builds(client: &mut Client, module: &str, all: &[Listed]) {
         let statement = format!("RETIRE MODULE {}", quote_string(&old.module()));
         if let Err(error) = execute(client, &statement, TIMEOUT).await {
             table::print_error(&format!("{} stays installed: {error:#}", old.module()));
+        } else {
+            crate::lasting::tell(&format!("retired the earlier build {}", old.module()));
         }
     }
 }
