@@ -40,41 +40,60 @@ fn assert_shown(wanted: &str, shown: &str) {
     }
 }
 
+/// Packs the parts of the tarball that a start needs. The tests of packages check the real one.
+const PACK: &str = "mkdir release && cp -r \"$0/bin\" \"$0/conf\" release && \
+                    ln -s \"$1\" release/bin/quorate && tar -czf quorate-0.tar.gz release";
+
 #[test]
 fn three_frontends_are_deployed_as_the_readme_says() {
     let dir = crate::folder();
     // Loopback addresses stand for the machines. Tests that run at once differ in their process.
     let process = std::process::id();
     let network = format!("127.{}.{}.", 1 + process % 250, 10 + process / 250 % 240);
-    let machines = ["11", "12", "13"];
+    let machines = ["11", "12", "13", "20"];
     let _reaper = Reaper::new(&machines.map(|machine| dir.path().join(machine).join("meta")));
-    for machine in machines {
-        let (root, home) = (xtask::workspace(), dir.path().join(machine));
-        fs::create_dir(&home).expect("a test may create folders");
-        let parts = [root.join("bin"), root.join("conf")];
-        Ended::of(Command::new("cp").arg("-r").args(parts).arg(&home)).expect(0, &[]);
-        symlink(binary(), home.join("quorate")).expect("a test may link files");
-        let path = home.join("conf/fe.conf");
-        let conf = fs::read_to_string(&path).expect("the file was copied");
+    let shell = |machine: &str, script: &str| {
+        let mut bash = Command::new("bash");
+        bash.args(["-euo", "pipefail", "-c", script]).arg(xtask::workspace()).arg(binary());
         // Other tests share the processors, so elections need longer timeouts.
-        let own = format!("priority_networks = {network}{machine}/32\nelection_profile = wan\n");
-        fs::write(path, conf + &own).expect("a test may write files");
+        bash.env("QUORATE_ELECTION_PROFILE", "wan").env("no_proxy", "*");
+        Ended::of(bash.current_dir(dir.path().join(machine))).expect(0, &[])
+    };
+    for machine in machines {
+        fs::create_dir(dir.path().join(machine)).expect("a test may create folders");
+        shell(machine, PACK);
     }
+    let share = dir.path().join("share");
+    fs::create_dir(&share).expect("a test may create folders");
 
-    for (text, wanted) in commands(&sections(&["Deploy"])) {
-        let place = text.lines().next().unwrap_or_default();
+    let mut token = String::new();
+    for step in commands(&sections(&["Deploy"])).flat_map(|(text, _)| text.split("\n\n")) {
+        let place = step.lines().next().unwrap_or_default();
         for machine in machines.iter().filter(|it| place.contains(&format!("{NETWORK}{it}"))) {
-            let script = text.replace(NETWORK, &network);
-            let script = script.replace("-h 127.0.0.1", &format!("-h {network}{machine}"));
-            let mut bash = Command::new("bash");
-            bash.args(["-euo", "pipefail", "-c", &script]).current_dir(dir.path().join(machine));
-            assert_shown(wanted, &Ended::of(&mut bash).expect(0, &[]));
+            let own = format!("{network}{machine}");
+            let script = step
+                .replace("priority_networks=10.1.3.0/24", &format!("priority_networks={own}/32"))
+                .replace(NETWORK, &network)
+                .replace("-h 127.0.0.1", &format!("-h {own}"))
+                .replace(" -p ", " -pPASSWORD ")
+                .replace("'TOKEN'", &token)
+                .replace("/mnt/lake", &share.to_string_lossy())
+                .replace("python -c", "\"$(\"$0/xtask/setup.sh\" lake)/bin/python\" -c");
+            let printed = shell(machine, &script);
+            let mut table = printed.lines().skip_while(|line| !line.contains("JoinToken"));
+            let titles = table.next().unwrap_or_default().split('\t');
+            let cells = titles.zip(table.next().unwrap_or_default().split('\t'));
+            token.extend(cells.filter(|(title, _)| *title == "JoinToken").map(|(_, cell)| cell));
         }
     }
-    let client = Mariadb::at(&format!("{network}13"), 9030);
+    let stranger = Mariadb::at(&format!("{network}13"), 9030);
+    stranger.error("SELECT 1", "1045");
+    let client = stranger.login("root", "PASSWORD");
     eventually("all three frontends are alive", || {
         (client.ok("SHOW PROC '/frontends'").column("Alive") == ["true"; 3]).then_some(())
     });
+    assert!(client.ok("SHOW DATABASES FROM lake").text.contains("shop"));
+    assert!(!shell("11", "cat log/fe.log").contains("root has no password"));
 }
 
 /// Types all blocks into one shell, whose variable `$!` they need, and compares their output.
