@@ -1,6 +1,7 @@
 //! Upgrades a cluster from the program of an earlier release, one frontend at a time, while clients
 //! write: `make test-upgrade`.
 
+mod back;
 mod clients;
 
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use quorate::types::Level;
 
+use self::back::WayBack;
 use self::clients::{Clients, Written};
 use super::report::{Finding, Row};
 use crate::{Cluster, Ended, Frontend, eventually, lake, run_program};
@@ -59,8 +61,11 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
     Ended::of(save.args(["--server", &proof.cluster.frontends[0].rpc()])).expect(0, &[]);
 
     proof.replace_programs()?;
+    proof.go_back_and_forth();
     proof.check_waiting();
+    let way_back = WayBack::prepare(&dir.join("back"), &proof)?;
     proof.finish();
+    back::commit(&proof.cluster.frontends[0], back::AFTER_UPGRADE);
     proof.check_old_program();
 
     let Proof { cluster, clients, mut rows, .. } = proof;
@@ -72,6 +77,7 @@ pub fn run(dir: &Path, options: &Options) -> Result<Vec<Row>> {
     rows.push(Row::agreement(&cluster.assert_agreement(0)));
     drop(cluster);
     rows.push(restore(&dir.join("restored"), &backup, &saved));
+    rows.extend(way_back.take()?);
     Ok(rows)
 }
 
@@ -194,6 +200,13 @@ impl Proof {
         self.check_level_refused(first, OBSERVER);
         self.restart(OBSERVER, Release::New);
         Ok(())
+    }
+
+    /// Gives all frontends the old program again, as the guide says, and then the new one.
+    fn go_back_and_forth(&mut self) {
+        (0..=OBSERVER).for_each(|at| self.restart(at, Release::Old));
+        self.agree("after all frontends have gone back");
+        (0..=OBSERVER).for_each(|at| self.restart(at, Release::New));
     }
 
     /// Checks that a new frontend refuses to raise the level, and names the frontend `old`.
