@@ -60,13 +60,6 @@ pub fn begins_with_any(text: &str, keywords: &[&str]) -> bool {
     Lexer::new(text).next().is_some_and(|token| token.is_ok_and(|token| token.is_any(keywords)))
 }
 
-/// Returns the one of these keywords that is the first word of `text`.
-#[doc(hidden)]
-pub fn first_keyword<'k>(text: &str, keywords: &[&'k str]) -> Option<&'k str> {
-    let first = Lexer::new(text).next()?.ok()?;
-    keywords.iter().copied().find(|keyword| first.text.eq_ignore_ascii_case(keyword))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -253,6 +253,7 @@ pub fn settings(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
         Exit::new(if error.transient { exit::FAILED } else { exit::USAGE }, error)
     })?;
     warnings.extend(quorate::server::keep_short_name(&mut config));
+    warnings.extend(config.ignored_values().iter().map(|wrong| format!("{wrong}; it is ignored")));
     let in_background = arguments.daemon || arguments.started_as_daemon;
     if in_background && config.logs.to_console {
         return Err(Exit::usage(anyhow!(

@@ -132,7 +132,8 @@ impl Config {
         let mut next = self.clone();
         next.take_over(Self::from_settings(&running)?);
         next.settings = settings;
-        Ok(next)
+        let wrong = next.ignored_values().into_iter().find(|it| it.source_name == SOURCE);
+        wrong.map_or(Ok(next), Err)
     }
 
     fn overlaid(&self, replicated: &[(String, String)]) -> (Self, Vec<ConfigError>) {
@@ -191,6 +192,7 @@ mod tests {
             ("qe_max_connection", "0"),
             ("qe_max_connection", "many"),
             ("query_mem_limit", "-1"),
+            ("qe_slow_log_ms", "long"),
             ("login_without_majority_seconds", "-1"),
             ("sys_log_level", "quorate=loud"),
             ("max_bdbje_clock_delta_ms", "5s"),
@@ -204,6 +206,13 @@ mod tests {
         assert_eq!(config.check_set("allow_colocated", "true").unwrap().name, "allow_colocated");
         let by_alias = config.check_set("max_clock_delta_ms", "1000").unwrap();
         assert_eq!(by_alias.name, "max_bdbje_clock_delta_ms");
+    }
+
+    #[test]
+    fn a_wrong_value_of_a_key_that_was_once_ignored_stops_nothing() {
+        let config = own(&[("qe_slow_log_ms", "long"), ("sys_log_format", "xml")]);
+        assert_eq!(config.ignored_values().len(), 2);
+        assert!(config.check_set("qe_max_connection", "9").is_ok());
     }
 
     #[test]

@@ -22,10 +22,6 @@ impl LogSettings {
         let get = |key| Value::of(settings, key);
         let files = |key| get(key).parsed("a number between 1 and 65535").map(NonZeroU16::get);
         let size: NonZeroU32 = get("log_roll_size_mb").parsed("a number of MiB above 0")?;
-        get("qe_slow_log_ms").parsed::<i64>("a number of milliseconds")?;
-        if !["plaintext", "json"].contains(&get("sys_log_format").text()) {
-            return Err(get("sys_log_format").wrong("plaintext or json"));
-        }
         Ok(Self {
             to_console: get("sys_log_to_console").parsed("true or false")?,
             file_bytes: u64::from(size.get()) << 20,
@@ -36,6 +32,19 @@ impl LogSettings {
 }
 
 impl Config {
+    /// Returns the wrong values of the keys that release 0.4.0 ignored. They stop no start.
+    #[doc(hidden)]
+    pub fn ignored_values(&self) -> Vec<ConfigError> {
+        let slow = Value::of(&self.settings, "qe_slow_log_ms");
+        let format = Value::of(&self.settings, "sys_log_format");
+        let is_known = ["plaintext", "json"].contains(&format.text());
+        let wrong = [
+            slow.parsed::<i64>("a number of milliseconds").err(),
+            (!is_known).then(|| format.wrong("plaintext or json")),
+        ];
+        wrong.into_iter().flatten().map(|error| error.without_secrets(&self.settings)).collect()
+    }
+
     /// Returns whether the lines of `fe.log` are JSON objects.
     #[doc(hidden)]
     pub fn is_log_json(&self) -> bool {

@@ -60,7 +60,7 @@ pub(crate) fn of_statement(sql: &str) -> &'static str {
         return OTHER;
     }
     let other = || if quorate_sql::is_query(sql) { "select" } else { OTHER };
-    quorate_sql::first_keyword(sql, &VERBS).unwrap_or_else(other)
+    VERBS.into_iter().find(|verb| quorate_sql::begins_with_any(sql, &[verb])).unwrap_or_else(other)
 }
 
 /// Returns the operation of an HTTP request whose route has no name.
