@@ -144,6 +144,9 @@ tests:
         values: 0+200x60
       - series: 'starrocks_fe_journal_write_latency_ms_count{job="fe",instance="a"}'
         values: 0+1x60
+      - {series: 'quorate_disk_min_free_bytes{job="fe",instance="a"}', values: 7x60}
+      - {series: 'quorate_memory_used_bytes{job="fe",instance="a"}', values: 76x60}
+      - {series: 'quorate_memory_budget_bytes{job="fe",instance="a"}', values: 100x60}
       - {series: 'process_open_fds{job="fe",instance="a"}', values: 46x60}
       - {series: 'process_max_fds{job="fe",instance="a"}', values: 100x60}
     promql_expr_test:
@@ -153,6 +156,8 @@ tests:
           - {labels: '{alertname="QuorateLowOnDisk",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateDiskFillsUp",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateSlowLog",job="fe",instance="a"}', value: 1}
+          - {labels: '{alertname="QuorateDiskBudget",job="fe",instance="a"}', value: 1}
+          - {labels: '{alertname="QuorateMemoryBudget",job="fe",instance="a"}', value: 1}
           - {labels: '{alertname="QuorateDescriptors",job="fe",instance="a"}', value: 1}
   - name: certificates and the audit log need care
     interval: 1m

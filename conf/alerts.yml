@@ -185,6 +185,22 @@ groups:
           summary: Less than a tenth of the disk of {{ $labels.instance }} is free
           action: Free some space, or enlarge the disk of meta_dir.
           runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratediskfillsup
+      - alert: QuorateDiskBudget
+        expr: quorate_disk_free_bytes < 1.5 * quorate_disk_min_free_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} will soon refuse writes for lack of disk space'
+          action: Look at quorate_disk_used_bytes, and enlarge the disk of meta_dir.
+          runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratediskbudget
+      - alert: QuorateMemoryBudget
+        expr: quorate_memory_used_bytes / quorate_memory_budget_bytes > 0.75
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} uses more than three quarters of its memory'
+          action: Look for large queries, or give the frontend more memory.
+          runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratememorybudget
       - alert: QuorateDescriptors
         expr: >-
           process_open_fds / process_max_fds > 0.45

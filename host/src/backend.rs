@@ -28,6 +28,7 @@ mod relations;
 mod select;
 mod show;
 mod take_over;
+pub(crate) mod threads;
 
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -67,6 +68,7 @@ pub struct Services {
     shadows: Option<Shadows>,
     /// Counts the memory that the queries of all clients use together, and limits it.
     memory: Arc<Memory>,
+    query_places: threads::QueryPlaces,
     /// The documents that modules read and write.
     documents: Documents,
     /// Passes new documents between the frontends.
@@ -112,6 +114,7 @@ impl Services {
             evaluator,
             shadows,
             memory,
+            query_places: threads::QueryPlaces::new(config.budget.threads),
             documents,
             engine_keys,
             queues: module::Queues::default(),

@@ -13,6 +13,7 @@ mod backup_places;
 mod backup_schedule;
 mod bench;
 mod beside;
+mod budgets;
 mod catalog;
 mod catalog_limits;
 mod claims;

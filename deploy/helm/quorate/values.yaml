@@ -109,7 +109,7 @@ persistence:
   size: 10Gi
   storageClass: ""
 
-# Clients can use 1 GiB (client_mem_limit). A limit of processor time would delay heartbeats.
+# The defaults follow the limit of memory. A limit of processor time would delay heartbeats.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}

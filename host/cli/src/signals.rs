@@ -1,4 +1,4 @@
-//! The signals that ask a command to stop.
+//! The signals that would end a command.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -21,6 +21,20 @@ impl StopSignals {
             _ = self.interrupt.recv() => {}
         }
     }
+}
+
+/// Lets a write beyond the limit of a file's size fail with an error. By default, its signal ends
+/// the process without a word.
+pub fn log_file_limit() -> std::io::Result<()> {
+    let mut signals = signal(SignalKind::from_raw(signal_hook::consts::SIGXFSZ))?;
+    tokio::spawn(async move {
+        while signals.recv().await.is_some() {
+            tracing::error!(
+                "a file has reached the limit of its size; remove LimitFSIZE or ulimit -f"
+            );
+        }
+    });
+    Ok(())
 }
 
 /// Waits for the end of standard input, and discards what comes before.

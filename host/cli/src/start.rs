@@ -135,6 +135,7 @@ async fn serve(
     if let Err(error) = allocator::release_when_idle() {
         tracing::warn!("this program keeps more memory than it needs: {error}");
     }
+    crate::signals::log_file_limit()?;
     let stops = Stops::default();
     if config.stop_delay.0.is_zero() {
         stops.at_once.cancel();
@@ -231,6 +232,8 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     let joins = arguments.joins();
     warnings.extend(quorate::server::check_files(&config, joins).map_err(Exit::usage)?);
     warnings.extend(inside::check(&config).map_err(Exit::usage)?);
+    let limits = quorate::server::doctor::check_limits(&config);
+    warnings.extend(limits.map_err(|reason| Exit::usage(anyhow!(reason)))?);
     // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
     if !config.sys_log_dir.as_os_str().is_empty() && !arguments.started_as_daemon {
         warnings.iter().for_each(|warning| table::print_error(&format!("warning: {warning}")));

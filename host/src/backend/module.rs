@@ -258,7 +258,7 @@ impl Services {
             Err(error @ ProposeError::OutcomeUnknown) => return Err(error.failure()),
             Err(error) => {
                 self.discard(written);
-                return Ok(Ended::Refused(error.failure()));
+                return Ok(Ended::Refused(self.health.refusal(&error)));
             }
         };
         if outcome == Outcome::Rejected(Rejection::ModuleChanged) {

@@ -31,7 +31,9 @@ impl Services {
                 limits.memory_bytes.min(usize::try_from(*own).unwrap_or(usize::MAX));
         }
         let lsn = snapshot.lsn();
+        let place = self.query_places.take().await?;
         let rows = blocking(&self.cluster, move || {
+            let _place = place;
             query::select(&sql, &scope, Arc::new(snapshot), &limits, &context.cancel)
         })
         .await?;

@@ -18,11 +18,9 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// The maximum number of threads for blocking work of sessions.
-const SESSION_THREADS_MAX: usize = 1 << 14;
-/// The number of threads for blocking work besides one for each session: for requests without a
-/// session.
-const EXTRA_THREADS: usize = 64;
+use crate::backend::threads;
+use crate::config::Limit;
+
 /// Stack size of each thread in bytes. Modules also run on these threads.
 const STACK_BYTES: usize = crate::wasm::READ_THREAD_STACK_BYTES;
 
@@ -36,18 +34,19 @@ pub struct ClientRuntime {
 
 impl ClientRuntime {
     /// Starts the runtime. Each session can have a thread for blocking work, so no statement waits
-    /// for the thread of another one. Threads are started when they are needed.
+    /// for the thread of another one, unless `limit` is low. Threads are started when they are
+    /// needed.
     ///
     /// # Errors
     /// If the system cannot create threads.
-    pub fn start() -> io::Result<Self> {
+    pub fn start(limit: Option<Limit>) -> io::Result<Self> {
         let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
         let runtime = Builder::new_multi_thread()
             .worker_threads(processors + 1)
             .enable_all()
             .thread_name("clients")
             .thread_stack_size(STACK_BYTES)
-            .max_blocking_threads(SESSION_THREADS_MAX + EXTRA_THREADS)
+            .max_blocking_threads(threads::of_clients(limit))
             .build()?;
         Ok(Self { runtime: Some(runtime), serving: TaskTracker::new() })
     }
@@ -100,7 +99,7 @@ mod tests {
 
     #[tokio::test]
     async fn servers_for_clients_run_on_threads_of_their_own() {
-        let clients = ClientRuntime::start().unwrap();
+        let clients = ClientRuntime::start(None).unwrap();
         let (runs, on) = tokio::sync::oneshot::channel();
         clients.serve(async {
             let thread = std::thread::current().name().map(str::to_owned);

@@ -1,6 +1,7 @@
 //! The checks of `quorate doctor` that need no other frontend. They work beside a running frontend,
 //! and leave nothing behind.
 
+mod limits;
 mod machine;
 mod ports;
 mod warehouse;
@@ -13,6 +14,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rustix::fs::{Access, access};
 pub use warehouse::check_warehouse;
 
+#[doc(hidden)]
+pub use self::limits::check_limits;
 use super::{preflight, user};
 use crate::config::{Config, Port, TlsMode, has_data};
 use crate::security::{NODE, SECRET, Tls};
@@ -67,6 +70,7 @@ pub fn examine(config: &Config, joins: bool) -> Vec<Finding> {
     });
     found.extend(ports::check(config, process));
     found.extend(machine::check(config));
+    found.extend(limits::check(config));
     found
 }
 

@@ -221,11 +221,19 @@ fn set_aside(directory: &DataDirectory, tell: &dyn Fn(&str)) -> Result<(), Start
 }
 
 /// Returns the configuration of a start. Where the settings leave a choice between addresses or
-/// names, the one with which the frontend is registered wins, as long as this machine has it.
+/// names, the one with which the frontend is registered wins, as long as this machine has it. The
+/// defaults of sizes fit the disk and the memory of this machine.
 ///
 /// # Errors
 /// As [`Config::from_settings`].
 pub fn configure(settings: &Settings) -> Result<Config, ConfigError> {
+    let budget = super::budget::measure(Path::new(config::text(settings, "meta_dir")));
+    let mut config = with_registered_address(&budget.fit(settings))?;
+    config.budget = budget;
+    Ok(config)
+}
+
+fn with_registered_address(settings: &Settings) -> Result<Config, ConfigError> {
     let guessed = Config::from_settings(settings);
     let meta_dir = Path::new(config::text(settings, "meta_dir"));
     let noted = Notes::Folder(meta_dir.to_owned()).get(Note::Host).ok().flatten();

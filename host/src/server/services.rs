@@ -92,7 +92,9 @@ impl FrontendServices for LocalServices {
     }
 
     fn added_metrics(&self) -> String {
-        super::clock::metrics(self.health.cluster()) + &self.local.metrics.lock()
+        super::clock::metrics(self.health.cluster())
+            + &super::budget::metrics(&self.health)
+            + &self.local.metrics.lock()
     }
 
     fn not_ready(&self) -> Option<String> {

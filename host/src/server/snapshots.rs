@@ -12,9 +12,11 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use super::reclaim::Reclaimer;
 use crate::cluster::Cluster;
 use crate::config::SnapshotConfig;
 use crate::storage::Log;
+use crate::storage::snapshots::OUTDATED_BYTES_MIN;
 use crate::types::Lsn;
 
 /// Pause between two checks.
@@ -29,6 +31,8 @@ const PURGE_ENTRIES_MIN: u64 = 1000;
 const LOW_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of applied log entries that are kept while the disk is nearly full.
 const LOW_KEEP_ENTRIES: u64 = 1000;
+/// The same in bytes.
+const LOW_KEEP_BYTES: u64 = 8 << 20;
 /// The size of the log that is kept on a tight disk: the files of two large modules.
 const TIGHT_LOG_BYTES: u64 = 32 << 20;
 /// A snapshot is taken for a frontend that is about to join, if it saves at least so many entries.
@@ -47,10 +51,10 @@ impl SnapshotKeeper {
     pub async fn run(self, stop: CancellationToken) {
         let (mut last_taken, mut age) = (Instant::now(), self.age());
         let mut settled = Lsn::default();
-        let mut reclaimed = None;
+        let mut reclaimer = Reclaimer::default();
         while !stop.is_cancelled() {
             let mut pause = LOOK_INTERVAL;
-            if self.is_due(age + last_taken.elapsed(), &mut settled) {
+            if self.is_due(age + last_taken.elapsed(), &mut settled) || self.frees_room().await {
                 match self.cluster.node().take_snapshot().await {
                     Ok(lsn) => {
                         tracing::info!(%lsn, "took a snapshot");
@@ -69,12 +73,9 @@ impl SnapshotKeeper {
                 }
                 self.forget_changes(upto).await;
             }
-            let purged = self.log.positions().purged;
-            if *self.is_tight.borrow() && purged != reclaimed {
-                reclaimed = purged;
-                let log = self.log.clone();
-                // A frontend that stops has no use for the room.
-                let _ = self.cluster.blocking(move || log.reclaim()).await;
+            let has_more = reclaimer.step(&self.cluster, &self.log, self.is_tight()).await;
+            if has_more && pause != FAILURE_PAUSE {
+                pause = Duration::ZERO;
             }
             stop.run_until_cancelled(sleep(pause)).await;
         }
@@ -82,11 +83,34 @@ impl SnapshotKeeper {
 
     fn rules(&self) -> SnapshotConfig {
         let mut rules = self.cluster.config().get().snapshots;
-        if *self.is_tight.borrow() {
+        if self.is_tight() {
             rules.log_bytes = rules.log_bytes.min(TIGHT_LOG_BYTES);
             rules.keep_bytes = rules.keep_bytes.min(TIGHT_LOG_BYTES);
         }
+        if self.is_low() {
+            rules.keep_bytes = rules.keep_bytes.min(LOW_KEEP_BYTES);
+        }
         rules
+    }
+
+    fn is_tight(&self) -> bool {
+        *self.is_tight.borrow()
+    }
+
+    /// Returns whether a snapshot is due because the newest one keeps files that the state has
+    /// merged. That needs no new entry.
+    async fn frees_room(&self) -> bool {
+        let node = self.cluster.node();
+        let allowed_bytes = if self.is_tight() { 0 } else { self.rules().keep_bytes };
+        node.outdated_snapshot_bytes().await >= allowed_bytes.max(OUTDATED_BYTES_MIN)
+            && self.may_keep(self.cluster.machine().lsn())
+            && !self.is_being_sent(node.status().snapshot_lsn.unwrap_or_default())
+    }
+
+    /// A state that a majority may still outvote must not be kept or sent to others.
+    fn may_keep(&self, applied: Lsn) -> bool {
+        let machine = self.cluster.machine();
+        machine.usable().is_ok() && machine.is_confirmed(applied)
     }
 
     /// Returns whether a replay from the newest snapshot would compile a large module again, for
@@ -124,10 +148,8 @@ impl SnapshotKeeper {
     }
 
     fn is_due(&self, since_last: Duration, settled: &mut Lsn) -> bool {
-        let machine = self.cluster.machine();
-        let applied = machine.lsn();
-        // A majority may still outvote this state, so it must not be kept or sent to others.
-        if machine.usable().is_err() || !machine.is_confirmed(applied) {
+        let applied = self.cluster.machine().lsn();
+        if !self.may_keep(applied) {
             return false;
         }
         let (rules, node) = (self.rules(), self.cluster.identity().node);

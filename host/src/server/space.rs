@@ -8,7 +8,7 @@
 //! | above the low watermark | accept writes again |
 //! | above it by the size of the reserved file | write the reserved file again |
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ use super::StartError;
 use super::handover::hand_over;
 use crate::cluster::Health;
 use crate::config::Config;
+use crate::storage::space::DiskUse;
 use crate::storage::{Ballast, FreeSpace, Space, SpaceLevel, Watermarks};
 
 /// Pause between two checks of the disk.
@@ -28,6 +29,8 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const AMPLE_LOOK_INTERVAL: Duration = Duration::from_secs(2);
 /// The free space for that, as a multiple of the watermark.
 const AMPLE: u64 = 16;
+/// Pause between two measurements of the data directory.
+const USAGE_INTERVAL: Duration = Duration::from_secs(5);
 /// Minimum time between two attempts to transfer leadership.
 const HAND_OVER_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -37,6 +40,12 @@ pub trait DiskSpace: Send + Sync + 'static {
     /// reserved file if needed. Returns none if the system does not report the free space. May
     /// block.
     fn look(&self, low_bytes: u64) -> Option<FreeSpace>;
+
+    /// Measures what takes the room. May block.
+    #[doc(hidden)]
+    fn usage(&self) -> Option<DiskUse> {
+        None
+    }
 }
 
 /// The log gets shorter when the room for writes is less than this part of `min_free_disk_bytes`.
@@ -47,6 +56,7 @@ const CODE_MARGIN_PART: u64 = 8;
 /// The disk of a data directory, and the reserved file on it.
 #[derive(Debug, Clone)]
 pub struct Disk {
+    directory: PathBuf,
     space: Space,
     ballast: Ballast,
 }
@@ -57,6 +67,7 @@ impl Disk {
         let there = config.meta_dir.ancestors().find(|path| path.exists());
         let there = there.unwrap_or(Path::new("."));
         Self {
+            directory: config.meta_dir.clone(),
             space: Space::new(there, Watermarks::new(config.min_free_disk_bytes)),
             ballast: Ballast::new(&config.meta_dir, config.ballast_bytes),
         }
@@ -79,6 +90,10 @@ impl Disk {
 }
 
 impl DiskSpace for Disk {
+    fn usage(&self) -> Option<DiskUse> {
+        DiskUse::measure(&self.directory)
+    }
+
     fn look(&self, low_bytes: u64) -> Option<FreeSpace> {
         let mut space = self.space.clone();
         space.set_watermarks(Watermarks::new(low_bytes));
@@ -125,13 +140,15 @@ pub(super) async fn watch_space(
     let cluster = health.cluster();
     let proposer = cluster.node().proposer();
     let mut handed_over: Option<Instant> = None;
+    let mut measured: Option<Instant> = None;
     while !stop.is_cancelled() {
         let low_bytes = cluster.config().get().min_free_disk_bytes;
-        let (disk, mut pause) = (Arc::clone(&disk), LOOK_INTERVAL);
+        let mut pause = LOOK_INTERVAL;
+        let looked_at = Arc::clone(&disk);
         let machine = cluster.machine().clone();
         let look = move || {
             machine.leave_free(low_bytes.saturating_add(low_bytes / CODE_MARGIN_PART));
-            disk.look(low_bytes)
+            looked_at.look(low_bytes)
         };
         if let Ok(Some(room)) = cluster.blocking(look).await {
             let margin_bytes = room.free_bytes.saturating_sub(low_bytes);
@@ -140,9 +157,19 @@ pub(super) async fn watch_space(
                 pause = AMPLE_LOOK_INTERVAL;
             }
             let is_full = room.level >= SpaceLevel::Low;
-            if is_full != proposer.is_full() {
+            let has_changed = is_full != proposer.is_full();
+            if has_changed || measured.is_none_or(|at| at.elapsed() >= USAGE_INTERVAL) {
+                let disk = Arc::clone(&disk);
+                health.note_disk_use(cluster.blocking(move || disk.usage()).await.ok().flatten());
+                measured = Some(Instant::now());
+            }
+            if has_changed {
+                let used = health.disk_use().map(|used| format!("; {used}")).unwrap_or_default();
                 let change = if is_full { "refused" } else { "accepted again" };
-                tracing::warn!("{} bytes of disk space free: writes are {change}", room.free_bytes);
+                tracing::warn!(
+                    "{} bytes of disk space free: writes are {change}{used}",
+                    room.free_bytes
+                );
             }
             proposer.set_full(is_full);
             let may = handed_over.is_none_or(|at| at.elapsed() >= HAND_OVER_INTERVAL);

@@ -123,7 +123,7 @@ impl Frontend {
         let (tls, watching) = watched_tls(config)?;
         let (registered, environment) = (registered(config), environment(config, &tls));
         let dial = Redial(Arc::new(SecureTcp(Arc::clone(&tls))));
-        let clients = ClientRuntime::start()?;
+        let clients = ClientRuntime::start(config.budget.threads)?;
         let limits = ConnectionLimits::of_process(clients.handle());
         let listeners = Listeners::bind(config).await?;
         let probes = Probes::serve(listeners.http, &options, &clients, &limits, &tls)?;
@@ -194,6 +194,7 @@ impl Frontend {
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
         add_tasks(&mut tasks, &cluster, access, watching, protected);
+        super::budget::watch(&mut tasks, &cluster, &sessions.settings().memory);
         probes.open(services, &mut tasks);
         Ok(Self {
             directory,

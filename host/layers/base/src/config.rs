@@ -12,6 +12,7 @@
 mod address;
 mod applications;
 mod backups;
+mod budget;
 mod dynamic;
 mod earlier;
 mod environment;
@@ -39,6 +40,8 @@ use std::time::Duration;
 
 use address::{AddressSettings, Machine, ThisMachine};
 pub use backups::BackupConfig;
+#[doc(hidden)]
+pub use budget::{Budget, Limit};
 use clap::ValueEnum;
 pub use dynamic::{DynamicConfig, SetError};
 pub use earlier::{check_meta_dir, earlier_meta_dir, has_data, remarked_meta_dir};
@@ -189,6 +192,9 @@ pub struct Config {
     /// difference, a new frontend cannot join, and `SHOW FRONTENDS` reports a frontend that has
     /// already joined. Elections and replication do not depend on clocks.
     pub max_clock_delta: Duration,
+    /// The limits of the machine. On a small one they lower the defaults of sizes.
+    #[doc(hidden)]
+    pub budget: Budget,
     /// The settings from which the other fields were derived.
     settings: Settings,
 }
@@ -352,6 +358,7 @@ impl Config {
             max_clock_delta: Duration::from_millis(
                 get("max_bdbje_clock_delta_ms").parsed("a number of milliseconds")?,
             ),
+            budget: Budget::default(),
             settings: settings.clone(),
         };
         get("login_without_majority_seconds").optional::<u64>("a number of seconds")?;

@@ -28,6 +28,7 @@ mod apply;
 mod breaking;
 mod changes;
 mod command_indexes;
+mod compact;
 mod compare;
 mod digest_barriers;
 mod idempotency;

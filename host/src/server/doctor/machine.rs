@@ -1,17 +1,15 @@
-//! Checks the disk, the clock and the limits of a frontend's machine.
+//! Checks the disk and the clock of a frontend's machine.
 
 use std::io::{self, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rustix::fs::{statfs, statvfs};
-use rustix::process::{Resource, getrlimit};
 
 use super::{Finding, Verdict, existing};
 use crate::config::Config;
-use crate::server::engine::READ_SLOTS;
 use crate::storage::log::DiskSpeed;
-use crate::wasm::RuntimeOptions;
+use crate::storage::{Space, SpaceLevel, Watermarks};
 
 /// Number of fsyncs that are measured, unless they take longer than [`SYNC_PATIENCE`] together.
 const SYNCS: u32 = 20;
@@ -29,7 +27,7 @@ const UNFIT: [(u32, &str); 7] = [
     (0x6573_5546, "FUSE, which may ignore fsyncs"),
 ];
 
-pub fn check(config: &Config) -> [Finding; 6] {
+pub fn check(config: &Config) -> [Finding; 4] {
     let folder = existing(&config.meta_dir);
     let made = |check: &'static str, result: io::Result<(Verdict, String)>| match result {
         Ok((verdict, text)) => verdict.of(check, text),
@@ -39,8 +37,6 @@ pub fn check(config: &Config) -> [Finding; 6] {
         made("disk", space(config, folder)),
         made("file system", file_system(folder)),
         made("fsync", sync_time(folder)),
-        made("descriptors", Ok(descriptors(config))),
-        made("limits", Ok(limits(|resource| getrlimit(resource).current))),
         made("clock", clock()),
     ]
 }
@@ -49,6 +45,9 @@ fn space(config: &Config, folder: &Path) -> io::Result<(Verdict, String)> {
     let found = statvfs(folder)?;
     let (free, low) = (found.f_bavail.saturating_mul(found.f_frsize), config.min_free_disk_bytes);
     let text = format!("{} MiB are free for meta_dir", free >> 20);
+    if Space::new(folder, Watermarks::new(0)).check().is_ok_and(|it| it.level > SpaceLevel::Ample) {
+        return Ok((Verdict::Failed, format!("{text}, but almost no inodes; remove files")));
+    }
     let verdict = match free {
         _ if free < low => Verdict::Failed,
         _ if free / 2 < low => Verdict::Warning,
@@ -91,48 +90,6 @@ fn sync_time(folder: &Path) -> io::Result<(Verdict, String)> {
     Ok((verdict, format!("{text}, and {effect}; move meta_dir to a faster disk")))
 }
 
-/// A frontend raises its limit to the hard one, and has 3/8 of it for clients of other machines.
-fn descriptors(config: &Config) -> (Verdict, String) {
-    let needed = (config.qe_max_connection as u64).saturating_mul(8).div_ceil(3);
-    match getrlimit(Resource::Nofile).maximum.filter(|limit| *limit < needed) {
-        None => (Verdict::Ok, "the limit of open files is enough for qe_max_connection".to_owned()),
-        Some(limit) => (
-            Verdict::Warning,
-            format!(
-                "{limit} files may be open, but qe_max_connection needs {needed}; raise LimitNOFILE or ulimit -Hn"
-            ),
-        ),
-    }
-}
-
-/// Judges the limits of memory and files that a frontend inherits.
-fn limits(limit: impl Fn(Resource) -> Option<u64>) -> (Verdict, String) {
-    let [own, shadow] =
-        [READ_SLOTS, 1].map(|read_slots| RuntimeOptions { read_slots }.address_space());
-    if let Some(limit) = limit(Resource::As).filter(|limit| *limit < own + shadow) {
-        let text = format!(
-            "the address space is limited to {} GiB, but a frontend needs {} GiB, and {} GiB \
-             during CHECK MODULE; raise LimitAS or ulimit -v, and limit memory with MemoryMax",
-            limit >> 30,
-            own >> 30,
-            (own + shadow) >> 30
-        );
-        return (if limit < own { Verdict::Failed } else { Verdict::Warning }, text);
-    }
-    let others = [
-        (Resource::Data, "reserves more memory", "LimitDATA or ulimit -d"),
-        (Resource::Fsize, "writes a larger file", "LimitFSIZE or ulimit -f"),
-    ];
-    let found = others.into_iter().find_map(|(resource, action, name)| {
-        let mib = limit(resource)? >> 20;
-        Some(format!("a frontend ends if it {action} than {mib} MiB; remove {name}"))
-    });
-    match found {
-        Some(text) => (Verdict::Warning, text),
-        None => (Verdict::Ok, "address space, memory and file size have room".to_owned()),
-    }
-}
-
 #[expect(unsafe_code, reason = "there is no safe binding of `adjtimex`")]
 fn clock() -> io::Result<(Verdict, String)> {
     // SAFETY: zeros are a valid `timex`, and ask the kernel to change nothing.
@@ -144,24 +101,5 @@ fn clock() -> io::Result<(Verdict, String)> {
             "the clock is not synchronised; run chrony or another NTP client".to_owned(),
         )),
         _ => Ok((Verdict::Ok, "the clock is synchronised".to_owned())),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_limit_that_ends_a_frontend_is_named() {
-        for (limited, gib, verdict, wanted) in [
-            (Resource::As, 32, Verdict::Failed, "needs 465 GiB, and 668 GiB"),
-            (Resource::As, 512, Verdict::Warning, "ulimit -v"),
-            (Resource::As, 1024, Verdict::Ok, ""),
-            (Resource::Data, 1, Verdict::Warning, "ulimit -d"),
-            (Resource::Fsize, 1, Verdict::Warning, "ulimit -f"),
-        ] {
-            let (found, text) = limits(|resource| (resource == limited).then_some(gib << 30));
-            assert!(found == verdict && text.contains(wanted), "{found:?}: {text}");
-        }
     }
 }

@@ -3,6 +3,7 @@
 pub mod agreement;
 pub mod commits;
 pub mod digest_barriers;
+mod disk;
 pub mod frontends;
 pub(super) mod last_seen;
 pub(super) mod problems;

@@ -6,7 +6,7 @@
 //! while others use up the memory of the frontend.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 use quorate_wire::{Failure, errors};
 
@@ -20,6 +20,10 @@ pub struct Memory {
     limit: &'static str,
     used: AtomicUsize,
     bytes_max: usize,
+    /// The bytes that the machine has left for this account.
+    available: AtomicUsize,
+    /// True if a charge was refused because of `available`.
+    was_short: AtomicBool,
     /// The number of bytes of this account that do not count in `whole`. Only memory beyond them
     /// does.
     bytes_free: usize,
@@ -32,7 +36,40 @@ impl Memory {
     pub fn of_frontend(bytes_max: usize) -> Arc<Self> {
         let limit = "client_mem_limit, which all clients of this frontend share; repeat it later \
                      or on another frontend, or raise the limit";
-        Arc::new(Self { limit, used: AtomicUsize::new(0), bytes_max, bytes_free: 0, whole: None })
+        Self::new(limit, bytes_max, 0, None)
+    }
+
+    fn new(
+        limit: &'static str,
+        bytes_max: usize,
+        bytes_free: usize,
+        whole: Option<Arc<Self>>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            limit,
+            used: AtomicUsize::new(0),
+            bytes_max,
+            available: AtomicUsize::new(usize::MAX),
+            was_short: AtomicBool::new(false),
+            bytes_free,
+            whole,
+        })
+    }
+
+    /// Sets the bytes that the machine has left for this account, which are a second limit.
+    #[doc(hidden)]
+    pub fn set_available(&self, bytes: usize) {
+        self.available.store(bytes, Relaxed);
+    }
+
+    /// Returns whether that second limit has refused a charge since the last call.
+    #[doc(hidden)]
+    pub fn take_shortage(&self) -> bool {
+        self.was_short.swap(false, Relaxed)
+    }
+
+    fn allowed(&self) -> usize {
+        self.bytes_max.min(self.available.load(Relaxed))
     }
 
     /// Creates a part of this account. `limit` names the limit in error messages. The first
@@ -43,8 +80,7 @@ impl Memory {
         bytes_max: usize,
         bytes_free: usize,
     ) -> Arc<Self> {
-        let whole = Some(Arc::clone(self));
-        Arc::new(Self { limit, used: AtomicUsize::new(0), bytes_max, bytes_free, whole })
+        Self::new(limit, bytes_max, bytes_free, Some(Arc::clone(self)))
     }
 
     /// Returns a source of charges to this account, for layers that cannot import it.
@@ -74,7 +110,7 @@ impl Memory {
         let after = before.saturating_add(bytes);
         let counted = self.counted(after) - self.counted(before);
         let whole = self.whole.as_ref().filter(|_| counted > 0).and_then(|all| all.add(counted));
-        if after > self.bytes_max { Some(self) } else { whole }
+        if after > self.allowed() { Some(self) } else { whole }
     }
 
     /// Releases memory that was charged.
@@ -94,7 +130,7 @@ impl Memory {
     /// As [`take`](Self::take).
     pub fn check(&self) -> Result<(), Failure> {
         let used = self.used();
-        if used > self.bytes_max {
+        if used > self.allowed() {
             return Err(self.exceeded());
         }
         match &self.whole {
@@ -116,7 +152,14 @@ impl Memory {
     fn exceeded(&self) -> Failure {
         let Self { limit, bytes_max, whole, .. } = self;
         let code = if whole.is_some() { errors::MEMORY_LIMIT } else { errors::OUT_OF_MEMORY };
-        let message = format!("the statement needs more than the {bytes_max} bytes of {limit}");
+        let allowed = self.allowed();
+        let mut limit = *limit;
+        if allowed < *bytes_max {
+            self.was_short.store(true, Relaxed);
+            limit = "memory that the machine or its cgroup has left for clients; repeat it later \
+                     or on another frontend, or give the frontend more memory";
+        }
+        let message = format!("the statement needs more than the {allowed} bytes of {limit}");
         Failure::of(code, message)
     }
 }

@@ -222,10 +222,11 @@ impl Log {
         Lsn(self.state().sizes.start_of_tail(bytes))
     }
 
-    /// Gives the space of purged entries back to the disk now, if that is much. Blocks.
+    /// Gives the space of purged entries back to the disk now, if that is much and the files
+    /// have more than `allowed_bytes`. Blocks.
     #[doc(hidden)]
-    pub fn reclaim(&self) {
-        self.hold.shared.device.reclaim(self.bytes_after(Lsn(0)));
+    pub fn reclaim(&self, allowed_bytes: u64) {
+        self.hold.shared.device.reclaim(self.bytes_after(Lsn(0)), allowed_bytes);
     }
 
     /// Checks that the log still accepts operations.

@@ -46,6 +46,10 @@ use crate::types::{View, ViewError};
 /// Maximum number of bytes that one read of a snapshot returns.
 pub const CHUNK_BYTES_MAX: usize = 512 << 10;
 
+/// The size of outdated files from which a snapshot is built again, although nothing was applied.
+#[doc(hidden)]
+pub const OUTDATED_BYTES_MIN: u64 = 8 << 20;
+
 /// Reads the [`StateMark`] of a state from its rows. The state machine supplies this function,
 /// because only the state machine knows the keys of the rows.
 pub type ReadMark = fn(&dyn View) -> Result<StateMark, ViewError>;
@@ -65,6 +69,12 @@ pub trait StoredSnapshot: Debug + Send + Sync + 'static {
 
     /// Returns the folder of the files, or `None` if the snapshot is in memory.
     fn folder(&self) -> Option<&Path>;
+
+    /// Returns the size of the table files that the state no longer has. A new snapshot frees them.
+    #[doc(hidden)]
+    fn outdated_bytes(&self) -> u64 {
+        0
+    }
 
     /// Reads all files again and compares them with the manifest.
     ///
@@ -102,8 +112,8 @@ pub trait Snapshots: Send + Sync + 'static {
     fn blocks(&self) -> bool;
 
     /// Builds a durable snapshot of the current state while commits go on. Returns the newest
-    /// snapshot if nothing was applied since. `created_us` is the current time in microseconds
-    /// since 1970.
+    /// snapshot if nothing was applied since, unless a new one frees disk space. `created_us` is
+    /// the current time in microseconds since 1970.
     ///
     /// # Errors
     /// When another snapshot is being built, no entry was ever applied, or the disk fails. Also

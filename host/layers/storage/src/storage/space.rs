@@ -9,8 +9,20 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 mod ballast;
+mod usage;
 
 pub use ballast::Ballast;
+#[doc(hidden)]
+pub use usage::DiskUse;
+
+/// The number of free inodes below which a disk counts as nearly full. Merges and snapshots need
+/// new files.
+const INODES_MIN: u64 = 256;
+
+/// Some file systems, such as btrfs, report no inodes at all.
+fn lacks_inodes(disk: &rustix::fs::StatVfs) -> bool {
+    disk.f_files > 0 && disk.f_favail < INODES_MIN
+}
 
 /// Amounts of free space below which writes are restricted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,7 +95,8 @@ impl Space {
             source: error.into(),
         })?;
         let free_bytes = found.f_bavail.saturating_mul(found.f_frsize);
-        Ok(FreeSpace { free_bytes, level: self.watermarks.level(free_bytes) })
+        let by_inodes = if lacks_inodes(&found) { SpaceLevel::Low } else { SpaceLevel::Ample };
+        Ok(FreeSpace { free_bytes, level: self.watermarks.level(free_bytes).max(by_inodes) })
     }
 }
 

@@ -57,6 +57,13 @@ pub trait StateStore: Send + Sync + 'static {
     /// When storage fails.
     fn flush(&self) -> Result<(), StateError>;
 
+    /// Merges the files of a slice of the keys that begins at `from`, which drops overwritten and
+    /// removed pairs. Returns the start of the next slice, if there is one. Blocks.
+    #[doc(hidden)]
+    fn compact(&self, _from: &[u8]) -> Option<Vec<u8>> {
+        None
+    }
+
     /// Writes a durable copy of the current state to the new directory `dir`. The same kind of
     /// store can open it. The copy shares files with the store where possible, so both should be on
     /// one disk.

@@ -80,6 +80,11 @@ impl Health {
         let lag = status.map_or(Duration::ZERO, |status| report.lag(status));
         let progress = Progress { joined, newest: report.newest, lag };
         let mut problems = problems(one, report.asked, report.leader, &progress, &report.rules);
+        for full in
+            problems.iter_mut().filter(|it| it.kind == crate::types::FrontendProblemKind::DiskFull)
+        {
+            full.text.extend(self.disk_remark(one.node));
+        }
         problems.extend(self.pace(one).into_iter().flat_map(crate::raft::Pace::problems));
         problems.extend(self.cluster().time_problem().filter(|_| leads));
         vec![

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::cluster::health::commits::{CommitAges, CommitTimeline, micros};
+use crate::cluster::health::disk::Disks;
 use crate::cluster::health::last_seen::LastSeen;
 use crate::cluster::membership::announce::AddressRecord;
 use crate::cluster::{Cluster, VERSION};
@@ -83,6 +84,7 @@ struct Inner {
     last_seen: LastSeen,
     /// The pace in the last answer of each other frontend.
     paces: Mutex<BTreeMap<NodeId, Pace>>,
+    disks: Disks,
     is_leaving: AtomicBool,
 }
 
@@ -102,9 +104,14 @@ impl Health {
             documents,
             last_seen,
             paces: Mutex::default(),
+            disks: Disks::default(),
             is_leaving,
         };
         Self { inner: Arc::new(inner) }
+    }
+
+    pub(super) fn disks(&self) -> &Disks {
+        &self.inner.disks
     }
 
     /// Reports from now on that this frontend stops.
@@ -220,7 +227,9 @@ impl Health {
         let frontends = cluster.machine().view().frontends();
         cluster.close_unregistered(&frontends);
         self.inner.last_seen.retain(&frontends);
-        self.inner.paces.lock().retain(|node, _| frontends.iter().any(|(known, _)| known == node));
+        let is_registered = |node: &NodeId| frontends.iter().any(|(known, _)| known == node);
+        self.inner.paces.lock().retain(|node, _| is_registered(node));
+        self.inner.disks.others.lock().retain(|node, _| is_registered(node));
         join_all(frontends.into_iter().map(|(node, frontend)| async move {
             if node == cluster.identity().node {
                 let status = self.status();
@@ -295,6 +304,7 @@ impl Health {
             Ok(Ok(response)) => {
                 let pace = Pace::read(response.metadata()).unwrap_or_default();
                 self.cluster().node().note_link(pace);
+                self.read_disk(node, response.metadata());
                 self.inner.paces.lock().insert(node, pace);
                 Ok(response.into_inner())
             }

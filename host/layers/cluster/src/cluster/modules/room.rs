@@ -1,7 +1,6 @@
 //! Refuses a module whose installation would stop the writes of any frontend, before anything is
 //! logged.
 
-use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,6 +16,7 @@ use crate::proto::cluster::disk_server::{Disk, DiskServer};
 use crate::proto::cluster::{CheckRoomRequest, CheckRoomResponse};
 use crate::raft::GrpcChannel;
 use crate::state_machine::{MachineView, ModuleState};
+use crate::storage::space::DiskUse;
 use crate::storage::{Space, SpaceLevel, Watermarks};
 use crate::types::NodeId;
 
@@ -27,8 +27,6 @@ const DISK_FACTOR: u64 = 4;
 const FILE_BYTES_MIN: u64 = 64 << 10;
 /// The time after which a frontend counts as down. Such a frontend stops no installation.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
-/// The depth to which the folders of a data directory are measured.
-const DEPTH_MAX: u32 = 4;
 
 /// Asks all frontends about their disks.
 pub(super) async fn check(cluster: &Cluster, file_bytes: u64) -> Result<(), Failure> {
@@ -83,12 +81,12 @@ async fn own_lack(cluster: &Cluster, file_bytes: u64) -> Option<String> {
         let room = Space::new(&config.meta_dir, marks).check().ok()?;
         let free_bytes = room.free_bytes + machine.spare_code_bytes();
         let after = marks.level(free_bytes.saturating_sub(file_bytes.saturating_mul(DISK_FACTOR)));
+        let used = DiskUse::measure(&config.meta_dir)?;
         (after > room.level || after == SpaceLevel::Critical).then(|| {
             format!(
-                "{} MiB free, and stops writes below {} MiB; its data directory has {}",
+                "room for {} MiB, and stops writes below {} MiB; {used}",
                 free_bytes >> 20,
                 config.min_free_disk_bytes >> 20,
-                folders(&config.meta_dir)
             )
         })
     };
@@ -117,24 +115,6 @@ impl Disk for OwnDisk {
         standing::check_route(self.0.identity(), (cluster, generation, target))?;
         Ok(Response::new(CheckRoomResponse { lack: own_lack(&self.0, file_bytes).await }))
     }
-}
-
-/// Names the parts of a data directory with their sizes, the largest first.
-fn folders(directory: &Path) -> String {
-    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    let sizes = entries.map(|entry| (bytes(&entry.path(), DEPTH_MAX) >> 20, entry.file_name()));
-    let mut sizes: Vec<_> = sizes.filter(|(mebibytes, _)| *mebibytes > 0).collect();
-    sizes.sort();
-    let told = sizes.iter().rev().map(|(size, name)| format!("{size} MiB in {}", name.display()));
-    Some(told.collect::<Vec<_>>().join(", "))
-        .filter(|all| !all.is_empty())
-        .unwrap_or("no large part".into())
-}
-
-fn bytes(path: &Path, depth: u32) -> u64 {
-    let entries = std::fs::read_dir(path).into_iter().flatten().flatten().filter(|_| depth > 0);
-    let own = path.symlink_metadata().map_or(0, |facts| facts.len());
-    own + entries.map(|entry| bytes(&entry.path(), depth - 1)).sum::<u64>()
 }
 
 fn advice(view: &MachineView) -> String {

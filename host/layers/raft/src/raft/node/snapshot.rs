@@ -69,6 +69,15 @@ impl Node {
         Ok(Lsn(last.index))
     }
 
+    /// Returns the disk space that a new snapshot would free.
+    #[doc(hidden)]
+    pub async fn outdated_snapshot_bytes(&self) -> u64 {
+        let measured = blocking(&self.snapshots, |snapshots| {
+            Ok(snapshots.newest().map_or(0, |newest| newest.outdated_bytes()))
+        });
+        measured.await.unwrap_or(0)
+    }
+
     /// Returns the snapshot and the entries that other frontends are still getting from this one.
     #[doc(hidden)]
     pub fn needs_of_others(&self) -> Needs {

@@ -203,13 +203,13 @@ impl LogDevice for RocksLogDevice {
         Ok(())
     }
 
-    fn reclaim(&self, kept_bytes: u64) {
+    fn reclaim(&self, kept_bytes: u64, allowed_bytes: u64) {
         let stored = self.db.property_int_value(rocksdb::properties::TOTAL_SST_FILES_SIZE);
         let worth_bytes = 2 * kept_bytes + RECLAIM_BYTES_MIN;
         // RocksDB refuses all writes after a merge has filled the disk.
         let room = Space::new(self.db.path(), Watermarks::default()).check();
-        if stored.is_ok_and(|bytes| bytes > Some(worth_bytes))
-            && room.is_ok_and(|room| room.free_bytes > worth_bytes)
+        if stored.is_ok_and(|bytes| bytes > Some(worth_bytes.max(allowed_bytes)))
+            && room.is_ok_and(|room| room.free_bytes > kept_bytes + 2 * RECLAIM_BYTES_MIN)
         {
             self.db.compact_range(None::<&[u8]>, None::<&[u8]>);
         }

@@ -3,6 +3,7 @@
 //! ```text
 //! snapshots/
 //!   snap-<lsn>-<term>-<node>/       a snapshot: complete, durable, not newer than the state
+//!   snap-<..>.<time>/               the same, built again to free files of merged tables
 //!   tmp-<..>                        a snapshot that is being built or removed; removed at open
 //!   incoming-<lsn>-<term>-<node>/   a snapshot that is being received, or is not installed yet
 //! ```
@@ -28,10 +29,10 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::files::{Files, contents, describe, read_manifest, write_manifest};
+use super::files::{Files, SHARED, contents, describe, read_manifest, write_manifest};
 use super::incoming::{ExclusiveUse, IncomingFiles};
 use super::manifest::{Manifest, SnapshotFile};
-use super::{Incoming, ReadMark, SnapshotError, Snapshots, StoredSnapshot};
+use super::{Incoming, OUTDATED_BYTES_MIN, ReadMark, SnapshotError, Snapshots, StoredSnapshot};
 use crate::faults::crash_point;
 use crate::storage::folder::{TEMPORARY, discard, names, remove};
 use crate::storage::space::{Space, Watermarks};
@@ -41,9 +42,6 @@ use crate::types::{LogId, Lsn};
 
 const SNAPSHOT: &str = "snap-";
 const INCOMING: &str = "incoming-";
-/// Suffix of RocksDB's table files. They never change after they are written, so a snapshot and a
-/// state can share them by hard links.
-const SHARED: &str = ".sst";
 /// Number of table files that are read again for each new snapshot, to find damage, although the
 /// previous snapshot has them too.
 pub(super) const REREAD_TABLES: usize = 8;
@@ -112,7 +110,7 @@ impl DirectorySnapshots {
                 remove(&inner).map_err(failed)?;
             }
         }
-        snapshots.sort_by_key(|files| files.manifest.last);
+        snapshots.sort_by_key(|files| (files.manifest.last, files.manifest.created_us));
         let newest = snapshots.pop();
         snapshots.iter().for_each(|older| older.folder.retire_atomically());
         Ok(Self {
@@ -151,7 +149,13 @@ impl DirectorySnapshots {
 
     /// Renames the folder of a complete and durable snapshot to its final name.
     fn complete(&self, folder: &Path, manifest: Manifest) -> Result<Arc<Files>, SnapshotError> {
-        let path = self.path.join(format!("{SNAPSHOT}{}", manifest.name()));
+        let mut path = self.path.join(format!("{SNAPSHOT}{}", manifest.name()));
+        if self.newest().is_some_and(|newest| newest.manifest().last == manifest.last) {
+            // The earlier snapshots of this entry stay until nobody reads them.
+            let mut paths =
+                (manifest.created_us..).map(|time| path.with_extension(time.to_string()));
+            path = paths.find(|path| !path.exists()).expect("a folder has few names");
+        }
         discard(&path)
             .and_then(|()| fs::rename(folder, &path))
             .and_then(|()| sync_directory(&self.path))
@@ -168,7 +172,7 @@ impl DirectorySnapshots {
         );
         let mut newest = self.newest.lock();
         match &*newest {
-            Some(known) if known.manifest.last >= files.manifest.last => {
+            Some(known) if known.manifest.last > files.manifest.last => {
                 files.folder.retire_atomically();
                 Arc::clone(known)
             }
@@ -415,10 +419,11 @@ impl Snapshots for DirectorySnapshots {
         let _turn = ExclusiveUse::take(&self.building).ok_or(SnapshotError::Busy("being built"))?;
         let applied = (self.mark)(&*self.state.view())?.last.ok_or(SnapshotError::Empty)?;
         self.remove_obsolete_transfers(&applied)?;
-        if let Some(newest) = &*self.newest.lock()
-            && newest.manifest.last == applied
+        if let Some(newest) = self.newest()
+            && newest.manifest().last == applied
+            && newest.outdated_bytes() < OUTDATED_BYTES_MIN
         {
-            return Ok(Arc::clone(newest) as _);
+            return Ok(newest);
         }
         let name = format!("{TEMPORARY}build");
         self.remove_all(&name, None)?;

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
@@ -19,6 +19,9 @@ use crate::storage::sync_directory;
 
 /// Name of the manifest's file.
 pub(super) const MANIFEST: &str = "MANIFEST.quorate";
+/// Suffix of RocksDB's table files. They never change after they are written, so a snapshot and a
+/// state can share them by hard links.
+pub(super) const SHARED: &str = ".sst";
 /// RocksDB's message file, which is not part of the database.
 const MESSAGES: &str = "LOG";
 /// Number of bytes that are read at once to compute a checksum.
@@ -69,6 +72,12 @@ impl StoredSnapshot for Files {
 
     fn folder(&self) -> Option<&Path> {
         Some(self.path())
+    }
+
+    fn outdated_bytes(&self) -> u64 {
+        let tables = self.manifest.files.iter().filter(|file| file.name.ends_with(SHARED));
+        let found = tables.filter_map(|file| self.path().join(&file.name).metadata().ok());
+        found.filter(|facts| facts.nlink() == 1).map(|facts| facts.len()).sum()
     }
 
     fn verify(&self) -> Result<(), SnapshotError> {

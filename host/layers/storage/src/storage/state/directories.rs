@@ -192,6 +192,10 @@ impl StateStore for StateDirectories {
         self.with_current(StateStore::flush)
     }
 
+    fn compact(&self, from: &[u8]) -> Option<Vec<u8>> {
+        self.current.load_full().state.compact(from)
+    }
+
     fn checkpoint(&self, dir: &Path) -> Result<(), StateError> {
         self.with_current(|state| state.checkpoint(dir))
     }

@@ -25,7 +25,7 @@ use crate::logging::cost;
 use crate::storage::folder::Folder;
 use crate::storage::record::{Damage, payload_of, seal_to};
 use crate::storage::rocks_options::shared_options;
-use crate::storage::{DiskError, STATE_BUFFER_BYTES, StorageErrorKind};
+use crate::storage::{DiskError, STATE_BUFFER_BYTES, Space, StorageErrorKind, Watermarks};
 use crate::types::{Range, Scan, View, ViewError, Writes, size_of_writes};
 
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
@@ -46,6 +46,8 @@ const BASE_LEVEL_BYTES: u64 = 32 << 20;
 /// deleted file at once, and fsyncs of the log wait meanwhile: up to 200 ms for a file of 64 MiB,
 /// which is RocksDB's default.
 const FILE_BYTES: u64 = 8 << 20;
+/// Size of the table files that one call of `compact` merges, in bytes.
+const SLICE_BYTES: u64 = 3 * FILE_BYTES;
 /// Maximum number of table files that are open at the same time.
 const OPEN_FILES_MAX: i32 = 512;
 /// Estimate of the bytes that a record takes up in a RocksDB batch beside its key and value.
@@ -220,6 +222,29 @@ impl StateStore for RocksState {
 
     fn flush(&self) -> Result<(), StateError> {
         self.db().flush().map_err(|e| self.failed(&e))
+    }
+
+    fn compact(&self, from: &[u8]) -> Option<Vec<u8>> {
+        let mut files = self.db().live_files().ok()?;
+        let all_bytes: u64 = files.iter().map(|file| file.size as u64).sum();
+        let new_bytes: u64 =
+            files.iter().filter(|file| file.level == 0).map(|file| file.size as u64).sum();
+        // RocksDB refuses all writes after a merge has filled the disk.
+        let written_bytes_max = all_bytes.min(new_bytes + BASE_LEVEL_BYTES + 2 * SLICE_BYTES);
+        let room = Space::new(&self.path, Watermarks::default()).check().ok()?;
+        if room.free_bytes < written_bytes_max + FILE_BYTES {
+            return None;
+        }
+        files.retain(|file| file.end_key.as_deref() > Some(from));
+        files.sort_by(|one, other| one.end_key.cmp(&other.end_key));
+        let mut slice_bytes = 0;
+        let last = files.into_iter().find(|file| {
+            slice_bytes += file.size as u64;
+            slice_bytes >= SLICE_BYTES
+        });
+        let to = last.and_then(|file| file.end_key);
+        self.db().compact_range(Some(from), to.as_deref());
+        to
     }
 
     fn checkpoint(&self, dir: &Path) -> Result<(), StateError> {

@@ -1,0 +1,72 @@
+//! Tells clients and other frontends what takes the room on a disk that is nearly full.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+use quorate_wire::Failure;
+use tonic::metadata::{MetadataMap, MetadataValue};
+
+use super::Health;
+use crate::raft::ProposeError;
+use crate::storage::space::DiskUse;
+use crate::types::NodeId;
+
+/// The metadata key of the description in an answer with a status.
+const DISK_KEY: &str = "quorate-disk-bin";
+
+#[derive(Default)]
+pub(super) struct Disks {
+    own: Mutex<Option<DiskUse>>,
+    /// The descriptions in the last answers of the frontends whose disks are nearly full.
+    pub others: Mutex<BTreeMap<NodeId, String>>,
+}
+
+#[doc(hidden)]
+impl Health {
+    /// Returns the last measurement of this frontend's disk.
+    pub fn disk_use(&self) -> Option<DiskUse> {
+        *self.disks().own.lock()
+    }
+
+    /// Notes a measurement of this frontend's disk.
+    pub fn note_disk_use(&self, used: Option<DiskUse>) {
+        *self.disks().own.lock() = used;
+    }
+
+    /// Returns the error for a command that was not logged. It describes a disk that is the cause.
+    pub fn refusal(&self, error: &ProposeError) -> Failure {
+        let node = match error {
+            ProposeError::NoSpace => Some(self.cluster().identity().node),
+            ProposeError::LeaderNoSpace => {
+                self.cluster().node().watch().borrow().leader.as_ref().map(|leader| leader.id)
+            }
+            _ => None,
+        };
+        let mut failure = error.failure();
+        failure.message.extend(node.and_then(|node| self.disk_remark(node)));
+        failure
+    }
+
+    /// Returns the end of a sentence about the nearly full disk of a frontend.
+    pub(super) fn disk_remark(&self, node: NodeId) -> Option<String> {
+        let described = match node == self.cluster().identity().node {
+            true => self.disk_use()?.to_string(),
+            false => self.disks().others.lock().get(&node)?.clone(),
+        };
+        Some(format!(" ({described})"))
+    }
+
+    pub(in crate::cluster) fn attach_disk(&self, metadata: &mut MetadataMap) {
+        if let Some(used) = self.disk_use().filter(|_| self.cluster().node().proposer().is_full()) {
+            metadata.insert_bin(DISK_KEY, MetadataValue::from_bytes(used.to_string().as_bytes()));
+        }
+    }
+
+    pub(super) fn read_disk(&self, node: NodeId, metadata: &MetadataMap) {
+        let mut others = self.disks().others.lock();
+        match metadata.get_bin(DISK_KEY).and_then(|value| value.to_bytes().ok()) {
+            Some(text) => others.insert(node, String::from_utf8_lossy(&text).into_owned()),
+            None => others.remove(&node),
+        };
+    }
+}

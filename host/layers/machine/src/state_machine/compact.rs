@@ -1,0 +1,28 @@
+//! Frees the disk space of removed rows, without a new log entry.
+
+use std::sync::Arc;
+
+use super::position::Position;
+use super::{Machine, Published};
+
+impl Machine {
+    /// Merges the slice of the state that begins at the key `from`. Returns the start of the next
+    /// slice, if there is one. Blocks.
+    #[doc(hidden)]
+    pub fn compact(&self, from: &[u8]) -> Option<Vec<u8>> {
+        self.renew_view();
+        self.shared.state.compact(from)
+    }
+
+    /// Replaces the published view, which keeps all changes that were forgotten after the last
+    /// entry. If another entry is being applied, that entry brings a new view.
+    fn renew_view(&self) {
+        let published = self.shared.published.load_full();
+        let view = self.shared.state.view();
+        if Position::load(&*view).is_ok_and(|position| position == published.position) {
+            let renewed =
+                Published { view, registry: Arc::clone(&published.registry), ..*published };
+            self.shared.published.compare_and_swap(&published, Arc::new(renewed));
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! A frontend on a small disk, and with little memory and few threads.
+
+use std::fs;
+use std::thread;
+
+use quorate_tests::disk::Disk;
+use quorate_tests::sim::Dice;
+use quorate_tests::{Cluster, Frontend, eventually, lake};
+use serde_json::json;
+
+const MIB: u64 = 1 << 20;
+const NAMESPACES: &str = "/v1/lake/namespaces";
+
+/// Shows the frontend a cgroup with this limit, which the kernel does not enforce.
+fn limit(frontend: &mut Frontend, file: &str, value: u64) {
+    let script = format!(
+        "cd /sys/fs && mount -t tmpfs none cgroup && mkdir cgroup/pids && \
+         echo {value} | tee cgroup/{file} > cgroup/pids/{file} && exec \"$0\" \"$@\""
+    );
+    frontend.wrapper = ["unshare", "-m", "sh", "-c", &script].map(str::to_owned).into();
+}
+
+fn setting(frontend: &Frontend, key: &str) -> u64 {
+    let shown = frontend.mariadb().ok(&format!("ADMIN SHOW FRONTEND CONFIG LIKE '{key}'"));
+    shown.column("Value")[0].parse().expect("the value is a number")
+}
+
+fn wait_for_state_below(frontend: &Frontend, mebibytes: u64) {
+    let part = |name| frontend.metric(&format!("quorate_disk_used_bytes{{part=\"{name}\"}}"));
+    eventually(&format!("state and snapshots have less than {mebibytes} MiB"), || {
+        (part("state")? + part("snapshots")? < (mebibytes * MIB) as f64).then_some(())
+    });
+}
+
+#[test]
+fn a_full_disk_gets_the_room_of_old_changes_and_of_dropped_rows_back_without_writes() {
+    const COUNT: usize = 200;
+    let dir = crate::folder();
+    let disk = Disk::mount(&dir.path().join("fe1/meta"), 1024 * MIB);
+    let mut cluster = Cluster::start_in(dir.path(), 1, None);
+    lake::create(&cluster, &dir.path().join("lake"));
+    let frontend = &mut cluster.frontends[0];
+    let low_bytes = setting(frontend, "min_free_disk_bytes");
+    assert!((200 * MIB..=256 * MIB).contains(&low_bytes), "{low_bytes}");
+    let dice = Dice::new(1);
+    let text: String = (0..200 << 10).map(|_| char::from(dice.within(&(48..=90)) as u8)).collect();
+    for number in 0..COUNT {
+        let body = json!({"namespace": [format!("n{number}")], "properties": {"p": text}});
+        assert_eq!(frontend.ask("POST", NAMESPACES, &body.to_string()).0, 200);
+    }
+    let client = frontend.mariadb();
+    client.ok("ALTER SYSTEM CREATE IMAGE");
+
+    // The rows have 40 MiB, and the change feed has them once more.
+    client.ok(&format!("ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '{}')", 1024 * MIB));
+    eventually("writes are refused", || {
+        frontend.log().contains("writes are refused").then_some(())
+    });
+    wait_for_state_below(frontend, 68);
+    client.error("CREATE DATABASE more", "MiB in state");
+    assert!(client.ok("SHOW FRONTENDS").column("ErrMsg")[0].contains("MiB in state"));
+    assert!(frontend.log().contains("or lower min_free_disk_bytes"));
+
+    disk.leave(low_bytes - 20 * MIB);
+    client.ok("ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '')");
+    for number in 1..COUNT {
+        assert_eq!(frontend.ask("DELETE", &format!("{NAMESPACES}/n{number}"), "").0, 204);
+    }
+    eventually("writes are accepted again", || client.run("CREATE DATABASE more").ok());
+
+    // The renewed snapshot and the log have everything.
+    frontend.kill();
+    fs::remove_dir_all(frontend.meta_dir().join("state")).expect("the folder exists");
+    frontend.start_and_wait();
+    assert!(frontend.ask("GET", &format!("{NAMESPACES}/n0"), "").1.contains(&text));
+    assert_eq!(frontend.mariadb().databases("more").len(), 1);
+}
+
+#[test]
+fn clients_get_no_more_memory_than_the_cgroup_has_whatever_the_settings_allow() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, None);
+    limit(&mut frontend, "memory.max", 256 * MIB);
+    frontend.configure("client_mem_limit", 1024 * MIB);
+    frontend.configure("query_mem_limit", 1024 * MIB);
+    frontend.start_and_wait();
+    assert_eq!(setting(&frontend, "document_cache_bytes"), 24 * MIB);
+    assert!(frontend.log().contains("is 256 MiB; give the frontend more, or lower client_mem"));
+    let client = frontend.mariadb();
+    client.error(
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) \
+         SELECT repeat('x', 1000000) FROM n",
+        "the machine or its cgroup has left",
+    );
+    eventually("the log names the limit", || {
+        frontend.log().contains("large requests are refused").then_some(())
+    });
+    client.ok("CREATE DATABASE small");
+}
+
+#[test]
+fn a_limit_of_threads_is_named_by_the_start_and_by_the_query_that_reaches_it() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, None);
+    limit(&mut frontend, "pids.max", 20);
+    frontend.start();
+    frontend.expect_end(2, &["pids.max", "allows 20 threads"]);
+
+    // This leaves room for eight queries.
+    let processors = thread::available_parallelism().expect("the number is known").get() as u64;
+    limit(&mut frontend, "pids.max", 80 + 4 * processors);
+    frontend.start_and_wait();
+    thread::scope(|scope| {
+        for client in (0..9).map(|_| frontend.mariadb()) {
+            scope.spawn(move || client.run("SELECT sleep(100)").is_ok());
+        }
+        eventually("a query is refused", || {
+            frontend.log().contains("8 queries are running, and pids.max").then_some(())
+        });
+        frontend.mariadb().ok("CREATE DATABASE meanwhile");
+        frontend.kill();
+    });
+}
