@@ -13,6 +13,7 @@ mod aws_calls;
 mod backups;
 mod buckets;
 mod calls;
+mod choice;
 mod claims;
 mod client;
 mod counts;

@@ -1,4 +1,4 @@
-//! Signs calls to other services of AWS with the keys that open S3.
+//! Signs calls to other services of AWS with the keys of the default store.
 
 use object_store::aws::AwsAuthorizer;
 use object_store::client::HttpRequest;
@@ -8,7 +8,7 @@ use reqwest::{Method, Url};
 use super::Stores;
 use super::buckets::is_url;
 
-/// The keys are the same for all buckets, and no request goes to this one.
+/// The library gives keys only with the client of a bucket. No request goes to this one.
 const ANY_BUCKET: &str = "s3://any";
 
 impl Stores {
@@ -23,8 +23,10 @@ impl Stores {
         headers: HeaderMap,
         body: &str,
     ) -> anyhow::Result<(Url, HeaderMap)> {
-        let (keys, variables) = self.identity(ANY_BUCKET).await?;
-        let region = region.or(variables.get(&["AWS_REGION", "AWS_DEFAULT_REGION"]));
+        let choice = self.choice().await?;
+        let keys = choice.default.identity(ANY_BUCKET).await?;
+        let variables = &choice.default.variables;
+        let region = region.or(variables.region());
         let Some(region) = region else { anyhow::bail!("the region is missing; set AWS_REGION") };
         let is_plain = region.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
         anyhow::ensure!(is_plain, "'{region}' is no region, such as eu-west-1");

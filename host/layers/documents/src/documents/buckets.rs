@@ -16,7 +16,7 @@ use object_store::local::LocalFileSystem;
 use object_store::{ClientOptions, Error, ObjectStore, RetryConfig};
 
 use super::Scheme;
-use super::keys::{azure, google};
+use super::keys::{azure, google, s3};
 use crate::outside::{CallError, Client, Options};
 
 /// The variables that name files with further CAs.
@@ -93,6 +93,15 @@ pub(super) fn is_url(text: &str) -> bool {
         && text.parse::<axum::http::Uri>().is_ok()
 }
 
+/// Returns the beginning of the names of the variables for a kind of bucket.
+pub(super) fn prefix(scheme: Scheme) -> &'static str {
+    match scheme {
+        Scheme::S3 | Scheme::File => "AWS_",
+        Scheme::Google => "GOOGLE_",
+        Scheme::Azure => "AZURE_",
+    }
+}
+
 fn is_endpoint(name: &str) -> bool {
     ENDPOINTS.contains(&name)
 }
@@ -139,10 +148,23 @@ impl Variables {
         names.iter().filter_map(value).map(|(_, value)| &**value).find(|value| !value.is_empty())
     }
 
-    /// Returns whether any variable says where S3 is, or which keys open it.
-    pub fn mention_s3(&self) -> bool {
+    /// Returns whether any variable says where such a store is, or which keys open it.
+    pub fn mention(&self, scheme: Scheme) -> bool {
         let others = [METADATA_DISABLED, "AWS_METADATA_ENDPOINT"];
-        self.0.iter().any(|(name, _)| name.starts_with("AWS_") && !others.contains(&name.as_str()))
+        let mut names = self.0.iter().map(|(name, _)| name.as_str());
+        names.any(|name| name.starts_with(prefix(scheme)) && !others.contains(&name))
+    }
+
+    /// Returns a text that tells stores of one kind apart, if the variables mention one.
+    pub fn address(&self, scheme: Scheme) -> Option<String> {
+        let of_aws = s3::of_region(self.region().unwrap_or("us-east-1"));
+        let endpoint = match scheme {
+            Scheme::S3 => self.s3_endpoint().or(Some(&of_aws)),
+            Scheme::Google => self.get(&["GOOGLE_BASE_URL"]),
+            Scheme::Azure => self.get(&["AZURE_STORAGE_ENDPOINT", "AZURE_ENDPOINT"]),
+            Scheme::File => None,
+        };
+        self.mention(scheme).then(|| s3::normal(endpoint.unwrap_or_default()))
     }
 
     fn connector(&self, prefix: &'static str) -> Connector {
@@ -177,7 +199,7 @@ impl Variables {
         Client::new(options)
     }
 
-    fn may_ask_metadata(&self) -> bool {
+    pub fn may_ask_metadata(&self) -> bool {
         let is_false = |value: &str| value.eq_ignore_ascii_case("false") || value == "0";
         self.get(&[METADATA_DISABLED]).is_none_or(is_false)
     }

@@ -9,6 +9,7 @@
 //! stay here, and engines get [`temporary`] ones for the folders of one table. The keys of a
 //! section `[sign URL]` stay here too, for the [`signer`].
 
+mod address;
 mod cloud;
 mod file;
 mod policy;
@@ -43,6 +44,7 @@ const KEY: &str = "engine_keys_file";
 type Settings = BTreeMap<String, String>;
 
 /// A section of the file.
+#[derive(Clone)]
 struct Section {
     /// True if its keys may write.
     writes: bool,
@@ -62,6 +64,7 @@ pub struct EngineKeys {
     file: Option<PathBuf>,
     /// The sections that were read last, and the version of the file that had them.
     read: Mutex<Option<(Version, Arc<Vec<Section>>)>>,
+    stores: Stores,
     issuer: Issuer,
 }
 
@@ -87,7 +90,7 @@ impl EngineKeys {
 
     /// Creates keys whose sections with a role and without keys use the identity of `stores`.
     fn with_stores(file: Option<PathBuf>, stores: Stores) -> Self {
-        Self { file, read: Mutex::default(), issuer: Issuer::new(stores) }
+        Self { file, read: Mutex::default(), stores, issuer: Issuer::new() }
     }
 
     /// Returns the keys for the files in `folders`, as the members of a JSON object. With `writes`,
@@ -142,7 +145,8 @@ impl EngineKeys {
                 folders.first().map_or("", Location::as_str)
             )));
         };
-        Ok(without_braces(&signer::sign(section, request, SystemTime::now())?))
+        let store = self.store(section, &folders).await?;
+        Ok(without_braces(&signer::sign(&section.at(&store), request, SystemTime::now())?))
     }
 
     async fn vend(
@@ -157,8 +161,10 @@ impl EngineKeys {
         let writes_all = writes && !scope.is_confined;
         let section = choose(&sections, &folders, writes, writes_all);
         let section = section.ok_or_else(|| unavailable(missing(&folders, writes_all)))?;
+        let store = self.store(section, &folders).await?;
+        let section = section.at(&store);
         let settings = match section.is_temporary() {
-            false => section.settings.clone(),
+            false => section.settings,
             true => {
                 let may_write = section.writes && (writes_all || !section.is_wide());
                 let wanted = Wanted {
@@ -168,7 +174,7 @@ impl EngineKeys {
                     folders,
                     settings: section.settings.clone(),
                 };
-                let mut settings = self.issuer.keys(wanted, limit(deadline)).await?;
+                let mut settings = self.issuer.keys(wanted, &store, limit(deadline)).await?;
                 settings.insert(section.renewal().to_owned(), scope.renewal.clone());
                 settings
             }

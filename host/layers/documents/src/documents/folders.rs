@@ -186,7 +186,10 @@ impl Folders {
         if let Some(known) = self.known(place) {
             return Ok(Some(known));
         }
-        let parents: Vec<_> = parents(place).collect();
+        let top = timeout_at(deadline, self.store.top_of_store(place)).await;
+        let top = top.map_err(|_elapsed| failed(place, &StoreError::late()))?;
+        let is_in_store = |parent: &Location| top.as_ref().is_none_or(|top| parent.is_in(top));
+        let parents: Vec<_> = parents(place).take_while(is_in_store).collect();
         let read = |parent| self.marker(self.searches(parent), parent, 1, deadline).boxed();
         let markers: Vec<_> = parents.iter().map(read).collect();
         let mut refused = None;
@@ -397,7 +400,8 @@ pub(super) fn failed(location: &Location, error: &StoreError) -> Failure {
         _ => (
             errors::STORAGE_UNREACHABLE,
             " (check the endpoint and the keys of the store: AWS_.., GOOGLE_.. or AZURE_.. in the \
-             environment or in storage_keys_file. Properties of a catalog are for engines only)",
+             environment or in storage_keys_file, where a further store needs a section \
+             [store URL]. Properties of a catalog are for engines only)",
         ),
     };
     Failure::of(code, format!("cannot access {location}{advice}: {error}"))

@@ -6,9 +6,13 @@ pub(super) mod azure;
 mod file;
 pub(super) mod google;
 mod private;
+pub(super) mod s3;
+pub(super) mod sections;
 
 use std::path::{Path, PathBuf};
 
+use self::sections::{Content, Section};
+use super::Scheme;
 use super::buckets::{CA_BUNDLES, METADATA_DISABLED, Variables};
 use crate::config::reader::{self, Doubt, Value};
 use crate::config::secrets::shown_path;
@@ -16,6 +20,9 @@ use crate::outside::Options;
 
 /// The beginnings of the names that concern object stores.
 const PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
+
+/// The variable that makes S3 encrypt new files.
+const ENCRYPTION: &str = "AWS_SERVER_SIDE_ENCRYPTION";
 
 /// The content of a file, and warnings about it.
 pub(super) type Parsed<T> = (T, Vec<String>);
@@ -41,8 +48,8 @@ impl Keys {
         }
     }
 
-    /// Returns the names and values of the environment, followed by those of the file.
-    pub async fn read(&self) -> Result<Vec<(String, String)>, String> {
+    /// Returns the content of the file, with the environment before its default variables.
+    pub async fn read(&self) -> Result<Content, String> {
         let keys = self.clone();
         let read = match self.file {
             Some(_) => off_thread(move || keys.load()).await,
@@ -53,37 +60,53 @@ impl Keys {
 
     /// Reads the file, and returns warnings about it and about the environment. Blocks.
     pub fn check(&self) -> Result<Vec<String>, String> {
-        let (settings, mut warnings) = self.load()?;
-        let variables = Variables(settings);
-        warnings.extend(variables.check("").err());
-        warnings.extend(google::resolve(&variables).err());
-        warnings.extend(azure::check(&variables).err());
-        for (half, other) in file::HALVES {
-            if variables.get(&[half]).is_some() && variables.get(&[other]).is_none() {
-                warnings.push(format!("{half} is set without {other}; set both, in storage_keys_file or the environment"));
+        let (Content { default, sections }, mut warnings) = self.load()?;
+        warnings.extend(doubts(&default));
+        for Section { folder, variables } in &sections {
+            let mut own = doubts(variables);
+            let is_silent = variables.0.iter().all(|(name, _)| name != ENCRYPTION);
+            if folder.scheme() == Scheme::S3 && is_silent && default.get(&[ENCRYPTION]).is_some() {
+                own.push(format!(
+                    "{ENCRYPTION} does not count here; set it here too, even if empty"
+                ));
             }
-        }
-        for name in CA_BUNDLES {
-            let why = variables.get(&[name]).and_then(|path| Options::read_bundle(path).err());
-            warnings.extend(why.map(|why| format!("{name} is ignored: {why}")));
+            warnings.extend(own.iter().map(|why| format!("[store {folder}]: {why}")));
         }
         Ok(warnings)
     }
 
-    fn load(&self) -> Result<Parsed<Vec<(String, String)>>, String> {
-        let (mut settings, mut warnings) = (self.environment.clone(), Vec::new());
-        if let Some(path) = &self.file {
-            let profile = self.environment.iter().find(|(name, _)| name == file::PROFILE);
-            let parse = |text: &str| file::parse(text, profile.map(|(_, value)| value.as_str()));
-            let (own, about_file) = read_file("storage_keys_file", path, parse)?;
-            settings.extend(own);
-            warnings = about_file;
-        }
+    fn load(&self) -> Result<Parsed<Content>, String> {
+        let profile = self.environment.iter().find(|(name, _)| name == file::PROFILE);
+        let parse = |text: &str| sections::parse(text, profile.map(|(_, value)| value.as_str()));
+        let (mut content, warnings) = match &self.file {
+            Some(path) => read_file("storage_keys_file", path, parse)?,
+            None => Parsed::default(),
+        };
+        content.default.0.splice(..0, self.environment.iter().cloned());
         if self.forbids_metadata {
-            settings.push((METADATA_DISABLED.to_owned(), "true".to_owned()));
+            content.default.0.push((METADATA_DISABLED.to_owned(), "true".to_owned()));
         }
-        Ok((settings, warnings))
+        Ok((content, warnings))
     }
+}
+
+/// Returns warnings about the variables of one store. Blocks.
+fn doubts(variables: &Variables) -> Vec<String> {
+    let mut warnings = Vec::from_iter(variables.check("").err());
+    warnings.extend(google::resolve(variables).err());
+    warnings.extend(azure::check(variables).err());
+    for (half, other) in file::HALVES {
+        if variables.get(&[half]).is_some() && variables.get(&[other]).is_none() {
+            warnings.push(format!(
+                "{half} is set without {other}; set both, in storage_keys_file or the environment"
+            ));
+        }
+    }
+    for name in CA_BUNDLES {
+        let why = variables.get(&[name]).and_then(|path| Options::read_bundle(path).err());
+        warnings.extend(why.map(|why| format!("{name} is ignored: {why}")));
+    }
+    warnings
 }
 
 /// Reads a file on a thread that may block.
@@ -145,14 +168,14 @@ mod tests {
         let variables = [("AWS_REGION", "a"), ("PATH", "/bin")];
         let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let keys = Keys::new(variables.into_iter(), Some(file.clone()));
-        assert!(keys.read().await.unwrap_err().contains("storage_keys_file"));
+        assert!(keys.read().await.err().unwrap().contains("storage_keys_file"));
         let wanted = |value: &str| {
             [("AWS_REGION", "a"), ("AWS_REGION", value)].map(|(n, v)| (n.to_owned(), v.to_owned()))
         };
         std::fs::write(&file, "# keys\nexport AWS_REGION = \"b\"\n").unwrap();
-        assert_eq!(keys.read().await.unwrap(), wanted("b"));
+        assert_eq!(keys.read().await.unwrap().default.0, wanted("b"));
         std::fs::write(&file, "AWS_REGION='c'").unwrap();
-        assert_eq!(keys.read().await.unwrap(), wanted("c"));
+        assert_eq!(keys.read().await.unwrap().default.0, wanted("c"));
     }
 
     #[test]

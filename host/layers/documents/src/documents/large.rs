@@ -162,7 +162,9 @@ impl Stores {
         let real = self.resolve(place).await?;
         let starts = if real == *place { vec![real] } else { vec![real, place.clone()] };
         let around = |start: Location| successors(Some(start), Location::parent);
-        let folders: Vec<_> = starts.into_iter().flat_map(around).collect();
+        let top = self.top_of_store(place).await;
+        let is_in_store = |folder: &Location| top.as_ref().is_none_or(|top| folder.is_in(top));
+        let folders: Vec<_> = starts.into_iter().flat_map(around).filter(is_in_store).collect();
         for folder in folders {
             match self.length(&Marker::location(&folder, 1)).await {
                 Ok(Some(_)) => return Ok(Some(folder)),

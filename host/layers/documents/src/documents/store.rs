@@ -110,6 +110,13 @@ pub trait DocumentStore: Send + Sync + 'static {
     fn resolve(&self, location: &Location) -> BoxFuture<'static, Result<Location, StoreError>> {
         ready(Ok(location.clone())).boxed()
     }
+
+    /// Returns the folder around a place above which the same bucket's name means another store.
+    /// The search for a claim ends there.
+    #[doc(hidden)]
+    fn top_of_store(&self, _place: &Location) -> BoxFuture<'static, Option<Location>> {
+        ready(None).boxed()
+    }
 }
 
 /// A folder of this cluster, with the markers that a frontend has last seen there.

@@ -1,6 +1,5 @@
 //! The client of real stores: folders on disks, S3, Google Cloud Storage and Azure Blob Storage.
 
-use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,17 +9,16 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::stream::BoxStream;
-use object_store::aws::{AwsCredential, AwsCredentialProvider};
-use object_store::client::HttpClient;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 
-use super::buckets::Variables;
+use super::choice::Choice;
 use super::failure::{lacks_bucket, translated};
 use super::keys::Keys;
+use super::keys::sections::Content;
 use super::own_places::OwnPlaces;
 use super::{
     Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
@@ -31,8 +29,6 @@ use crate::config::secrets::Secrets;
 
 /// Time after which changed keys are noticed.
 const KEYS_FRESH: Duration = Duration::from_secs(5);
-/// Maximum number of buckets whose connections stay open.
-const BUCKETS_MAX: usize = 100;
 
 /// The folders and object stores that the keys of this frontend open. Clones share connections.
 #[derive(Clone)]
@@ -42,15 +38,12 @@ pub struct Stores {
     own: Arc<OwnPlaces>,
 }
 
-/// Open clients, by bucket and number of retries, and the keys that they were opened with.
+/// The keys that were read last, and their stores.
 #[derive(Default)]
-pub(super) struct Open {
+struct Open {
     checked: Option<Instant>,
-    pub variables: Variables,
-    clients: BTreeMap<(String, usize), Bucket>,
-    /// The source of this frontend's own keys for AWS, which renews those that expire.
-    identity: Option<AwsCredentialProvider>,
-    sts: Option<HttpClient>,
+    content: Content,
+    choice: Arc<Choice>,
 }
 
 /// The client of one bucket, and the secrets that its errors may quote.
@@ -58,6 +51,10 @@ pub(super) struct Open {
 pub(super) struct Bucket(Arc<dyn ObjectStore>, Arc<Secrets>);
 
 impl Bucket {
+    pub fn new(client: Arc<dyn ObjectStore>, secrets: Secrets) -> Self {
+        Self(client, Arc::new(secrets))
+    }
+
     /// Translates an error of this client.
     pub fn failed(&self, error: Error) -> StoreError {
         translated(error, &self.1)
@@ -75,7 +72,8 @@ impl Deref for Bucket {
 impl Stores {
     /// Creates the client. Takes keys and endpoints from `environment`, that is, variables such as
     /// `AWS_ACCESS_KEY_ID` or `AWS_ENDPOINT_URL`, and from lines `NAME=value` of `file`. The file
-    /// overrides the environment, and a change of it is noticed after five seconds.
+    /// overrides the environment, and a change of it is noticed after five seconds. A section
+    /// `[store URL]` of the file has the endpoint and the keys for one bucket or folder.
     pub fn new(environment: impl Iterator<Item = (String, String)>, file: Option<PathBuf>) -> Self {
         Self {
             keys: Arc::new(Keys::new(environment, file)),
@@ -105,46 +103,24 @@ impl Stores {
         self.keys.check()
     }
 
-    /// Returns the open clients. Closes them first if the keys have changed.
-    pub(super) async fn open(&self) -> Result<MutexGuard<'_, Open>, StoreError> {
+    /// Returns the stores. They are new ones, without open clients, if the keys have changed.
+    pub(super) async fn choice(&self) -> Result<Arc<Choice>, StoreError> {
         let mut open = self.open.lock().await;
         if open.checked.is_none_or(|checked| checked.elapsed() >= KEYS_FRESH) {
-            let variables = Variables(self.keys.read().await.map_err(refused)?);
-            if variables != open.variables || open.clients.len() > BUCKETS_MAX {
-                *open = Open { variables, ..Open::default() };
+            let content = self.keys.read().await.map_err(refused)?;
+            if content != open.content {
+                open.choice = Arc::new(Choice::new(&content));
+                open.content = content;
             }
             open.checked = Some(Instant::now());
         }
-        Ok(open)
+        Ok(Arc::clone(&open.choice))
     }
 
-    /// Returns the keys with which this frontend uses a bucket of S3, and its variables.
-    pub(super) async fn identity(
-        &self,
-        bucket: &str,
-    ) -> Result<(Arc<AwsCredential>, Variables), StoreError> {
-        let (provider, variables) = {
-            let mut open = self.open().await?;
-            let provider = match open.identity.clone() {
-                Some(provider) => provider,
-                None => {
-                    let client = open.variables.connect_s3(bucket, 0);
-                    let client = client.map_err(|error| open.variables.unusable(error))?;
-                    Arc::clone(open.identity.insert(Arc::clone(client.credentials())))
-                }
-            };
-            (provider, open.variables.clone())
-        };
-        let keys = provider.get_credential().await.map_err(|error| variables.failed(error))?;
-        Ok((keys, variables))
-    }
-
-    /// Returns the client for the service that issues temporary keys.
-    pub(super) async fn sts(&self) -> Result<HttpClient, StoreError> {
-        let mut open = self.open().await?;
-        let client = open.sts.clone().map_or_else(|| open.variables.connect_sts(), Ok);
-        let client = client.map_err(|error| open.variables.unusable(error))?;
-        Ok(open.sts.insert(client).clone())
+    /// Lets the next call read the keys again.
+    #[cfg(test)]
+    pub(super) async fn expire(&self) {
+        self.open.lock().await.checked = None;
     }
 
     /// Checks the claim and the place, and then writes there, all on one thread.
@@ -175,16 +151,7 @@ impl Stores {
         if location.scheme() == Scheme::File {
             return Ok((Bucket(Arc::new(LocalFileSystem::new()), Arc::default()), path));
         }
-        let mut open = self.open().await?;
-        let bucket = (location.bucket().to_owned(), retries);
-        if let Some(client) = open.clients.get(&bucket) {
-            return Ok((client.clone(), path));
-        }
-        let client = open.variables.connect(location.scheme(), &bucket.0, retries);
-        let client = client.map_err(|error| open.variables.unusable(error))?;
-        let client = Bucket(client, Arc::new(open.variables.secrets()));
-        open.clients.insert(bucket, client.clone());
-        Ok((client, path))
+        Ok((self.choice().await?.of(location).client(location, retries)?, path))
     }
 }
 
@@ -298,20 +265,35 @@ impl DocumentStore for Stores {
             return on_disk(move || stores.own.check_folder(&folder));
         }
         let check = async move {
-            if folder.scheme() != Scheme::S3 || stores.open().await?.variables.mention_s3() {
+            if folder.scheme() != Scheme::S3 {
+                return Ok(());
+            }
+            let store = Arc::clone(stores.choice().await?.of(&folder));
+            if store.variables.mention(Scheme::S3) {
                 return Ok(());
             }
             // A machine with a role is in AWS. Elsewhere, the user may mean another store.
-            let Err(cause) = stores.identity(folder.bucket()).await else { return Ok(()) };
+            let Err(cause) = store.identity(folder.bucket()).await else { return Ok(()) };
             let reason = format!(
                 "this frontend does not know where the store is. Set AWS_REGION for Amazon S3, or \
                  AWS_ENDPOINT_URL for another store, and the keys, in the environment or in \
-                 storage_keys_file. Properties of a catalog, such as aws.s3.endpoint, are for \
-                 engines only. No role of the machine was found: {cause}"
+                 storage_keys_file, where no section [store URL] contains this folder. Properties \
+                 of a catalog, such as aws.s3.endpoint, are for engines only. No role of the \
+                 machine was found: {cause}"
             );
             Err(StoreError::new(StoreErrorKind::Unsuitable, reason))
         };
         check.boxed()
+    }
+
+    fn top_of_store(&self, place: &Location) -> BoxFuture<'static, Option<Location>> {
+        if place.scheme() == Scheme::File {
+            return ready(None).boxed();
+        }
+        let stores = self.clone();
+        let place = place.clone();
+        // If the keys cannot be read, the next request tells why.
+        async move { stores.choice().await.ok()?.top(&place).cloned() }.boxed()
     }
 
     fn delete(&self, location: &Location) -> BoxFuture<'static, Result<(), StoreError>> {

@@ -7,6 +7,7 @@ mod bucket;
 mod folder;
 mod network;
 mod scripted;
+pub(super) mod sections;
 pub(super) mod server;
 mod settings;
 

@@ -18,7 +18,8 @@ use super::Settings;
 use super::temporary::{ANSWER_BYTES_MAX, ROLE, Wanted};
 use crate::config::reader::letters;
 use crate::documents::buckets::Variables;
-use crate::documents::{Location, Scheme, StoreError, StoreErrorKind, Stores};
+use crate::documents::choice::Store;
+use crate::documents::{Location, Scheme, StoreError, StoreErrorKind};
 use crate::outside::Client;
 
 /// The setting that asks for temporary keys. Its value says what they open.
@@ -50,22 +51,21 @@ enum Account {
 /// Gets keys from both clouds. Clones share their logins.
 #[derive(Clone)]
 pub struct Clouds {
-    stores: Stores,
     accounts: Arc<Cache<(Variables, String), Kept>>,
 }
 
 impl Clouds {
-    pub fn new(stores: Stores) -> Self {
-        Self { stores, accounts: Arc::new(Cache::new(ACCOUNTS_MAX)) }
+    pub fn new() -> Self {
+        Self { accounts: Arc::new(Cache::new(ACCOUNTS_MAX)) }
     }
 
     /// Makes one attempt to get keys.
     ///
     /// # Errors
     /// [`StoreErrorKind::Unsuitable`] if no key can be limited to the folders.
-    pub async fn keys(self, wanted: Wanted) -> Result<Keys, StoreError> {
+    pub async fn keys(self, wanted: Wanted, store: Arc<Store>) -> Result<Keys, StoreError> {
         let first = wanted.folders.first().ok_or_else(|| unsuitable("the table has no folder"))?;
-        let (keys, valid) = match &self.account(first).await?.0 {
+        let (keys, valid) = match &self.account(first, &store).await?.0 {
             Account::Azure(account) => account.keys(&wanted).await?,
             Account::Google(account) => account.keys(&wanted).await?,
         };
@@ -75,8 +75,8 @@ impl Clouds {
         Ok((settings, valid))
     }
 
-    async fn account(&self, folder: &Location) -> Result<Kept, StoreError> {
-        let key = (self.stores.open().await?.variables.clone(), folder.bucket().to_owned());
+    async fn account(&self, folder: &Location, store: &Store) -> Result<Kept, StoreError> {
+        let key = (store.variables.clone(), folder.bucket().to_owned());
         self.accounts.remove_if(&key, |kept| kept.1.elapsed() >= ACCOUNT_FRESH);
         let (variables, bucket) = &key;
         let log_in = async {

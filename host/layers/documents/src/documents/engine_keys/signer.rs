@@ -13,8 +13,9 @@ use serde_json::{Value, json};
 
 use super::Section;
 use super::file::ENDPOINT;
-use super::temporary::{KEY_ID, REGION, SECRET, TOKEN, is_aws};
+use super::temporary::{KEY_ID, REGION, SECRET, TOKEN};
 use crate::documents::Scheme;
+use crate::documents::keys::s3::is_aws;
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 /// The header with the digest of the body, or with a word in its place.

@@ -23,8 +23,10 @@ use super::policy::Rights;
 use super::xml::element;
 use crate::config::secrets::Secrets;
 use crate::documents::buckets::Variables;
+use crate::documents::choice::Store;
 use crate::documents::failure::translated;
-use crate::documents::{Calls, Location, Scheme, StoreError, StoreErrorKind, Stores};
+use crate::documents::keys::s3::is_aws;
+use crate::documents::{Calls, Location, Scheme, StoreError, StoreErrorKind};
 
 /// The setting with the ARN of the role whose rights the keys get.
 pub const ROLE: &str = "assume-role";
@@ -84,30 +86,32 @@ struct Issued {
 
 /// Gets temporary keys and keeps them for further engines.
 pub struct Issuer {
-    /// The source of the frontend's own identity, and of the client.
-    stores: Stores,
     clouds: Clouds,
     calls: Calls,
     issued: Cache<Wanted, Issued>,
 }
 
 impl Issuer {
-    pub fn new(stores: Stores) -> Self {
-        let clouds = Clouds::new(stores.clone());
-        Self { stores, clouds, calls: Calls::default(), issued: Cache::new(KEPT_MAX) }
+    pub fn new() -> Self {
+        Self { clouds: Clouds::new(), calls: Calls::default(), issued: Cache::new(KEPT_MAX) }
     }
 
     /// Returns settings with temporary keys, which are valid for at least half of their lifetime.
     ///
     /// # Errors
     /// The reason why there are none, without any key.
-    pub async fn keys(&self, wanted: Wanted, deadline: Instant) -> Result<Settings, Failure> {
+    pub async fn keys(
+        &self,
+        wanted: Wanted,
+        store: &Arc<Store>,
+        deadline: Instant,
+    ) -> Result<Settings, Failure> {
         let deadline = deadline.min(Instant::now() + PATIENCE);
         let shared = if wanted.is_brief { BRIEF_SHARED } else { SHARED };
         self.issued
             .remove_if(&wanted, |issued| issued.at.elapsed() >= shared.min(issued.valid / 2));
         // Only one of several concurrent requests asks the service.
-        let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted, deadline));
+        let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted, store, deadline));
         let issued = timeout_at(deadline, issue).await;
         let late = |_elapsed| match wanted.settings.contains_key(TEMPORARY) {
             true => cloud::failure(&StoreError::late()),
@@ -116,10 +120,15 @@ impl Issuer {
         Ok(issued.map_err(late)??.settings)
     }
 
-    async fn issue(&self, wanted: &Wanted, deadline: Instant) -> Result<Issued, Failure> {
+    async fn issue(
+        &self,
+        wanted: &Wanted,
+        store: &Arc<Store>,
+        deadline: Instant,
+    ) -> Result<Issued, Failure> {
         let at = Instant::now();
         if wanted.settings.contains_key(TEMPORARY) {
-            let attempt = || self.clouds.clone().keys(wanted.clone()).boxed();
+            let attempt = || self.clouds.clone().keys(wanted.clone(), Arc::clone(store)).boxed();
             let issued = self.calls.make(deadline, attempt).await;
             let (settings, valid) = issued.map_err(|error| cloud::failure(&error))?;
             return Ok(Issued { settings, at, valid });
@@ -132,13 +141,15 @@ impl Issuer {
             Some(keys) => (Arc::new(keys), Variables::default()),
             None => {
                 let identity = || {
-                    let (stores, bucket) = (self.stores.clone(), first.bucket().to_owned());
-                    async move { stores.identity(&bucket).await }.boxed()
+                    let store = Arc::clone(store);
+                    let bucket = first.bucket().to_owned();
+                    async move { store.identity(&bucket).await }.boxed()
                 };
-                self.calls.make(deadline, identity).await.map_err(failed)?
+                let keys = self.calls.make(deadline, identity).await.map_err(failed)?;
+                (keys, store.variables.clone())
             }
         };
-        let client = self.stores.sts().await.map_err(failed)?;
+        let client = store.sts().map_err(failed)?;
         for policy in policies {
             let request = wanted.request(&policy, &keys, &own).map_err(failed)?;
             let attempt = || ask(client.clone(), request.clone()).boxed();
@@ -241,7 +252,7 @@ impl Wanted {
     /// with its own identity.
     fn service<'a>(&'a self, own: &'a Variables) -> (String, &'a str) {
         let region = self.setting(REGION).or(self.setting("s3.region"));
-        let region = region.or(own.get(&["AWS_REGION", "AWS_DEFAULT_REGION"]));
+        let region = region.or(own.region());
         let region = region.unwrap_or(match self.partition() {
             "aws-cn" => "cn-north-1",
             "aws-us-gov" => "us-gov-west-1",
@@ -295,13 +306,6 @@ impl Wanted {
         signed.map_err(|error| error.to_string())?;
         Ok(request)
     }
-}
-
-/// Returns whether an endpoint belongs to AWS, where S3 issues no keys.
-pub(super) fn is_aws(endpoint: &str) -> bool {
-    let host = endpoint.split_once("://").map_or(endpoint, |(_, rest)| rest);
-    let host = host.split([':', '/']).next().unwrap_or_default();
-    [".amazonaws.com", ".amazonaws.com.cn", ".api.aws"].iter().any(|end| host.ends_with(end))
 }
 
 /// Replaces the keys in the settings by those in an answer of the service.

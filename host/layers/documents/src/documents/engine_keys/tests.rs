@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::*;
+use crate::documents::tests::sections::{lines, seen, stores};
 use crate::documents::tests::server::Server;
 
 const FILE: &str = "
@@ -152,4 +155,67 @@ async fn a_default_of_the_module_comes_with_the_keys_unless_the_file_has_that_se
     let deadline = Instant::now() + Duration::from_secs(10);
     let found = EngineKeys::new(Some(file)).delegate(&wanted, &[], deadline).await.unwrap();
     assert_eq!(found, r#""s3.a":"module","s3.b":"file""#);
+}
+
+/// Returns the answer of a frontend whose two files have these texts.
+async fn delegated(own: &str, of_engines: &str, wanted: Delegation) -> Result<Value, Failure> {
+    let own_file = tempfile::NamedTempFile::new().unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, of_engines).unwrap();
+    let keys = EngineKeys::with_stores(Some(file.path().to_owned()), stores(&own_file, own));
+    let members = keys.delegate(&wanted, &[], Instant::now() + Duration::from_secs(10)).await?;
+    Ok(serde_json::from_str(&format!("{{{}}}", String::from_utf8_lossy(&members))).unwrap())
+}
+
+fn reading(folder: &str) -> Delegation {
+    Delegation::Keys(KeyScope::new(&[folder.to_owned()], false, ""))
+}
+
+#[tokio::test]
+async fn a_store_with_a_section_issues_the_keys_and_engines_learn_its_address() {
+    let server = Server::start(|_| {
+        let keys = "<AccessKeyId>new</AccessKeyId><SecretAccessKey>other</SecretAccessKey>\
+                    <SessionToken>t</SessionToken><Expiration>2030-01-01T00:00:00Z</Expiration>";
+        (200, keys.to_owned())
+    })
+    .await;
+    let own = format!("[store s3://b/lake]\nregion=north\n{}", lines(&server.url, "own"));
+    let table = || reading("s3a://b/lake/t");
+    let found = delegated(&own, "[write s3://b/lake]\nassume-role=r", table()).await.unwrap();
+    assert_eq!(found["s3.endpoint"], *server.url);
+    assert_eq!(found["client.region"], "north");
+    assert_eq!(found["s3.path-style-access"], "true");
+    assert!(!found.to_string().contains("hidden"));
+    let refused = delegated(&own, "[write s3://b]\nassume-role=r", table()).await.unwrap_err();
+    assert!(refused.message.contains("several stores"), "{refused}");
+    assert_eq!(seen(&server), ["own /"]);
+}
+
+#[tokio::test]
+async fn the_endpoint_for_engines_is_their_own_or_that_of_a_section_and_never_the_default() {
+    let own = "[store s3://aws]\nregion=r\n[store s3://public]\nregion=r";
+    let of_engines = "[read s3://aws]\ns3.a=b\n[read s3://aws2]\ns3.a=b\n\
+                      [read s3://public]\ns3.endpoint=https://localhost";
+    for (folder, wanted) in [
+        ("s3://aws/t", Some("https://s3.r.amazonaws.com")),
+        ("s3://aws2/t", None),
+        ("s3://public/t", Some("https://localhost")),
+    ] {
+        let found = delegated(own, of_engines, reading(folder)).await.unwrap();
+        assert_eq!(found["s3.endpoint"].as_str(), wanted);
+    }
+}
+
+#[tokio::test]
+async fn a_request_is_signed_only_for_the_store_of_its_folder() {
+    let own = format!("[store s3://b]\nregion=north\n{}", lines("http://127.0.0.1:2", "own"));
+    let of_engines = "[sign s3://b]\ns3.access-key-id = id\ns3.secret-access-key = secret";
+    let signed = |origin: &str| {
+        let mut request = S3Request::default();
+        request.folders.push("s3://b/t".to_owned());
+        request.origin = origin.to_owned();
+        delegated(&own, of_engines, Delegation::Signature(request))
+    };
+    assert!(signed("http://127.0.0.1:2").await.unwrap().to_string().contains("/north/s3/"));
+    assert!(signed("http://127.0.0.1:1").await.is_err());
 }

@@ -10,11 +10,11 @@ use crate::documents::buckets::{CA_BUNDLES, METADATA_DISABLED, check_variable};
 
 /// The variable that chooses a profile.
 pub const PROFILE: &str = "AWS_PROFILE";
-const KEY_ID: &str = "AWS_ACCESS_KEY_ID";
+pub const KEY_ID: &str = "AWS_ACCESS_KEY_ID";
 const SECRET: &str = "AWS_SECRET_ACCESS_KEY";
 const TOKEN: &str = "AWS_SESSION_TOKEN";
-const ROLE: &str = "AWS_ROLE_ARN";
-const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
+pub const ROLE: &str = "AWS_ROLE_ARN";
+pub const WEB_IDENTITY: &str = "AWS_WEB_IDENTITY_TOKEN_FILE";
 
 /// Variables that are half a key, each with the other half.
 pub const HALVES: [(&str, &str); 3] = [(KEY_ID, SECRET), (SECRET, KEY_ID), (TOKEN, KEY_ID)];
@@ -51,10 +51,13 @@ const PROTECTING: [&str; 17] = [
 /// Beginnings of the settings by which a profile gets its keys in a way that only AWS' tools know.
 const INDIRECT: [&str; 4] = ["SOURCE_PROFILE", "CREDENTIAL_SOURCE", "CREDENTIAL_PROCESS", "SSO_"];
 
-/// Returns the variables of a file: those before the first profile, and those of the chosen one.
-/// `profile` is the choice of the environment, which the file overrides.
-pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Vec<(String, String)>>, String> {
-    let entries = reader::entries(text);
+/// Returns the variables among these entries of a file: those before the first profile, and those
+/// of the chosen one. `profile` is the choice of the environment, which the file overrides.
+pub fn variables(
+    text: &str,
+    entries: Vec<(usize, Entry)>,
+    profile: Option<&str>,
+) -> Result<Parsed<Vec<(String, String)>>, String> {
     let chosen = choose(&entries, profile)?;
     let (mut variables, mut warnings) = (Vec::new(), Vec::new());
     let (mut counts, mut role_line) = (true, None);
@@ -126,7 +129,7 @@ fn choose(entries: &[(usize, Entry)], wanted: Option<&str>) -> Result<Option<Str
 }
 
 /// Returns the variable that a name means, or `None` if it is for another program.
-fn name(written: &str) -> Result<Option<String>, String> {
+pub fn name(written: &str) -> Result<Option<String>, String> {
     let upper = written.to_ascii_uppercase().replace(['-', '.'], "_");
     if INDIRECT.iter().any(|first| upper.starts_with(first)) {
         return Err(format!("gets keys in a way that frontends lack; write {KEY_ID} and {SECRET}"));
@@ -175,13 +178,13 @@ fn name(written: &str) -> Result<Option<String>, String> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use super::*;
+    use crate::documents::keys::sections::parse;
 
     const PROFILES: &str = "[default]\naws_access_key_id = a\nregion = r\noutput = json\n\n\
                             [profile lake] ; ours\naws_access_key_id = b";
 
     fn shown(text: &str, profile: Option<&str>) -> String {
-        let (variables, _) = parse(text, profile).unwrap();
+        let variables = parse(text, profile).unwrap().0.default.0;
         variables.iter().map(|(name, value)| format!("{name}={value};")).collect()
     }
 
@@ -214,7 +217,7 @@ mod tests {
             ("[a]\ncredential_process = hidden", "line 2 gets keys"),
             ("[a]\n[b]", "one of a, b"),
         ] {
-            let error = parse(text, None).unwrap_err();
+            let error = parse(text, None).err().unwrap();
             assert!(error.contains(wanted) && !error.contains("hidden"), "{error}");
         }
     }

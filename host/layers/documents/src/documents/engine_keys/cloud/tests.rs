@@ -12,6 +12,7 @@ use tempfile::NamedTempFile;
 
 use super::sas::{Grant, Key};
 use super::*;
+use crate::documents::Stores;
 use crate::documents::engine_keys::{EngineKeys, file};
 use crate::documents::tests::server::{Asked, Server};
 

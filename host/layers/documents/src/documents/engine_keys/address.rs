@@ -1,0 +1,64 @@
+//! Completes a section for engines by the address that the frontend's own file has for its store.
+//!
+//! Only a section `[store URL]` gives an address. The default store's endpoint may be one that only
+//! frontends reach, while engines take theirs from the catalog or from their own settings.
+
+use std::sync::Arc;
+
+use quorate_wire::Failure;
+
+use super::file::ENDPOINT;
+use super::temporary::{REGION, ROLE, SERVICE};
+use super::{EngineKeys, Section, unavailable};
+use crate::documents::choice::Store;
+use crate::documents::keys::s3::{self, PATH_STYLE, VIRTUAL_HOSTED};
+use crate::documents::{Location, Scheme};
+
+impl EngineKeys {
+    /// Returns the store of folders that a section opens. Refuses a section that reaches over two
+    /// stores, since the location of a table would then decide where the section's keys go.
+    pub(super) async fn store(
+        &self,
+        section: &Section,
+        folders: &[Location],
+    ) -> Result<Arc<Store>, Failure> {
+        let choice = self.stores.choice().await.map_err(|error| unavailable(error.reason))?;
+        if choice.is_divided(&section.folder) {
+            return Err(unavailable(format!(
+                "the section of {} in engine_keys_file reaches over several stores: write one \
+                 section for each, with URLs as narrow as those in storage_keys_file",
+                section.folder
+            )));
+        }
+        Ok(Arc::clone(choice.of(folders.first().unwrap_or(&section.folder))))
+    }
+}
+
+impl Section {
+    /// Returns the section with those parts of the store's address that it does not have itself.
+    pub(super) fn at(&self, store: &Store) -> Self {
+        let mut section = self.clone();
+        if store.folder.is_none() || self.folder.scheme() != Scheme::S3 {
+            return section;
+        }
+        let own = &store.variables;
+        let region = self.settings.get("s3.region").map(String::as_str);
+        let region = region.or(own.region()).unwrap_or("us-east-1");
+        // Keys without an endpoint would go to that of the catalog's properties. But the signer
+        // knows the hosts of AWS itself, and a directory bucket has a host in its zone.
+        let names_aws = !self.signs && !own.is_on("AWS_S3_EXPRESS");
+        let service =
+            own.get(&["AWS_ENDPOINT_URL_STS"]).filter(|_| self.settings.contains_key(ROLE));
+        for (name, value) in [
+            (REGION, Some(region.to_owned())),
+            (ENDPOINT, store.endpoint().or_else(|| names_aws.then(|| s3::of_region(region)))),
+            (PATH_STYLE, own.s3_endpoint().map(|_| (!own.is_on(VIRTUAL_HOSTED)).to_string())),
+            (SERVICE, service.map(str::to_owned)),
+        ] {
+            if let Some(value) = value {
+                section.settings.entry(name.to_owned()).or_insert(value);
+            }
+        }
+        section
+    }
+}

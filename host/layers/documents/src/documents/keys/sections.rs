@@ -1,0 +1,208 @@
+//! Parses the sections `[store URL]` of the file with keys. Any other title is a profile of AWS.
+//!
+//! A section is read more strictly than the rest of the file, which other programs may share: if a
+//! misspelt endpoint were ignored, the section's requests would go to AWS.
+
+use reqwest::Url;
+
+use super::file::{self, HALVES, PROFILE, ROLE, WEB_IDENTITY};
+use super::s3::{self, PATH_STYLE, VIRTUAL_HOSTED};
+use super::{Parsed, taken};
+use crate::config::reader::{self, Entry, Value};
+use crate::documents::buckets::{METADATA_DISABLED, Variables, check_variable, prefix};
+use crate::documents::{Location, Scheme};
+
+/// Maximum number of sections. Each request to a store is compared with all of them.
+pub const SECTIONS_MAX: usize = 1000;
+
+/// The names that the engines' file has for the same things.
+const OF_ENGINES: [(&str, &str); 8] = [
+    ("s3.access-key-id", "AWS_ACCESS_KEY_ID"),
+    ("s3.secret-access-key", "AWS_SECRET_ACCESS_KEY"),
+    ("s3.session-token", "AWS_SESSION_TOKEN"),
+    ("s3.endpoint", "AWS_ENDPOINT_URL"),
+    ("sts.endpoint", "AWS_ENDPOINT_URL_STS"),
+    ("s3.region", "AWS_REGION"),
+    ("client.region", "AWS_REGION"),
+    (PATH_STYLE, VIRTUAL_HOSTED),
+];
+
+/// The variables for one folder or bucket.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Section {
+    pub folder: Location,
+    pub variables: Variables,
+}
+
+/// The content of the file.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Content {
+    /// The variables for all places outside of the sections.
+    pub default: Variables,
+    pub sections: Vec<Section>,
+}
+
+/// Parses the whole file. `profile` is the environment's choice among the profiles of AWS.
+pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Content>, String> {
+    let mut sections = Vec::<Section>::new();
+    let mut others = Vec::new();
+    let mut warnings = Vec::new();
+    let mut is_inside = false;
+    for (number, entry) in reader::entries(text) {
+        if let Entry::Section(title) = &entry {
+            let url = after_keyword(title).filter(|url| url.contains(":/"));
+            is_inside = url.is_some();
+            if let Some(url) = url {
+                let begun = Section::begin(url, &sections);
+                sections.push(begun.map_err(|why| format!("line {number} {why}"))?);
+                continue;
+            }
+        }
+        match (entry, sections.last_mut().filter(|_| is_inside)) {
+            (Entry::Pair(name, value), Some(last)) => {
+                last.add(number, &name, value, &mut warnings)?
+            }
+            (entry, _) => others.push((number, entry)),
+        }
+    }
+    for section in &sections {
+        let checked = section.check(&sections);
+        checked.map_err(|why| format!("the section [store {}] {why}", section.folder))?;
+    }
+    let slip = slip(&others);
+    let parsed = file::variables(text, others, profile);
+    match slip {
+        Some(slip) if parsed.is_err() || !sections.is_empty() => return Err(slip),
+        slip => warnings.extend(slip),
+    }
+    let (default, about_default) = parsed?;
+    warnings.extend(about_default);
+    Ok((Content { default: Variables(default), sections }, warnings))
+}
+
+fn after_keyword(title: &str) -> Option<&str> {
+    let (keyword, rest) = title.split_once(char::is_whitespace)?;
+    keyword.eq_ignore_ascii_case("store").then(|| rest.trim().trim_matches(['"', '\'']))
+}
+
+/// Returns the advice for a profile whose title looks as if a section was meant.
+fn slip(entries: &[(usize, Entry)]) -> Option<String> {
+    entries.iter().find_map(|(number, entry)| {
+        let Entry::Section(title) = entry else { return None };
+        (title.contains(":/") || after_keyword(title).is_some()).then(|| {
+            format!(
+                "line {number} begins a profile of AWS, which is not tied to a bucket; for the \
+                 keys of one bucket or folder, write [store s3://bucket/folder]"
+            )
+        })
+    })
+}
+
+impl Section {
+    fn begin(url: &str, earlier: &[Self]) -> Result<Self, String> {
+        let is_plain = |folder: &Location| {
+            let bucket = folder.bucket().split_once("://").unwrap_or_default().1;
+            let signs = if folder.scheme() == Scheme::Azure { "-._@$" } else { "-._" };
+            let is_name = bucket.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c));
+            is_name && folder.scheme() != Scheme::File && !url.contains('*')
+        };
+        let Some(folder) = Location::parse(url).ok().filter(is_plain) else {
+            return Err("needs the URL of one bucket or folder, without a port, keys or *; write \
+                        it like [store s3://bucket/folder]"
+                .to_owned());
+        };
+        if earlier.iter().any(|section| section.folder == folder) {
+            return Err(format!("begins a second section for {folder}; remove one"));
+        }
+        if earlier.len() >= SECTIONS_MAX {
+            return Err(format!("exceeds {SECTIONS_MAX} sections; join those of one bucket"));
+        }
+        Ok(Self { folder, variables: Variables::default() })
+    }
+
+    fn add(
+        &mut self,
+        number: usize,
+        written: &str,
+        value: Value,
+        warnings: &mut Vec<String>,
+    ) -> Result<(), String> {
+        let name = self.name(written).map_err(|why| format!("line {number} {why}"))?;
+        let mut value = taken(number, &name, value, warnings)?;
+        check_variable(&name, &value).map_err(|why| format!("line {number}: {why}"))?;
+        if name == VIRTUAL_HOSTED {
+            let flag = s3::flag(&value).ok_or(format!("line {number} needs true or false"))?;
+            value = (flag != written.eq_ignore_ascii_case(PATH_STYLE)).to_string();
+        }
+        self.variables.0.push((name, value));
+        Ok(())
+    }
+
+    /// Returns the variable that a name means.
+    fn name(&self, written: &str) -> Result<String, String> {
+        let alias = OF_ENGINES.iter().find(|(alias, _)| alias.eq_ignore_ascii_case(written));
+        let prefix = prefix(self.folder.scheme());
+        match file::name(alias.map_or(written, |(_, name)| name))? {
+            Some(name) if name == PROFILE => {
+                Err("chooses a profile, which a section cannot; write the keys there".to_owned())
+            }
+            Some(name) if self.variables.0.iter().any(|(earlier, _)| *earlier == name) => {
+                Err(format!("sets {name} again; remove one line, or begin a new [store URL]"))
+            }
+            Some(name) if name.starts_with(prefix) || name == METADATA_DISABLED => Ok(name),
+            _ => Err(format!(
+                "is no setting for {}; write a known variable {prefix}.., or move the line above \
+                 the first section",
+                self.folder
+            )),
+        }
+    }
+
+    fn check(&self, all: &[Self]) -> Result<(), String> {
+        let scheme = self.folder.scheme();
+        if self.variables.0.is_empty() {
+            return Err("is empty; add its endpoint and keys, or remove it".to_owned());
+        }
+        if scheme == Scheme::S3 {
+            check_s3(&self.variables)?;
+        }
+        // A listing of the outer folder would miss the files of the inner one.
+        let mut around = all.iter().filter(|outer| self.folder.is_in(&outer.folder));
+        match around.find(|outer| outer.variables.address(scheme) != self.variables.address(scheme))
+        {
+            Some(Self { folder, .. }) => Err(format!(
+                "lies inside [store {folder}], but in another store; give both the same endpoint \
+                 and region, or folders that do not overlap"
+            )),
+            None => Ok(()),
+        }
+    }
+}
+
+fn check_s3(own: &Variables) -> Result<(), String> {
+    for (half, other) in HALVES.into_iter().chain([(ROLE, WEB_IDENTITY), (WEB_IDENTITY, ROLE)]) {
+        if own.get(&[half]).is_some() && own.get(&[other]).is_none() {
+            return Err(format!("has {half} without {other}; add it"));
+        }
+    }
+    let fault = match own.s3_endpoint().and_then(|endpoint| Url::parse(endpoint).ok()) {
+        None if own.region().is_none() => {
+            "does not say where the store is; add AWS_ENDPOINT_URL, or AWS_REGION for Amazon S3"
+        }
+        Some(url) if !url.username().is_empty() || url.password().is_some() => {
+            "has a login in its endpoint, which engines would get; remove that login"
+        }
+        Some(url) if url.scheme() == "http" && !own.is_on("AWS_ALLOW_HTTP") => {
+            "has an endpoint without TLS; write https://, or add AWS_ALLOW_HTTP=true to the section"
+        }
+        Some(url) if url.domain().is_none() && own.is_on(VIRTUAL_HOSTED) => {
+            "cannot put the bucket in front of an IP address; use a host name, or the path style"
+        }
+        _ if !own.is_at_aws() && !own.has_login() => {
+            "has an endpoint but no keys, and gets none of another store; add AWS_ACCESS_KEY_ID \
+             and AWS_SECRET_ACCESS_KEY"
+        }
+        _ => return Ok(()),
+    };
+    Err(fault.to_owned())
+}
