@@ -95,6 +95,7 @@ mod sim;
 mod spark;
 mod start;
 mod store_urls;
+mod stores;
 mod strangers;
 mod subscribe;
 mod team;

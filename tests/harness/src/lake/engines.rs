@@ -10,9 +10,8 @@ use crate::{Ended, Frontend, Server, eventually, eventually_within, free_ports};
 
 /// Maximum time for the start of Trino on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(600);
-/// The keys of MinIO's administrator.
+/// The usual key of MinIO's administrator.
 const KEY: &str = "administrator";
-const SECRET: &str = "administrator-secret";
 
 /// Installs both if they are missing, and returns their folder.
 fn installed() -> PathBuf {
@@ -34,6 +33,8 @@ fn owned<const N: usize>(pairs: [(&str, &str); N]) -> Vec<(String, String)> {
 pub struct Minio {
     _server: Server,
     url: String,
+    key: String,
+    secret: String,
 }
 
 impl Minio {
@@ -42,14 +43,28 @@ impl Minio {
     /// # Panics
     /// If the server does not start.
     pub fn start(python: &Python, folder: &Path) -> Self {
+        Self::with_key(python, folder, KEY)
+    }
+
+    /// Works as [`start`](Self::start), with another key and another secret.
+    ///
+    /// # Panics
+    /// If the server does not start.
+    pub fn with_key(python: &Python, folder: &Path, key: &str) -> Self {
+        let secret = format!("{key}-secret");
         let [port] = free_ports();
         let mut server = Command::new(installed().join("bin/minio"));
         server.args(["server", "--quiet", "--address", &format!("127.0.0.1:{port}")]);
         server.arg("--certs-dir").arg(folder.join("certs")).arg(folder.join("data"));
-        server.envs([("MINIO_ROOT_USER", KEY), ("MINIO_ROOT_PASSWORD", SECRET)]);
+        server.envs([("MINIO_ROOT_USER", key), ("MINIO_ROOT_PASSWORD", &secret)]);
         server.envs([("MINIO_UPDATE", "off"), ("MINIO_BROWSER", "off")]);
         let server = Server::start(&mut server).expect("MinIO is installed");
-        let minio = Self { _server: server, url: format!("http://127.0.0.1:{port}") };
+        let minio = Self {
+            _server: server,
+            url: format!("http://127.0.0.1:{port}"),
+            key: key.to_owned(),
+            secret,
+        };
         eventually("MinIO is ready", || get(&format!("{}/minio/health/cluster", minio.url)));
         let create = format!("import boto3; boto3.client('s3').create_bucket(Bucket='{BUCKET}')");
         let mut command = python.program("python");
@@ -61,8 +76,8 @@ impl Minio {
     pub fn environment(&self) -> Vec<(String, String)> {
         owned([
             ("AWS_ENDPOINT_URL", &self.url),
-            ("AWS_ACCESS_KEY_ID", KEY),
-            ("AWS_SECRET_ACCESS_KEY", SECRET),
+            ("AWS_ACCESS_KEY_ID", &self.key),
+            ("AWS_SECRET_ACCESS_KEY", &self.secret),
             ("AWS_REGION", "us-east-1"),
             ("AWS_DEFAULT_REGION", "us-east-1"),
             ("AWS_ALLOW_HTTP", "true"),
@@ -77,8 +92,8 @@ impl Minio {
     pub fn properties(&self) -> Vec<(String, String)> {
         owned([
             ("s3.endpoint", &self.url),
-            ("s3.access-key-id", KEY),
-            ("s3.secret-access-key", SECRET),
+            ("s3.access-key-id", &self.key),
+            ("s3.secret-access-key", &self.secret),
             ("s3.region", "us-east-1"),
             ("s3.path-style-access", "true"),
             ("s3.disable-ec2-metadata", "true"),
@@ -115,19 +130,28 @@ impl Minio {
     /// Returns the content of an `engine_keys_file` by which engines get temporary keys and
     /// signatures.
     pub fn engine_keys(&self) -> String {
-        let url = &self.url;
+        let Self { url, key, secret, .. } = self;
         format!(
             "[write s3://{BUCKET}]\nassume-role = arn:aws:iam::123456789012:role/engines\n\
-             s3.access-key-id = {KEY}\ns3.secret-access-key = {SECRET}\nclient.region = us-east-1\n\
+             s3.access-key-id = {key}\ns3.secret-access-key = {secret}\nclient.region = us-east-1\n\
              s3.endpoint = {url}\nsts.endpoint = {url}\ns3.path-style-access = true\n\
              [sign s3://{BUCKET}]\ns3.endpoint = {url}\n\
-             s3.access-key-id = {KEY}\ns3.secret-access-key = {SECRET}\n"
+             s3.access-key-id = {key}\ns3.secret-access-key = {secret}\n"
+        )
+    }
+
+    /// Returns the section of a `storage_keys_file` that puts a folder on this server.
+    pub fn section(&self, folder: &str) -> String {
+        let Self { url, key, secret, .. } = self;
+        format!(
+            "[store {folder}]\nAWS_ENDPOINT_URL={url}\nAWS_ALLOW_HTTP=true\n\
+             AWS_ACCESS_KEY_ID={key}\nAWS_SECRET_ACCESS_KEY={secret}\n"
         )
     }
 
     /// Returns address and keys for `test_trino.py`, under names that no client reads by itself.
     pub fn for_trino(&self) -> Vec<(String, String)> {
-        owned([("MINIO_URL", &self.url), ("MINIO_KEY", KEY), ("MINIO_SECRET", SECRET)])
+        owned([("MINIO_URL", &self.url), ("MINIO_KEY", &self.key), ("MINIO_SECRET", &self.secret)])
     }
 }
 
