@@ -55,7 +55,7 @@ ingress:
 storageKeys:
   # Such as {AWS_REGION: eu-central-1, AWS_ACCESS_KEY_ID: ..., AWS_SECRET_ACCESS_KEY: ...}
   values: {}
-  # Or a Secret whose entry `key` has lines NAME=value.
+  # Or a Secret whose entry `key` has lines NAME=value, and [store URL] for each further store.
   existingSecret: ""
   key: storage.keys
   # Allows keys from the metadata service of the cloud, which workload identity on GKE needs.
