@@ -43,7 +43,7 @@ use crate::incoming::{ConnectionLimits, Origin, accept};
 use crate::maintenance::backup::Backups;
 use crate::raft::{self, NodeOptions, Profile, SecureTcp, Timing};
 use crate::security::Tls;
-use crate::session::{Audit, FrontendServices};
+use crate::session::{Audit, FrontendServices, Sessions};
 use crate::state_machine::read_mark;
 use crate::storage::{
     DataDirectory, DirectorySnapshots, Identity, LOG_BUFFER_BYTES, Log, LogOptions, PidFile,
@@ -193,8 +193,7 @@ impl Frontend {
         });
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
-        add_tasks(&mut tasks, &cluster, access, watching, protected);
-        super::budget::watch(&mut tasks, &cluster, &sessions.settings().memory);
+        add_tasks(&mut tasks, &cluster, access, watching, protected, &sessions);
         probes.open(services, &mut tasks);
         Ok(Self {
             directory,
@@ -369,7 +368,9 @@ fn add_tasks(
     access: PeerAccess,
     certificates: AbortOnDropHandle<()>,
     protected: CancellationToken,
+    sessions: &Sessions,
 ) {
+    super::budget::watch(tasks, cluster, &sessions.settings().memory);
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));
     tasks.add_loop("state-flush", flush_state(cluster.clone()));

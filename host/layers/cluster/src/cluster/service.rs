@@ -335,7 +335,7 @@ impl Service for Answering {
         let mut response = Response::new(response);
         if is_frontend {
             self.cluster().node().pace().attach(response.metadata_mut());
-            self.health.attach_disk(response.metadata_mut());
+            self.health().attach_disk(response.metadata_mut());
         }
         Ok(response)
     }
