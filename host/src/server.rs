@@ -36,6 +36,8 @@ pub mod tasks;
 mod tuning;
 
 pub use apply::DurableApplier;
+#[doc(hidden)]
+pub use budget::release_memory;
 pub use enter::user;
 pub use error::{RequiredAction, StartError};
 pub use identity::configure;

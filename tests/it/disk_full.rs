@@ -201,7 +201,10 @@ fn the_log_gives_way_to_swaps_and_a_version_whose_code_was_dropped_comes_back() 
     const SWAPS: usize = 20;
     let dir = crate::folder();
     let mut frontend = Frontend::new(dir.path(), None, Some(modules::KV));
-    // The files of all swaps have more than the room above the default of `min_free_disk_bytes`.
+    // The files of all swaps have more than the room above `min_free_disk_bytes`.
+    for key in ["min_free_disk_bytes", "log_retention_bytes", "snapshot_log_bytes"] {
+        frontend.configure(key, 512 * MIB);
+    }
     let _disk = Disk::mount(&frontend.meta_dir(), 860 * MIB);
     frontend.start_and_wait();
     let client = frontend.mariadb();

@@ -58,7 +58,7 @@ pub fn release_when_idle() -> io::Result<()> {
             let now = processor_time();
             let is_idle = now.saturating_sub(used) <= IDLE_TIME;
             if is_idle && !was_idle {
-                release();
+                quorate::server::release_memory();
             }
             (used, was_idle) = (now, is_idle);
         }
@@ -70,16 +70,3 @@ pub fn release_when_idle() -> io::Result<()> {
 fn processor_time() -> Duration {
     clock_gettime(ClockId::ProcessCPUTime).try_into().unwrap_or_default()
 }
-
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
-fn release() {
-    #[allow(unsafe_code, reason = "there is no safe binding; `malloc_trim` has no preconditions")]
-    unsafe extern "C" {
-        safe fn malloc_trim(kept_bytes: usize) -> std::ffi::c_int;
-    }
-    malloc_trim(0);
-}
-
-/// Does nothing: other C libraries have no such function.
-#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
-fn release() {}

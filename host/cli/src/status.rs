@@ -28,7 +28,7 @@ pub struct Arguments {
     #[arg(long)]
     json: bool,
     /// Time limit for the answers of the frontends, in seconds
-    #[arg(long, value_name = "SECONDS", default_value_t = 6)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 10)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use rustix::process::{Resource, getrlimit, getuid};
 
+pub use self::memory::release_memory;
 pub(super) use self::metrics::metrics;
 use super::tasks::Tasks;
 use crate::cluster::Cluster;

@@ -48,10 +48,9 @@ pub(super) struct SnapshotKeeper {
 
 impl SnapshotKeeper {
     /// Runs until `stop` is cancelled. Finishes the snapshot that is being taken at that time.
-    pub async fn run(self, stop: CancellationToken) {
+    pub async fn run(self, mut reclaimer: Reclaimer, stop: CancellationToken) {
         let (mut last_taken, mut age) = (Instant::now(), self.age());
         let mut settled = Lsn::default();
-        let mut reclaimer = Reclaimer::default();
         while !stop.is_cancelled() {
             let mut pause = LOOK_INTERVAL;
             if self.is_due(age + last_taken.elapsed(), &mut settled) || self.frees_room().await {
@@ -71,9 +70,9 @@ impl SnapshotKeeper {
                 if let Err(error) = self.cluster.node().purge(upto).await {
                     tracing::warn!("cannot purge the log: {error}");
                 }
-                self.forget_changes(upto).await;
+                reclaimer.forget_changes(upto).await;
             }
-            let has_more = reclaimer.step(&self.cluster, &self.log, self.is_tight()).await;
+            let has_more = reclaimer.step(self.is_tight(), self.rules().keep_bytes).await;
             if has_more && pause != FAILURE_PAUSE {
                 pause = Duration::ZERO;
             }
@@ -136,15 +135,6 @@ impl SnapshotKeeper {
         });
         let now_us = u64::try_from(self.cluster.clock_us()).unwrap_or(0);
         Duration::from_micros(now_us.saturating_sub(taken_us.unwrap_or(now_us)))
-    }
-
-    /// Removes the data of the change feed for purged entries.
-    async fn forget_changes(&self, upto: Lsn) {
-        let machine = self.cluster.machine().clone();
-        let forgotten = self.cluster.blocking(move || machine.forget_changes(upto)).await;
-        if let Ok(Err(error)) = forgotten {
-            tracing::warn!("cannot remove old changes: {error}");
-        }
     }
 
     fn is_due(&self, since_last: Duration, settled: &mut Lsn) -> bool {

@@ -19,6 +19,7 @@ use super::SetLogLevel;
 use super::clock::keep_time;
 use super::engine::remove_artefacts;
 use super::handover::{watch_address, watch_backlog};
+use super::reclaim::Reclaimer;
 use super::rejections::log_rejections;
 use super::slow::watch_pace;
 use super::snapshots::SnapshotKeeper;
@@ -112,7 +113,8 @@ impl Tasks {
         tasks.add_loop("rejections", log_rejections(cluster.machine().clone()));
         let (tells_tight, is_tight) = tokio::sync::watch::channel(false);
         let snapshots = SnapshotKeeper { cluster: cluster.clone(), log: log.clone(), is_tight };
-        tasks.add("snapshots", |stop| snapshots.run(stop));
+        let reclaimer = Reclaimer::new(cluster.clone(), log.clone(), Arc::clone(&parts.disk));
+        tasks.add("snapshots", |stop| snapshots.run(reclaimer, stop));
         tasks.add_loop("time", keep_time(health.clone()));
         tasks.add_loop("backlog", watch_backlog(health.clone(), log));
         tasks.add_loop("moved", watch_address(health.clone()));

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::kibibyte_field;
 use crate::config::Limit;
@@ -15,6 +15,10 @@ use crate::query::Memory;
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 /// The part of the limit that stays free: for the program's code, sockets, and small requests.
 const RESERVE_PART: u64 = 5;
+/// The memory that clients always get, for commits and for the commands of operators.
+const LEFT_BYTES_MIN: u64 = 32 << 20;
+/// The shortest time between two reactions to refusals.
+const SHORTAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Returns the memory of this process that the kernel cannot take back.
 pub(super) fn used_bytes() -> Option<u64> {
@@ -24,8 +28,12 @@ pub(super) fn used_bytes() -> Option<u64> {
 /// Lets the clients have only the memory that is really left. Never returns.
 pub(super) async fn watch_memory(limit: Limit, clients: Arc<Memory>) {
     let allowed_bytes = limit.value - limit.value / RESERVE_PART;
+    let mut reacted: Option<Instant> = None;
     loop {
-        if clients.take_shortage() {
+        if reacted.is_none_or(|at| at.elapsed() >= SHORTAGE_INTERVAL) && clients.take_shortage() {
+            reacted = Some(Instant::now());
+            // Freed memory counts as used until the allocator returns it.
+            drop(tokio::task::spawn_blocking(release_memory));
             tracing::warn!(
                 "large requests are refused: the frontend uses {} MiB, and {} is {} MiB",
                 used_bytes().unwrap_or(0) >> 20,
@@ -35,8 +43,22 @@ pub(super) async fn watch_memory(limit: Limit, clients: Arc<Memory>) {
         }
         let charged_bytes = clients.used() as u64;
         let uncharged_bytes = used_bytes().unwrap_or(0).saturating_sub(charged_bytes);
-        let left_bytes = allowed_bytes.saturating_sub(uncharged_bytes);
+        let left_bytes = allowed_bytes.saturating_sub(uncharged_bytes).max(LEFT_BYTES_MIN);
         clients.set_available(usize::try_from(left_bytes).unwrap_or(usize::MAX));
         sleep(LOOK_INTERVAL).await;
     }
 }
+
+/// Returns the free memory of the allocator to the system. Blocks for some milliseconds.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+pub fn release_memory() {
+    #[allow(unsafe_code, reason = "there is no safe binding; `malloc_trim` has no preconditions")]
+    unsafe extern "C" {
+        safe fn malloc_trim(kept_bytes: usize) -> std::ffi::c_int;
+    }
+    malloc_trim(0);
+}
+
+/// Does nothing: other C libraries have no such function.
+#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
+pub fn release_memory() {}

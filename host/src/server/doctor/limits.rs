@@ -41,6 +41,13 @@ fn memory(config: &Config, Limit { value, name }: Limit) -> (Verdict, String) {
     if let Some(text) = config.memory_excess() {
         return (Verdict::Warning, text);
     }
+    if config.query_mem_limit > config.client_mem_limit {
+        let text = format!(
+            "query_mem_limit is above client_mem_limit, which is {} MiB here; set both",
+            config.client_mem_limit >> 20
+        );
+        return (Verdict::Warning, text);
+    }
     if number("/proc/sys/vm/overcommit_memory") == Some(STRICT_OVERCOMMIT) {
         let text =
             "vm.overcommit_memory is 2, so a frontend can end although memory is free; set it to 0";

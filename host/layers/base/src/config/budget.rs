@@ -47,7 +47,7 @@ pub struct Limit {
     pub name: &'static str,
 }
 
-/// What the machine gives a frontend at its start. `None` stands for an unknown limit.
+/// The limits of the machine at the start of a frontend. `None` stands for an unknown limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Budget {
     /// The free space of the disk plus the size of the data directory.

@@ -64,6 +64,19 @@ impl MachineView {
         Ok(oldest.map_or_else(|| position.next(), |oldest| begin.max(oldest.lsn)))
     }
 
+    /// Returns the entry up to which changes must go so that at most `bytes_max` of them stay, if
+    /// there are more. Reads that many bytes, and blocks.
+    ///
+    /// # Errors
+    /// Fails if storage cannot be read.
+    #[doc(hidden)]
+    pub fn changes_beyond(&self, bytes_max: usize) -> Result<Option<Lsn>, ViewError> {
+        let range = Range { low: keys::CHANGES, high: &keys::end(keys::CHANGES), reverse: true };
+        let newest = self.store().scan(range, usize::MAX, bytes_max)?;
+        let oldest = newest.pairs.last().filter(|_| !newest.done);
+        oldest.map(|(key, _)| Ok(row_of(key)?.lsn)).transpose()
+    }
+
     /// Returns whether changes are being recorded.
     pub fn records_changes(&self) -> bool {
         is_on(self.registry())

@@ -46,6 +46,18 @@ impl DiskUse {
         PARTS.into_iter().zip(self.parts)
     }
 
+    /// Returns the size of the state.
+    pub fn state_bytes(self) -> u64 {
+        let [state, ..] = self.parts;
+        state
+    }
+
+    /// Returns the size of the files that only snapshots have.
+    pub fn snapshot_bytes(self) -> u64 {
+        let [_, _, snapshots, ..] = self.parts;
+        snapshots
+    }
+
     /// Returns the size that the directory can reach.
     pub fn budget_bytes(self) -> u64 {
         self.free_bytes.saturating_add(self.parts.iter().sum())

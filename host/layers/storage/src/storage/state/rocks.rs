@@ -48,6 +48,8 @@ const BASE_LEVEL_BYTES: u64 = 32 << 20;
 const FILE_BYTES: u64 = 8 << 20;
 /// Size of the table files that one call of `compact` merges, in bytes.
 const SLICE_BYTES: u64 = 3 * FILE_BYTES;
+/// Size of the files of the next level that one table file may span, and that its merge rewrites.
+const MERGE_BYTES_MAX: u64 = 8 * FILE_BYTES;
 /// Maximum number of table files that are open at the same time.
 const OPEN_FILES_MAX: i32 = 512;
 /// Estimate of the bytes that a record takes up in a RocksDB batch beside its key and value.
@@ -225,14 +227,21 @@ impl StateStore for RocksState {
     }
 
     fn compact(&self, from: &[u8]) -> Option<Vec<u8>> {
+        self.flush().ok()?;
         let mut files = self.db().live_files().ok()?;
         let all_bytes: u64 = files.iter().map(|file| file.size as u64).sum();
         let new_bytes: u64 =
             files.iter().filter(|file| file.level == 0).map(|file| file.size as u64).sum();
         // RocksDB refuses all writes after a merge has filled the disk.
-        let written_bytes_max = all_bytes.min(new_bytes + BASE_LEVEL_BYTES + 2 * SLICE_BYTES);
+        let lower_levels = u64::from((all_bytes / BASE_LEVEL_BYTES).max(1).ilog10()) + 1;
+        let lower_bytes = SLICE_BYTES + lower_levels * MERGE_BYTES_MAX;
+        let written_bytes_max = all_bytes.min(new_bytes + BASE_LEVEL_BYTES + lower_bytes);
         let room = Space::new(&self.path, Watermarks::default()).check().ok()?;
         if room.free_bytes < written_bytes_max + FILE_BYTES {
+            crate::logging::warn!(
+                "compacting the state needs {} MiB of free disk space; make room",
+                (written_bytes_max + FILE_BYTES) >> 20
+            );
             return None;
         }
         files.retain(|file| file.end_key.as_deref() > Some(from));
@@ -352,6 +361,7 @@ fn rocks_options(chosen: RocksStateOptions) -> Options {
     options.set_level_zero_file_num_compaction_trigger(LEVEL0_FILES);
     options.set_max_bytes_for_level_base(BASE_LEVEL_BYTES);
     options.set_target_file_size_base(FILE_BYTES);
+    options.set_max_compaction_bytes(MERGE_BYTES_MAX);
     options.set_max_open_files(OPEN_FILES_MAX);
     options
 }
