@@ -49,6 +49,8 @@ pub(super) struct Disk {
     pub members: Arc<Mutex<Vec<(NodeId, String)>>>,
     pub notes: Notes,
     pub condition: Arc<Mutex<DiskCondition>>,
+    /// The duration of the slow write that is under way, in milliseconds, or 0.
+    pub write_ms: Arc<AtomicU64>,
     pub space: Arc<SimulatedSpace>,
 }
 
@@ -89,6 +91,7 @@ impl Default for Disk {
             members: Arc::default(),
             notes: Notes::default(),
             condition: Arc::new(Mutex::new(DiskCondition::Takes(0..=1))),
+            write_ms: Arc::default(),
             space: Arc::default(),
         }
     }
@@ -195,6 +198,7 @@ impl LogDevice for WatchedLog {
 /// Writes the log at the speed of the disk, until the log is closed.
 pub(super) async fn drive(mut writer: LogWriter, disk: Disk, context: Arc<Context>) {
     loop {
+        disk.write_ms.store(0, Ordering::Relaxed);
         sleep(Duration::from_millis(1)).await;
         let condition = disk.condition.lock().clone();
         let takes_ms = match condition {
@@ -209,6 +213,7 @@ pub(super) async fn drive(mut writer: LogWriter, disk: Disk, context: Arc<Contex
             }
         };
         if takes_ms > 1 && writer.begin(Instant::now().into_std()) {
+            disk.write_ms.store(takes_ms, Ordering::Relaxed);
             sleep(Duration::from_millis(takes_ms - 1)).await;
         }
         loop {

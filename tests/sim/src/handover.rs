@@ -1,5 +1,7 @@
 //! Checks that a leader whose disk hangs or is nearly full hands over leadership.
 
+use std::sync::atomic::Ordering;
+
 use super::disk::DiskCondition;
 use super::scenario::Scenario;
 use super::world::World;
@@ -54,7 +56,9 @@ impl World {
                 durable < status.last_lsn
             })
         };
-        let writes = |world: &Self| is_writing(world) || is_replaced(world);
+        // The hang begins after a slow write that an earlier fault has left under way.
+        let has_begun = || [0, HANG_MS].contains(&disk.write_ms.load(Ordering::Relaxed));
+        let writes = |world: &Self| (is_writing(world) && has_begun()) || is_replaced(world);
         let replaced = self.until(WRITTEN_MS, "a client writes", writes)
             && self.until(REPLACED_MS, what, is_replaced);
         disk.recover();
