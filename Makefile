@@ -261,8 +261,18 @@ sim-long: setup   ## the simulation for hours: MINUTES=n
 fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
 	@xtask/fuzz.sh $(or $(TIME),600) $(args)
 
-endurance: test-build  ## random faults under write load for half an hour; then what was lost or done twice
+endurance: test-build  ## random faults under write load for half an hour; then, as root, two hours (MINUTES=n) and 100,000 tables on small machines; ONLY=faults, hours or tables
+ifeq ($(filter-out faults,$(ONLY)),)
 	$(proof) endurance $(args)
+endif
+ifeq ($(ONLY)$(filter 0,$(shell id -u)),)
+	@echo 'the parts hours and tables did not run: they need root for their machines'
+else ifneq ($(ONLY),faults)
+	@$(if $(PROGRAM),true,$(MAKE) --no-print-directory production)
+	@xtask/setup.sh lake >/dev/null
+	QUORATE_PROGRAM=$(abspath $(or $(PROGRAM),$(target)/package/production/quorate)) $(LAUNCHER) $(proof) soak \
+		--out $(target)/endurance $(if $(MINUTES),--minutes $(MINUTES)) $(if $(ONLY),--only $(ONLY) $(args))
+endif
 
 prove-ha: test-build  ## failover, transfer, observers, membership: measured under write load, accounted
 	$(proof) ha $(args)

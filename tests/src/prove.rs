@@ -25,6 +25,7 @@ pub mod reads;
 pub mod removal;
 pub mod report;
 mod script;
+pub mod soak;
 pub mod stepped;
 pub mod swaps;
 pub mod transfer;

@@ -5,7 +5,7 @@ pub mod beside;
 mod cost;
 mod delay;
 mod far;
-mod large;
+pub(crate) mod large;
 mod long;
 mod many;
 mod publish;

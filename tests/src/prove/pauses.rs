@@ -5,7 +5,7 @@
 //! without a break at each follower that the fault leaves in the connected majority.
 
 mod chart;
-mod disks;
+pub(super) mod disks;
 mod load;
 mod systems;
 

@@ -1,6 +1,6 @@
 //! Work on one table, searches and a restore, in lakes of several sizes.
 
-mod content;
+pub(crate) mod content;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ use crate::lake::{self, addresses};
 const CLIENTS: usize = 8;
 /// Number of tables in a transaction that creates them. With more, the catalog does not list all
 /// their folders, and takes the others for shared ones.
-const CREATED_AT_ONCE: usize = 25;
+pub(crate) const CREATED_AT_ONCE: usize = 25;
 /// Number of tables in a transaction that empties them.
 const EMPTIED_AT_ONCE: usize = 50;
 /// The progress is printed each time that this number of tables has been changed.

@@ -15,7 +15,9 @@ use quorate_tests::modules::{
     CATALOG_1, CATALOG_2, FAULTY, KV, KV_2, KV_TWIN, LEASE, SEATS, SEATS_2, SEATS_BY_HAND,
 };
 use quorate_tests::prove::network::Internal;
-use quorate_tests::prove::{Selection, distance, lake, maintenance, pauses, upgrade, writers};
+use quorate_tests::prove::{
+    Selection, distance, lake, maintenance, pauses, soak, upgrade, writers,
+};
 
 /// Simulates and measures clusters. Fails if a check of correctness fails, and never because of a
 /// time.
@@ -30,6 +32,14 @@ enum Command {
     /// Causes random faults under write load and checks the data. Keeps data and logs after a
     /// failure
     Endurance(endurance::Arguments),
+    /// Runs six frontends on the smallest documented machines: for hours, and with many tables.
+    /// Needs root
+    Soak {
+        #[command(flatten)]
+        selection: Selection<soak::Part>,
+        #[command(flatten)]
+        options: soak::Options,
+    },
     /// Measures failover, transfers, observers and membership changes under write load
     Ha(ha::Arguments),
     /// Measures the pauses of writes during faults, beside etcd. Needs root
@@ -105,6 +115,9 @@ fn main() -> Result<()> {
         Command::Bench(arguments) => bench::run(arguments),
         Command::Applications => quorate_tests::bench::applications::run(),
         Command::Endurance(arguments) => endurance::run(arguments),
+        Command::Soak { selection, options } => {
+            selection.prove(|part, dir| soak::run(*part, dir, &options))
+        }
         Command::Ha(arguments) => ha::run(&arguments),
         Command::Pauses(options) => pauses::run(tempfile::tempdir()?.path(), &options),
         Command::Distance => distance::run(tempfile::tempdir()?.path()),

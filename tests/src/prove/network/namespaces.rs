@@ -104,6 +104,12 @@ impl Namespaces {
         command
     }
 
+    /// Returns the words before a command that is to run on the machine at a position, and to see
+    /// its cgroups. `ip netns exec` hides them under a new `/sys`.
+    pub fn wrapper(&self, at: usize) -> Vec<String> {
+        vec!["nsenter".to_owned(), format!("--net=/run/netns/{}", self.name(at))]
+    }
+
     /// Returns a command that runs a program in the namespace of the bridge.
     pub(super) fn command_at_bridge(&self, program: &str) -> Command {
         let mut command = Command::new("ip");

@@ -110,10 +110,17 @@ pub fn change(bytes: usize) -> String {
 /// Sends a request to a loopback port. `line` has its method and its path. Returns the status and
 /// the whole answer.
 pub fn request(port: u16, line: &str, body: &str) -> Option<(u16, String)> {
+    request_with(port, line, "", body)
+}
+
+/// Works like [`request`], with more headers, each with its line end.
+pub fn request_with(port: u16, line: &str, headers: &str, body: &str) -> Option<(u16, String)> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     let head = format!("Host: localhost\r\nConnection: close\r\nContent-Length: {}", body.len());
-    stream.write_all(format!("{line} HTTP/1.1\r\n{head}\r\n\r\n{body}").as_bytes()).ok()?;
+    stream
+        .write_all(format!("{line} HTTP/1.1\r\n{headers}{head}\r\n\r\n{body}").as_bytes())
+        .ok()?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).ok()?;
     Some((answer.split(' ').nth(1)?.parse().ok()?, answer))

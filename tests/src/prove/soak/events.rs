@@ -1,0 +1,91 @@
+//! The swaps and faults that happen while the clients write.
+
+use std::path::Path;
+use std::process::Command;
+use std::thread::sleep;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+
+use super::fleet::{FRONTENDS, Fleet, OBSERVER, PASSWORD, VOTERS};
+use crate::builds::numbered;
+use crate::prove::pauses::disks::SlowDisk;
+use crate::{Ended, binary, modules};
+
+const SYNC_MS: u64 = 400;
+const ROUND_TRIP_MS: u64 = 100;
+const LINK_MBIT_PER_SECOND: u64 = 2;
+/// The number of log entries that the check of a new build replays.
+const REPLAYED_ENTRIES: usize = 200;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Event {
+    Swap,
+    SlowDisks,
+    SlowLeaderDisk,
+    SlowLinks,
+    Distance,
+    KillLeader,
+    KillFollower,
+    KillObserver,
+}
+
+impl Event {
+    /// Causes the event. A fault ends after `time`.
+    pub fn cause(self, fleet: &mut Fleet, dir: &Path, time: Duration) -> Result<()> {
+        let leader = fleet.cluster.leader(0);
+        let processes = fleet.cluster.processes();
+        match self {
+            Self::Swap => swap(fleet, dir),
+            Self::SlowDisks => slow_disks(&processes, time),
+            Self::SlowLeaderDisk => slow_disks(&[processes[leader]], time),
+            Self::SlowLinks => {
+                fleet.switch.throttle(&Vec::from_iter(0..FRONTENDS), LINK_MBIT_PER_SECOND)?;
+                sleep(time);
+                fleet.switch.set(&[], 0)
+            }
+            Self::Distance => {
+                fleet.switch.set(&[], ROUND_TRIP_MS)?;
+                sleep(time);
+                fleet.switch.set(&[], 0)
+            }
+            Self::KillLeader => kill(fleet, leader, time),
+            Self::KillFollower => kill(fleet, (leader + 1) % VOTERS, time),
+            Self::KillObserver => kill(fleet, OBSERVER, time),
+        }
+    }
+}
+
+fn slow_disks(processes: &[u32], time: Duration) -> Result<()> {
+    let disks = processes.iter().map(|process| SlowDisk::of(*process, SYNC_MS));
+    let mut disks = disks.collect::<Result<Vec<_>>>()?;
+    sleep(time);
+    ensure!(disks.iter_mut().all(SlowDisk::is_slow), "strace has ended, see above");
+    Ok(())
+}
+
+fn kill(fleet: &mut Fleet, at: usize, time: Duration) -> Result<()> {
+    // The restart would hide that the frontend has ended by itself.
+    fleet.check()?;
+    fleet.cluster.frontends[at].kill();
+    sleep(time);
+    fleet.cluster.frontends[at].start_and_wait();
+    Ok(())
+}
+
+/// Retires the builds of the catalog that are not active, and publishes a new one.
+fn swap(fleet: &Fleet, dir: &Path) -> Result<()> {
+    let shown = fleet.sql("SHOW MODULES")?;
+    for (version, state) in shown.column("Version").into_iter().zip(shown.column("State")) {
+        if state == "INSTALLED" {
+            fleet.sql(&format!("RETIRE MODULE 'catalog@{version}'"))?;
+        }
+    }
+    let file = numbered(modules::CATALOG_1, usize::try_from(rand::random::<u32>())?, 0, dir);
+    let mut publish = Command::new(binary());
+    publish.args(["module", "--endpoints", &fleet.cluster.frontends[0].rpc()]);
+    publish.args(["publish", "--stamp", "--limit", &REPLAYED_ENTRIES.to_string(), &file]);
+    let ended = Ended::of(publish.env("QUORATE_PASSWORD", PASSWORD).env_remove("QUORATE_TOKEN"));
+    ensure!(ended.code == Some(0) && ended.out.contains("activated"), "{}{}", ended.out, ended.err);
+    Ok(())
+}
