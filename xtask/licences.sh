@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
 # Prints name, version and licence of each library in the program, and the files with the texts of
 # the licences, each text once.
+#
+# Usage: xtask/licences.sh [TARGET]
+# TARGET is the program's Rust target, by default that of this machine.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 declare -A seen
-libraries=$(cargo tree --locked -p quorate -e normal --prefix none \
+libraries=$(cargo tree --locked -p quorate -e normal --prefix none ${1:+--target "$1"} \
     --format '{p}: {l}' | sed -E 's/ \(\*\)$//; s/ \((proc-macro|\/[^)]*)\)//g' | sort -u)
 printf 'Libraries in the program quorate, with their licences:\n\n%s\n' "$libraries"
 folders=$(cargo metadata --locked --format-version 1 |

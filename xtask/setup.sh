@@ -3,6 +3,8 @@
 #
 #   host       clang, libclang (bindgen for RocksDB), and RocksDB itself as a static library
 #   guest      a Rust compiler with the target wasm32-unknown-unknown, and rustup's wasm32-wasip1
+#   arm64      the tools of `host`, and RocksDB for arm64. On x86-64 also the Rust target, the cross
+#              compiler and qemu-aarch64. Prints the folder of RocksDB
 #   client     tools for tests: the mariadb client, xz, mkfs.ext4, curl, patch, minisign, ip
 #   tests      cargo-nextest, which runs the tests, and git, mount and strace, which some call
 #   package    tools that make Debian packages
@@ -97,6 +99,7 @@ for part in "${parts[@]}"; do
     case "$part" in
     host) setup_host ;;
     guest) setup_guest ;;
+    arm64) setup_arm64 ;;
     c) setup_c ;;
     component) setup_component ;;
     client) install_client_packages ;;

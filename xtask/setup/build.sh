@@ -13,15 +13,46 @@ source_of() {
         sed -E 's/^"manifest_path":"(.*)\/Cargo.toml"$/\1/'
 }
 
-# Compiles the source of RocksDB in the crate librocksdb-sys, with RocksDB's own build files and
-# clang, for every processor of this architecture. Many files are compiled together, which takes a
-# fifth of the time. xtask/rocksdb.cmake has the changes to that build.
-setup_rocksdb() {
-    local sys lz4 library recipe config="$root/.cargo/rocksdb.toml" wanted
+# Installs what a build for arm64 needs. Prints the folder of RocksDB for that architecture.
+setup_arm64() {
+    local sys lz4 library changes cross=() target=aarch64-unknown-linux-gnu
+    [ "$(uname -s)" = Linux ] || die "the build for arm64 needs Linux"
+    command -v cargo >/dev/null || die "no cargo: install Rust with rustup first"
+    install_build_packages
+    if [ "$(uname -m)" != aarch64 ]; then
+        install_packages g++-aarch64-linux-gnu qemu-user
+        has_target $target || rustup target add $target >&2 ||
+            die "rustup could not install the Rust target $target"
+        cross=(-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64
+            -DCMAKE_{C,CXX,ASM}_COMPILER_TARGET=aarch64-linux-gnu)
+    fi
+    find_rocksdb aarch64
+    if [ ! -f "$library/librocksdb.a" ]; then
+        trap 'jobs -p | xargs -r kill' EXIT
+        compile_rocksdb "${cross[@]}"
+        trap - EXIT
+    fi
+    printf '%s\n' "$library"
+}
+
+# Sets `sys` and `lz4` to the folders of the sources. For the architecture $1, sets `changes` to the
+# file that changes RocksDB's build, and `library` to the folder of the result.
+find_rocksdb() {
     sys=$(source_of librocksdb-sys) && lz4=$(source_of lz4-sys)
     [ -n "$sys" ] && [ -n "$lz4" ] || die "cannot find the sources of RocksDB with cargo metadata"
-    recipe=$(digest "$root"/xtask/rocksdb{.cmake,-crc32c.cc})
-    library=$cache/rocksdb-${sys##*+}-$recipe
+    if [ "$1" = aarch64 ]; then
+        changes=$root/xtask/rocksdb-arm64.cmake
+        library=$cache/rocksdb-${sys##*+}-arm64-$(digest "$root"/xtask/rocksdb{,-arm64}.cmake)
+    else
+        changes=$root/xtask/rocksdb.cmake
+        library=$cache/rocksdb-${sys##*+}-$(digest "$root"/xtask/rocksdb{.cmake,-crc32c.cc})
+    fi
+}
+
+# Compiles RocksDB for this machine, and makes Cargo link that library.
+setup_rocksdb() {
+    local sys lz4 library changes config="$root/.cargo/rocksdb.toml" wanted
+    find_rocksdb "$(uname -m)"
     # Without ROCKSDB_STATIC, Cargo needs the library only when it links a program. The linker still
     # takes the static library, because the folder has no other.
     wanted=$(printf '# Written by xtask/setup.sh.\n[env]\nROCKSDB_LIB_DIR = "%s"' "$library")
@@ -30,6 +61,14 @@ setup_rocksdb() {
 
     # If this script fails or is interrupted, Cargo must not look for the library.
     trap "rm -f ${config@Q}; jobs -p | xargs -r kill" EXIT
+    compile_rocksdb
+    trap - EXIT
+}
+
+# Compiles the source that find_rocksdb has found, with RocksDB's own build files and clang, for
+# every processor of an architecture. Many files are compiled together, which takes a fifth of the
+# time. The arguments are further ones for CMake.
+compile_rocksdb() {
     install_rocksdb_packages
     local build="$library.build" log="$library.log" ninja
     mkdir -p "$build"
@@ -38,7 +77,7 @@ setup_rocksdb() {
         -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_FLAGS_RELEASE="-O2 -DNDEBUG -w" \
         -DCMAKE_CXX_FLAGS="-DLZ4 -I$lz4/liblz4/lib -ffunction-sections -fdata-sections" \
         -DPORTABLE=1 -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=64 \
-        -DCMAKE_PROJECT_INCLUDE="$root/xtask/rocksdb.cmake" \
+        -DCMAKE_PROJECT_INCLUDE="$changes" "$@" \
         -DROCKSDB_BUILD_SHARED=OFF -DFAIL_ON_WARNINGS=OFF \
         -DWITH_{GFLAGS,LIBURING,TESTS,ALL_TESTS,TOOLS,CORE_TOOLS,BENCHMARK_TOOLS,TRACE_TOOLS}=OFF \
         >"$log" || die "cannot configure RocksDB: see $log"
@@ -57,7 +96,6 @@ setup_rocksdb() {
     # Renamed into place, so that an incomplete library is never linked.
     mv "$build/librocksdb.a" "$library/librocksdb.a"
     rm -rf "$build" "$log"
-    trap - EXIT
 }
 
 debian_target=/usr/lib/rustlib/wasm32-unknown-unknown/lib
