@@ -25,6 +25,12 @@ impl RuntimeOptions {
             Some(limit) => {
                 format!("but it is limited to {} GiB; raise ulimit -v or LimitAS", limit >> 30)
             }
+            // Kernels for small boards often have addresses of 39 bits, which reach 512 GiB.
+            None if cfg!(target_arch = "aarch64") => {
+                "so check ulimit -d, ulimit -u and vm.overcommit_memory, and that the kernel's \
+                 CONFIG_ARM64_VA_BITS is at least 42"
+                    .to_owned()
+            }
             None => "so check ulimit -d, ulimit -u and vm.overcommit_memory".to_owned(),
         };
         let needed = self.address_space() >> 30;
