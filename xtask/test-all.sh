@@ -18,6 +18,7 @@ fi
 obstacle() {
     case $1 in
     test-package) echo 'needs root, and installs a package on this machine' ;;
+    test-arm) echo 'compiles RocksDB and the program again, for arm64' ;;
     test-engines | test-chart) command -v micromamba >/dev/null || echo 'needs micromamba' ;;
     test-team) [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null || echo 'needs root and micromamba' ;;
     test-upgrade) [ "$(git rev-parse --is-shallow-repository 2>&1)" = false ] || echo 'needs the history of a full clone' ;;

@@ -6,6 +6,7 @@ mod accounts;
 mod alerts;
 mod application_clients;
 mod applications;
+mod arm;
 mod azure_keys;
 mod backup;
 mod backup_holds;

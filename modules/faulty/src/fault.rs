@@ -44,6 +44,13 @@ pub(crate) fn recurse(levels: u64) -> u64 {
     if levels == 0 { 0 } else { recurse(levels - 1) + black_box(frame)[0].min(1) }
 }
 
+/// Makes `levels` nested calls that use no linear memory. The rotation keeps the compiler from
+/// making a loop of them.
+#[inline(never)]
+pub(crate) fn nest(levels: u32) -> u32 {
+    if levels == 0 { 0 } else { nest(levels - 1).rotate_left(1) ^ levels }
+}
+
 /// Returns the bits of float results that the specification leaves to the processor, mainly NaNs.
 #[allow(clippy::eq_op, reason = "such operations give NaNs, whose bits are returned")]
 pub(crate) fn floats() -> Vec<u8> {

@@ -25,6 +25,7 @@
 //! | `REPLY n` | answers n bytes |
 //! | `FILL n` | writes n values of 1 MiB |
 //! | `DEEP n` | makes n nested calls and returns |
+//! | `NEST n` | the same without frames in the module's memory, so only the host limits n |
 //!
 //! The answer of the last step is the answer of the script. A script that is stored under the key
 //! `scan` or `check` runs at the start of each call of that function. One under `migrate` runs at

@@ -31,6 +31,7 @@ pub enum Step {
     Deep(u32),
     TrapIn(u32),
     Job(String, u32),
+    Nest(u32),
 }
 
 codec!(enum Step {
@@ -54,6 +55,7 @@ codec!(enum Step {
     17 = Deep(levels),
     18 = TrapIn(schema),
     19 = Job(key, seconds),
+    20 = Nest(levels),
 });
 
 /// Parses a script.
@@ -90,6 +92,7 @@ fn step(text: &str) -> Result<Step, Failure> {
         ("REPLY", Some(n), None) => n.parse().ok().map(Step::Reply),
         ("FILL", Some(n), None) => n.parse().ok().map(Step::Fill),
         ("DEEP", Some(n), None) => n.parse().ok().map(Step::Deep),
+        ("NEST", Some(n), None) => n.parse().ok().map(Step::Nest),
         _ => None,
     };
     step.ok_or_else(|| Failure::of(errors::SYNTAX, format!("'{text}' is not a step of a script")))
@@ -154,6 +157,7 @@ fn run_step(
         }
         Step::Fill(values) => fault::fill(store, *values),
         Step::Deep(levels) => return Ok(Reply::affected(fault::recurse(u64::from(*levels)))),
+        Step::Nest(levels) => return Ok(Reply::affected(u64::from(fault::nest(*levels)))),
     }
     Ok(Reply::done())
 }
