@@ -63,6 +63,9 @@ fn a_founding_a_restart_and_a_join_differ_on_the_terminal() {
     second.start(&["--helper", &first.address()]).expect(0, &["note: joined cluster"]);
     let drop = format!("ALTER SYSTEM DROP OBSERVER '{}'", second.address());
     run_program(["sql", "--endpoints", &first.rpc(), &drop]).expect(0, &["cannot return"]);
+    let again = format!("{}; {drop}", drop.replace("DROP", "ADD"));
+    let terminal = first.mariadb().with(&["-vv".to_owned()]).ok(&again).text;
+    assert_eq!(terminal.matches("\nnote: a dropped frontend stops").count(), 1, "{terminal}");
 }
 
 #[test]

@@ -5,10 +5,8 @@
 use std::time::Duration;
 
 use quorate::proto::client::Rows;
-use quorate_sql::{
-    ClockStatement, ClusterStatement, HostStatement, ModuleStatement, clock_statement,
-    host_statement,
-};
+pub use quorate::session::lasting::of_statement;
+use quorate_sql::{HostStatement, ModuleStatement, host_statement};
 
 use crate::client::{Client, rows};
 use crate::module::activate;
@@ -38,51 +36,4 @@ pub fn of_plan(plan: &Rows) -> Option<String> {
         "a rollback to the module before ({from}) is {}",
         activate::property(plan, "Rollback")?
     ))
-}
-
-/// Returns the lasting consequence of a statement of the host that has succeeded.
-pub fn of_statement(statement: &str) -> Option<String> {
-    if clock_statement(statement) == Some(ClockStatement::Confirm) {
-        return Some("all that has expired by the cluster's time may now be deleted".to_owned());
-    }
-    Some(match host_statement(statement).ok()?? {
-        HostStatement::Cluster(ClusterStatement::DropFrontends { .. }) => {
-            "a dropped frontend stops, and cannot return with its data; it can only join anew, \
-             with an empty meta_dir"
-                .to_owned()
-        }
-        HostStatement::Cluster(ClusterStatement::SetEngineEpoch(level)) => format!(
-            "level {level} cannot be lowered, and releases that lack it cannot open this data; \
-             the only way back is an earlier backup (docs/operate/upgrade.md)"
-        ),
-        HostStatement::Module(ModuleStatement::Retire(_)) => {
-            "all frontends delete the module's file; a rollback to it needs your own copy"
-                .to_owned()
-        }
-        HostStatement::Module(ModuleStatement::Purge(name)) => {
-            format!("the rows of {name} are deleted for good; only an earlier backup has them")
-        }
-        _ => return None,
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_statement_with_lasting_consequences_has_a_note() {
-        for (statement, words) in [
-            ("/* old */ alter system drop observer 'a:1'", "cannot return"),
-            ("ALTER SYSTEM SET ENGINE EPOCH 8", "level 8 cannot be lowered"),
-            ("ALTER SYSTEM CONFIRM CLOCK", "deleted"),
-            ("RETIRE MODULE 'kv@1.0.0'", "your own copy"),
-            ("PURGE MODULE 'kv'", "for good"),
-        ] {
-            assert!(of_statement(statement).is_some_and(|it| it.contains(words)), "{statement}");
-        }
-        for statement in ["ALTER SYSTEM ADD OBSERVER 'a:1'", "SELECT 'PURGE MODULE'", "RETIRE"] {
-            assert_eq!(of_statement(statement), None);
-        }
-    }
 }

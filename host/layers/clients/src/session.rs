@@ -44,6 +44,8 @@ pub mod front;
 mod http;
 mod identity;
 mod kept;
+#[doc(hidden)]
+pub mod lasting;
 mod line_queue;
 mod live;
 mod local;

@@ -43,7 +43,7 @@ impl Connection {
             Command::Quit => return Err(End::Silent),
             Command::InitDb(name) => {
                 let result = self.channel.while_open(self.session.use_database(name)).await?;
-                self.answer(result, Encoding::Text, StatusFlags::empty()).await?;
+                self.answer(result, Encoding::Text, StatusFlags::empty(), None).await?;
             }
             Command::FieldList => self.put_end(),
             Command::Statistics => {
@@ -92,7 +92,7 @@ impl Connection {
                 false => StatusFlags::empty(),
             };
             let failed = result.is_err();
-            self.answer(result, Encoding::Text, more).await?;
+            self.answer(result, Encoding::Text, more, Some(statement)).await?;
             if failed || self.session.killed().is_cancelled() {
                 break;
             }
@@ -141,7 +141,7 @@ impl Connection {
             }
             Err(failure) => Err(failure),
         };
-        self.answer(result, Encoding::Binary, StatusFlags::empty()).await
+        self.answer(result, Encoding::Binary, StatusFlags::empty(), None).await
     }
 
     /// Adds the result of a statement to the output buffer.
@@ -150,6 +150,7 @@ impl Connection {
         result: Result<Reply, Failure>,
         encoding: Encoding,
         more: StatusFlags,
+        statement: Option<&str>,
     ) -> Result<(), Broken> {
         let body = match result {
             Ok(reply) => reply.body,
@@ -162,6 +163,9 @@ impl Connection {
         tail.status |= more;
         let rows = match body {
             Body::Done { affected } => {
+                if let Some(note) = statement.and_then(crate::session::lasting::of_statement) {
+                    tail.info = format!("note: {note}");
+                }
                 self.channel.put(|out| tail.ok(out, affected));
                 return Ok(());
             }

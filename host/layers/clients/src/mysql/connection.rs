@@ -257,6 +257,7 @@ impl Connection {
             status,
             warnings: u16::try_from(self.session.warning_count()).unwrap_or(u16::MAX),
             changes: if ends_with_ok { self.session.take_changes() } else { Changes::default() },
+            info: String::new(),
         }
     }
 }

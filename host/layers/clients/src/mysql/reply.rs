@@ -23,6 +23,8 @@ pub(super) struct Tail {
     pub status: StatusFlags,
     pub warnings: u16,
     pub changes: Changes,
+    /// The line that a terminal shows below "Query OK". Usually empty.
+    pub info: String,
 }
 
 impl Tail {
@@ -59,9 +61,11 @@ impl Tail {
         out.put_lenenc_int(0);
         out.extend_from_slice(&status.bits().to_le_bytes());
         out.extend_from_slice(&self.warnings.to_le_bytes());
+        if !state.is_empty() || !self.info.is_empty() {
+            // MySQL's server sends the length to all clients, although its manual says otherwise.
+            out.put_lenenc_str(self.info.as_bytes());
+        }
         if !state.is_empty() {
-            // An empty human-readable message precedes the session state.
-            out.put_lenenc_int(0);
             out.put_lenenc_str(&state);
         }
     }
@@ -107,6 +111,7 @@ mod tests {
             capabilities,
             status: StatusFlags::SERVER_STATUS_AUTOCOMMIT,
             warnings: 1,
+            info: String::new(),
             changes: Changes { database: Some("d".to_owned()), last_lsn: "1:7".parse().ok() },
         }
     }
