@@ -1,10 +1,14 @@
 //! Backups are saved from a running frontend, verified and restored.
 
 use std::fs;
+use std::io::Read;
 use std::path::Path;
+use std::process::{Command, Stdio};
 
+use quorate_tests::sim::Dice;
 use quorate_tests::writes::create_databases_during;
-use quorate_tests::{Cluster, Ended, Frontend, run_program};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, lake, run_program};
+use serde_json::json;
 
 /// Runs `quorate snapshot`.
 fn snapshot(arguments: &[&str]) -> Ended {
@@ -178,4 +182,36 @@ fn a_backup_is_saved_in_a_working_directory_that_its_absolute_path_does_not_reac
     Ended::of(save.current_dir(&deep)).expect(0, &["saved backup"]);
     snapshot(&["verify", text(&deep.join("backup"))]).expect(0, &[]);
     assert_eq!(fs::read_dir(deep).expect("the folder exists").count(), 1);
+}
+
+#[test]
+fn the_log_stays_until_a_slow_backup_has_read_it() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_in(dir.path(), 1, None);
+    lake::create(&cluster, &dir.path().join("lake"));
+    let frontend = &cluster.frontends[0];
+    let client = frontend.mariadb();
+    client.ok("ALTER SYSTEM CREATE IMAGE");
+    // The buffers between frontend and pipe hold less than these entries.
+    let dice = Dice::new(1);
+    let value: String = (0..200 << 10).map(|_| char::from(dice.within(&(48..=90)) as u8)).collect();
+    for number in 0..150 {
+        let body = json!({"namespace": [format!("n{number}")], "properties": {"p": value}});
+        assert_eq!(frontend.ask("POST", "/v1/lake/namespaces", &body.to_string()).0, 200);
+    }
+    let mut save = Command::new(binary());
+    save.args(["snapshot", "save", "-", "--server", &frontend.rpc()]).stdout(Stdio::piped());
+    let mut save = save.spawn().expect("the program starts");
+    let pipe = save.stdout.as_mut().expect("the output is piped");
+    pipe.read_exact(&mut [0]).expect("the backup begins");
+
+    let wait_for_purges = |count| {
+        let purges = || frontend.log().matches("purging the log").count();
+        eventually("the log is purged", || (purges() >= count).then_some(()));
+    };
+    client.ok("ALTER SYSTEM CREATE IMAGE");
+    client.ok("ADMIN SET FRONTEND CONFIG ('log_retention_entries' = '1')");
+    wait_for_purges(1);
+    assert!(save.wait_with_output().expect("the program ends").status.success());
+    wait_for_purges(2);
 }

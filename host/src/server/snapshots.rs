@@ -4,7 +4,8 @@
 //! the leader sends it a snapshot. Building a snapshot does not stop the application of entries. If
 //! a snapshot fails, the log grows until the next attempt. While the disk is nearly full, snapshots
 //! are taken more often, and fewer log entries are kept. Within the limit in bytes, the log after a
-//! snapshot that is being sent stays until its receiver has caught up.
+//! snapshot that is being sent stays until its receiver has caught up. The log that a backup or a
+//! check has pinned stays while the disk has room.
 
 use std::time::Duration;
 
@@ -35,6 +36,8 @@ const LOW_KEEP_ENTRIES: u64 = 1000;
 const LOW_KEEP_BYTES: u64 = 8 << 20;
 /// The size of the log that is kept on a tight disk: the files of two large modules.
 const TIGHT_LOG_BYTES: u64 = 32 << 20;
+/// The size of the log beyond which a pin does not count: its reader may hang.
+const PINNED_BYTES_MAX: u64 = 1 << 30;
 /// A snapshot is taken for a frontend that is about to join, if it saves at least so many entries.
 const JOIN_ENTRIES_MIN: u64 = 10_000;
 
@@ -191,7 +194,10 @@ impl SnapshotKeeper {
         let by_entries =
             applied.saturating_sub(keep_entries).min(needed.map_or(u64::MAX, |it| it.0));
         let by_bytes = self.log.start_of_tail(rules.keep_bytes).0.saturating_sub(1);
-        let upto = by_entries.max(by_bytes).min(newest);
+        let pins = self.log.pins().into_iter().filter(|after| {
+            after.0 >= purged && !self.is_tight() && self.log.bytes_after(*after) < PINNED_BYTES_MAX
+        });
+        let upto = pins.map(|after| after.0).fold(by_entries.max(by_bytes).min(newest), u64::min);
         let batch = PURGE_ENTRIES_MIN.min(keep_entries / 10 + 1);
         let is_over = by_bytes > purged;
         (upto > purged && (is_over || upto - purged >= batch)).then_some(Lsn(upto))

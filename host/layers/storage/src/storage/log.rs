@@ -32,6 +32,7 @@ mod fence;
 mod group;
 mod layout;
 mod offline;
+mod pins;
 mod raft;
 mod rocks;
 mod sim;
@@ -58,6 +59,8 @@ use layout::entry_size;
 pub use layout::unseal_entry;
 pub use offline::Positions;
 use parking_lot::{Condvar, Mutex};
+#[doc(hidden)]
+pub use pins::LogPin;
 pub use rocks::RocksLogDevice;
 pub(in crate::storage) use rocks::{has_database, open_fence};
 pub use sim::{SimFault, SimLogDevice};
@@ -107,6 +110,7 @@ struct Shared {
     device: Arc<dyn LogDevice>,
     /// The time that each write with an fsync took.
     syncs: Latency,
+    pins: pins::Pins,
 }
 
 impl Shared {
@@ -185,6 +189,7 @@ impl Log {
             room: Semaphore::new(QUEUE_BYTES_MAX),
             device,
             syncs: Latency::default(),
+            pins: pins::Pins::default(),
         });
         let writer = LogWriter::new(Arc::clone(&shared), fence, loaded);
         Ok((Self { hold: Arc::new(LogHandle { shared, thread: Mutex::new(None) }) }, writer))

@@ -1,8 +1,8 @@
 //! Backup of a running frontend, made block by block.
 //!
 //! A backup has the newest snapshot and the log from there to the last applied entry. The snapshot
-//! cannot be deleted during the backup. The log can be purged; then the backup fails and must be
-//! repeated.
+//! cannot be deleted during the backup. The log is pinned. If a tight disk purges it all the same,
+//! the backup fails and must be repeated.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::maintenance::backup::layout::{
 use crate::maintenance::error::MaintenanceError;
 use crate::state_machine::{Machine, MachineView};
 use crate::storage::Log;
-use crate::storage::log::READ_BYTES_MAX;
+use crate::storage::log::{LogPin, READ_BYTES_MAX};
 use crate::storage::snapshots::{Snapshots, StoredSnapshot};
 use crate::types::{Lsn, wall_clock_us};
 
@@ -68,6 +68,7 @@ impl Backups {
         let turn = Arc::clone(&self.turns).try_acquire_owned();
         let turn = turn.map_err(|_| MaintenanceError::Busy(SAVES_MAX))?;
         let snapshot = self.snapshots.newest().ok_or(MaintenanceError::Nothing)?;
+        let pin = self.log.pin(Lsn(snapshot.manifest().last.index));
         // Read everything from one view, so that module and digest belong to the last entry.
         let view = self.machine.view();
         let origin = view.recoveries()?.last().map_or_else(String::new, |recovery| {
@@ -93,6 +94,7 @@ impl Backups {
             bytes: 0,
             hasher: blake3::Hasher::new(),
             _turn: turn,
+            _pin: pin,
         })
     }
 
@@ -134,6 +136,7 @@ pub struct Saving {
     bytes: u64,
     hasher: blake3::Hasher,
     _turn: OwnedSemaphorePermit,
+    _pin: LogPin,
 }
 
 /// The part of the backup to write next.

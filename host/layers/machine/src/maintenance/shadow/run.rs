@@ -218,6 +218,8 @@ impl Attempt<'_> {
         let parts = self.parts;
         let view = parts.machine.view();
         let Some(active) = self.active(&view) else { return Ok(()) };
+        let newest = parts.snapshots.newest().map_or(0, |newest| newest.manifest().last.index);
+        let _pin = parts.log.pin(Lsn(newest));
         let (last, mut replay) = (view.lsn(), Replay::new(&parts.log, &view)?);
         let place = parts.folder.join("active");
         let (copy, how) = ((place.as_path(), &self.runtime), (entries, &self.bounds));
