@@ -37,7 +37,7 @@ mod tuning;
 
 pub use apply::DurableApplier;
 #[doc(hidden)]
-pub use budget::release_memory;
+pub use budget::{child_exceeds_memory, release_memory};
 pub use enter::user;
 pub use error::{RequiredAction, StartError};
 pub use identity::configure;

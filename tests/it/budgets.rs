@@ -12,7 +12,7 @@ const MIB: u64 = 1 << 20;
 const NAMESPACES: &str = "/v1/lake/namespaces";
 
 /// Shows the frontend a cgroup with this limit, which the kernel does not enforce.
-fn limit(frontend: &mut Frontend, file: &str, value: u64) {
+pub fn limit(frontend: &mut Frontend, file: &str, value: u64) {
     let script = format!(
         "cd /sys/fs && mount -t tmpfs none cgroup && mkdir cgroup/pids && \
          echo {value} | tee cgroup/{file} > cgroup/pids/{file} && exec \"$0\" \"$@\""
@@ -120,4 +120,23 @@ fn a_limit_of_threads_is_named_by_the_start_and_by_the_query_that_reaches_it() {
         frontend.mariadb().ok("CREATE DATABASE meanwhile");
         frontend.kill();
     });
+}
+
+#[test]
+fn a_disk_without_inodes_refuses_writes_until_it_has_some() {
+    let dir = crate::folder();
+    let _disk = Disk::mount(&dir.path().join("fe1/meta"), 640 * MIB);
+    let cluster = Cluster::start_in(dir.path(), 1, None);
+    let frontend = &cluster.frontends[0];
+    let others = frontend.meta_dir().join("others");
+    fs::create_dir(&others).expect("a test may create folders");
+    let free = rustix::fs::statvfs(&others).expect("the disk is mounted").f_favail;
+    for number in 100..free {
+        fs::write(others.join(number.to_string()), "").expect("an inode is left");
+    }
+    eventually("the log names the limit", || frontend.log().contains("inodes").then_some(()));
+    let client = frontend.mariadb();
+    client.error("CREATE DATABASE more", "almost no free inodes");
+    fs::remove_dir_all(&others).expect("the folder exists");
+    eventually("writes are accepted again", || client.run("CREATE DATABASE more").ok());
 }

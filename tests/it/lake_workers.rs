@@ -446,3 +446,18 @@ ask({'failed': repr([ask({'read': own + '/data/a=%2F/new'}), os.getenv('OWN_KEY'
         site.sql().error(&MERGE.replace("()", &format!("(batch_size => {case})")), wanted);
     }
 }
+
+#[test]
+fn a_compactor_ends_before_it_takes_the_memory_of_its_frontend() {
+    let requests = "import time
+rows = b'x' * (json.loads(ask('arguments'))['batch_size'] << 20)
+time.sleep(20 if len(rows) > 1 << 20 else 0)
+ask({'failed': 'score ' + open('/proc/self/oom_score_adj').read()})";
+    let (mut site, _dir) = with_compactor(0, requests);
+    let frontend = &mut site.cluster.frontends[0];
+    frontend.stop();
+    crate::budgets::limit(frontend, "memory.max", 512 << 20);
+    frontend.start_and_wait();
+    site.sql().error(&MERGE.replace("()", "(batch_size => 500)"), "is 512 MiB, and leaves it");
+    site.sql().error(&MERGE.replace("()", "(batch_size => 1)"), "score 1000");
+}

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use rustix::process::{Resource, getrlimit, getuid};
 
-pub use self::memory::release_memory;
+pub use self::memory::{child_exceeds_memory, release_memory};
 pub(super) use self::metrics::metrics;
 use super::tasks::Tasks;
 use crate::cluster::Cluster;
@@ -26,17 +26,9 @@ const THREAD_MAPPINGS: u64 = 4;
 /// Returns the budget of a frontend in this process. Blocks.
 pub(super) fn measure(meta_dir: &Path) -> Budget {
     let groups = cgroup::Groups::of_process();
-    let of_group = |files: &[&str]| files.iter().filter_map(|file| groups.limit(file)).min();
-    let memory = lowest([
-        ("the memory of the machine", kibibyte_field("/proc/meminfo", "MemTotal")),
-        (
-            "the memory limit of the cgroup (MemoryMax, or that of the container)",
-            of_group(&["memory.max", "memory.high", "memory.limit_in_bytes"]),
-        ),
-    ]);
     let mappings = number("/proc/sys/vm/max_map_count");
     let threads = lowest([
-        ("pids.max of the cgroup (TasksMax, or the container's limit)", of_group(&["pids.max"])),
+        ("pids.max of the cgroup (TasksMax, or the container's limit)", groups.limit("pids.max")),
         (
             "ulimit -u (LimitNPROC)",
             getrlimit(Resource::Nproc).current.filter(|_| !getuid().is_root()),
@@ -47,7 +39,19 @@ pub(super) fn measure(meta_dir: &Path) -> Budget {
             mappings.map(|all| all.saturating_sub(OTHER_MAPPINGS) / THREAD_MAPPINGS),
         ),
     ]);
-    Budget { disk_bytes: DiskUse::measure(meta_dir).map(DiskUse::budget_bytes), memory, threads }
+    let disk_bytes = DiskUse::measure(meta_dir).map(DiskUse::budget_bytes);
+    Budget { disk_bytes, memory: memory_limit(&groups), threads }
+}
+
+fn memory_limit(groups: &cgroup::Groups) -> Option<Limit> {
+    let files = ["memory.max", "memory.high", "memory.limit_in_bytes"];
+    lowest([
+        ("the memory of the machine", kibibyte_field("/proc/meminfo", "MemTotal")),
+        (
+            "the memory limit of the cgroup (MemoryMax, or that of the container)",
+            files.iter().filter_map(|file| groups.limit(file)).min(),
+        ),
+    ])
 }
 
 /// Adds the tasks that watch the limits. `clients` is the account of all clients.

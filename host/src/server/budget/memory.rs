@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::kibibyte_field;
+use super::cgroup::Groups;
+use super::{kibibyte_field, memory_limit};
 use crate::config::Limit;
 use crate::query::Memory;
 
@@ -19,6 +20,10 @@ const RESERVE_PART: u64 = 5;
 const LEFT_BYTES_MIN: u64 = 32 << 20;
 /// The shortest time between two reactions to refusals.
 const SHORTAGE_INTERVAL: Duration = Duration::from_secs(5);
+/// Pause between two checks of a child process, which asks nobody before it allocates.
+const CHILD_LOOK_INTERVAL: Duration = Duration::from_millis(20);
+/// The part of the limit that stays free beside a child process.
+const CHILD_RESERVE_PART: u64 = 10;
 
 /// Returns the memory of this process that the kernel cannot take back.
 pub(super) fn used_bytes() -> Option<u64> {
@@ -46,6 +51,27 @@ pub(super) async fn watch_memory(limit: Limit, clients: Arc<Memory>) {
         let left_bytes = allowed_bytes.saturating_sub(uncharged_bytes).max(LEFT_BYTES_MIN);
         clients.set_available(usize::try_from(left_bytes).unwrap_or(usize::MAX));
         sleep(LOOK_INTERVAL).await;
+    }
+}
+
+/// Waits until this process and its child together come close to the limit, and describes that.
+/// The caller then ends the child: at the limit, the kernel may kill a whole container.
+pub async fn child_exceeds_memory(child: u32) -> String {
+    let Some(Limit { value, name }) = memory_limit(&Groups::of_process()) else {
+        return std::future::pending().await;
+    };
+    let status = format!("/proc/{child}/status");
+    loop {
+        let left_bytes =
+            (value - value / CHILD_RESERVE_PART).saturating_sub(used_bytes().unwrap_or(0));
+        if kibibyte_field(&status, "RssAnon") > Some(left_bytes) {
+            return format!(
+                "{name} is {} MiB, and leaves it {} MiB",
+                value >> 20,
+                left_bytes >> 20
+            );
+        }
+        sleep(CHILD_LOOK_INTERVAL).await;
     }
 }
 

@@ -46,6 +46,7 @@ pub async fn merge(engine: &Engine, task: &Task) -> anyhow::Result<Outcome> {
     let mut child = command(engine, task)?
         .spawn()
         .context("cannot start the command; check its path in the file of engines")?;
+    child.id().into_iter().for_each(offer_to_oom_killer);
     let id = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
     let group = id.map(Group);
     let pipes = (child.stdout.take(), child.stderr.take());
@@ -122,6 +123,12 @@ pub fn end_with_worker(command: &mut Command) {
 
 #[cfg(not(target_os = "linux"))]
 pub fn end_with_worker(_command: &mut Command) {}
+
+/// Makes a process the first that the kernel kills for lack of memory, before the frontend.
+pub fn offer_to_oom_killer(process: u32) {
+    // The process may have ended, or have become another user's.
+    let _ = std::fs::write(format!("/proc/{process}/oom_score_adj"), "1000");
+}
 
 /// Reads an output to its end, and keeps the last bytes.
 pub async fn tail(pipe: Option<impl AsyncRead + Unpin>, kept: &mut Vec<u8>) {

@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use bytes::Bytes;
+use quorate::server::child_exceeds_memory;
 use quorate_lake::Store;
 use quorate_lake::statements::is_error;
 use quorate_lake::worker::{Ending, Outcome, TableAccess, Task};
@@ -20,7 +21,7 @@ use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{ChildStdin, ChildStdout, Command};
 
-use super::command::{end_with_worker, tail};
+use super::command::{end_with_worker, offer_to_oom_killer, tail};
 use crate::lake::files::Files;
 use crate::script::candidates;
 
@@ -86,10 +87,17 @@ impl Compactor {
         command.current_dir(folder.path()).process_group(0).kill_on_drop(true);
         end_with_worker(&mut command);
         let mut child = command.spawn().with_context(|| format!("cannot start {SCRIPT}"))?;
+        let process = child.id().with_context(gone)?;
+        offer_to_oom_killer(process);
         let pipes = child.stdout.take().zip(child.stdin.take()).context("a pipe is missing")?;
         let (stderr, mut output) = (child.stderr.take(), Vec::new());
         let serve = async {
-            let ended = self.serve(task, table, pipes).await;
+            let ended = tokio::select! {
+                ended = self.serve(task, table, pipes) => ended,
+                limit = child_exceeds_memory(process) => Err(anyhow!(
+                    "{SCRIPT} needs more memory: {limit}; raise that limit, or use Trino or Spark"
+                )),
+            };
             // Fails if the script has ended.
             let _ = child.kill().await;
             ended
