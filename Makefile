@@ -30,7 +30,8 @@ defect_tests = test(a_defect_put_in_on_purpose)
 engine_tests = test(/^(spark|stores|trino|lake_clients)::/) or test(/^lake_import::hive_/)
 streaming_tests = test(/^flink::/)
 team_tests = test(/^team::/)
-tests = not ($(long_tests) or $(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests) or $(team_tests))
+arm_tests = test(/^arm::/)
+tests = not ($(long_tests) or $(release_tests) or $(slow_tests) or $(component_tests) or $(defect_tests) or $(engine_tests) or $(streaming_tests) or $(team_tests) or $(arm_tests))
 quick_tests = $(tests) and not binary_id(quorate-tests::it)
 # Many tests wait for disks, elections and clients, so there are more of them than processors. Two
 # more run in the background: see .config/nextest.toml.
@@ -229,6 +230,12 @@ test-upgrade: test-build  ## upgrades a cluster of the last release while client
 test-streaming: test-build  ## jobs of Flink pause across maintenance and a failover, and write each row once
 	@xtask/setup.sh lake flink >/dev/null
 	@cargo nextest run --locked --workspace -E '$(streaming_tests)'
+
+test-arm: compile-tests  ## a frontend for arm64 runs under QEMU in a cluster of x86-64
+	@arm=$$(xtask/arm64.sh --draft --no-wheel) && QUORATE_ARM64_PROGRAM=$$arm $(nextest) -E '$(arm_tests)'
+
+arm:              ## the optimised program and its wheel for Linux on arm64, in target/arm64
+	@xtask/arm64.sh
 
 advisories:       ## known holes in the dependencies; needs the internet
 	@xtask/setup.sh deny
