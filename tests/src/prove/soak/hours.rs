@@ -34,7 +34,7 @@ const MAINTENANCE: [&str; 7] = [
     "'maintenance.interval' = '30s'",
     "'maintenance.clean-interval' = '1m'",
     "'history.expire.max-snapshot-age-ms' = '60000'",
-    "'history.retention' = '1m'",
+    "'history.retention' = '3m'",
     "'maintenance' = 'on'",
 ];
 /// In a shorter run, no file may have become old enough to be deleted.
