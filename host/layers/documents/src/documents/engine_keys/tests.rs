@@ -171,14 +171,18 @@ fn reading(folder: &str) -> Delegation {
     Delegation::Keys(KeyScope::new(&[folder.to_owned()], false, ""))
 }
 
-#[tokio::test]
-async fn a_store_with_a_section_issues_the_keys_and_engines_learn_its_address() {
-    let server = Server::start(|_| {
+async fn issuing() -> Server {
+    Server::start(|_| {
         let keys = "<AccessKeyId>new</AccessKeyId><SecretAccessKey>other</SecretAccessKey>\
                     <SessionToken>t</SessionToken><Expiration>2030-01-01T00:00:00Z</Expiration>";
         (200, keys.to_owned())
     })
-    .await;
+    .await
+}
+
+#[tokio::test]
+async fn a_store_with_a_section_issues_the_keys_and_engines_learn_its_address() {
+    let server = issuing().await;
     let own = format!("[store s3://b/lake]\nregion=north\n{}", lines(&server.url, "own"));
     let table = || reading("s3a://b/lake/t");
     let found = delegated(&own, "[write s3://b/lake]\nassume-role=r", table()).await.unwrap();
@@ -218,4 +222,40 @@ async fn a_request_is_signed_only_for_the_store_of_its_folder() {
     };
     assert!(signed("http://127.0.0.1:2").await.unwrap().to_string().contains("/north/s3/"));
     assert!(signed("http://127.0.0.1:1").await.is_err());
+}
+
+#[tokio::test]
+async fn lasting_keys_and_signatures_need_no_usable_file_unless_it_has_sections() {
+    let of_engines = "[read s3://b]\ns3.a=b\n[sign s3://b]\ns3.endpoint=http://127.0.0.1:2\n\
+                      s3.access-key-id=id\ns3.secret-access-key=secret";
+    for (own, works) in [("broken", true), ("[a]\n[b]", true), ("[store s3://b]\nbroken", false)] {
+        let mut request = S3Request::default();
+        request.folders.push("s3://b/t".to_owned());
+        request.origin = "http://127.0.0.1:2".to_owned();
+        for wanted in [reading("s3://b/t"), Delegation::Signature(request)] {
+            assert_eq!(delegated(own, of_engines, wanted).await.is_ok(), works, "{own}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn without_the_frontends_file_keys_keep_their_address_and_no_new_ones_are_issued() {
+    let server = issuing().await;
+    let default = lines(&server.url, "own");
+    for own in [format!("[store s3://b]\n{default}"), default] {
+        let own_file = tempfile::NamedTempFile::new().unwrap();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "[read s3://b]\ns3.a=b\n[write s3://b]\nassume-role=r").unwrap();
+        let keys = EngineKeys::with_stores(Some(file.path().to_owned()), stores(&own_file, own));
+        let deadline = Instant::now() + Duration::from_secs(10);
+        let table = ["s3://b/t".to_owned()];
+        let lasting = keys.members(&table, false, "", deadline).await.unwrap();
+        let temporary = keys.members(&table, true, "", deadline).await.unwrap();
+        drop(own_file);
+        keys.stores.expire().await;
+        assert_eq!(keys.members(&table, false, "", deadline).await.unwrap(), lasting);
+        assert_eq!(keys.members(&table, true, "", deadline).await.unwrap(), temporary);
+        let refused = keys.members(&["s3://b/u".to_owned()], true, "", deadline).await.unwrap_err();
+        assert!(refused.message.contains("storage_keys_file"), "{refused}");
+    }
 }
