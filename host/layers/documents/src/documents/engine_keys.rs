@@ -145,7 +145,7 @@ impl EngineKeys {
                 folders.first().map_or("", Location::as_str)
             )));
         };
-        let store = self.store(section, &folders).await?;
+        let store = self.store(section, &folders).await?.store;
         Ok(without_braces(&signer::sign(&section.at(&store), request, SystemTime::now())?))
     }
 
@@ -161,8 +161,8 @@ impl EngineKeys {
         let writes_all = writes && !scope.is_confined;
         let section = choose(&sections, &folders, writes, writes_all);
         let section = section.ok_or_else(|| unavailable(missing(&folders, writes_all)))?;
-        let store = self.store(section, &folders).await?;
-        let section = section.at(&store);
+        let chosen = self.store(section, &folders).await?;
+        let section = section.at(&chosen.store);
         let settings = match section.is_temporary() {
             false => section.settings,
             true => {
@@ -174,7 +174,7 @@ impl EngineKeys {
                     folders,
                     settings: section.settings.clone(),
                 };
-                let mut settings = self.issuer.keys(wanted, &store, limit(deadline)).await?;
+                let mut settings = self.issuer.keys(wanted, &chosen, limit(deadline)).await?;
                 settings.insert(section.renewal().to_owned(), scope.renewal.clone());
                 settings
             }

@@ -58,6 +58,13 @@ impl Keys {
         read.map(|(settings, _)| settings)
     }
 
+    /// Returns whether the file can be read and has a section, even if it cannot be used.
+    pub async fn has_sections(&self) -> bool {
+        let Some(file) = self.file.clone() else { return false };
+        let text = off_thread(move || reader::read(&file).map_err(|error| error.to_string())).await;
+        text.is_ok_and(|text| sections::has_any(&text))
+    }
+
     /// Reads the file, and returns warnings about it and about the environment. Blocks.
     pub fn check(&self) -> Result<Vec<String>, String> {
         let (Content { default, sections }, mut warnings) = self.load()?;

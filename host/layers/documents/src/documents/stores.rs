@@ -117,6 +117,14 @@ impl Stores {
         Ok(Arc::clone(&open.choice))
     }
 
+    /// Returns the stores of the last usable keys, or an empty default store if there were none.
+    /// Returns `None` if only the present, unusable file may have a section for the place.
+    pub(super) async fn last_choice(&self, place: &Location) -> Option<Arc<Choice>> {
+        let last = Arc::clone(&self.open.lock().await.choice);
+        let had_section = last.of(place).folder.is_some();
+        (had_section || !self.keys.has_sections().await).then_some(last)
+    }
+
     /// Lets the next call read the keys again.
     #[cfg(test)]
     pub(super) async fn expire(&self) {

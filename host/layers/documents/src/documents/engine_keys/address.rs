@@ -14,6 +14,13 @@ use crate::documents::choice::Store;
 use crate::documents::keys::s3::{self, PATH_STYLE, VIRTUAL_HOSTED};
 use crate::documents::{Location, Scheme};
 
+/// The store of some folders.
+pub(super) struct Chosen {
+    pub store: Arc<Store>,
+    /// The reason why the frontend's file is unusable. Then only the store's address counts.
+    pub fault: Option<Failure>,
+}
+
 impl EngineKeys {
     /// Returns the store of folders that a section opens. Refuses a section that reaches over two
     /// stores, since the location of a table would then decide where the section's keys go.
@@ -21,8 +28,14 @@ impl EngineKeys {
         &self,
         section: &Section,
         folders: &[Location],
-    ) -> Result<Arc<Store>, Failure> {
-        let choice = self.stores.choice().await.map_err(|error| unavailable(error.reason))?;
+    ) -> Result<Chosen, Failure> {
+        let place = folders.first().unwrap_or(&section.folder);
+        let present = self.stores.choice().await.map_err(|error| unavailable(error.reason));
+        let fault = present.as_ref().err().cloned();
+        let choice = match present {
+            Ok(choice) => choice,
+            Err(fault) => self.stores.last_choice(place).await.ok_or(fault)?,
+        };
         if choice.is_divided(&section.folder) {
             return Err(unavailable(format!(
                 "the section of {} in engine_keys_file reaches over several stores: write one \
@@ -30,7 +43,7 @@ impl EngineKeys {
                 section.folder
             )));
         }
-        Ok(Arc::clone(choice.of(folders.first().unwrap_or(&section.folder))))
+        Ok(Chosen { store: Arc::clone(choice.of(place)), fault })
     }
 }
 

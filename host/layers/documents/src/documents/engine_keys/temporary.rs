@@ -18,12 +18,12 @@ use reqwest::{Method, StatusCode, Url};
 use tokio::time::{Instant, timeout_at};
 
 use super::Settings;
+use super::address::Chosen;
 use super::cloud::{self, Clouds, TEMPORARY};
 use super::policy::Rights;
 use super::xml::element;
 use crate::config::secrets::Secrets;
 use crate::documents::buckets::Variables;
-use crate::documents::choice::Store;
 use crate::documents::failure::translated;
 use crate::documents::keys::s3::is_aws;
 use crate::documents::{Calls, Location, Scheme, StoreError, StoreErrorKind};
@@ -103,7 +103,7 @@ impl Issuer {
     pub async fn keys(
         &self,
         wanted: Wanted,
-        store: &Arc<Store>,
+        chosen: &Chosen,
         deadline: Instant,
     ) -> Result<Settings, Failure> {
         let deadline = deadline.min(Instant::now() + PATIENCE);
@@ -111,7 +111,7 @@ impl Issuer {
         self.issued
             .remove_if(&wanted, |issued| issued.at.elapsed() >= shared.min(issued.valid / 2));
         // Only one of several concurrent requests asks the service.
-        let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted, store, deadline));
+        let issue = self.issued.get_or_insert_async(&wanted, self.issue(&wanted, chosen, deadline));
         let issued = timeout_at(deadline, issue).await;
         let late = |_elapsed| match wanted.settings.contains_key(TEMPORARY) {
             true => cloud::failure(&StoreError::late()),
@@ -123,9 +123,13 @@ impl Issuer {
     async fn issue(
         &self,
         wanted: &Wanted,
-        store: &Arc<Store>,
+        chosen: &Chosen,
         deadline: Instant,
     ) -> Result<Issued, Failure> {
+        if let Some(fault) = &chosen.fault {
+            return Err(fault.clone());
+        }
+        let store = &chosen.store;
         let at = Instant::now();
         if wanted.settings.contains_key(TEMPORARY) {
             let attempt = || self.clouds.clone().keys(wanted.clone(), Arc::clone(store)).boxed();

@@ -50,7 +50,7 @@ pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Content>, Strin
     let mut is_inside = false;
     for (number, entry) in reader::entries(text) {
         if let Entry::Section(title) = &entry {
-            let url = after_keyword(title).filter(|url| url.contains(":/"));
+            let url = url_of(title);
             is_inside = url.is_some();
             if let Some(url) = url {
                 let begun = Section::begin(url, &sections);
@@ -78,6 +78,16 @@ pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Content>, Strin
     let (default, about_default) = parsed?;
     warnings.extend(about_default);
     Ok((Content { default: Variables(default), sections }, warnings))
+}
+
+/// Returns whether a text has the title of a section, whatever mistakes it has.
+pub fn has_any(text: &str) -> bool {
+    let mut entries = reader::entries(text).into_iter();
+    entries.any(|(_, entry)| matches!(&entry, Entry::Section(title) if url_of(title).is_some()))
+}
+
+fn url_of(title: &str) -> Option<&str> {
+    after_keyword(title).filter(|url| url.contains(":/"))
 }
 
 fn after_keyword(title: &str) -> Option<&str> {
