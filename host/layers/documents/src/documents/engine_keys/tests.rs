@@ -259,3 +259,12 @@ async fn without_the_frontends_file_keys_keep_their_address_and_no_new_ones_are_
         assert!(refused.message.contains("storage_keys_file"), "{refused}");
     }
 }
+
+#[tokio::test]
+async fn the_keys_of_a_directory_bucket_come_with_the_endpoint_of_its_zone() {
+    let bucket = "s3://a--b--usw2-az1--x-s3";
+    let own = format!("[store {bucket}]\nregion=us-west-2\nAWS_S3_EXPRESS=true");
+    let of_engines = format!("[read {bucket}]\ns3.a=b");
+    let found = delegated(&own, &of_engines, reading(&format!("{bucket}/t"))).await.unwrap();
+    assert_eq!(found["s3.endpoint"], "https://s3express-usw2-az1.us-west-2.amazonaws.com");
+}
