@@ -58,13 +58,13 @@ impl Section {
         let region = self.settings.get("s3.region").map(String::as_str);
         let region = region.or(own.region()).unwrap_or("us-east-1");
         // Keys without an endpoint would go to that of the catalog's properties. But the signer
-        // knows the hosts of AWS itself, and a directory bucket has a host in its zone.
-        let names_aws = !self.signs && !own.is_on("AWS_S3_EXPRESS");
+        // knows the hosts of AWS itself.
+        let of_aws = (!self.signs).then(|| s3::of_bucket(self.folder.bucket(), region));
         let service =
             own.get(&["AWS_ENDPOINT_URL_STS"]).filter(|_| self.settings.contains_key(ROLE));
         for (name, value) in [
             (REGION, Some(region.to_owned())),
-            (ENDPOINT, store.endpoint().or_else(|| names_aws.then(|| s3::of_region(region)))),
+            (ENDPOINT, store.endpoint().or(of_aws)),
             (PATH_STYLE, own.s3_endpoint().map(|_| (!own.is_on(VIRTUAL_HOSTED)).to_string())),
             (SERVICE, service.map(str::to_owned)),
         ] {

@@ -34,6 +34,15 @@ pub fn of_region(region: &str) -> String {
     format!("https://s3.{region}.amazonaws.com{country}")
 }
 
+/// Returns the endpoint of Amazon S3 for a bucket. A directory bucket has its zone in its name.
+pub fn of_bucket(bucket: &str, region: &str) -> String {
+    let base = bucket.strip_suffix("--x-s3").or_else(|| bucket.strip_suffix("--xa-s3"));
+    match base.and_then(|base| base.rsplit_once("--")) {
+        Some((_, zone)) => of_region(region).replacen("s3", &format!("s3express-{zone}"), 1),
+        None => of_region(region),
+    }
+}
+
 /// Returns an endpoint in one spelling, without a slash at its end.
 pub fn normal(endpoint: &str) -> String {
     let url = Url::parse(endpoint);
