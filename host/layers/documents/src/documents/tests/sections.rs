@@ -170,3 +170,16 @@ async fn the_search_for_a_claim_stays_in_the_store_of_the_place() {
     let one_store = choice(&(lines(&server.url, "default") + &section));
     assert_eq!(one_store.top(&at(LAKE)), None);
 }
+
+#[test]
+fn a_section_that_release_0_4_would_take_for_all_buckets_gets_a_warning() {
+    let warns = |start: &str, profile: Option<&str>| {
+        let text = format!("{start}\n[store s3://b]\nregion=b");
+        parse(&text, profile).unwrap().1.concat().contains("[default]")
+    };
+    assert!(warns("", None) && warns("region=a", Some("")));
+    for start in ["[default]", "[store s3://a]\nregion=a", "AWS_PROFILE=a"] {
+        assert!(!warns(start, None), "{start}");
+    }
+    assert!(!warns("", Some("a")));
+}
