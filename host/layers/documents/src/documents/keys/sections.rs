@@ -15,6 +15,10 @@ use crate::documents::{Location, Scheme};
 /// Maximum number of sections. Each request to a store is compared with all of them.
 pub const SECTIONS_MAX: usize = 1000;
 
+/// The warning about a file whose only title is that of a section.
+const LONE: &str = "a program of release 0.4.0 would use the only section for all buckets; to \
+                    prevent that, write [default] as the first line";
+
 /// The names that the engines' file has for the same things.
 const OF_ENGINES: [(&str, &str); 8] = [
     ("s3.access-key-id", "AWS_ACCESS_KEY_ID"),
@@ -69,6 +73,9 @@ pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Content>, Strin
         let checked = section.check(&sections);
         checked.map_err(|why| format!("the section [store {}] {why}", section.folder))?;
     }
+    if sections.len() == 1 && !mentions_profile(&others, profile) {
+        warnings.push(LONE.to_owned());
+    }
     let slip = slip(&others);
     let parsed = file::variables(text, others, profile);
     match slip {
@@ -93,6 +100,16 @@ fn url_of(title: &str) -> Option<&str> {
 fn after_keyword(title: &str) -> Option<&str> {
     let (keyword, rest) = title.split_once(char::is_whitespace)?;
     keyword.eq_ignore_ascii_case("store").then(|| rest.trim().trim_matches(['"', '\'']))
+}
+
+/// Returns whether the entries have a profile, or they or the environment choose one.
+fn mentions_profile(entries: &[(usize, Entry)], profile: Option<&str>) -> bool {
+    let is_in_file = entries.iter().any(|(_, entry)| match entry {
+        Entry::Section(_) => true,
+        Entry::Pair(name, value) => name.eq_ignore_ascii_case(PROFILE) && !value.text.is_empty(),
+        Entry::Other => false,
+    });
+    is_in_file || profile.is_some_and(|name| !name.is_empty())
 }
 
 /// Returns the advice for a profile whose title looks as if a section was meant.
