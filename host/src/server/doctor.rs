@@ -18,6 +18,7 @@ pub use warehouse::check_warehouse;
 pub use self::limits::check_limits;
 use super::{preflight, user};
 use crate::config::{Config, Port, TlsMode, has_data};
+use crate::documents::EngineKeys;
 use crate::security::{NODE, SECRET, Tls};
 
 /// Number of days before the end of a certificate from which it should be replaced.
@@ -59,6 +60,8 @@ impl Verdict {
 /// Checks the files, ports and machine of a frontend, which `joins` if it has helpers. Blocks.
 pub fn examine(config: &Config, joins: bool) -> Vec<Finding> {
     let mut found = files(config, joins);
+    let doubts = EngineKeys::of_frontend(config).doubts();
+    found.extend(doubts.into_iter().map(|text| Verdict::Warning.of("files", text)));
     found.extend(secrets(config));
     found.extend(certificates(config));
     found.extend(folders(config, joins));

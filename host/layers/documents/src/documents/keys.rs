@@ -82,7 +82,8 @@ impl Keys {
         Ok(warnings)
     }
 
-    fn load(&self) -> Result<Parsed<Content>, String> {
+    /// Returns the same as [`read`](Self::read), and warnings about the file. Blocks.
+    pub fn load(&self) -> Result<Parsed<Content>, String> {
         let profile = self.environment.iter().find(|(name, _)| name == file::PROFILE);
         let parse = |text: &str| sections::parse(text, profile.map(|(_, value)| value.as_str()));
         let (mut content, warnings) = match &self.file {

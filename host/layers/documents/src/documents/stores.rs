@@ -103,6 +103,11 @@ impl Stores {
         self.keys.check()
     }
 
+    /// Reads the keys now, and returns their stores if the keys are usable. Blocks.
+    pub(super) fn read_choice(&self) -> Option<Choice> {
+        self.keys.load().ok().map(|(content, _)| Choice::new(&content))
+    }
+
     /// Returns the stores. They are new ones, without open clients, if the keys have changed.
     pub(super) async fn choice(&self) -> Result<Arc<Choice>, StoreError> {
         let mut open = self.open.lock().await;

@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use quorate_wire::Failure;
 
-use super::file::ENDPOINT;
+use super::file::{ENDPOINT, parse};
 use super::temporary::{REGION, ROLE, SERVICE};
-use super::{EngineKeys, Section, unavailable};
+use super::{EngineKeys, KEY, Section, unavailable};
 use crate::documents::choice::Store;
+use crate::documents::keys::read_file;
 use crate::documents::keys::s3::{self, PATH_STYLE, VIRTUAL_HOSTED};
 use crate::documents::{Location, Scheme};
 
@@ -22,6 +23,30 @@ pub(super) struct Chosen {
 }
 
 impl EngineKeys {
+    /// Returns a warning for each section whose keys are for a store outside AWS, and reach engines
+    /// without its endpoint. Says nothing about unusable files. Blocks.
+    #[doc(hidden)]
+    pub fn doubts(&self) -> Vec<String> {
+        let read = self.file.as_deref().and_then(|file| read_file(KEY, file, parse).ok());
+        let Some((sections, _)) = read else { return Vec::new() };
+        let Some(choice) = self.stores.read_choice() else { return Vec::new() };
+        let is_open = |section: &&Section| {
+            let store = choice.of(&section.folder);
+            let vends = !section.signs && section.folder.scheme() == Scheme::S3;
+            let has_endpoint = section.at(store).settings.contains_key(ENDPOINT);
+            vends && !has_endpoint && !store.variables.is_at_aws()
+        };
+        let warning = |section: &Section| {
+            let access = if section.writes { "write" } else { "read" };
+            format!(
+                "{KEY}: [{access} {}] has no {ENDPOINT}, so the catalog's aws.s3.endpoint can \
+                 decide where engines use its keys; add the address at which they reach the store",
+                section.folder
+            )
+        };
+        sections.iter().filter(is_open).map(warning).collect()
+    }
+
     /// Returns the store of folders that a section opens. Refuses a section that reaches over two
     /// stores, since the location of a table would then decide where the section's keys go.
     pub(super) async fn store(

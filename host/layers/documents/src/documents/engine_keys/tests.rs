@@ -268,3 +268,15 @@ async fn the_keys_of_a_directory_bucket_come_with_the_endpoint_of_its_zone() {
     let found = delegated(&own, &of_engines, reading(&format!("{bucket}/t"))).await.unwrap();
     assert_eq!(found["s3.endpoint"], "https://s3express-usw2-az1.us-west-2.amazonaws.com");
 }
+
+#[test]
+fn keys_that_leave_without_the_endpoint_of_a_compatible_store_get_a_warning() {
+    let own_file = tempfile::NamedTempFile::new().unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let of_engines = "[read s3://open]\ns3.a=b\n[read s3://own]\ns3.a=b\n[read gs://g]\ngcs.a=b\n\
+                      [read s3://named]\ns3.endpoint=http://127.0.0.1:2";
+    std::fs::write(&file, of_engines).unwrap();
+    let stores = stores(&own_file, "[store s3://own]\nregion=r");
+    let warnings = EngineKeys::with_stores(Some(file.path().to_owned()), stores).doubts();
+    assert!(matches!(&warnings[..], [only] if only.contains("[read s3://open]")), "{warnings:?}");
+}
