@@ -155,6 +155,29 @@ fn the_settings_of_a_catalog_stay() {
 }
 
 #[test]
+fn alter_on_a_catalog_changes_no_setting_of_its_clients() {
+    let mut client = Client::with_table();
+    client.run_as_root(&["GRANT ALTER ON CATALOG lake TO jack"]);
+    for name in [
+        "aws.s3.endpoint",
+        "aws.s3.region",
+        "table-default.proxy_url",
+        "table-override.aws_endpoint_url",
+        "table-override.py-io-impl",
+    ] {
+        let alter = |value: &str| format!("ALTER CATALOG lake SET ('{name}' = '{value}')");
+        client.run_for_jack(&[&alter("old")]);
+        for value in [ELSEWHERE, ""] {
+            let said = client.sql_refused(&alter(value));
+            assert!(said.contains(name) && said.contains("CREATE EXTERNAL CATALOG"), "{said}");
+        }
+        client.harness.text(&alter("old")).unwrap();
+    }
+    client.sql_refused(&format!("ALTER CATALOG lake SET ('table-default.uri' = '{ELSEWHERE}')"));
+    client.harness.text("ALTER CATALOG lake SET ('table-default.region' = 'EMEA')").unwrap();
+}
+
+#[test]
 fn a_table_of_flinks_connector_is_created_without_the_connection() {
     let mut client = Client::with_table();
     let mut table = new_table("new");
