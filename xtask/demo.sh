@@ -257,9 +257,9 @@ on "$third" "CHECK COMMIT RULE owner" | awk 'NR <= 7; END { print "… and " NR 
 say "11. dbt builds three models on a branch, and a check of rows stops the merge"
 project=$work/dbt
 mkdir -p "$project/models"
-# The project is that of the guide, where the first line of a block names its file. The page on dbt
-# has the settings, and a model that is no part of the guide.
-sed "s/:8181/:$(port "$second" 4)/" "$(dirname "$0")"/../docs/{engines/dbt,use/branches}.md |
+# The project is that of the guide, where the first line of a block names its file. The guide's
+# first model is no part of the project.
+sed "s/:8181/:$(port "$second" 4)/" "$(dirname "$0")/../docs/use/pipelines.md" |
     awk -v to="$project" '
     /^```/ { file = "" }
     file { print > file }

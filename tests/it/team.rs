@@ -59,15 +59,16 @@ fn rows_are_read_deleted_restored_and_compacted(team: &mut Team) {
 }
 
 fn only_reviewed_runs_change_a_protected_database(team: &mut Team) {
-    setting::follow(&team.machines, &block("docs/use/pipelines.md", "rule.merge-only"));
+    setting::follow(&team.machines, &block("docs/use/branches.md", "rule.merge-only"));
     run_as_job(team, "pipeline.py");
 }
 
 fn wrong_and_overlapping_builds_leave_main_as_it_was(team: &mut Team) {
-    for page in ["docs/engines/dbt.md", "docs/use/pipelines.md"] {
-        team.machines.download(JOBS, &manual::inline(page, "pip install"));
+    let page = "docs/use/pipelines.md";
+    for install in ["pip install dbt", "pip install dagster"] {
+        team.machines.download(JOBS, &manual::inline(page, install));
     }
-    setting::follow(&team.machines, &block("docs/use/branches.md", "CREATE DATABASE lake.raw"));
+    setting::follow(&team.machines, &block(page, "CREATE DATABASE lake.raw"));
     team.values("GRANT WRITER ON DATABASE lake.raw TO USER etl");
     team.values("GRANT WRITER ON DATABASE lake.marts TO USER etl");
     team.values("ALTER DATABASE lake.marts SET ('rule.merge-only' = 'on')");

@@ -1,4 +1,4 @@
-"""Types the guide to branches, with the real dbt, while PyIceberg reads the models."""
+"""Types the guide to dbt on a branch, with the real dbt, while PyIceberg reads the models."""
 
 import os
 import sys
@@ -15,7 +15,7 @@ from tools import applied_lsn, sql
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tests/wheel"))
-from pages import Reader  # noqa: E402
+from pages import Reader, section  # noqa: E402
 
 MODELS = ["sales", "by_day", "by_region"]
 # The revenue before the first merge, and after each day.
@@ -52,7 +52,7 @@ def follow_guide() -> None:
         reader.join(URIS[0], os.environ["QUORATE_ENDPOINTS"])
         reader.variables["PATH"] = f"{folder}:{os.environ['PATH']}"
         reader.copy_for_dbt_guide()
-        reader.follow((ROOT / "docs/use/branches.md").read_text("utf-8"))
+        reader.follow(section("use/pipelines.md", "Publish a dbt project at once"))
 
 
 class Guide(unittest.TestCase):

@@ -10,18 +10,19 @@ import quorate
 from manual import CA_FILE, CONSOLE, block
 
 lake = quorate.connect(CONSOLE, ca_file=CA_FILE)
+PAGE = "use/pipelines.md"
 FILES = {
-    "profiles.yml": block("engines/dbt.md", "secrets:"),
-    "dbt_project.yml": block("engines/dbt.md", "+full_refresh"),
-    "nightly.py": block("use/pipelines.md", "# nightly.py"),
-    "nightly.sh": block("use/pipelines.md", "--gate"),
-    "dagster.yaml": block("use/pipelines.md", "# dagster.yaml"),
-    "shop_job.py": block("use/pipelines.md", "# shop_job.py"),
+    "profiles.yml": block(PAGE, "secrets:"),
+    "dbt_project.yml": block(PAGE, "+full_refresh"),
+    "nightly.py": block(PAGE, "# nightly.py"),
+    "nightly.sh": block(PAGE, "--gate"),
+    "dagster.yaml": block(PAGE, "# dagster.yaml"),
+    "shop_job.py": block(PAGE, "# shop_job.py"),
 }
 for model in ("models/sales.sql", "models/by_day.sql", "models/by_region.sql"):
-    FILES[model] = block("use/branches.md", f"-- {model}")
-DAGSTER = block("use/pipelines.md", "dagster job execute").splitlines()[1]
-TIMES_100, LOSES_ROWS, _ = block("use/pipelines.md", "HAVING false").splitlines()
+    FILES[model] = block(PAGE, f"-- {model}")
+DAGSTER = block(PAGE, "dagster job execute").splitlines()[1]
+TIMES_100, LOSES_ROWS, _ = block(PAGE, "HAVING false").splitlines()
 
 
 def save(files):
@@ -51,7 +52,7 @@ def order(number, price):
 
 
 def totals():
-    return set(lake.duckdb.sql(block("use/branches.md", "-- totals.sql")).fetchall()[0])
+    return set(lake.duckdb.sql(block(PAGE, "-- totals.sql")).fetchall()[0])
 
 
 @contextmanager

@@ -18,7 +18,7 @@ def failure(work):
     raise AssertionError(f"{work} has passed")
 
 
-PAGE = "use/pipelines.md"
+PAGE = "use/branches.md"
 example = block(PAGE, "UPDATE lake.shop.products").splitlines()
 without_update = ["    " + line for line in block(PAGE, ".overwrite(").splitlines()]
 exec("\n".join("\n".join(without_update) if "UPDATE" in line else line for line in example), {})

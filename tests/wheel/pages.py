@@ -84,8 +84,8 @@ class Reader:
             self.type(*files[name])
 
     def copy_for_dbt_guide(self):
-        """Saves the files that the guide to branches takes from other pages."""
-        self.copy("engines/dbt.md", "profiles.yml", "dbt_project.yml")
+        """Saves the files that the dbt project takes from other sections."""
+        self.copy("use/pipelines.md", "profiles.yml", "dbt_project.yml")
         self.copy("start/quickstart.md", "duck.py")
         self.variables["DO_NOT_TRACK"] = "1"
 

@@ -8,7 +8,9 @@ import pytest
 import quorate
 from pages import BLOCK, FILE, Reader, section
 
-GUIDE = section("use/branches.md", "Publish a dbt project at once")
+PAGE = "use/pipelines.md"
+SCRIPT = section(PAGE, "From Python")
+GUIDE = section(PAGE, "Publish a dbt project at once")
 # The tables at the end of the guide, which `tests/lake/test_branch_guide.py` follows in full.
 TABLES = """CREATE SCHEMA lake.raw; CREATE SCHEMA lake.marts; USE lake.marts;
     CREATE TABLE raw.orders (id BIGINT, day TEXT, region TEXT, price DOUBLE, discount DOUBLE);
@@ -56,8 +58,7 @@ def assert_wrong(branch, revenues):
 
 def test_the_script_refuses_a_wrong_build_and_publishes_a_good_one(reader, quorate_lake):
     lake, before = quorate_lake, metadata_files(quorate_lake)
-    page = section("use/pipelines.md", "Build a dbt project on a branch")
-    wrong, good = page.split("Main is unchanged.")
+    wrong, good = SCRIPT.split("Main is unchanged.")
     reader.follow(wrong)
     assert metadata_files(lake) == before
     assert_wrong(lake.open_branch("nightly"), [(25, 2500), (30, 3000), (45, 4995), (60, 6990)])
@@ -71,7 +72,7 @@ def test_the_page_on_dbt_builds_a_model_in_main(quorate_sample, tmp_path):
     reader.join(quorate_sample.uri, f"127.0.0.1:{quorate_sample.rpc_port}")
     reader.variables["PATH"] += f":{Path(os.environ['QUORATE_DBT']).parent}"
     reader.variables["DO_NOT_TRACK"] = "1"
-    reader.follow(section("engines/dbt.md", "Build a model"))
+    reader.follow(section(PAGE, "Build a model"))
     sums = (
         "SELECT sum(revenue) FROM lake.marts.revenue",
         "SELECT sum(amount) FROM lake.shop.orders",
@@ -88,13 +89,17 @@ def test_dagster_merges_a_good_run_and_keeps_the_branch_of_a_bad_one(reader, quo
     (folder / "packages").mkdir()
     (folder / "packages/quorate").symlink_to(Path(quorate.__file__).parent)
     reader.variables |= {"PYTHONPATH": str(folder / "packages"), "DAGSTER_DISABLE_TELEMETRY": "1"}
-    good, bad = section("use/pipelines.md", "In Dagster").split("\n### A bad run\n")
+    job = section(PAGE, "In Dagster")
 
-    reader.follow(good)
+    reader.follow(job)
     assert lake.branches() == []
     before = metadata_files(lake)
 
-    reader.follow(bad)
+    breaks = next(code for _, code in BLOCK.findall(SCRIPT) if "HAVING false" in code)
+    (run,) = (line for line in job.splitlines() if "dagster job execute" in line)
+    status, shown = reader.type("sh", breaks.replace("python nightly.py", run))
+    assert status != 0 and 'step "review" failed' in shown, shown
+    assert "marts.by_region loses all its rows" in shown
     assert metadata_files(lake) == before
     (name,) = lake.branches()
     assert (folder / "storage" / name.removeprefix("run-")).is_dir(), "the name has no run's id"

@@ -17,12 +17,12 @@ TESTED_ELSEWHERE = ("Deploy\n", "Build the catalog\n", "Swap it while", "Install
 GUIDES = [
     "engines/pyiceberg",
     "use/access",
+    "use/branches",
     "use/commit-rules",
     "use/concurrent-writes",
     "use/events",
     "use/compaction",
     "use/maintenance",
-    "use/pipelines",
     "use/rule-expressions",
     "use/testing",
     "use/time-travel",
@@ -80,3 +80,9 @@ def test_the_guides_work_in_the_order_of_the_manual_on_one_cluster(reader):
 def test_the_first_task_of_a_guide_works_on_the_sample(reader, guide):
     reader.start(START)
     reader.follow(first_task(guide))
+
+
+def test_the_user_of_a_sandbox_changes_only_the_branch(reader):
+    introduction = (ROOT / "docs/use/branches.md").read_text("utf-8").split("\n## ")[0]
+    reader.start(START)
+    reader.follow(introduction + section("use/branches.md", "Give a user a sandbox"))
