@@ -17,7 +17,8 @@ use crate::applications::ROOT_PASSWORD;
 
 const GUIDE: &str = include_str!("../../docs/extend/first-module.md");
 const RULE_GUIDE: &str = include_str!("../../docs/extend/writing-a-rule.md");
-const JAVASCRIPT_GUIDE: &str = include_str!("../../docs/extend/rule-in-javascript.md");
+/// The heading that ends the part in Rust of the guide to rules.
+const IN_JAVASCRIPT: &str = "\n## In JavaScript\n";
 /// First line of a command that runs until the end of the guide.
 const SECOND_TERMINAL: &str = "# in a second terminal";
 /// Start of a block of code that is a whole file. All other blocks of code are excerpts.
@@ -166,13 +167,15 @@ fn follow(reader: &mut Reader, guide: &str) -> usize {
 #[test]
 fn a_rule_built_by_cargo_component_refuses_a_commit_of_python_as_the_guide_says() {
     let mut reader = Reader::new("rule-guide");
-    let commands = follow(&mut reader, RULE_GUIDE);
+    let (rust, _) = RULE_GUIDE.split_once(IN_JAVASCRIPT).expect("the guide has the heading");
+    let commands = follow(&mut reader, rust);
     assert!(commands > 3 && reader.cluster.is_some(), "the guide has more than these: {commands}");
 }
 
 #[test]
 fn a_rule_in_javascript_built_by_jco_refuses_a_table_as_the_guide_says() {
-    assert_eq!(follow(&mut Reader::new("javascript-guide"), JAVASCRIPT_GUIDE), 2);
+    let (_, javascript) = RULE_GUIDE.split_once(IN_JAVASCRIPT).expect("the guide has the heading");
+    assert_eq!(follow(&mut Reader::new("javascript-guide"), javascript), 2);
 }
 
 #[test]
