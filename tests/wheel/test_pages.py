@@ -71,6 +71,7 @@ def test_the_guides_work_in_the_order_of_the_manual_on_one_cluster(reader):
     _, _, *tasks, _ = (ROOT / "docs/start/quickstart.md").read_text("utf-8").split("\n## ")
     contents = (ROOT / "docs/README.md").read_text("utf-8")
     reader.start(START)
+    reader.follow(section("../README.md", "The lake"))
     reader.follow("\n".join(tasks))
     for guide in sorted(GUIDES, key=lambda guide: contents.index(f"({guide}.md)")):
         reader.follow(first_task(guide))
