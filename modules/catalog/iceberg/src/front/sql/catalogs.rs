@@ -2,12 +2,13 @@
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{
-    CreateCatalog, Property, is_catalog_property, is_secret_property, quote_ident, quote_string,
+    CreateCatalog, Property, SystemPrivilege, is_catalog_property, is_secret_property, quote_ident,
+    quote_string,
 };
 
 use super::Lake;
 use crate::format::folders;
-use crate::format::metadata::properties::COMMENT;
+use crate::format::metadata::properties::{COMMENT, steers};
 use crate::prepare;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Ref;
@@ -22,6 +23,7 @@ use crate::state::given::for_tables;
 use crate::state::keys;
 use crate::state::model::{Properties, Warehouse};
 use crate::state::sql_names::is_catalog_name;
+use crate::state::steering::STORAGE;
 
 /// The property with the kind of a catalog, which must be `iceberg`.
 const TYPE: &str = "type";
@@ -132,6 +134,14 @@ fn is_of_service(key: &str) -> bool {
     first.is_some_and(|first| SERVICES.split(' ').any(|one| one.eq_ignore_ascii_case(first)))
 }
 
+/// Returns whether a property of a catalog becomes a setting of its clients.
+fn is_for_clients(key: &str, value: &str) -> bool {
+    match for_tables(key) {
+        Some(name) => is_catalog_property(key) && steers(name, value),
+        None => STORAGE.iter().any(|(own, _)| *own == key),
+    }
+}
+
 /// Returns whether a property could be a secret. It is never shown.
 fn is_hidden(key: &str) -> bool {
     !is_catalog_property(key) && (is_secret_property(key) || is_of_service(key))
@@ -180,6 +190,7 @@ impl Lake<'_> {
             let message = format!("'{fixed}' of a catalog cannot change: its tables are there");
             return Err(refusal::invalid(message));
         }
+        self.check_steering(&set)?;
         let (remove, set): (Properties, Properties) =
             set.into_iter().partition(|(_, value)| value.is_empty());
         check_properties(&set)?;
@@ -190,6 +201,21 @@ impl Lake<'_> {
             false => Action::AmendWarehouse { warehouse, set, remove },
         };
         log(self.scope, action)
+    }
+
+    /// Checks that only those who may create catalogs change where clients send their keys. `apply`
+    /// does not check it, so that entries of earlier releases keep their results.
+    fn check_steering(&self, set: &Properties) -> Result<(), Failure> {
+        let access = self.scope.access();
+        let changed = set.iter().find(|&(key, new)| {
+            let old = self.warehouse.properties.get(key).map_or("", String::as_str);
+            old != new.as_str() && (is_for_clients(key, old) || is_for_clients(key, new))
+        });
+        let Some((key, _)) = changed.filter(|_| !access.is_full()) else { return Ok(()) };
+        access.check_system(SystemPrivilege::CreateExternalCatalog).map_err(|denied| {
+            let message = format!("'{key}' configures the clients of other users. {}", denied.0);
+            Failure::of(errors::DENIED, message)
+        })
     }
 
     /// Evaluates `DROP CATALOG`. Without `FORCE`, the catalog must have no databases. Its files
