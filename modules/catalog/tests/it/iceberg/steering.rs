@@ -155,12 +155,11 @@ fn the_settings_of_a_catalog_stay() {
 }
 
 #[test]
-fn alter_on_a_catalog_changes_no_setting_of_its_clients() {
+fn alter_on_a_catalog_sends_its_clients_to_no_other_address() {
     let mut client = Client::with_table();
     client.run_as_root(&["GRANT ALTER ON CATALOG lake TO jack"]);
     for name in [
         "aws.s3.endpoint",
-        "aws.s3.region",
         "table-default.proxy_url",
         "table-override.aws_endpoint_url",
         "table-override.py-io-impl",
@@ -174,7 +173,14 @@ fn alter_on_a_catalog_changes_no_setting_of_its_clients() {
         client.harness.text(&alter("old")).unwrap();
     }
     client.sql_refused(&format!("ALTER CATALOG lake SET ('table-default.uri' = '{ELSEWHERE}')"));
-    client.harness.text("ALTER CATALOG lake SET ('table-default.region' = 'EMEA')").unwrap();
+    client.sql_refused("ALTER CATALOG lake SET ('aws.s3.region' = 'elsewhere.example/')");
+    for harmless in [
+        "'table-default.region' = 'EMEA'",
+        "'aws.s3.region' = 'eu-west-1'",
+        "'aws.s3.enable_path_style_access' = 'true'",
+    ] {
+        client.harness.text(&format!("ALTER CATALOG lake SET ({harmless})")).unwrap();
+    }
 }
 
 #[test]

@@ -23,7 +23,6 @@ use crate::state::given::for_tables;
 use crate::state::keys;
 use crate::state::model::{Properties, Warehouse};
 use crate::state::sql_names::is_catalog_name;
-use crate::state::steering::STORAGE;
 
 /// The property with the kind of a catalog, which must be `iceberg`.
 const TYPE: &str = "type";
@@ -134,11 +133,15 @@ fn is_of_service(key: &str) -> bool {
     first.is_some_and(|first| SERVICES.split(' ').any(|one| one.eq_ignore_ascii_case(first)))
 }
 
-/// Returns whether a property of a catalog becomes a setting of its clients.
-fn is_for_clients(key: &str, value: &str) -> bool {
+/// Returns whether a property of a catalog can send its clients to another address or class.
+fn steers_clients(key: &str, value: &str) -> bool {
     match for_tables(key) {
         Some(name) => is_catalog_property(key) && steers(name, value),
-        None => STORAGE.iter().any(|(own, _)| *own == key),
+        // Clients put the region into the name of a host.
+        None if key == "aws.s3.region" => {
+            !value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+        }
+        None => key == "aws.s3.endpoint",
     }
 }
 
@@ -209,7 +212,7 @@ impl Lake<'_> {
         let access = self.scope.access();
         let changed = set.iter().find(|&(key, new)| {
             let old = self.warehouse.properties.get(key).map_or("", String::as_str);
-            old != new.as_str() && (is_for_clients(key, old) || is_for_clients(key, new))
+            old != new.as_str() && (steers_clients(key, old) || steers_clients(key, new))
         });
         let Some((key, _)) = changed.filter(|_| !access.is_full()) else { return Ok(()) };
         access.check_system(SystemPrivilege::CreateExternalCatalog).map_err(|denied| {
