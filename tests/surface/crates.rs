@@ -21,6 +21,10 @@ const CRATES: [(&str, &str); 12] = [
     ("quorate_rule", "guest-sdk/rule"),
     ("quorate_sql", "sql"),
 ];
+/// The libraries that export whole modules of the product, so that a mere `pub` makes a promise.
+const CLOSED_LIBRARIES: [&str; 4] = ["catalog", "quorate", "quorate_cli", "quorate_lake"];
+/// The file with the promises that the closed libraries have added since the last release.
+const UNRELEASED: &str = "unreleased.rust";
 /// Separates an item and its promises in a file.
 const SEPARATOR: &str = " | ";
 
@@ -53,6 +57,22 @@ fn closed_type(line: &str) -> Option<&str> {
     Some(line.split_once(" has only ")?.0).filter(|name| !name.starts_with("proto "))
 }
 
+fn is_of_closed_library(line: &str) -> bool {
+    line.split([' ', ':']).next().is_some_and(|name| CLOSED_LIBRARIES.contains(&name))
+}
+
+/// Returns a finding for each difference between the additions to closed libraries and their list.
+fn compare_additions(added: &Lines, listed: &Lines) -> String {
+    let mut findings = String::new();
+    for line in added.difference(listed).filter(|line| is_of_closed_library(line)) {
+        findings += &format!("new, and in no list: {line}\n");
+    }
+    for line in listed.difference(added) {
+        findings += &format!("gone or released, but still in {UNRELEASED}: {line}\n");
+    }
+    findings
+}
+
 #[test]
 fn public_rust_items_stay_and_new_types_can_grow() {
     let lists = source::files(folder(), "crates");
@@ -66,14 +86,30 @@ fn public_rust_items_stay_and_new_types_can_grow() {
         findings += &format!("gone or changed: {line}\n");
     }
     let old: Vec<_> = promised.iter().filter_map(|line| closed_type(line)).collect();
-    for line in list(&workspace(), sdk::list_shown).difference(&exceptions) {
+    let shown = list(&workspace(), sdk::list_shown);
+    for line in shown.difference(&exceptions) {
         if closed_type(line).is_some_and(|name| !old.contains(&name)) {
             findings += &format!("new, and cannot grow: {line}\n");
         }
     }
+    findings += &compare_additions(&(&shown - &promised), &read_list(&folder().join(UNRELEASED)));
     assert!(
         findings.is_empty(),
         "{findings}Keep each old item as it is. Put what is new beside it, as `pub(crate)` or in \
-         a `#[non_exhaustive]` type. See tests/surface/README.md."
+         a `#[non_exhaustive]` type. Name in {UNRELEASED} only what programs may rely on for good. \
+         See tests/surface/README.md."
     );
+}
+
+#[test]
+fn an_addition_to_a_closed_library_fails_unless_it_is_listed() {
+    let none = Lines::new();
+    for line in ["quorate::config::helper fn()", "catalog Table fn helper(&Self)"] {
+        let one = Lines::from([line.to_owned()]);
+        assert_eq!(compare_additions(&one, &none), format!("new, and in no list: {line}\n"));
+        assert_eq!(compare_additions(&one, &one), "");
+        assert!(compare_additions(&none, &one).starts_with("gone or released"));
+    }
+    let of_open_library = Lines::from(["quorate_rule::helper fn()".to_owned()]);
+    assert_eq!(compare_additions(&of_open_library, &none), "");
 }

@@ -45,7 +45,21 @@ pub fn parse_shown(path: &Path) -> syn::File {
         let is_private = std::mem::take(&mut is_hidden);
         code.strip_prefix("pub ").filter(|_| is_private).unwrap_or(line).to_owned()
     };
-    parse_text(path, &read(path).lines().map(shown).collect::<Vec<_>>().join("\n"))
+    let mut file = parse_text(path, &read(path).lines().map(shown).collect::<Vec<_>>().join("\n"));
+    file.items.iter_mut().for_each(drop_hidden_methods);
+    file
+}
+
+/// Removes the methods of a hidden `impl`, and the hidden methods that a trait provides.
+fn drop_hidden_methods(item: &mut syn::Item) {
+    match item {
+        syn::Item::Impl(block) if has(&block.attrs, "doc(hidden)") => block.items.clear(),
+        syn::Item::Trait(declared) => declared.items.retain(|member| match member {
+            syn::TraitItem::Fn(it) => it.default.is_none() || !has(&it.attrs, "doc(hidden)"),
+            _ => true,
+        }),
+        _ => {}
+    }
 }
 
 fn parse_text(path: &Path, text: &str) -> syn::File {
