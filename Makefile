@@ -237,6 +237,13 @@ test-arm: compile-tests  ## a frontend for arm64 runs under QEMU in a cluster of
 arm:              ## the optimised program and its wheel for Linux on arm64, in target/arm64
 	@xtask/arm64.sh
 
+dist: production  ## the files of a release with their checksums, in target/dist; ARM64=PROGRAM adds that wheel
+	@rm -rf $(target)/dist
+	@xtask/dist.sh $(if $(ARM64),--arm64 $(ARM64)) $(target)/package/production/quorate $(target)/dist
+
+test-install:     ## after `make dist`: the wheel, the Debian package and `cargo install` follow the quickstart; needs root
+	@xtask/test-install.sh $(target)/dist $(args)
+
 advisories:       ## known holes in the dependencies; needs the internet
 	@xtask/setup.sh deny
 	cargo deny --locked check advisories

@@ -18,6 +18,7 @@ fi
 obstacle() {
     case $1 in
     test-package) echo 'needs root, and installs a package on this machine' ;;
+    test-install) echo 'needs root, and compiles RocksDB and the optimised program again' ;;
     test-arm) echo 'compiles RocksDB and the program again, for arm64' ;;
     test-engines | test-chart) command -v micromamba >/dev/null || echo 'needs micromamba' ;;
     test-team) [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null || echo 'needs root and micromamba' ;;
