@@ -1,6 +1,7 @@
 //! Seeds whose catalog has maintenance and history, with times of a few seconds: their beginning,
 //! and their end, at which all garbage must go.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -17,6 +18,9 @@ pub(super) const RETENTION_MS: u64 = 3_000;
 /// Maximum lead or lag of a wall clock after a jump, in milliseconds. The time of the log stands
 /// still while the leader's clock is behind it, so after larger jumps nothing would become due.
 pub(super) const JUMP_MS_MAX: u64 = 1_000;
+/// Largest difference between two clocks at which tasks must end, in milliseconds. A frontend
+/// checks a renewal by its own clock, and at that time a second of the simulated lease is left.
+const SPREAD_MS_MAX: i64 = 900;
 /// Number of workers.
 const WORKERS: u64 = 2;
 /// Time after which all short times of the catalog are over, in milliseconds.
@@ -65,7 +69,16 @@ impl World {
             return true;
         }
         self.oracle.lock().model.tables.moments.written.is_calm = true;
+        self.advance_late_clocks();
         self.pass_until_idle(MINUTE_MS)
+    }
+
+    fn advance_late_clocks(&self) {
+        let skews_ms = self.hosts.iter().map(|host| host.skew_ms.load(Ordering::Relaxed));
+        let lead_ms = skews_ms.max().expect("a world has hosts").min(JUMP_MS_MAX.cast_signed());
+        for host in &self.hosts {
+            host.skew_ms.fetch_max(lead_ms - SPREAD_MS_MAX, Ordering::Relaxed);
+        }
     }
 
     /// Checks that tags outlast a day of maintenance, and that all garbage goes without them.
