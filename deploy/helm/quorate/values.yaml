@@ -69,7 +69,7 @@ engineKeys:
   existingSecret: ""
   key: engine.keys
 
-# The receivers of webhooks: docs/use/webhooks.md. A change needs no restart.
+# The receivers of webhooks: docs/use/events.md. A change needs no restart.
 webhooks:
   # The text of the file.
   text: ""
