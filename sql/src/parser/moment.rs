@@ -7,7 +7,7 @@ use crate::parser::{Parser, Result};
 const RESTORED: [&str; 4] = ["TABLE", "DATABASE", "SCHEMA", "CATALOG"];
 
 /// The words for a moment in errors.
-const MOMENT: &str = "a tag, a time or a position";
+const MOMENT: &str = "a tag, a time or a catalog version";
 
 impl Parser<'_> {
     /// Parses a statement about moments, if one begins here.

@@ -123,7 +123,7 @@ impl Writer {
         let message = answer["error"]["message"].as_str().unwrap_or_default();
         let event = if message.contains("guard forbids") {
             "rules: changes refused"
-        } else if message.contains("guard cannot judge") {
+        } else if message.contains("guard cannot evaluate") {
             "rules: changes without a verdict"
         } else {
             return false;

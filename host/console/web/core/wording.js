@@ -30,7 +30,8 @@ export function kindsIn(message) {
  * Returns whether a point in time is not kept. A dropped catalog has the same error number.
  * @param {Error} refusal
  */
-export const lacksMoment = (refusal) => refusal.message.startsWith("Moment ");
+export const lacksMoment = (refusal) =>
+  ["Point in time ", "Moment "].some((it) => refusal.message.startsWith(it));
 
 /**
  * Returns the message about a missing privilege with its GRANT, but without the advice on roles.

@@ -217,7 +217,7 @@ impl Change {
             if is_cut && dropped.rev().take(1).any(|oldest| is_revoked(&oldest)) {
                 let text = format!(
                     "Only the last {count} dropped tables named '{name}' have lost the privileges. \
-                     Name fewer tables in one statement, or keep fewer moments"
+                     Name fewer tables in one statement, or keep fewer points in time"
                 );
                 reply = reply.with_warning(errors::TOO_LARGE.number, text);
             }

@@ -150,7 +150,7 @@ fn moment(scope: &Scope<'_>, statement: MomentStatement) -> Evaluated {
     };
     let catalog = choose(scope, name)?;
     if external_name(&catalog).is_none() {
-        let message = format!("{CATALOG} has no moments: name an Iceberg catalog");
+        let message = format!("{CATALOG} has no points in time: name an Iceberg catalog");
         return Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message));
     }
     catalog.write(CatalogStatement::Moment(statement))

@@ -79,7 +79,7 @@ function columns(catalog, branch) {
   ];
   const verdict = (/** @type {Row} */ row) => {
     const { kind } = verdictOf(row);
-    return badge(kind || "not judged", TONES[kind]);
+    return badge(kind || "not evaluated", TONES[kind]);
   };
   return {
     object: ["Object", object, "wide"],

@@ -33,9 +33,7 @@ impl Change<'_> {
             if let Some(branch) = branches::of(self.store, warehouse) {
                 // The ids of a branch's own objects follow its number.
                 self.notes.extend((provenance::id_of(on) < branch.number).then(|| {
-                    format!(
-                        "{rule} has no effect on a branch, and is not merged. Set it in the lake"
-                    )
+                    format!("{rule} has no effect on a branch, and is not merged. Set it in main")
                 }));
             } else if let Some(new) = new.filter(|_| !is_given)
                 && Switches::above(self.store, warehouse, on).lacks(rule, new)

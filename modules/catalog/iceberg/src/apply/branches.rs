@@ -219,8 +219,8 @@ impl Change<'_> {
             (root(&lake.location), [Part::Databases, Part::Locations, Part::Paths]);
         if parts.into_iter().any(|part| owners::exactly(self.store, part, &folder).is_some()) {
             let message = format!(
-                "Branches need the folder {folder}, which a database or table has. Find the owner \
-                 in quorate.warehouse_folders, copy its content elsewhere, and drop the owner"
+                "Branches need the location {folder}, which a database or table has. Find the \
+                 owner in quorate.warehouse_folders, copy its content elsewhere, and drop the owner"
             );
             return Err(Refusal::new(Reason::Argument, message));
         }

@@ -165,8 +165,8 @@ impl Change<'_> {
         {
             let message = format!(
                 "Access denied; only users with SELECT and INSERT on all tables of the database \
-                 can choose the folder {url}, because it may have files of others. Choose an empty \
-                 folder"
+                 can choose the location {url}, because it may have files of others. Choose an \
+                 empty location"
             );
             return Err(Refusal::new(Reason::Denied, message));
         }

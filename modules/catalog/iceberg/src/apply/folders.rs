@@ -47,7 +47,7 @@ impl Claimant<'_> {
     pub(super) fn check_count(&self, owner: &Owner) -> Result<(), Refusal> {
         if owner.folders.len() > FOLDERS_MAX {
             let message = format!(
-                "Invalid location: {} has files in {FOLDERS_MAX} folders, more are not possible. \
+                "Invalid location: {} has files in {FOLDERS_MAX} locations, more are not possible. \
                  Choose one of them, or copy the rows into a new table",
                 self.name
             );
@@ -353,7 +353,7 @@ impl Change<'_> {
         }
         let message = format!(
             "Access denied; only users with SELECT and INSERT on all tables of the catalog can \
-             choose the folder {url}, because {why}. Choose another folder, or none"
+             choose the location {url}, because {why}. Choose another location, or none"
         );
         Err(Refusal::new(Reason::Denied, message))
     }
@@ -377,7 +377,7 @@ impl Change<'_> {
             databases::is_folder(text) && !branch.as_ref().is_some_and(|it| it.is_of_lake(text))
         };
         let Some(wanted) = namespace.properties.get(LOCATION).filter(counts) else {
-            let message = "The default folder of the database is taken. Give it a location";
+            let message = "The default location of the database is taken. Give it another one";
             let url = databases::choose(self.store, warehouse, namespace);
             let url = url.ok_or_else(|| Refusal::new(Reason::Argument, message))?;
             databases::assign(self.store, namespace, &url, true);
@@ -453,8 +453,8 @@ impl Change<'_> {
         });
         let owner = named.as_deref().unwrap_or("another database, table or view");
         let message = format!(
-            "Invalid location: {url} overlaps with the folder of {owner}. Choose another folder, or \
-             none"
+            "Invalid location: {url} overlaps with the location of {owner}. Choose another \
+             location, or none"
         );
         Refusal::new(Reason::Argument, message)
     }

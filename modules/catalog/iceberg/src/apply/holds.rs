@@ -98,7 +98,10 @@ impl Change<'_> {
             return Ok(Reply::rows(columns, Vec::new()));
         }
         if BACKUPS.contains(self.store, &at.lsn) {
-            return Err(Refusal::new(Reason::Busy, "Another backup has this position. Try again"));
+            return Err(Refusal::new(
+                Reason::Busy,
+                "Another backup has this catalog version. Try again",
+            ));
         }
         if BACKUPS.iter(self.store).count() >= BACKUPS_MAX {
             let message = format!(
@@ -201,7 +204,7 @@ impl Change<'_> {
     }
 
     fn check_administrator(&self) -> Result<(), Refusal> {
-        let message = "Access denied; this lets maintenance delete files in the folders, so you \
+        let message = "Access denied; this lets maintenance delete files in the locations, so you \
                        need the role root or db_admin";
         self.access().is_full().then_some(()).ok_or_else(|| Refusal::new(Reason::Denied, message))
     }

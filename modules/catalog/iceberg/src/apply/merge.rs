@@ -106,8 +106,8 @@ impl Change<'_> {
         branch.check_unfrozen(self.store, self.stamp.time_us)?;
         let Some(mut plan) = Plan::whole(self.store, &branch).filter(|it| it.digest() == plan)
         else {
-            let message = "Cannot merge: writers in the lake keep changing tables that the branch \
-                           has changed. Nothing was merged; try again";
+            let message = "Cannot merge: writers in main keep changing tables that the branch has \
+                           changed. Nothing was merged; try again";
             return Err(Refusal::new(Reason::Conflict, message));
         };
         plan.check(&self.access(), &branch)?;

@@ -68,7 +68,7 @@ impl Change<'_> {
             && self.journal(warehouse.id).retention_us > 0
         {
             let message = format!(
-                "Invalid property {name}: moments would still end as before. Set {RETENTION}"
+                "Invalid property {name}: points in time would still end as before. Set {RETENTION}"
             );
             return Err(Refusal::new(Reason::Invalid, message));
         }
@@ -153,7 +153,7 @@ impl Change<'_> {
     pub(super) fn check_kept(&self, warehouse: u64, at: Stamp) -> Result<(), Refusal> {
         match moments::is_kept(self.store, warehouse, at.lsn) {
             true => Ok(()),
-            false => Err(Refusal::new(Reason::Conflict, "the moment is no longer kept")),
+            false => Err(Refusal::new(Reason::Conflict, "the point in time is no longer kept")),
         }
     }
 

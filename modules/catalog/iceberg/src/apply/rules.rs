@@ -242,9 +242,9 @@ impl Change<'_> {
                 return Ok(());
             }
             let message = format!(
-                "Commit rules judge each drop here, so one statement drops at most {JUDGED_MAX} \
-                 tables, views and databases, and fewer if they are very wide. Drop a part of \
-                 them first, or end the rules"
+                "Commit rules evaluate each drop here, so one statement drops at most {JUDGED_MAX} \
+                 tables, views and databases, and fewer if they are very wide. Drop a part of them \
+                 first, or end the rules"
             );
             Err(Refusal::new(Reason::Forbidden, message))
         };

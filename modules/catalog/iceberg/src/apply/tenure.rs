@@ -109,8 +109,8 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
         return Ok(());
     }
     let message = format!(
-        "Invalid location: keys for {} could not name one more folder beside those in which it may \
-         have files. Choose one of them, or copy the rows into a new table",
+        "Invalid location: keys for {} could not name one more location beside those in which it \
+         may have files. Choose one of them, or copy the rows into a new table",
         who.name
     );
     Err(Refusal::new(Reason::Argument, message))

@@ -25,7 +25,7 @@ pub(super) fn of(action: &Action) -> Vec<String> {
         Action::CreateNamespace { properties: set, .. } | Action::SetProperties { set, .. } => {
             let place = set.get(LOCATION).filter(|text| !is_folder(text));
             let place =
-                place.map(|_| format!("'{LOCATION}' is no URL: the default folder is used"));
+                place.map(|_| format!("'{LOCATION}' is no URL: the default location is used"));
             let doubts = set.iter().filter_map(|(name, value)| inner(name, value));
             doubts.chain(place).take(WARNINGS_MAX).collect()
         }

@@ -89,7 +89,7 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<Tried> {
         // A rule that has failed may have used much time.
         bytes += if objection.has_failed { PAGE_BYTES_MAX } else { 0 };
         if !objection.warns && !reads_rows {
-            let verb = if objection.has_failed { "cannot judge" } else { "forbids" };
+            let verb = if objection.has_failed { "cannot evaluate" } else { "forbids" };
             let reason = format!(
                 "commit rule {} {verb} an append by {}: {}",
                 objection.rule, access.context.caller.name, objection.reason

@@ -88,8 +88,8 @@ pub(super) fn fence<'m>(
 /// Returns the refusal of an expiry on a branch.
 pub(super) fn no_removal(table: &Object) -> Refusal {
     let message = format!(
-        "Cannot remove snapshots, schemas or partition specs of {} on a branch: the lake needs \
-         their files. Expire snapshots in the lake, after the merge",
+        "Cannot remove snapshots, schemas or partition specs of {} on a branch: main needs their \
+         files. Expire snapshots in main, after the merge",
         table.name
     );
     Refusal::new(Reason::Argument, message)

@@ -33,12 +33,12 @@ impl Scope<'_> {
                 | Home::Claimed
                 | Home::Shared
                 | Home::Unowned => continue,
-                Home::Unknown => "one of too many different folders",
-                Home::Foreign => "the folder of another table",
+                Home::Unknown => "one of too many different locations",
+                Home::Foreign => "the location of another table",
             };
             let message = format!(
                 "The manifest list of snapshot {snapshot} lies in {place}. Nothing was changed. \
-                 Load the table again, and write the list into its folder"
+                 Load the table again, and write the list into its location"
             );
             return Err(Refusal::new(Reason::Argument, message));
         }

@@ -204,7 +204,7 @@ impl Scope<'_> {
         }
         let then = Branched::new(self.store, branch).origin(fork.id);
         let Some(then) = then.filter(|then| then.history.0 == now.history.0) else {
-            return Err(Stop::Conflict("the lake has registered another document".to_owned()));
+            return Err(Stop::Conflict("main has registered another metadata file".to_owned()));
         };
         if now.kind == Kind::View {
             return self.graft_view(graft, [now, &newest(self.store, &then)], random);
@@ -302,14 +302,14 @@ impl Scope<'_> {
             Ok(replay) if is_allowed => replay::write(self, (now, change), sides, replay, random),
             Ok(_) => Err(Stop::Conflict(format!(
                 "the appends of the branch may depend on what they have read. If not, merge WITH \
-                 APPENDS, or set {MERGE_APPENDS} in the lake"
+                 APPENDS, or set {MERGE_APPENDS} in main"
             ))),
             Err(why) => Err(why.into()),
         };
         match replayed {
             Err(Stop::Conflict(_)) if !sides.has_lake_written => Ok((Route::Follows, Vec::new())),
             Err(Stop::Conflict(why)) => Err(Stop::Conflict(format!(
-                "the lake and the branch have both changed rows, and {why}"
+                "main and the branch have both changed rows, and {why}"
             ))),
             other => other,
         }

@@ -94,7 +94,7 @@ impl Merger<'_> {
         let mut plan = Plan::part(store, self.branch, from, size);
         plan.check(&self.scope.access(), self.branch)?;
         if plan.reach().is_some_and(|levels| !levels.starts_with(restore.reach.levels())) {
-            let message = "Cannot merge: the lake has changed names meanwhile. Try again";
+            let message = "Cannot merge: main has changed names meanwhile. Try again";
             return Err(Refusal::new(Reason::Conflict, message).into());
         }
         let mut made = match self.batch(&Layered::new(store, vec![number]), &plan.steps) {

@@ -37,7 +37,7 @@ pub(crate) fn check(
     let homes = Homes::of_table(store, table);
     if !homes.folders().any(|folder| is_in(folder, root) && is_in(file, folder)) {
         return denied(
-            "the file is in no folder that the table has in its warehouse. Use a query engine",
+            "the file is in no location that the table has in its warehouse. Use a query engine",
         );
     }
     let floor = databases::around(store, file).map_or(root, |(folder, _)| folder);
@@ -63,7 +63,7 @@ pub(crate) fn check(
         return Ok(());
     }
     denied(
-        "the folder may also have files of other tables, so you need SELECT on all tables of \
+        "the location may also have files of other tables, so you need SELECT on all tables of \
          their catalogs. Ask for that, or use a query engine",
     )
 }

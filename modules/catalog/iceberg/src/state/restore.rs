@@ -40,7 +40,7 @@ const COMPARED_MAX: usize = 2000;
 pub fn too_large(limit: usize, what: &str) -> Refusal {
     let message = format!(
         "Cannot restore at once: more than {limit} tables, views and databases {what} since that \
-         moment. Keep the moment with CREATE TAG, and restore databases or tables one by one"
+         point in time. Keep that point with CREATE TAG, and restore databases or tables one by one"
     );
     Refusal::new(Reason::TooLarge, message)
 }

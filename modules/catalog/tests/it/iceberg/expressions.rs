@@ -169,8 +169,8 @@ fn each_statement_refuses_a_wrong_expression_with_its_place() {
     for (expression, reason) in [
         ("after == null || has(after.propertys.owner)", "line 1, column 28, near `propertys"),
         ("!('shema' in changed)", "'shema' never occurs"),
-        ("'owner' in after.properties", "cannot judge a drop"),
-        ("before == null || user == 'etl' || before.name == after.name", "cannot judge a drop"),
+        ("'owner' in after.properties", "cannot evaluate a drop"),
+        ("before == null || user == 'etl' || before.name == after.name", "cannot evaluate a drop"),
         ("operation == 'drop' || after.name != ''", "or an erasure"),
         ("!('remove-snapshot' in updates)", "'remove-snapshot' never occurs"),
     ] {

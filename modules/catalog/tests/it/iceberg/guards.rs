@@ -143,7 +143,7 @@ fn the_folders_of_a_table_fit_into_a_policy() {
     let folders = opened(&mut client, ORDERS);
     assert!((10..25).contains(&folders.len()), "{folders:?}");
     assert_eq!(client.append("orders", None, snapshot(1)).status, 200);
-    assert!(client.refused("POST", ORDERS, &to(300)).2.contains("one more folder"));
+    assert!(client.refused("POST", ORDERS, &to(300)).2.contains("one more location"));
     client.done("POST", ORDERS, &to(298));
     client.check();
 }

@@ -166,7 +166,7 @@ fn the_check_finds_what_the_index_lacks() {
             false => FOLDER_OWNERS.delete(store, &key),
         }
         let found = client.harness.check().unwrap();
-        assert!(found[0].note.starts_with("the index of folders lacks"), "{found:?}");
+        assert!(found[0].note.starts_with("the index of locations lacks"), "{found:?}");
     }
 }
 

@@ -130,7 +130,7 @@ fn a_prefix_stays_with_its_moment_and_only_reads() {
     client.run_as_root(&[UNTAG]);
     assert!(client.refused("GET", &path, &Value::Null).2.contains("no such tag"));
     client.run_as_root(&[TAG]);
-    assert!(client.refused("GET", &path, &Value::Null).2.contains("another moment now"));
+    assert!(client.refused("GET", &path, &Value::Null).2.contains("another point in time now"));
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_relation_shows_the_newest_state_at_a_time_after_the_last_entry() {
     let mut client = with_snapshots(1);
     let later = "lake@2026-01-02.shop.orders$snapshots";
     let refusal = client.harness.rows(later, &[]).unwrap_err().message;
-    assert!(refusal.contains("only the moments of tags"), "{refusal}");
+    assert!(refusal.contains("only tagged points in time"), "{refusal}");
     client.run_as_root(&[RETAIN]);
     grow(&mut client, 2..=2);
     assert_eq!(client.harness.rows(later, &[]).unwrap().len(), 2);
@@ -151,7 +151,7 @@ fn a_moment_exists_only_while_it_is_retained() {
         let path = format!("/v1/config?warehouse=lake@{moment}");
         client.refused("GET", &path, &Value::Null).2
     };
-    assert!(why(&mut client, "1:2").contains("only the moments of tags"));
+    assert!(why(&mut client, "1:2").contains("only tagged points in time"));
     client.pass(DAY_US);
     client.run_as_root(&[RETAIN]);
     let position = format!("1:{}", client.harness.lsn);
@@ -161,8 +161,8 @@ fn a_moment_exists_only_while_it_is_retained() {
         ("2026-01-03", "in the future"),
         ("1:999", "in the future"),
         ("7:1", "not in the history"),
-        ("4711", "Invalid moment"),
-        ("", "Invalid moment"),
+        ("4711", "Invalid point in time"),
+        ("", "Invalid point in time"),
     ] {
         assert!(why(&mut client, moment).contains(reason), "{moment}");
     }
@@ -195,7 +195,7 @@ fn wrong_statements_change_nothing() {
         (TAG, "already exists"),
         ("CREATE TAG `1:2` ON CATALOG lake", "Incorrect tag name"),
         ("CREATE TAG u ON CATALOG lake AS OF 'v'", "no such tag"),
-        ("CREATE TAG u ON CATALOG default_catalog", "has no moments"),
+        ("CREATE TAG u ON CATALOG default_catalog", "has no points in time"),
         ("CREATE TAG u ON CATALOG `lake@t`", "can only be read"),
         ("DROP TAG u ON CATALOG lake", "Unknown tag"),
         ("DROP CATALOG lake", "has tags"),

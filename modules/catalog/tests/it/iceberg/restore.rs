@@ -178,12 +178,12 @@ fn a_wrong_name_or_moment_changes_nothing() {
     for (statement, part) in [
         ("RESTORE CATALOG lake TO 'x'", "there is no such tag"),
         ("RESTORE CATALOG lake TO '2999-01-01'", "in the future"),
-        ("RESTORE CATALOG lake TO '1:1'", "keeps only the moments of tags"),
+        ("RESTORE CATALOG lake TO '1:1'", "keeps only tagged points in time"),
         ("RESTORE CATALOG sea TO 'm'", "Unknown catalog"),
         ("RESTORE CATALOG `lake@m` TO 'm'", "can only be read"),
         ("RESTORE CATALOG default_catalog TO 'm'", "keeps no history"),
         ("RESTORE DATABASE lake.x TO 'm'", "Unknown database"),
-        ("RESTORE TABLE lake.shop.x TO 'm'", "neither now nor at that moment"),
+        ("RESTORE TABLE lake.shop.x TO 'm'", "neither now nor at that point in time"),
         ("RESUME RESTORE 7", "You have no restore 7"),
     ] {
         let message = client.sql_refused(statement);

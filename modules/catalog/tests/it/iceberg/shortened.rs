@@ -29,7 +29,7 @@ fn no_property_hides_behind_many_others() {
         "size(after.properties) < 1002",
     ] {
         let (status, _, message) = under(check).refused("POST", ORDERS, &set(all.clone()));
-        assert!(status == 403 && message.contains("cannot judge"), "{check}: {message}");
+        assert!(status == 403 && message.contains("cannot evaluate"), "{check}: {message}");
     }
     under("name != '' && after.properties.?a0.orValue('') == ''").done("POST", ORDERS, &set(all));
 }
@@ -39,7 +39,7 @@ fn a_rule_reads_a_changed_value_to_its_end() {
     let note = |length, end: &str| set(json!({ "note": "x".repeat(length) + end }));
     let mut client = under("!after.properties.?note.orValue('').contains('secret')");
     assert!(client.refused("POST", ORDERS, &note(300, "secret")).2.contains("forbids"));
-    assert!(client.refused("POST", ORDERS, &note(40_000, "secret")).2.contains("cannot judge"));
+    assert!(client.refused("POST", ORDERS, &note(40_000, "secret")).2.contains("cannot evaluate"));
     client.done("POST", ORDERS, &note(300, "fine"));
 
     let mut client = under(

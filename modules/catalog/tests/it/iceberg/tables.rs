@@ -192,7 +192,7 @@ fn a_table_that_moves_keeps_its_old_files_to_itself() {
     client.done("POST", ORDERS, &moved(&format!("{LAKE}/new")));
     let other = placed("other", &old);
     let refused = client.refused("POST", TABLES, &other);
-    assert!(refused.2.contains("overlaps with the folder of table orders"), "{refused:?}");
+    assert!(refused.2.contains("overlaps with the location of table orders"), "{refused:?}");
     client.check();
     client.done("POST", ORDERS, &moved(&old));
     client.done("POST", ORDERS, &moved(&format!("{old}/inner")));
@@ -209,7 +209,7 @@ fn a_table_that_moves_keeps_its_old_files_to_itself() {
     let set = json!({ "action": "set-properties", "updates": { "write.data.path": old } });
     client.create("third");
     let refused = client.refused("POST", &format!("{TABLES}/third"), &update(set));
-    assert!(refused.2.contains("overlaps with the folder of table other"), "{refused:?}");
+    assert!(refused.2.contains("overlaps with the location of table other"), "{refused:?}");
 }
 
 #[test]

@@ -269,7 +269,7 @@ fn the_switch_of_an_unknown_rule_is_reported_and_can_be_ended() {
         assert!(format!("{:?}", client.harness.check()).contains("lacks that commit rule"));
         client.run("ALTER CATALOG lake SET ('comment' = 'still works')");
         let warned = warnings(&mut client, "CREATE TABLE lake.shop.a (a INT)");
-        assert!(warned[0].contains("rule.owner=required cannot judge"), "{warned:?}");
+        assert!(warned[0].contains("rule.owner=required cannot evaluate"), "{warned:?}");
         client.run(&format!("ALTER CATALOG lake SET ('rule.owner' = '{end}')"));
         assert!(warnings(&mut client, "CREATE TABLE lake.shop.b (a INT)").is_empty());
         client.check();

@@ -26,7 +26,7 @@ fn the_copy_of_a_table_needs_a_folder_of_its_own() {
     let text = client.create_table("lake.shop.orders");
     client.run("CREATE DATABASE lake.other");
     client.run("USE lake.other");
-    assert!(client.fail(&text).message.contains("overlaps with the folder of table orders"));
+    assert!(client.fail(&text).message.contains("overlaps with the location of table orders"));
     let others = |text: &str| {
         let lines = text.lines().filter(|line| !line.contains(r#""location""#));
         lines.collect::<Vec<_>>().join("\n")

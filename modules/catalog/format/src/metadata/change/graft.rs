@@ -67,7 +67,7 @@ fn either<T: PartialEq>([lake, base, fork]: [T; 3], what: &str) -> Result<T> {
     match (lake == base, fork == base || fork == lake) {
         (_, true) => Ok(lake),
         (true, _) => Ok(fork),
-        _ => conflict(format!("the lake and the branch have both changed {what}")),
+        _ => conflict(format!("main and the branch have both changed {what}")),
     }
 }
 
@@ -118,7 +118,7 @@ impl<'s, 'a> Sides<'s, 'a> {
         let Self { lake, base, fork, .. } = *self;
         let (mut new, mut warnings) = (lake.clone(), Vec::new());
         let follows = matches!(route, Route::Follows);
-        assert!(!(follows && self.has_lake_written), "the rows of the lake stay");
+        assert!(!(follows && self.has_lake_written), "the rows of main stay");
         let mut added = self.taken(fork.current_snapshot_id.filter(|_| follows))?;
         let is_replay = matches!(route, Route::Replays(_));
         match route {
@@ -144,7 +144,7 @@ impl<'s, 'a> Sides<'s, 'a> {
         parts::take_files(fork, &mut new);
         let ids = new.snapshot_ids();
         if let Some((name, _)) = new.refs.iter().find(|(_, it)| !ids.contains(&it.snapshot_id)) {
-            return conflict(format!("the lake no longer has the snapshot of {name}"));
+            return conflict(format!("main no longer has the snapshot of {name}"));
         }
 
         let from = if follows { base.current_snapshot_id } else { lake.current_snapshot_id };
@@ -179,7 +179,7 @@ impl<'s, 'a> Sides<'s, 'a> {
         let mut known: BTreeSet<_> = inherited.intersection(&present).copied().collect();
         for one in &taken {
             if present.contains(&one.id) {
-                return conflict(format!("the lake has another snapshot with the id {}", one.id));
+                return conflict(format!("main has another snapshot with the id {}", one.id));
             }
             // Nothing has kept the files of any other parent.
             if let Some(parent) = one.facts()?.parent().filter(|id| !known.contains(id)) {
@@ -227,7 +227,7 @@ impl<'s, 'a> Sides<'s, 'a> {
         let own = new.refs.iter().filter(|(name, _)| !is_reserved(name));
         for one in self.lake.reached(own.map(|(_, found)| found.snapshot_id)) {
             if uses(&one.facts()?) {
-                return conflict("the lake and the branch have given the same row ids to new rows");
+                return conflict("main and the branch have given the same row ids to new rows");
             }
         }
         Ok(())
@@ -236,9 +236,10 @@ impl<'s, 'a> Sides<'s, 'a> {
     fn warning_for_readers(&self, added: &[SnapshotFacts]) -> Option<String> {
         let used = 1..=self.lake.last_sequence_number;
         let what = if self.lake.current_snapshot_id != self.base.current_snapshot_id {
-            "the merge undoes a compaction in the lake"
+            "the merge undoes a compaction in main"
         } else if added.iter().any(|one| used.contains(&one.sequence_number)) {
-            "the snapshots have sequence numbers that the lake has used outside of main"
+            "the snapshots have sequence numbers that the main catalog has used outside of the \
+             table's ref main"
         } else {
             return None;
         };

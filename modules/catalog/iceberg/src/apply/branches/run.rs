@@ -97,8 +97,8 @@ pub fn check_properties(kind: Kind, properties: &Properties) -> Result<(), Refus
     let deletes = kind == Kind::Table && may_delete_files(properties);
     let Some(name) = path.or(deletes.then_some(GC)) else { return Ok(()) };
     let message = format!(
-        "Cannot change {name} on a branch: engines could then write or delete files of the lake. \
-         Change the property in the lake, after the merge"
+        "Cannot change {name} on a branch: engines could then write or delete files of main. \
+         Change the property in main, after the merge"
     );
     Err(Refusal::new(Reason::Argument, message))
 }

@@ -214,7 +214,7 @@ impl Change<'_> {
         if lock.visible.is_some() {
             let message = format!(
                 "The {} {number} is visible already. Wait for its end, and undo it: \
-                 quorate.restores has the position before it",
+                 quorate.restores has the catalog version before it",
                 noun(self.store, number)
             );
             return Err(Refusal::new(Reason::Argument, message));

@@ -41,7 +41,7 @@ impl Check<'_> {
         ensure(is_home, || format!("branch {name} lacks its warehouse"))?;
         let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(key))?;
         let is_held = tag.is_some_and(|tag| tag.at == branch.at);
-        ensure(is_held, || format!("no tag holds the moment of branch {name}"))?;
+        ensure(is_held, || format!("no tag pins the point in time of branch {name}"))?;
         self.audit.indexed(&BY_ID, key, branch)
     }
 

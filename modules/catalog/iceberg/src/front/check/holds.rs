@@ -52,6 +52,6 @@ impl Check<'_> {
                 self.audit.read::<u64>(&SNAPSHOTS.stored_key(&decoded_key(key)?))?.is_some()
             }
         };
-        ensure(exists, || "a hold of something that does not exist".to_owned())
+        ensure(exists, || "a pin of something that does not exist".to_owned())
     }
 }

@@ -44,12 +44,12 @@ impl Check<'_> {
                     decoded::<Attempt>(value).and(decoded_key(key))?;
                 let owner: Option<Owner> = self.audit.read(&OWNERS.stored_key(&id))?;
                 let exists = owner.is_some_and(|owner| owner.warehouse == warehouse);
-                ensure(exists, || format!("a clean is to visit {id}, which does not exist"))
+                ensure(exists, || format!("a cleanup is to visit {id}, which does not exist"))
             }
             tag::ROUNDS => {
                 let id = decoded::<Rounds>(value).and(decoded_key(key))?;
                 let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(&id))?;
-                ensure(catalog.is_some(), || format!("cleans are noted for the unknown id {id}"))
+                ensure(catalog.is_some(), || format!("cleanups are noted for the unknown id {id}"))
             }
             _ => self.tally(decoded_key(key)?, &decoded(value)?),
         }

@@ -43,12 +43,14 @@ impl Check<'_> {
                 if name == BACKUP_MOMENT {
                     let backup: Option<BackupHold> = self.audit.read(&BACKUPS.stored_key(&lsn))?;
                     let is_known = backup.is_some() && self.journal(id)?.last_tag >= Some(lsn);
-                    return ensure(is_known, || format!("no backup holds the moment {lsn}"));
+                    return ensure(is_known, || format!("no backup pins the point in time {lsn}"));
                 } else if let Some(number) = lives::of_moment(&name) {
                     let saved: Option<Saved> = self.audit.read(&SAVED.stored_key(&(id, number)))?;
                     let is_known = saved.is_some_and(|saved| saved.moment == lsn)
                         && self.journal(id)?.last_tag >= Some(lsn);
-                    return ensure(is_known, || format!("no saved branch holds the moment {lsn}"));
+                    return ensure(is_known, || {
+                        format!("no saved branch pins the point in time {lsn}")
+                    });
                 }
                 let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
                 let matches = tag.is_some_and(|tag| tag.at.lsn == lsn);
@@ -90,7 +92,9 @@ impl Check<'_> {
 
     fn journal(&self, warehouse: u64) -> Result<Journal, String> {
         let journal = self.audit.read(&JOURNALS.stored_key(&warehouse))?;
-        journal.ok_or_else(|| format!("a row of moments of catalog {warehouse}, which has none"))
+        journal.ok_or_else(|| {
+            format!("a row of points in time of catalog {warehouse}, which has none")
+        })
     }
 }
 

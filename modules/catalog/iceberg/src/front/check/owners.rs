@@ -19,7 +19,9 @@ impl Check<'_> {
                 let (key, id): (Tail, u64) = (decoded_key(key)?, decoded(value)?);
                 let has = |owner: Owner| owner.folders.iter().any(|one| owner.key(id, one) == key);
                 let name = String::from_utf8_lossy(&key.0);
-                ensure(self.find(id)?.is_some_and(has), || format!("folder {name:?} has no owner"))
+                ensure(self.find(id)?.is_some_and(has), || {
+                    format!("location {name:?} has no owner")
+                })
             }
             tag::STAGED => {
                 let (namespace, name, user, id) = decoded_key::<(u64, String, u64, u64)>(key)?;
@@ -27,11 +29,11 @@ impl Check<'_> {
                     matches!(owner.holder, Holder::Staged { namespace: at, name: own, user: by, .. }
                         if (at, &own, by) == (namespace, &name, user))
                 });
-                ensure(matches, || format!("staged table '{name}' has no folders"))
+                ensure(matches, || format!("staged table '{name}' has no locations"))
             }
             tag::FOLDERS => {
                 let is_due = !self.is_migrated()? && self.find(decoded(value)?)?.is_none();
-                ensure(is_due, || "the migration has left a folder of schema 1".to_owned())
+                ensure(is_due, || "the migration has left a location of schema 1".to_owned())
             }
             _ => decoded::<Progress>(value).map(drop),
         }
@@ -40,7 +42,7 @@ impl Check<'_> {
     /// Checks that a database, table or view has folders, unless the migration still runs.
     pub(super) fn owned(&self, id: u64, name: &str) -> Verdict {
         let has = self.find(id)?.is_some() || !self.is_migrated()?;
-        ensure(has, || format!("the index of folders lacks '{name}'"))
+        ensure(has, || format!("the index of locations lacks '{name}'"))
     }
 
     fn find(&self, id: u64) -> Result<Option<Owner>, String> {
@@ -73,7 +75,7 @@ impl Check<'_> {
             }
         };
         ensure(exists && !location.is_empty(), || {
-            format!("folder {location} belongs to no database, table or view")
+            format!("location {location} belongs to no database, table or view")
         })?;
         owner.folders.iter().try_for_each(|folder| self.folder(id, owner, folder))
     }
@@ -81,7 +83,7 @@ impl Check<'_> {
     fn folder(&self, id: u64, owner: &Owner, folder: &Folder) -> Verdict {
         let url = &folder.url;
         let indexed = self.audit.read(&FOLDER_OWNERS.stored_key(&owner.key(id, folder)))?;
-        ensure(indexed == Some(id), || format!("the index of folders lacks {url}"))?;
+        ensure(indexed == Some(id), || format!("the index of locations lacks {url}"))?;
         // Paths may overlap, and so may folders of schema 1 and of a table that was created again.
         if owner.holder == Holder::Database || folder.is_path() || !folder.is_checked {
             return Ok(());
@@ -94,6 +96,6 @@ impl Check<'_> {
         for warehouse in [owner.warehouse, other.warehouse] {
             are_live &= self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&warehouse))?.is_some();
         }
-        ensure(!are_live, || format!("folder {url} contains that of another table or view"))
+        ensure(!are_live, || format!("location {url} contains that of another table or view"))
     }
 }

@@ -239,11 +239,11 @@ const TAG: &str = "The tag keeps all tables as they were. DROP TAG ends that.";
 const BRANCH: &str = "The branch keeps its own files, and all tables as they were at its \
     beginning. DROP BRANCH or the expiry of the branch ends that.";
 const SAVED_BRANCH: &str = "The branch was merged or dropped, but a backup has its earlier state. \
-    The hold ends with that of the backup.";
+                            The pin ends with that of the backup.";
 const RETENTION: &str = "history.retention keeps each state of all tables since this time, so no \
     expiry removes their snapshots. ALTER CATALOG .. SET ('history.retention' = 'off') ends that.";
-const BACKUP: &str = "The backup with this LSN needs all tables as they were. The hold ends when \
-    the schedule deletes the backup, at its time, or with RELEASE BACKUP.";
+const BACKUP: &str = "The backup with this LSN needs all tables as they were. The pin ends when \
+                      the schedule deletes the backup, at its time, or with RELEASE BACKUP.";
 const TAKE_OVER: &str = "The catalog may lack commits from before the take-over, and keeps their \
     files. Run quorate lake check, register what you want, and then run RELEASE WAREHOUSE.";
 const DISPLACED: &str = "This metadata file has commits from after the take-over, and register \
@@ -252,13 +252,13 @@ const EXPIRED: &str = "Snapshots of this metadata file were removed. Their files
     maintenance.min-file-age after their last use.";
 const WRITER: &str = "The streaming writer needs its last snapshot, and may still commit files \
     that it wrote since this time. See maintenance.longest-pause.";
-const SHARED: &str = "Other programs may have files in the folder, so orphan files stay. If none \
-    has, an administrator can run ALTER TABLE .. EXECUTE own_folders().";
-const FOREIGN: &str = "The folder had files when a user without rights on all tables chose it, so \
-    all files stay. An administrator can run ALTER TABLE .. EXECUTE share_folders() or \
-    own_folders().";
-const UNREGISTERED: &str = "Another catalog may have the table, so all files in its folders stay. \
-    Registering it again or ERASE TABLE ends the hold.";
+const SHARED: &str = "Other programs may have files in the location, so orphan files stay. If none \
+                      has, an administrator can run ALTER TABLE .. EXECUTE own_folders().";
+const FOREIGN: &str = "The location had files when a user without rights on all tables chose it, \
+                       so all files stay. An administrator can run ALTER TABLE .. EXECUTE \
+                       share_folders() or own_folders().";
+const UNREGISTERED: &str = "Another catalog may have the table, so all files in its locations \
+                            stay. Registering it again or ERASE TABLE ends the pin.";
 const GC: &str = "gc.enabled is off, so all snapshots and files stay.";
 
 fn told(hold: Hold, now_us: u64) -> Option<Told> {

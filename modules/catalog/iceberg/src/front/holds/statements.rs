@@ -72,7 +72,7 @@ fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<Care>, Fail
 fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Care, Failure> {
     let missing = |message: String| Failure::of(errors::NOT_FOUND, message);
     if tokens.accept("WAREHOUSE") {
-        let unknown = "No catalog has this folder. quorate.warehouses lists the folders";
+        let unknown = "No catalog has this location. quorate.warehouses lists the locations";
         let warehouse = warehouse_at(scope, &tokens.string()?)?;
         let warehouse = warehouse.ok_or_else(|| missing(unknown.to_owned()))?;
         return Ok(Care::HoldWarehouse { warehouse, is_held: false });

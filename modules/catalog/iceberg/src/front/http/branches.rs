@@ -67,7 +67,7 @@ impl Call<'_> {
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(
                 "{} has more than {SHOWN_BYTES_MAX} bytes of metadata even without its history. \
-                 Remove old schemas and tags in the lake, and create the branch again",
+                 Remove old schemas and tags in main, and create the branch again",
                 object.name
             );
             return Err(Refusal::new(Reason::TooLarge, message));

@@ -24,8 +24,8 @@ impl Call<'_> {
     pub(super) fn load_credentials(&self) -> Evaluated {
         let Some(keys) = self.keys_of_path()?.and_then(|keys| keys.by(Ways::KEYS)) else {
             let message = format!(
-                "The catalog {} gives no keys of the storage to engines: its property \
-                 '{PROPERTY}' is not true, or its warehouse is a folder on a disk",
+                "The catalog {} gives no keys of the storage to engines: its property '{PROPERTY}' \
+                 is not true, or its warehouse is a directory on a disk",
                 self.warehouse()
             );
             return Err(Refusal::new(Reason::Unsupported, message));
@@ -82,14 +82,14 @@ fn opened(scope: &KeyScope, request: &S3Request, bucket: &str) -> Result<Vec<Str
         let is_around = |folder: &&String| is_in(&url, folder);
         let Some(folder) = scope.folders.iter().find(is_around) else {
             return Err(signing::denied(&format!(
-                "{url} is in no folder that the table has for itself. Ask for the table that owns \
-                 the file, and end the prefix of a list with /"
+                "{url} is in no location that the table has for itself. Ask for the table that \
+                 owns the file, and end the prefix of a list with /"
             )));
         };
         if writes && !scope.written.iter().any(|folder| is_around(&folder)) {
             return Err(signing::denied(&format!(
-                "you may only read {url}. Writing needs INSERT, UPDATE or DELETE on the table, \
-                 and is not possible at a moment or across lake and branch"
+                "you may only read {url}. Writing needs INSERT, UPDATE or DELETE on the table, and \
+                 is not possible at a point in time or across main and branch"
             )));
         }
         found.insert(folder);

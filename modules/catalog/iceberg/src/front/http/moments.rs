@@ -41,7 +41,8 @@ impl Call<'_> {
     pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
         let source = shown.source(then);
         let unreadable = |why: Refusal| {
-            let message = format!("{} cannot be read at this moment. {}", then.name, why.message);
+            let message =
+                format!("{} cannot be read at this point in time. {}", then.name, why.message);
             Refusal::new(why.reason, message)
         };
         let Some(document) = self.scope.metadata(&source).map_err(unreadable)? else {
@@ -56,8 +57,8 @@ impl Call<'_> {
         let json = whole.map_or_else(|| table.without_history().to_json(), Ok)?;
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(
-                "{} has more than {SHOWN_BYTES_MAX} bytes of metadata at this moment. Let the \
-                 engine ask for snapshots=refs",
+                "{} has more than {SHOWN_BYTES_MAX} bytes of metadata at this point in time. Let \
+                 the engine ask for snapshots=refs",
                 then.name
             );
             return Err(Refusal::new(Reason::TooLarge, message));

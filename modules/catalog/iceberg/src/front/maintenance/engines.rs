@@ -72,16 +72,16 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
     tokens.end()?;
     let (task, warehouse) = leases::running(scope.store, lease)?;
     let table = leases::going_on(scope.store, &task)?.table.filter(|_| task.work == Work::Merge);
-    let (namespace, object) = table.ok_or_else(|| invalid("APPLY TASK is only for merge"))?;
+    let (namespace, object) = table.ok_or_else(|| invalid("APPLY TASK is only for compaction"))?;
     if age_ms >= Settings::of_catalog(&warehouse).longest_write_us() / 1000 {
         return Err(invalid(format!(
-            "The merge has written for {age_ms} ms, so a clean may have deleted its files. Raise \
-             {LONGEST_WRITE} of the catalog"
+            "The compaction has written for {age_ms} ms, so a cleanup may have deleted its files. \
+             Raise {LONGEST_WRITE} of the catalog"
         )));
     }
     let commit = Commit::parse(json.as_bytes()).map_err(Refusal::from)?;
     if !commit.only_replaces() {
-        return Err(invalid("A merge can only add one snapshot of the kind replace to main"));
+        return Err(invalid("A compaction can only add one snapshot of the kind replace to main"));
     }
     let prepare = prepare::Scope::of(scope);
     let name = (warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());

@@ -75,8 +75,8 @@ fn order(
         }
         Procedure::RemoveOrphanFiles { older_than, location } => {
             if location.is_some_and(|url| folders::resolve(&url).as_ref() != Ok(&object.location)) {
-                let message = "remove_orphan_files cleans all folders of the table, and no other. \
-                               Leave out location";
+                let message = "remove_orphan_files cleans all locations of the table, and no \
+                               other. Leave out the argument location";
                 return Err(Failure::of(errors::UNSUPPORTED, message));
             }
             let write_us = Settings::of_catalog(&place.warehouse).longest_write_us();

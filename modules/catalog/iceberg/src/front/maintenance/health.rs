@@ -88,10 +88,10 @@ fn advice(
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
         let lacks_engine = offers::lacks_engine(store, settings.warehouse);
         parts.push(match task(Work::Merge) {
-            Some(task) if task.state == State::Running => "The table is being merged.",
-            _ if lacks_engine => "The table needs merging, but no worker has an engine.",
-            _ if is_on => "The table needs merging: it waits for a worker with an engine.",
-            _ => "The table needs merging: switch maintenance on, or run rewrite_data_files.",
+            Some(task) if task.state == State::Running => "The table is being compacted.",
+            _ if lacks_engine => "The table needs compaction, but no worker has an engine.",
+            _ if is_on => "The table needs compaction: it waits for a worker with an engine.",
+            _ => "The table needs compaction: switch maintenance on, or run rewrite_data_files.",
         });
         parts.extend(lacks_engine.then_some(offers::INSTALL));
     }
@@ -117,7 +117,7 @@ fn advice(
         parts.push(
             "Many appends conflict: set commit.merge-appends = true, unless writers read the table \
              to decide what they append, as overwrite, upsert, MERGE and DELETE with INSERT do. \
-             Merging can double their rows.",
+             Rebasing can double their rows.",
         );
     }
     let doubt = settings.doubts().next().map(|(name, doubt)| doubt.warning(name));

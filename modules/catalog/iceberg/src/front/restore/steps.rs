@@ -85,8 +85,8 @@ pub(super) fn begin(
         // The `Undo` that named a new database must not drop a later one.
         if found.is_none() && meanings(scope.store, warehouse.id, &database).nth(1).is_some() {
             return Err(refusal::invalid(format!(
-                "The name {database} means several databases, none of which existed at this \
-                 moment. Drop the wrong tables instead, or restore the catalog"
+                "The name {database} means several databases, none of which existed at this point \
+                 in time. Drop the wrong tables instead, or restore the catalog"
             )));
         }
         let found = found.or_else(|| names::namespace(scope.store, warehouse.id, &database));

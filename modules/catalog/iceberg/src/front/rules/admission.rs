@@ -73,7 +73,7 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<Report, Failure> {
             _ => "Mend the rule, or add WARN",
         };
         let message = format!(
-            "{heading}: in a trial on {case}{object}, {why}. Nothing was changed. {advice}"
+            "{heading}: in a dry run on {case}{object}, {why}. Nothing was changed. {advice}"
         );
         return Err(Failure::of(errors::OTHER, message));
     }
@@ -100,7 +100,7 @@ fn warnings(name: &str, part: &Part) -> Vec<String> {
     // Many good rules refuse the example, which has nothing but a column.
     let refused = (part.subject != Subject::Example).then_some((&part.refused, "objects to"));
     let others =
-        [(&part.failed, "fails on"), (&part.unknown, "gives no verdict on partial facts of")];
+        [(&part.failed, "fails on"), (&part.unknown, "gives no result on partial facts of")];
     let told = refused.into_iter().chain(others).filter_map(|(tally, verb)| {
         let (count, (object, reason)) = (tally.count, tally.first.as_ref()?);
         Some(format!(

@@ -24,7 +24,8 @@ const TEXT_CHARS_MAX: usize = 1000;
 const ITEMS_MAX: usize = 10_000;
 /// The time for which `CREATE WEBHOOK` waits for a worker to find the receiver.
 const PATIENCE_US: u64 = 3 * SECOND_US;
-const NO_LAKE: &str = "Webhooks need an Iceberg catalog: name one, without a branch or moment";
+const NO_LAKE: &str =
+    "Webhooks need an Iceberg catalog: name one, without a branch or point in time";
 
 type Evaluated = Result<Evaluation<WebhookCommand>, Failure>;
 type Evaluate = fn(&Scope<'_>, &mut Tokens<'_>) -> Evaluated;

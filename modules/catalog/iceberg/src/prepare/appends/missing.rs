@@ -94,9 +94,10 @@ impl Appends<'_> {
 
 fn gone(url: &str) -> Refusal {
     let message = format!(
-        "The snapshot would make the table unreadable: its file {url} does not exist. A clean may \
-         have deleted the files of this write. Nothing was changed. Write the rows again, and keep \
-         maintenance.longest-write and maintenance.min-file-age above the time that a write takes"
+        "The snapshot would make the table unreadable: its file {url} does not exist. A cleanup \
+         may have deleted the files of this write. Nothing was changed. Write the rows again, and \
+         keep maintenance.longest-write and maintenance.min-file-age above the time that a write \
+         takes"
     );
     Refusal::new(Reason::Argument, message)
 }

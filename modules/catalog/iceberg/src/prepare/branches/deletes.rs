@@ -65,9 +65,9 @@ pub(in crate::prepare) fn copy(
 
 fn refused(why: &str) -> Halt {
     let message = format!(
-        "Cannot keep the delete files of this commit in the folder of the branch: {why}. Nothing \
-         was changed. Use an engine that writes delete files into the location of the table, \
-         such as Spark or Trino. If a limit was reached, change fewer data files at once"
+        "Cannot keep the delete files of this commit in the location of the branch: {why}. Nothing \
+         was changed. Use an engine that writes delete files into the location of the table, such \
+         as Spark or Trino. If a limit was reached, change fewer data files at once"
     );
     Halt::Refused(Refusal::new(Reason::Argument, message))
 }
@@ -98,7 +98,10 @@ impl Copier<'_> {
                 }
             });
             if !is_open {
-                return Err(refused(&format!("{} is in no folder of the table", file_name(path))));
+                return Err(refused(&format!(
+                    "{} is in no location of the table",
+                    file_name(path)
+                )));
             }
         }
         self.shelf.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))

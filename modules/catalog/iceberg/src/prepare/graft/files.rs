@@ -56,7 +56,7 @@ impl Found {
             Home::Exclusive | Home::Inherited | Home::Claimed | Home::Shared => {}
             Home::Foreign => _ = self.foreign.get_or_insert_with(|| path.to_owned()),
             Home::Unowned => self.outside.get_or_insert_with(|| (path.to_owned(), 0)).1 += 1,
-            Home::Unknown => self.doubt("they lie in too many other folders", is_current),
+            Home::Unknown => self.doubt("they lie in too many other locations", is_current),
         }
     }
 
@@ -141,7 +141,7 @@ impl Scope<'_> {
         let shown = |path: &str| if shows_folders { short(path) } else { file_name(path) };
         if let Some(path) = foreign {
             let message = format!(
-                "its new file {} lies in the folder of another table or branch, whose users can \
+                "its new file {} lies in the location of another table or branch, whose users can \
                  still change or delete it. Write these rows into the table on a new branch",
                 shown(&path)
             );
@@ -150,13 +150,13 @@ impl Scope<'_> {
         let outside = outside.map(|(path, count)| {
             let files = if count == 1 { "file lies" } else { "files lie" };
             format!(
-                "{count} new {files} outside of the folders of all tables, first {}. Whoever can \
+                "{count} new {files} outside of the locations of all tables, first {}. Whoever can \
                  write there can change the table's rows",
                 shown(&path)
             )
         });
         let Some((why, is_current)) = doubt else { return Ok(Vec::from_iter(outside)) };
-        let text = format!("the folders of some new files cannot be checked: {why}");
+        let text = format!("the locations of some new files cannot be checked: {why}");
         let switches = Switches::of(
             self.store,
             change.warehouse,

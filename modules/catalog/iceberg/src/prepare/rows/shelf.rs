@@ -112,7 +112,7 @@ impl<'a> Shelf<'a> {
             );
         }
         (self.count, self.bytes) = (self.count - 1, self.bytes - bytes);
-        self.own(location).ok_or("is not in a folder that the table has for itself")
+        self.own(location).ok_or("is not in a location that the table has for itself")
     }
 
     fn made(&self, url: &str) -> Option<&'a Vec<u8>> {
@@ -260,8 +260,8 @@ impl<'a> Shelf<'a> {
         read.map_err(|_| damaged(location))?;
         if has_others {
             return Err(format!(
-                "{} may be another table's: neither it nor its data files lie in a folder that the \
-                 table has for itself",
+                "{} may be another table's: neither it nor its data files lie in a location that \
+                 the table has for itself",
                 file_name(location)
             ));
         }

@@ -68,13 +68,17 @@ pub(super) fn resolve_by(
 ) -> Result<Moment, Refusal> {
     let Warehouse { id, name, .. } = warehouse;
     let missing = |why: String| {
-        Refusal::new(Reason::NoWarehouse, format!("Moment {name}@{text} does not exist: {why}"))
+        Refusal::new(
+            Reason::NoWarehouse,
+            format!("Point in time {name}@{text} does not exist: {why}"),
+        )
     };
     if position(text).is_none() && time(text).is_none() {
         let text = &meant(text);
         if branches::find(store, *id, text).is_some() {
             return Err(missing(format!(
-                "{text} is a branch. SHOW BRANCHES FROM {name} has the position of its beginning"
+                "{text} is a branch. SHOW BRANCHES FROM {name} has the catalog version of its \
+                 beginning"
             )));
         }
         let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.clone())));
@@ -103,8 +107,8 @@ pub(super) fn resolve_by(
                 timestamp_text(journal.earliest_us(age_us))
             ),
             None => format!(
-                "the catalog keeps only the moments of tags. Set '{RETENTION}' to keep all moments \
-                 from now on. To get the earlier rows of a table t, find their snapshot in \
+                "the catalog keeps only tagged points in time. Set '{RETENTION}' to keep all \
+                 points from now on. To get the earlier rows of a table t, find their snapshot in \
                  `t$snapshots`, and run ALTER TABLE t EXECUTE rollback_to_snapshot(id)"
             ),
         })
@@ -121,8 +125,8 @@ pub(super) fn resolve_by(
     }
     let Some(time_us) = time(text) else {
         let message = format!(
-            "Invalid moment '{text}': write an existing tag, a time such as 2026-12-01T00:00:00Z, or a \
-             position such as 1:4711"
+            "Invalid point in time '{text}': write an existing tag, a time such as \
+             2026-12-01T00:00:00Z, or a catalog version such as 1:4711"
         );
         return Err(Refusal::new(Reason::Invalid, message));
     };

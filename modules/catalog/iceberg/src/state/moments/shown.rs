@@ -71,7 +71,7 @@ impl<'a> Shown<'a> {
         if let Some(Moment { at, tag: Some(tag) }) = tagged
             && !moment.as_ref().is_ok_and(|moment| moment.at.lsn == at.lsn)
         {
-            let message = format!("The tag {tag} names another moment now. Connect again");
+            let message = format!("The tag {tag} names another point in time now. Connect again");
             return Err(Refusal::new(Reason::NoWarehouse, message));
         }
         let moment = moment?;
@@ -163,8 +163,8 @@ pub(crate) fn check_unfenced(warehouse: &Warehouse, url: &str) -> Result<(), Ref
         return Ok(());
     }
     let message = format!(
-        "Cannot use {url}: engines that read a moment may delete all files in a folder {FENCE}. \
-         Choose another location"
+        "Cannot use {url}: engines that read a point in time may delete all files in a directory \
+         or prefix named {FENCE}. Choose another location"
     );
     Err(Refusal::new(Reason::Argument, message))
 }
@@ -176,7 +176,8 @@ pub fn read_only(store: &dyn ReadStore, name: &str) -> Option<Refusal> {
     }
     let (Warehouse { name: catalog, .. }, ..) = split(store, name)?;
     let message = format!(
-        "{name} is a moment, which can only be read. Change the catalog {catalog}, or use RESTORE"
+        "{name} is a point in time, which can only be read. Change the catalog {catalog}, or use \
+         RESTORE"
     );
     Some(Refusal::new(Reason::Denied, message))
 }

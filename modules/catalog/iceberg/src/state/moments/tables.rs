@@ -234,7 +234,7 @@ pub fn table_at<'a>(
     let Some(heads) = part::<Heads>(past, &key(then, HEADS)) else { return Ok(table) };
     let (refs, values) = (part(past, &key(then, REFS)), part(past, &key(then, PROPERTIES)));
     let mut table = table.rewound(&heads, refs, values).map_err(|why| {
-        let message = format!("Table {} cannot be read at this moment: {why}", then.name);
+        let message = format!("Table {} cannot be read at this point in time: {why}", then.name);
         Refusal::new(Reason::NoFile, message)
     })?;
     table.format_version = u8::try_from(then.format).unwrap_or(table.format_version);

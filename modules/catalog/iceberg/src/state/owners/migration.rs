@@ -64,7 +64,7 @@ pub fn advance(store: &mut dyn WriteStore) -> bool {
 /// # Errors
 /// Fails if the index is not complete then.
 pub fn finish(store: &mut dyn WriteStore) -> Result<(), Refusal> {
-    let message = "The catalog is building its index of folders after an upgrade. Try again in a \
+    let message = "The catalog is building its index of locations after an upgrade. Try again in a \
                    moment; `quorate module list` shows the progress";
     if advance(store) { Ok(()) } else { Err(Refusal::new(Reason::Busy, message)) }
 }

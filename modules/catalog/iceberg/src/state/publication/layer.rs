@@ -63,7 +63,8 @@ pub fn write(
         return Ok(());
     }
     if key.len() > LAYERED_BYTES_MAX {
-        let message = "A name or folder is too long for a change in steps. Change its table alone";
+        let message =
+            "A name or location is too long for a change in steps. Change its table alone";
         return Err(Refusal::new(Reason::TooLarge, message));
     }
     let is_undo = key[0] == tag::UNDO;

@@ -177,7 +177,8 @@ impl Plan {
     ) -> Result<Self, Refusal> {
         let warehouse = restore.warehouse;
         if !moments::is_kept(store, warehouse, restore.at.lsn) {
-            let message = "Cannot restore: the moment is no longer kept. Nothing was restored";
+            let message =
+                "Cannot restore: the point in time is no longer kept. Nothing was restored";
             return Err(Refusal::new(Reason::NoWarehouse, message));
         }
         let past = Past::new(store, warehouse, restore.at.lsn);
@@ -324,7 +325,7 @@ impl Sides<'_> {
             let last = last.as_ref().unwrap_or(&then);
             let mut wanted = restored(&last.properties, &then.properties, &mut warnings);
             if let Some(url) = self.taken_folder(last).filter(|_| now.is_none()) {
-                warnings.push(format!("it gets a default folder, because {url} is taken"));
+                warnings.push(format!("it gets a default location, because {url} is taken"));
                 wanted.remove(LOCATION);
             }
             wanted
@@ -363,7 +364,7 @@ impl Sides<'_> {
         let holder = find(self.now, levels, name);
         let Some(id) = find(self.past, levels, name).or(holder) else {
             let name = dotted(levels, Some(name));
-            let message = format!("Table '{name}' exists neither now nor at that moment");
+            let message = format!("Table '{name}' exists neither now nor at that point in time");
             return Err(Refusal::new(Reason::NoTable, message));
         };
         if self.past.is_erased(id) {

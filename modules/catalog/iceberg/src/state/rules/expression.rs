@@ -61,8 +61,8 @@ pub(crate) fn check(settings: &Properties) -> Result<(), String> {
             && error.kind == ErrorKind::Null
         {
             return Err(format!(
-                "The expression cannot judge a drop or an erasure, in which `after` is null. Begin \
-                 with `after == null ||`. See {}",
+                "The expression cannot evaluate a drop or an erasure, in which `after` is null. \
+                 Begin with `after == null ||`. See {}",
                 error.describe(text)
             ));
         }

@@ -58,7 +58,7 @@ impl Objection {
     pub(crate) fn message_about(&self, name: &str) -> String {
         let Self { rule, reason, .. } = self;
         let verb = match (self.has_failed, self.warns) {
-            (true, _) => "cannot judge",
+            (true, _) => "cannot evaluate",
             (_, true) => "warns of",
             _ => "forbids",
         };

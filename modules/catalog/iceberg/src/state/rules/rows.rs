@@ -157,7 +157,7 @@ pub(super) fn objections(
         } else if let Verdict::Unknown(why) = &verdict
             && let Some((setting, unknown)) = setting().zip(unknown())
         {
-            let reason = format!("the verdict is unknown ({}): {why}", UNKNOWN.property);
+            let reason = format!("the result is unknown ({}): {why}", UNKNOWN.property);
             object(&reason, setting.warns || unknown.warns);
         }
     }

@@ -21,7 +21,7 @@ fn draft_at(lake: &mut Lake, list: &str) -> Draft {
 
 fn assert_foreign(lake: &mut Lake, path: &str, commit: &Value) {
     let (status, _, message) = lake.client.refused("POST", path, commit);
-    assert!(status == 400 && message.contains("folder of another table"), "{message}");
+    assert!(status == 400 && message.contains("location of another table"), "{message}");
 }
 
 #[test]

@@ -121,7 +121,7 @@ fn lake_and_branch_cannot_choose_each_others_folders() {
         (&*tables, placed("t", &fork), outside),
         (&tables, with_path, fenced),
         (&on_dev(NAMESPACES), database(&fork), outside),
-        (&on_dev(ORDERS), theft, "in the folder of another table"),
+        (&on_dev(ORDERS), theft, "in the location of another table"),
         (TABLES, placed("t", &fork), fenced),
         (ORDERS, set(json!({ "write.data.path": fork })), fenced),
         (NAMESPACES, database(&format!("{LAKE}/quorate.branches")), fenced),

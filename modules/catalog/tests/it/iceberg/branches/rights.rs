@@ -138,7 +138,7 @@ fn no_snapshot_names_a_list_in_the_fork_of_another_table() {
     let mut commit = append(None, 1);
     commit["updates"][0]["snapshot"]["manifest-list"] = json!(format!("{fork}/metadata/1.avro"));
     for table in [ORDERS, &on_dev(ORDERS)] {
-        assert!(client.refused("POST", table, &commit).2.contains("folder of another table"));
+        assert!(client.refused("POST", table, &commit).2.contains("location of another table"));
     }
     client.done("POST", &on_dev(WAGES), &commit);
 }

@@ -177,7 +177,7 @@ fn the_check_finds_a_branch_without_its_tag() {
     let (key, _) = BRANCHES.iter(&client.harness.store).next().unwrap();
     client.harness.store.delete(&TAGS.stored_key(&key));
     let findings = format!("{:?}", client.harness.check().unwrap());
-    assert!(findings.contains("no tag holds the moment of branch dev"), "{findings}");
+    assert!(findings.contains("no tag pins the point in time of branch dev"), "{findings}");
 }
 
 #[test]

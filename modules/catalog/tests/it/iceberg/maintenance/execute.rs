@@ -77,7 +77,11 @@ fn wrong_calls_change_nothing() {
     };
     refused(&mut client, "expire_snapshots('yesterday')", "is no time");
     refused(&mut client, "remove_orphan_files(now())", "files of running writers");
-    refused(&mut client, "remove_orphan_files(location => 's3://bucket/x')", "Leave out location");
+    refused(
+        &mut client,
+        "remove_orphan_files(location => 's3://bucket/x')",
+        "the argument location",
+    );
     client.done("POST", ORDERS, &set(json!({ "gc.enabled": "false" })));
     refused(&mut client, "expire_snapshots()", "gc.enabled");
     refused(&mut client, "remove_orphan_files()", "gc.enabled");

@@ -192,7 +192,7 @@ fn a_merge_is_due_by_the_counts_and_waits_longer_when_it_gains_nothing() {
     assert!(client.shown("table_health", &[9])[0].contains("extra [compaction]"));
     client.sql("OFFER ENGINE 'w' FOR ALL");
     let health = client.shown("table_health", &[2, 3, 4, 5, 6, 8, 9]);
-    let advice = "The table needs merging: it waits for a worker with an engine.";
+    let advice = "The table needs compaction: it waits for a worker with an engine.";
     assert_eq!(health, [format!("orders 2 50 10 0 ON {advice}")]);
     let lease = client.claim("merge").unwrap();
     client.commit(files(60));

@@ -35,7 +35,7 @@ fn no_table_puts_its_files_where_a_moment_has_its_location() {
         (ORDERS, set(json!({ "write.data.path": format!("{fence}/data") }))),
     ] {
         let (status, _, message) = client.refused("POST", path, &body);
-        assert!(status == 400 && message.contains("read a moment"), "{message}");
+        assert!(status == 400 && message.contains("read a point in time"), "{message}");
     }
     client.create("quorate-moment");
 }

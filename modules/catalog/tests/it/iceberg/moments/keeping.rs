@@ -140,7 +140,7 @@ fn a_replaced_table_is_read_from_its_own_last_document_or_fails() {
     client.check();
     client.harness.documents.remove(&last);
     let (status, _, message) = client.refused("GET", &at("t", "orders"), &Value::Null);
-    assert!(status == 404 && message.contains("cannot be read at this moment"), "{message}");
+    assert!(status == 404 && message.contains("cannot be read at this point in time"), "{message}");
 }
 
 #[test]

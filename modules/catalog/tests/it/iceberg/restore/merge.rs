@@ -174,10 +174,10 @@ fn explain_lists_the_changes_of_both_sides_and_makes_none() {
         [
             "mart|NULL|database|create|NULL|NULL|NULL|passed|",
             "shop|gone|table|drop|0|NULL|NULL|passed|",
-            "shop|parts|table|rename|0|10|NULL|passed|rows; is shop.items in the lake",
+            "shop|parts|table|rename|0|10|NULL|passed|rows; is shop.items in main",
             "shop|orders|table|replace|0|0|NULL|passed|drops column name; redefines column id",
             "mart|t|table|create|NULL|0|NULL|passed|",
-            "shop|input|table|none|10|0|NULL|NULL|changed in the lake",
+            "shop|input|table|none|10|0|NULL|NULL|changed in main",
         ]
     );
     assert!(before == (client.harness.store.clone(), client.harness.documents.clone()));

@@ -100,10 +100,10 @@ fn only_a_user_of_all_tables_restores_into_a_folder_that_another_table_keeps() {
         "REVOKE WRITER ON CATALOG lake FROM USER jack",
         "GRANT WRITER ON DATABASE lake.shop TO USER jack",
     ]);
-    assert!(client.sql_refused(TABLE).contains("overlaps with the folder"));
+    assert!(client.sql_refused(TABLE).contains("overlaps with the location"));
     client.run_as_root(&[]);
     let restored = client.sql(SHOP);
-    assert!(warnings(&restored)[0].contains("shares its folder"), "{restored:?}");
+    assert!(warnings(&restored)[0].contains("shares its location"), "{restored:?}");
     assert_eq!(client.table("shop.orders")["current-snapshot-id"], 10);
     client.check();
 }

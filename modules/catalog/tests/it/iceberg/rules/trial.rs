@@ -76,7 +76,10 @@ fn a_rule_that_traps_in_its_trial_can_only_warn() {
         );
         let failure = client.harness.text(&create).unwrap_err();
         assert!(errors::OTHER.is(&failure));
-        assert!(failure.message.contains(&format!("trial on {case}, trap@1 failed")), "{failure}");
+        assert!(
+            failure.message.contains(&format!("dry run on {case}, trap@1 failed")),
+            "{failure}"
+        );
         assert_eq!(client.harness.text(&format!("EXPLAIN {create}")), Err(failure.clone()));
         assert!(warnings(&mut client, &format!("{create} WARN"))[0].contains("fails on 1 of 1"));
         assert_eq!(client.harness.text("ALTER COMMIT RULE r REFUSE"), Err(failure));
@@ -143,7 +146,7 @@ fn tables_of_an_earlier_release_neither_stop_a_good_rule_nor_hide_a_bad_one() {
         None
     });
     let told = warnings(&mut client, &OWNER.replace("owner@1", "fields@1"));
-    assert!(told[0].contains("no verdict on partial facts of 1 of 1 tables"), "{told:?}");
+    assert!(told[0].contains("no result on partial facts of 1 of 1 tables"), "{told:?}");
     let bad = "ALTER COMMIT RULE r USING 'trap@1' PROPERTIES ('at' = 'Commit')";
     assert!(client.harness.text(bad).unwrap_err().message.contains("the imagined table"));
 }
@@ -155,7 +158,7 @@ fn an_expression_is_tried_like_an_installed_rule() {
     let found = rows(&mut client, &bind("refs.all(r, r.name != 'main')"));
     assert_eq!(found[1][..4], ["imagined appends", "1", "1", "0"]);
     let message = client.sql_refused(&bind("after == null || after.properties['absent'] == 'x'"));
-    assert!(message.contains("in a trial on lake.shop.orders"), "{message}");
+    assert!(message.contains("in a dry run on lake.shop.orders"), "{message}");
 }
 
 #[test]

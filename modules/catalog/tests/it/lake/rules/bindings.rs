@@ -142,7 +142,7 @@ fn a_rule_gets_a_part_of_a_very_wide_table() {
 fn a_rule_that_traps_refuses_is_named_and_can_be_dropped() {
     let mut client = client();
     client.run("CREATE COMMIT RULE bad USING 'trap@1' ON CATALOG lake");
-    let reason = "Commit rule bad cannot judge this change of shop.orders: trap@1 failed";
+    let reason = "Commit rule bad cannot evaluate this change of shop.orders: trap@1 failed";
     forbidden(&mut client, "DROP TABLE lake.shop.orders", reason);
     assert!(client.rows("CHECK COMMIT RULE bad")[0][2].starts_with("trap@1 failed"));
     client.run("DROP COMMIT RULE bad");

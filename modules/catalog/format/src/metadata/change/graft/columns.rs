@@ -43,7 +43,7 @@ impl Sides<'_, '_> {
                 name = format!("{start}{column}");
             }
             if new.properties.insert(name.clone(), value.clone()).is_some_and(|it| it != value) {
-                return conflict(format!("the lake and the branch have both changed {name}"));
+                return conflict(format!("main and the branch have both changed {name}"));
             }
         }
         Ok(())

@@ -37,10 +37,10 @@ impl<'a> Sides<'_, 'a> {
         let changed = |side| (0..3).find(|at| shape(side)[*at] != shape(base)[*at]);
         let misfit = match [lake, fork].map(|side| changed(side).map(|at| SHAPE[at])) {
             [Some(ours), Some(theirs)] if ours == theirs => {
-                return conflict(format!("the lake and the branch have both changed {ours}"));
+                return conflict(format!("main and the branch have both changed {ours}"));
             }
             [Some(ours), Some(theirs)] => {
-                return conflict(format!("the lake has changed {ours}, and the branch {theirs}"));
+                return conflict(format!("main has changed {ours}, and the branch {theirs}"));
             }
             [Some(_), None] if has_branch_written => {
                 let (old, new) = (base.schema()?, lake.schema()?);
@@ -49,15 +49,15 @@ impl<'a> Sides<'_, 'a> {
                 let upgrades = lake.format_version != base.format_version;
                 let why = tightening(&old, &new).or(drops.then_some("dropped a column"));
                 why.or(upgrades.then_some("changed the format version"))
-                    .zip(Some(["lake", "branch"]))
+                    .zip(Some(["main", "the branch"]))
             }
             [None, Some(_)] if self.has_lake_written => {
-                tightening(&base.schema()?, &fork.schema()?).zip(Some(["branch", "lake"]))
+                tightening(&base.schema()?, &fork.schema()?).zip(Some(["the branch", "main"]))
             }
             _ => None,
         };
         misfit.map_or(Ok(()), |(why, [one, other])| {
-            conflict(format!("the {one} has {why}, and the {other} has changed rows"))
+            conflict(format!("{one} has {why}, and {other} has changed rows"))
         })
     }
 
@@ -69,7 +69,7 @@ impl<'a> Sides<'_, 'a> {
         }
         // A column that came and went has left its values in files.
         let last = |[lake, base, fork]: [i32; 3], what: &str| match lake.min(fork) > base {
-            true => conflict(format!("the lake and the branch have given the same ids to {what}")),
+            true => conflict(format!("main and the branch have given the same ids to {what}")),
             false => Ok(lake.max(fork)),
         };
         new.last_column_id = last(self.each(|it| it.last_column_id), "new columns")?;
@@ -117,9 +117,7 @@ fn unite<'i, 'a: 'i>(
             Some(at) if all[*at] == *item => {}
             Some(_) => {
                 let id = item.id;
-                return conflict(format!(
-                    "the lake and the branch have two {what} with the id {id}"
-                ));
+                return conflict(format!("main and the branch have two {what} with the id {id}"));
             }
         }
     }
@@ -175,7 +173,7 @@ pub(super) fn properties(
 /// Returns the warning for guards whose values on the branch do not reach the lake.
 pub fn kept_guards<'n>(names: impl IntoIterator<Item = &'n str>) -> Option<String> {
     let names = super::super::restore::later::listed(names.into_iter())?;
-    Some(format!("a merge does not change the property {names}. Set the value in the lake"))
+    Some(format!("a merge does not change the property {names}. Set the value in main"))
 }
 
 impl View<'_> {
@@ -191,7 +189,7 @@ impl View<'_> {
         };
         let is_replaced = differ(base, fork)? && differ(self, fork)?;
         if is_replaced && differ(base, self)? {
-            return conflict("the lake and the branch have both changed the query");
+            return conflict("main and the branch have both changed the query");
         }
         let properties = properties([self, base, fork].map(|it| &it.properties), warnings)?;
         Ok(Self { properties, ..if is_replaced { fork } else { self }.clone() })

@@ -80,7 +80,7 @@ impl Sides<'_, '_> {
         if let Some(key) = summary.keys().find(|key| !takes_marks && !is_kept(key)) {
             return conflict(format!(
                 "an append has the summary key {key}, with which its writer may note its progress. \
-                 If the lake does not have the same rows, merge WITH APPENDS"
+                 If main does not have the same rows, merge WITH APPENDS"
             ));
         }
         let size = "added-files-size";
@@ -104,7 +104,7 @@ impl Sides<'_, '_> {
             let older: BTreeSet<_> = lake.lineage(base.current_snapshot_id).collect();
             let is_whole = line.last().is_none_or(|first| lake.snapshot_ids().contains(first));
             if is_whole || line.iter().any(|id| older.contains(id)) {
-                return conflict("the lake's table was rolled back, restored or replaced");
+                return conflict("the table in main was rolled back, restored or replaced");
             }
         }
         Ok(line.into_iter().take(at.unwrap_or(usize::MAX)).collect())

@@ -50,8 +50,8 @@ pub(super) fn schema(
         identifiers.extend(later.identifier_field_ids);
     }
     let index = Index::new(&schema)?;
-    let stop = "had another type, which cannot be read as that of the moment. Stop all writers \
-                that still use it";
+    let stop = "had another type, which cannot be read as the restored type. Stop all \
+                writers that still use it";
     for (ids, what) in [
         (narrower.widened, "keeps its wider type, because writers may still use that"),
         (narrower.optional, "is optional, because writers may still leave it empty"),
@@ -217,8 +217,8 @@ pub(super) fn mapping(
         both.unite(&Mapping::of(&then.schema()?.fields));
     } else if !both.unite(&later) {
         warnings.push(format!(
-            "a name in {MAPPING} means the column of the moment again. Later snapshots read files \
-             without field ids wrongly, so do not cherry-pick them"
+            "a name in {MAPPING} means the column of that point in time again. Later snapshots \
+             read files without field ids wrongly, so do not cherry-pick them"
         ));
     }
     if Some(&both) == own.as_ref() {

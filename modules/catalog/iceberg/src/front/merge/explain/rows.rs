@@ -177,7 +177,7 @@ impl<'a> Rows<'a> {
         };
         let mut details = Vec::from_iter((!found.parts.is_empty()).then(|| found.parts.join(", ")));
         if let Some((base, lake)) = item.base.as_ref().zip(item.lake.as_ref()) {
-            details.extend(item.arrives.then(|| format!("is {} in the lake", lake.name())));
+            details.extend(item.arrives.then(|| format!("is {} in main", lake.name())));
             details.extend(self.in_lake(base, lake));
         }
         let lake = item.lake.as_ref().or(item.predecessor.as_ref().filter(|_| item.replaces));
@@ -245,10 +245,9 @@ impl<'a> Rows<'a> {
 
     /// Says how the lake has changed an object since the base, apart from maintenance.
     fn in_lake(&self, base: &Placed, lake: &Placed) -> Vec<String> {
-        let renamed =
-            (!lake.is_at(base)).then(|| format!("renamed from {} in the lake", base.name()));
+        let renamed = (!lake.is_at(base)).then(|| format!("renamed from {} in main", base.name()));
         let is_same = is_only_maintained(&self.fork.past, &base.object, &lake.object);
-        renamed.into_iter().chain((!is_same).then(|| "changed in the lake".to_owned())).collect()
+        renamed.into_iter().chain((!is_same).then(|| "changed in main".to_owned())).collect()
     }
 
     /// Adds rows for tables and views that only the lake has changed. Returns the next cursor.
@@ -261,12 +260,12 @@ impl<'a> Rows<'a> {
         for plan::Item { now, is_dropped, then, .. } in &plan.items {
             let fork = Placed::live(&self.fork, warehouse, now.object.id);
             let details = match (then, &fork) {
-                (None, _) => vec!["created in the lake".to_owned()],
+                (None, _) => vec!["created in main".to_owned()],
                 (Some(base), Some(fork))
                     if fork.is_at(base) && !self.branch.has_written(&fork.object) =>
                 {
                     match is_dropped {
-                        true => vec!["dropped in the lake".to_owned()],
+                        true => vec!["dropped in main".to_owned()],
                         false => self.in_lake(base, now),
                     }
                 }

@@ -28,8 +28,8 @@ impl Sides<'_> {
         let mut database = Database { levels, now, wanted: None, on, warnings: Vec::new() };
         if pass == Pass::Drops {
             let now = database.now.as_ref().filter(|_| find(self.fork).is_none())?;
-            let why = "the branch has dropped it, and the lake has changed it or added to it. \
-                       Create it again on the branch";
+            let why = "the branch has dropped it, and main has changed it or added to it. Create \
+                       it again on the branch";
             let conflict = (*now != own || !self.is_emptied(now)).then(|| why.to_owned());
             database.warnings.extend(rules::lost::with_database(self.lake, now));
             return Some((database, conflict));
@@ -54,7 +54,7 @@ impl Sides<'_> {
             Ok(()),
             |at| {
                 Err(format!(
-                    "the lake has dropped database {}. Create it there again",
+                    "main has dropped database {}. Create it there again",
                     dotted(at, None)
                 ))
             },
@@ -92,11 +92,11 @@ impl Sides<'_> {
                 continue;
             }
             if is_guard(name) && !(now.is_none() && self.tightens(levels, name, new)) {
-                warnings.push(format!("property {name} is not merged. Change it in the lake"));
+                warnings.push(format!("property {name} is not merged. Change it in main"));
             } else if wanted.get(name) != old {
                 return Err(format!(
-                    "the lake and the branch have changed property {name}. Give it the same value \
-                     in both"
+                    "main and the branch have changed property {name}. Give it the same value in \
+                     both"
                 ));
             } else if let Some(new) = new {
                 wanted.insert(name.clone(), new.clone());

@@ -126,26 +126,25 @@ impl Sides<'_> {
     fn conflict(&self, item: &Item) -> Option<String> {
         let base = item.base.as_ref()?;
         let Some(lake) = &item.lake else {
-            let why = "the branch has changed it, and the lake has dropped it. Drop it on the \
-                       branch, or recover it in the lake";
+            let why = "the branch has changed it, and main has dropped it. Drop it on the branch, \
+                       or recover it in main";
             return Some(why.to_owned());
         };
         if item.leaves() && !lake.is_at(base) {
             let (old, new) = (base.name(), lake.name());
             let deed = if item.arrives { "given it another name" } else { "dropped it" };
             return Some(format!(
-                "the lake has renamed {old} to {new}, and the branch has {deed}. Undo one of the \
-                 two"
+                "main has renamed {old} to {new}, and the branch has {deed}. Undo one of the two"
             ));
         }
         let is_displaced = |at: &Placed| !at.is_at(lake) && self.holder(self.lake, at).is_some();
         let why = if item.fork.is_none()
             && !is_only_maintained(&self.fork.past, &base.object, &lake.object)
         {
-            "the branch has dropped or replaced it, and the lake has changed it. Repeat the work \
-             on a new branch"
+            "the branch has dropped or replaced it, and main has changed it. Repeat the work on a \
+             new branch"
         } else if !item.arrives && item.fork.as_ref().is_some_and(is_displaced) {
-            "the branch has changed it, and the lake has given its name to another table or view. \
+            "the branch has changed it, and main has given its name to another table or view. \
              Repeat the work on a new branch"
         } else if item.is_written && item.arrives && self.meets_rules(lake, item.placed()) {
             "the branch has changed it, and moved it to a database with further commit rules. \
@@ -170,8 +169,7 @@ impl Sides<'_> {
     fn take_name(&self, item: &mut Item) -> Result<(), String> {
         self.check_home(&item.placed().levels)?;
         let Some(id) = self.holder(self.lake, item.placed()) else { return Ok(()) };
-        let taken =
-            "another table or view has this name in the lake. Rename or drop one of the two";
+        let taken = "another table or view has this name in main. Rename or drop one of the two";
         let holder = self.outline(id).filter(Item::leaves).ok_or(taken)?;
         item.replaces = item.base.is_none() && holder.fork.is_none();
         item.predecessor.clone_from(&holder.lake);
@@ -180,8 +178,7 @@ impl Sides<'_> {
             && !is_only_maintained(&self.fork.past, &base.object, &lake.object)
         {
             let why = "the branch has given this name to another table or view, which lacks the \
-                       later changes of the lake. Repeat the work on a new branch, or rename in \
-                       the lake";
+                       later changes of main. Repeat the work on a new branch, or rename in main";
             return Err(why.to_owned());
         }
         let properties = |id| DEFINITIONS.get(self.lake, &id).unwrap_or_default().properties;
@@ -196,7 +193,7 @@ impl Sides<'_> {
             || !bindings::of(self.lake, self.branch.warehouse, [id].into_iter()).is_empty();
         if item.lake.as_ref().is_some_and(lacks_rule) || !item.replaces && is_bound() {
             let why = "it would take the name of a table or view without taking its commit rules. \
-                       On the branch, drop that one and create a new one; or rename in the lake";
+                       On the branch, drop that one and create a new one; or rename in main";
             return Err(why.to_owned());
         }
         Ok(())

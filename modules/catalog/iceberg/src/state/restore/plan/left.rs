@@ -47,7 +47,7 @@ impl Sides<'_> {
             ),
             None => format!(
                 "it was dropped, and its files were registered as another table. Copy its rows \
-                 from the moment, or register {} with overwrite",
+                 from that point in time, or register {} with overwrite",
                 newest(self.now, &then.object).metadata.location
             ),
         }
@@ -87,7 +87,7 @@ impl Sides<'_> {
             });
             plan.erased.extend(url.map(|url| {
                 let text = format!(
-                    "it shares its folder {url} with another table, and the users of each reach \
+                    "it shares its location {url} with another table, and the users of each reach \
                      the files of both. See quorate.warehouse_folders, and drop the other one"
                 );
                 (item.then.clone().unwrap_or_else(|| item.now.clone()), text)

@@ -3,8 +3,8 @@
 use super::*;
 use crate::iceberg::client::{DAY_US, LAKE};
 
-const FOREIGN: &str = "in the folder of another table";
-const OUTSIDE: &str = "outside of the folders of all tables";
+const FOREIGN: &str = "in the location of another table";
+const OUTSIDE: &str = "outside of the locations of all tables";
 const STRICT: &str = "ALTER DATABASE lake.shop SET ('rule.unknown-rows' = 'refuse')";
 
 fn at(path: &str) -> File {

@@ -71,10 +71,10 @@ fn rows_of_the_branch_conflict_with_a_dropped_column_and_with_an_upgrade() {
     let mut lake = Lake::branched(2);
     lake.dev().insert(2);
     lake.main().change_columns(|all| all.truncate(1));
-    lake.assert_refused(MERGE, "the lake has dropped a column");
+    lake.assert_refused(MERGE, "main has dropped a column");
     lake.change_columns(|_| ());
     lake.post(&set(json!({ "format-version": "3" })));
-    lake.assert_refused(MERGE, "the lake has changed the format version");
+    lake.assert_refused(MERGE, "main has changed the format version");
 }
 
 #[test]
@@ -153,5 +153,5 @@ fn a_view_takes_the_query_of_the_side_that_has_changed_it() {
     lake.at(on_dev(&path)).post(&replace("SELECT 4"));
     lake.assert_refused(MERGE, "both changed the query");
     lake.client.done("DELETE", &on_dev(&path), &Value::Null);
-    lake.assert_refused(MERGE, "dropped or replaced it, and the lake has changed it");
+    lake.assert_refused(MERGE, "dropped or replaced it, and main has changed it");
 }

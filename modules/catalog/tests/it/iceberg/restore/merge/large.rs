@@ -286,7 +286,7 @@ fn more_than_a_thousand_tables_are_listed_and_merged() {
     insert(&mut client, "lake", "shop.orders");
     let rows = explained(&mut client);
     assert_eq!(rows[0], "shop|t0|table|change|0|10|NULL|passed|rows");
-    assert_eq!(rows[TABLES..], ["shop|orders|table|none|10|0|NULL|NULL|changed in the lake"]);
+    assert_eq!(rows[TABLES..], ["shop|orders|table|none|10|0|NULL|NULL|changed in main"]);
     assert_eq!(texts(&client.sql(MERGE))[0][0], TABLES.to_string());
     let tables = keys::OBJECTS.iter(&client.harness.store).filter(|(_, it)| it.current == Some(1));
     let positions: Vec<_> = tables.map(|(_, table)| table.changed.lsn).collect();

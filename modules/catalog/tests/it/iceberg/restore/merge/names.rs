@@ -9,12 +9,12 @@ fn changes_of_both_sides_that_exclude_each_other_are_refused_with_name_and_reaso
     let (create, rename) = ("CREATE TABLE @.shop.t (a INT)", "ALTER TABLE @.shop.orders RENAME t");
     let (clear, note) = ("DROP DATABASE @.shop FORCE", "ALTER DATABASE @.shop SET ('note' = 'a')");
     for (in_lake, on_branch, part) in [
-        (drop, alter, "table shop.orders: the branch has changed it, and the lake has dropped it"),
-        (drop, rename, "the lake has dropped it"),
+        (drop, alter, "table shop.orders: the branch has changed it, and main has dropped it"),
+        (drop, rename, "main has dropped it"),
         (alter, drop, "table shop.orders: the branch has dropped or replaced it"),
         (alter, REBUILD, "table shop.orders: the branch has dropped or replaced it"),
         (alter, &alter.replace("c INT", "d STRING"), "table shop.orders: "),
-        (rename, drop, "the lake has renamed shop.orders to shop.t"),
+        (rename, drop, "main has renamed shop.orders to shop.t"),
         (rename, &format!("{rename}2"), "given it another name"),
         (&format!("{rename}; CREATE TABLE @.shop.orders (a INT)"), alter, "its name to another"),
         (create, create, "table shop.t: another table or view has this name"),
@@ -22,8 +22,8 @@ fn changes_of_both_sides_that_exclude_each_other_are_refused_with_name_and_reaso
         (REBUILD, REBUILD, "table shop.orders: another table or view has this name"),
         (create, clear, "database shop: the branch has dropped it"),
         ("CREATE DATABASE @.`shop.eu`", clear, "database shop: the branch has dropped it"),
-        (clear, create, "table shop.t: the lake has dropped database shop"),
-        (clear, "CREATE DATABASE @.`shop.eu`", "the lake has dropped database shop"),
+        (clear, create, "table shop.t: main has dropped database shop"),
+        (clear, "CREATE DATABASE @.`shop.eu`", "main has dropped database shop"),
         (note, &note.replace("'a'", "'b'"), "have changed property note"),
     ] {
         let mut client = branched();
@@ -63,7 +63,7 @@ fn a_drop_passes_a_compaction_in_the_lake_but_no_new_rows() {
         commit["updates"][1] = reference("branch", branch, id);
         client.done("POST", ORDERS, &commit);
         if operation == "append" {
-            assert_refused(&mut client, errors::CONFLICT, "the lake has changed it");
+            assert_refused(&mut client, errors::CONFLICT, "main has changed it");
             continue;
         }
         let expiry = json!({ "action": "remove-snapshots", "snapshot-ids": [parent] });
@@ -101,6 +101,6 @@ fn no_table_takes_the_name_of_one_that_has_new_rows_in_the_lake() {
         let mut client = branched();
         run(&mut client, &format!("ALTER TABLE @.shop.orders RENAME old; {heir}"));
         insert(&mut client, "lake", "shop.orders");
-        assert_refused(&mut client, errors::CONFLICT, "lacks the later changes of the lake");
+        assert_refused(&mut client, errors::CONFLICT, "lacks the later changes of main");
     }
 }
