@@ -174,7 +174,7 @@ groups:
         for: 7d
         labels: {severity: warning}
         annotations:
-          summary: A level or a catalog has waited for a week in {{ $labels.job }}
+          summary: A cluster version or a catalog has waited for a week in {{ $labels.job }}
           action: Finish the upgrade with `quorate upgrade`.
           runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quorateupgradewaits
       - alert: QuorateDiskFillsUp
@@ -283,7 +283,7 @@ groups:
           (increase(quorate_lake_rule_failures_total[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: The commit rule {{ $labels.rule }} gives no verdict in {{ $labels.catalog }}
+          summary: The commit rule {{ $labels.rule }} gives no result in {{ $labels.catalog }}
           action: >-
             CHECK COMMIT RULE {{ $labels.rule }} or `quorate module logs` has the reason.
             ALTER COMMIT RULE {{ $labels.rule }} WARN lets writers pass.

@@ -134,7 +134,7 @@ fn a_position_that_a_restore_has_removed_is_refused_at_once() {
     let read = |position: &str| format!("SET wait_lsn = '{position}'; SHOW DATABASES LIKE 'kept'");
     assert_eq!(restored.mariadb().ok(&read(&kept)).rows().len(), 1);
     let message = restored.mariadb().error(&read(&removed), "ERROR 1789");
-    assert!(message.contains("belongs to generation 1 of the cluster"), "{message}");
+    assert!(message.contains("belongs to epoch 1 of the cluster"), "{message}");
 }
 
 #[test]
@@ -153,7 +153,7 @@ fn a_backup_under_load_becomes_a_cluster_that_serves_and_grows() {
 
     let mut first = Frontend::new(&dir.path().join("fe1"), None, None);
     let printed = restore(&file, &first, &[]);
-    assert!(printed.contains("generation 2"), "{printed}");
+    assert!(printed.contains("epoch 2"), "{printed}");
     first.start_and_wait();
     let mut restored = Cluster::grow(dir.path(), first);
     let found = restored.frontends[0].mariadb().databases("w%");

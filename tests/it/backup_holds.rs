@@ -269,7 +269,7 @@ fn a_drill_takes_no_backup_and_a_restore_asks_after_one_from_an_older_backup() {
     site.take_over().expect("the folder is taken over");
     let real = eventually("backups go on", || saved(site.frontend()).pop());
     let again = |name: &str| format!("snapshot restore saved --meta-dir {name} --host 127.0.0.1");
-    site.quorate(&again("continued")).expect(0, &["as generation 3"]);
+    site.quorate(&again("continued")).expect(0, &["as epoch 3"]);
 
     site.restore("mistake", "old.qbk");
     let mistake = site.schedule("saved");

@@ -48,7 +48,7 @@ fn a_backup_goes_through_pipes_and_a_cut_pipe_is_a_failure() {
     let restore = format!("$Q snapshot restore - {}", restoring(&restored));
     run(&format!("$Q snapshot save /dev/stdout > whole; head -c -1 whole | {restore}"))
         .expect(2, &["standard input is damaged", "cut off"]);
-    run(&format!("cat whole | {restore}")).expect(0, &["generation 2"]);
+    run(&format!("cat whole | {restore}")).expect(0, &["epoch 2"]);
     restored.start_and_wait();
     assert_eq!(restored.mariadb().databases("piped").len(), 1);
 }
@@ -78,7 +78,7 @@ fn a_backup_in_a_bucket_is_restored_and_never_replaced() {
     frontend.mariadb().ok("CREATE DATABASE stored");
     let folder = format!("s3://{BUCKET}/saved");
     let save = format!("$Q snapshot save {folder}/one.qbk");
-    run(&format!("$Q snapshot verify {folder}")).expect(2, &["neither a backup nor a folder"]);
+    run(&format!("$Q snapshot verify {folder}")).expect(2, &["neither a backup nor a location"]);
     run(&save).expect(0, &["can be restored"]);
     run(&save).expect(2, &["exists"]);
     run(&format!("$Q snapshot save {folder}/")).expect(2, &["add a file name"]);

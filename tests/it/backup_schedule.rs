@@ -94,7 +94,7 @@ fn a_location_that_is_wrong_or_unsafe_is_refused() {
     std::os::unix::fs::symlink(&warehouse, dir.path().join("link")).expect("a test may link");
     let url = |path: std::path::PathBuf| format!("file://{}", path.display());
     for (location, why) in [
-        ("backups".to_owned(), "the URL of a folder"),
+        ("backups".to_owned(), "the URL of a location"),
         ("file:///a/../b".to_owned(), "'..'"),
         (url(warehouse.join("saved")), "in the warehouse"),
         (url(dir.path().join("link/saved")), "in the warehouse"),

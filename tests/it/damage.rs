@@ -164,7 +164,7 @@ fn a_damaged_state_is_refused_and_made_anew_from_the_log() {
     let meta = prepared.frontend.meta_dir();
     let state = state_in(&meta).display().to_string();
     let table = |meta: &Path| files(&state_in(meta), ".sst")[0].clone();
-    let said = [state.as_str(), "is damaged", "remove the folder `state`"];
+    let said = [state.as_str(), "is damaged", "remove the directory `state`"];
     // This part of the file contains the module, which every start reads.
     prepared.refused(|meta| flip(&table(meta), 1, 2), &said);
     prepared.refused(|meta| flip(&state_in(meta).join("CURRENT"), 1, 2), &said);
@@ -204,7 +204,7 @@ fn a_state_whose_damage_is_in_its_snapshot_too_is_made_anew_from_the_log() {
     prepared.frontend.start_and_wait();
     prepared.frontend.mariadb().ok("ALTER SYSTEM CREATE IMAGE");
     prepared.keep();
-    prepared.refused(damage_state, &["is damaged", "remove the folder `state`"]);
+    prepared.refused(damage_state, &["is damaged", "remove the directory `state`"]);
     let meta = prepared.frontend.meta_dir();
     remove(&state_in(&meta));
     prepared.whole();
@@ -229,7 +229,7 @@ fn a_state_that_neither_snapshot_nor_log_can_make_anew_is_taken_from_a_backup() 
     let rebuild = ["cluster", "rebuild", "--meta-dir", &directory];
     let from_backup = [&rebuild[..], &["--from", &backup]].concat();
     run_program(from_backup.clone()).expect(2, &["is not quarantined"]);
-    prepared.refused(damage_state, &["is damaged", "remove the folder `state`"]);
+    prepared.refused(damage_state, &["is damaged", "remove the directory `state`"]);
     run_program(rebuild).expect(2, &["--from FILE"]);
     run_program(from_backup.clone()).expect(0, &[]);
     prepared.whole();

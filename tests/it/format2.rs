@@ -85,7 +85,7 @@ impl Old {
     }
 
     fn assert_converts_whole(&mut self, source: &str) {
-        self.convert(&[source]).expect(0, &["generation 2", "up to LSN 64", "has no signature"]);
+        self.convert(&[source]).expect(0, &["epoch 2", "up to LSN 64", "has no signature"]);
         self.verify();
         self.frontend.start_and_wait();
         self.assert_answers("catalog");

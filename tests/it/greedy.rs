@@ -92,7 +92,7 @@ fn costly_statements_stay_within_the_fuel_and_the_share_of_their_user() {
         let busy = scope.spawn(|| {
             eventually_within(PATIENCE, "a statement has waited for its user's share", || {
                 user.ok(&costly);
-                user.run(&small).err().filter(|error| error.contains("your share"))
+                user.run(&small).err().filter(|error| error.contains("your quota"))
             })
         });
         while !busy.is_finished() {

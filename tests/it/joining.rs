@@ -99,7 +99,7 @@ fn a_data_directory_from_before_a_recovery_is_refused_by_a_helper_from_after_it(
     let recover = ["recover".into(), "--yes".into(), meta_dir, survivor, compare, other];
     run_program(recover).expect(0, &[]);
     first.started(&[]);
-    second.start(&["--helper", &first.address()]).expect(2, &["it is of generation 1"]);
+    second.start(&["--helper", &first.address()]).expect(2, &["it is of epoch 1"]);
 }
 
 #[test]
@@ -160,8 +160,8 @@ fn a_frontend_joins_only_if_it_sees_the_folders_of_all_catalogs() {
     ));
     first.mariadb().ok(&format!("ALTER SYSTEM ADD OBSERVER \"{}\"", second.address()));
     fs::rename(&lake, &away).expect("a test may rename folders");
-    let marker = format!("does not see the folder with file://{}/.quorate.json", lake.display());
-    second.start(&["--helper", &first.address()]).expect(2, &[&marker, "Mount the same folder"]);
+    let marker = format!("does not see the directory with file://{}/.quorate.json", lake.display());
+    second.start(&["--helper", &first.address()]).expect(2, &[&marker, "Mount the same directory"]);
     assert!(!second.meta_dir().exists());
     fs::rename(&away, &lake).expect("a test may rename folders");
     second.started(&["--helper", &first.address()]);

@@ -276,7 +276,7 @@ create('plain', old(f'{folder}/lake'))
 large = path(create('large', old()).metadata_location)
 large.write_text(large.read_text() + ' ' * (257 << 20))",
     );
-    let skipped = ["skipped shop.large: its metadata has", "overlaps with the folder of table"];
+    let skipped = ["skipped shop.large: its metadata has", "overlaps with the location of table"];
     let trial = site.import(&[]).expect(1, &skipped);
     let real = site.import(&["--yes"]).expect(1, &["2 taken over, 0 taken over before, 2 skipped"]);
     assert_eq!(trial.replace("to take over", "taken over"), real);

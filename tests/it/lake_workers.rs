@@ -165,7 +165,7 @@ fn trino_is_called_through_the_proxy_if_there_is_no_direct_connection() {
     let url = format!("http://{}", closed.local_addr().expect("it has an address"));
     let engines = format!("[*]\ntype = trino\nurl = {url}");
     let site = Site::with_variables(1, &engines, true, &[("HTTP_PROXY", proxy), ("NO_PROXY", "")]);
-    assert_eq!(site.sql().ok(MERGE).column("Message"), ["merged by Trino, in query q"]);
+    assert_eq!(site.sql().ok(MERGE).column("Message"), ["compacted by Trino, in query q"]);
     assert_eq!(count(&seen.lock(), &format!("POST {url}/v1/statement")), 1);
 }
 
@@ -182,7 +182,7 @@ fn trino_merges_again_after_a_lost_race_and_its_errors_show_no_secret() {
         }
     });
     let site = Site::start(1, &engines, true);
-    assert_eq!(site.sql().ok(MERGE).column("Message"), ["merged by Trino, in query q"]);
+    assert_eq!(site.sql().ok(MERGE).column("Message"), ["compacted by Trino, in query q"]);
     let first = seen.lock()[0].clone();
     assert!(first.ends_with(r#"ALTER TABLE "ice"."shop"."orders" EXECUTE optimize"#), "{first}");
     assert!(first.contains("Bearer hidden"), "{first}");
@@ -205,7 +205,7 @@ for name in ['thief', 'heir']: shutil.copy(pay, append(create(name)))",
     let merge = |table| MERGE.replace("orders", table);
     site.sql().error(&merge("heir"), "open_folder");
     assert_eq!(count(&seen.lock(), "POST"), 0);
-    assert_eq!(site.sql().ok(&merge("pay")).column("Message"), ["merged by Trino, in query q"]);
+    assert_eq!(site.sql().ok(&merge("pay")).column("Message"), ["compacted by Trino, in query q"]);
 
     let dir = site.dir.path();
     let opened = format!("{engines}\nopen_folder = {}/lake for lake.shop.heir", dir.display());
@@ -440,8 +440,13 @@ ask({'failed': repr([ask({'read': own + '/data/a=%2F/new'}), os.getenv('OWN_KEY'
     let (site, _dir) = with_compactor(0, requests);
     let link = site.path("Location").join("link");
     std::os::unix::fs::symlink(site.dir.path(), link).expect("a test may create links");
-    let ends =
-        ["[b'first', None]", "exists already", "not in a folder", "not in a folder", "ended early"];
+    let ends = [
+        "[b'first', None]",
+        "exists already",
+        "not in a location",
+        "not in a location",
+        "ended early",
+    ];
     for (case, wanted) in (1..).zip(ends) {
         site.sql().error(&MERGE.replace("()", &format!("(batch_size => {case})")), wanted);
     }

@@ -74,7 +74,7 @@ fn install(frontend: &Frontend) {
     let folder = xtask::workspace().join("modules/needs-owner");
     let built = xtask::build_with_cargo_component(&folder, "needs_owner", &author::target("rules"));
     let built = built.expect("the rule can be built").display().to_string();
-    let shown = ["needs-owner", "rule", "release 0.2.2 and level 4"];
+    let shown = ["needs-owner", "rule", "release 0.2.2 and cluster version 4"];
     run_program(["module", "inspect", &built]).expect(0, &shown);
     frontend.module(&["install", &built]).expect(0, &["installed needs-owner@1.0.0"]);
     let client = frontend.mariadb();

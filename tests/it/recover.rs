@@ -107,9 +107,9 @@ fn one_survivor_goes_on_with_all_it_had_and_the_old_cluster_stays_out() {
     fs::write(survivor.join("identity"), old_identity).expect("the identity can be written");
     let again = recover(survivor, &["--yes"], &[&dirs[2]]);
     assert_eq!(again.out.lines().last(), first.out.lines().last(), "the recovery is resumed");
-    first.expect(0, &["generation 2"]);
+    first.expect(0, &["epoch 2"]);
     again.expect(0, &[]);
-    refused(survivor, &[&dirs[2]], "belongs to generation 1, not to generation 2");
+    refused(survivor, &[&dirs[2]], "belongs to epoch 1, not to epoch 2");
 
     cluster.frontends[0].start_and_wait();
     let client = cluster.frontends[0].mariadb();
@@ -123,7 +123,7 @@ fn one_survivor_goes_on_with_all_it_had_and_the_old_cluster_stays_out() {
     cluster.frontends[2].start();
     assert!(cluster.frontends[2].wait_end().is_some_and(|code| code != 0));
     let said = cluster.frontends[2].log();
-    assert!(said.contains("generation 1") && said.contains("generation 2"), "{said}");
+    assert!(said.contains("epoch 1") && said.contains("epoch 2"), "{said}");
     assert_eq!(client.ok("SHOW FRONTENDS").rows().len(), 1);
 
     remove(&dirs[2]);

@@ -254,7 +254,7 @@ async fn strangers_get_nothing_from_the_port_between_frontends() {
     let answer = cluster.join(join("127.0.0.8")).await.expect("everybody may ask");
     assert!(matches!(answer.into_inner().answer, Some(Answer::Unregistered(_))));
     let refusal = cluster.status(StatusRequest::default()).await.expect_err("refused");
-    assert!(!refusal.message().contains("generation"), "{refusal}");
+    assert!(!refusal.message().contains("epoch"), "{refusal}");
 
     // The expected frontend is heard.
     let expected = caller(&ca.node("127.0.0.9"), "127.0.0.9", &address);

@@ -14,7 +14,7 @@ fn main() {
     if clang_sys::load_manually().is_err() {
         println!(
             "cargo::error=libclang is missing: install it (on Debian: `apt-get install \
-             libclang-dev`), or set LIBCLANG_PATH to its folder"
+             libclang-dev`), or set LIBCLANG_PATH to its directory"
         );
     }
 }

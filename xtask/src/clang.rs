@@ -32,7 +32,7 @@ pub fn build(folder: &Path, defines: &[&str], component: &Path) -> Result<()> {
     let scratch = component.with_extension(format!("core.{}", std::process::id()));
     let core = scratch.join("module.wasm");
     fs::create_dir_all(&scratch)
-        .with_context(|| format!("cannot create the folder of {}", component.display()))?;
+        .with_context(|| format!("cannot create the directory of {}", component.display()))?;
     let mut clang = Command::new(find("clang")?);
     clang.arg(format!("--target={TARGET}"));
     clang.args(["-std=c17", "-O2", "-Wall", "-Wextra", "-Werror", "-ffreestanding", "-nostdlib"]);
@@ -75,7 +75,7 @@ fn sources(folder: &Path) -> Result<Vec<PathBuf>> {
     // The order of directory entries is not defined.
     sources.sort();
     if sources.is_empty() {
-        bail!("there is no .c file in the folder {}", folder.display())
+        bail!("there is no .c file in the directory {}", folder.display())
     } else {
         Ok(sources)
     }

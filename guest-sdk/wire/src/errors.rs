@@ -89,7 +89,8 @@ table! {
         "DROP names a catalog or namespace that still has tables or namespaces in it.",
         "Drop its content first.";
     1016 "HY000" MISSING_DOCUMENT:
-        "A document that the state of the module names does not exist in its folder or bucket.",
+        "An external file that the state of the module names does not exist in its directory or \
+         bucket.",
         "Restore the file that the message names. Lists and DROP work without it.";
     1017 "HY000" UNREADABLE_FILE:
         "The frontend cannot read the file of a module or signature.",
@@ -242,7 +243,7 @@ table! {
         "SHOW GRANTS names a user or role that does not exist.",
         "Check the name with SHOW USERS or SHOW ROLES.";
     1146 "42S02" NO_SUCH_TABLE:
-        "The table or relation does not exist.",
+        "The table or system table does not exist.",
         "Check the name with SHOW TABLES.";
     1153 "08S01" TOO_LARGE:
         "A packet, a statement, a parameter or a command is too large. Nothing was changed.",
@@ -260,7 +261,7 @@ table! {
         "The system variable or cluster setting is unknown. SET returns only a warning.",
         "Check the name with SHOW VARIABLES or ADMIN SHOW FRONTEND CONFIG.";
     1194 "HY000" DAMAGED_TABLE:
-        "The metadata document of an Iceberg table is damaged, or was replaced by another program.",
+        "The metadata file of an Iceberg table is damaged, or was replaced by another program.",
         "Restore the file that the message names, or register the table with an older one.";
     1196 "HY000" NOT_ROLLED_BACK:
         "A warning: ROLLBACK cannot undo statements, because each takes effect at once.",
@@ -275,7 +276,7 @@ table! {
         "A parameter of a prepared statement is NaN or infinite, long data is for a parameter that \
          does not exist, a date function has an unknown unit, a LIKE pattern is too long, a \
          subscription has an unknown kind of change or too long a prefix, or a location of \
-         documents or a property of a security integration is invalid.",
+         external files or a property of a security integration is invalid.",
         "Correct the argument.";
     1213 "HY000" CHANGED_MEANWHILE:
         "The membership changed while ALTER SYSTEM ran. Nothing was changed.",
@@ -323,9 +324,9 @@ table! {
         "The collation is unknown.",
         "Take one that SHOW COLLATION lists.";
     1290 "HY000" OTHER_OWNER:
-        "A folder or bucket with documents belongs to another cluster, or to another generation of \
-         this one. Nothing was changed.",
-        "Use another folder. If the other cluster no longer runs, take this one over with ALTER \
+        "A location with external files belongs to another cluster, or to another epoch of this \
+         one. Nothing was changed.",
+        "Use another location. If the other cluster no longer runs, take this one over with ALTER \
          SYSTEM TAKE OVER WAREHOUSE.";
     1292 "22007" TRUNCATED_VALUE:
         "A warning: the value of a variable was out of range and the nearest valid one is used.",
@@ -366,7 +367,8 @@ table! {
         "The table or database was replaced while the statement ran. Nothing was changed.",
         "Run the statement again.";
     1429 "HY000" STORAGE_UNREACHABLE:
-        "A folder or object store with documents cannot be read or written. Nothing was changed.",
+        "A directory or object store with external files cannot be read or written. Nothing was \
+         changed.",
         "Check the storage that the message names, and its keys in the environment of the frontend.";
     1461 "42000" TOO_MANY_PREPARED_STATEMENTS:
         "The session has too many prepared statements.",
@@ -396,8 +398,8 @@ table! {
         "The partition does not exist.",
         "Check the name with SHOW PARTITIONS.";
     1789 "HY000" OTHER_GENERATION:
-        "wait_lsn is a position of another generation of the cluster, which a restore or a recovery \
-         has removed from the log.",
+        "wait_lsn is a catalog version of another epoch of the cluster, which a restore or a \
+         recovery has removed from the log.",
         "Run SET wait_lsn = DEFAULT, and read again what the client relies on.";
     1815 "HY000" MODULE_ABORTED:
         "A function of a service has panicked, or has met a stored row that it cannot decode. \

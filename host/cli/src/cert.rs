@@ -158,7 +158,7 @@ fn create_secret(dir: &Path) -> anyhow::Result<Done> {
 fn read_ca(dir: &Path) -> anyhow::Result<Issued> {
     let read = |name: &str| {
         let path = dir.join(name);
-        let advice = "make a CA with `quorate cert create-ca`, or name its folder with --dir";
+        let advice = "make a CA with `quorate cert create-ca`, or name its directory with --dir";
         fs::read_to_string(&path)
             .with_context(|| format!("cannot read {}: {advice}", path.display()))
     };

@@ -71,7 +71,7 @@ fn converted(options: &ConvertOptions) -> Result<(), Exit> {
         Exit::new(error.trouble().map_or(exit::USAGE, |trouble| exit::code(trouble.into())), error)
     })?;
     table::print(&format!(
-        "cluster {} continues as generation {} with frontend {} at {address}; all entries up to LSN \
+        "cluster {} continues as epoch {} with frontend {} at {address}; all entries up to LSN \
          {kept} were kept",
         identity.cluster, identity.generation, identity.node
     ))?;

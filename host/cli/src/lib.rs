@@ -132,7 +132,7 @@ enum Command {
     Tag(versions::Tag),
     /// Create, list and revoke tokens with which programs log in
     Token(token::Arguments),
-    /// Finish an upgrade: raise the level and activate the catalog of this program
+    /// Finish an upgrade: raise the cluster version and activate the catalog of this program
     Upgrade(upgrade::Arguments),
     /// Replay the log of a stopped frontend and compare the state digests
     Verify(verify::Arguments),

@@ -24,7 +24,7 @@ pub fn run(Arguments { file, small }: &Arguments) -> Result<(), Exit> {
     if file.exists() {
         return Err(Exit::usage(anyhow::anyhow!("{} exists; name a new file", file.display())));
     }
-    let artefacts = tempfile::tempdir().context("cannot create a temporary folder")?;
+    let artefacts = tempfile::tempdir().context("cannot create a temporary directory")?;
     let runtime = Runtime::new(RuntimeOptions { read_slots: 1 })?;
     runtime.with_artefact_directory(artefacts.path()).load(CATALOG)?;
     for entry in fs::read_dir(artefacts.path())? {

@@ -69,8 +69,8 @@ fn recover(arguments: Arguments) -> Result<(), Exit> {
     }
     if !yes {
         table::print_error(&format!(
-            "with --yes, this command begins a new generation of the cluster. Its only frontend is \
-             at {} and uses the directory given with --meta-dir; all other frontends must stay \
+            "with --yes, this command begins a new epoch of the cluster. Its only frontend is at \
+             {} and uses the directory given with --meta-dir; all other frontends must stay \
              stopped",
             recovery.address()
         ));
@@ -95,7 +95,7 @@ fn recover(arguments: Arguments) -> Result<(), Exit> {
 pub(super) fn tell(begun: &StartedGeneration) -> Result<(), Exit> {
     let StartedGeneration { identity, address, lsn, kept, users, .. } = begun;
     table::print(&format!(
-        "cluster {} continues as generation {} with frontend {} at {address}, from LSN {lsn} on; all \
+        "cluster {} continues as epoch {} with frontend {} at {address}, from LSN {lsn} on; all \
          entries up to LSN {kept} were kept",
         identity.cluster, identity.generation, identity.node
     ))?;

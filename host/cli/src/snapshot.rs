@@ -106,7 +106,7 @@ enum Verb {
         #[command(flatten)]
         keys: Keys,
     },
-    /// Restore a backup into a new data directory, as a new generation of the cluster
+    /// Restore a backup into a new data directory, as a new epoch of the cluster
     Restore {
         /// Backup (file, URL, or - for standard input), or a directory for its newest backup
         file: PathBuf,
@@ -235,7 +235,7 @@ impl Source {
 }
 
 fn no_backup(name: &str) -> Exit {
-    Exit::usage(anyhow!("{name} is neither a backup nor a folder with backups (*.qbk)"))
+    Exit::usage(anyhow!("{name} is neither a backup nor a location with backups (*.qbk)"))
 }
 
 /// Makes `options` name a file, because a restore reads the backup several times. Copies a backup
@@ -278,7 +278,9 @@ fn verify(path: &Path, transfers: &Transfers) -> Result<(), Exit> {
     }
     table::print(&format!("{} is intact", source.name()))?;
     if source.chosen_in(&Place::parse(path).map_err(failure)?).is_some() {
-        table::print_error("note: a folder means its newest backup; name an older one to check it");
+        table::print_error(
+            "note: a directory or prefix means its newest backup; name an older one to check it",
+        );
     }
     Ok(())
 }
@@ -332,8 +334,8 @@ fn restored(options: &RestoreOptions) -> Result<(), Exit> {
         table::print(&format!("the state at LSN {} has digest {digest}", begun.kept))?;
     }
     table::print_error(&format!(
-        "next: start a frontend with meta_dir={} and edit_log_port={}, and add other frontends with \
-         ALTER SYSTEM ADD FOLLOWER; frontends of the old generation cannot join. With \
+        "next: start a frontend with meta_dir={} and edit_log_port={}, and add other frontends \
+         with ALTER SYSTEM ADD FOLLOWER; frontends of the old epoch cannot join. With \
          initial_members, empty frontends join by themselves",
         options.meta_dir.display(),
         options.edit_log_port

@@ -30,7 +30,7 @@ pub struct Arguments {
     /// Cluster id that --after refers to, from a progress line; other clusters are refused
     #[arg(long, value_name = "ID", requires = "after")]
     cluster: Option<u64>,
-    /// Generation that --after refers to, from a progress line; refused if a recovery discarded its
+    /// Epoch that --after refers to, from a progress line; refused if a recovery discarded its
     /// history
     #[arg(long, requires = "after")]
     generation: Option<u64>,

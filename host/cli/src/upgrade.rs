@@ -94,8 +94,8 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
             let from = &plan.active.module;
             let replaced =
                 replace(&mut client, (from, carried::MODULE), signature, &arguments).await;
-            let advice = "the level is in force, but the upgrade is not finished; remove the cause \
-                          and run `quorate upgrade` again";
+            let advice = "the cluster version is in force, but the upgrade is not finished; remove \
+                          the cause and run `quorate upgrade` again";
             replaced.map_err(|exit| Exit::new(exit.code, exit.error.context(advice)))?;
         }
     }
@@ -115,16 +115,20 @@ fn is_confirmed(plan: &Plan) -> std::io::Result<bool> {
 /// Raises the level. A frontend announces its levels a moment after its start.
 async fn raise_level(client: &mut Client) -> Result<(), Exit> {
     let level = Level::NEWEST;
-    waiting::for_frontends(&format!("announce level {level}"), ANNOUNCE_TIMEOUT, async || {
-        let frontends = plan::frontends(client).await?;
-        let silent = frontends.into_iter().filter(|frontend| frontend.newest < level);
-        Ok(silent.map(|frontend| frontend.address).collect::<Vec<_>>().join(", "))
-    })
+    waiting::for_frontends(
+        &format!("announce cluster version {level}"),
+        ANNOUNCE_TIMEOUT,
+        async || {
+            let frontends = plan::frontends(client).await?;
+            let silent = frontends.into_iter().filter(|frontend| frontend.newest < level);
+            Ok(silent.map(|frontend| frontend.address).collect::<Vec<_>>().join(", "))
+        },
+    )
     .await?;
     let statement = format!("ALTER SYSTEM SET LEVEL {level}");
     let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
     lasting::of_statement(&statement).inspect(|note| lasting::tell(note));
-    Ok(table::print(&format!("level {level} is in force at LSN {lsn}"))?)
+    Ok(table::print(&format!("cluster version {level} is in force at LSN {lsn}"))?)
 }
 
 /// Installs, checks and activates the program's catalog `to`, unless another module than `from` has

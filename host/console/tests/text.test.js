@@ -133,7 +133,7 @@ test("sizes have binary units", () => {
 test("a waiting upgrade and a full disk are problems with a cure, the worst first", () => {
   const leader = { IP: "fd00::1", EditLogPort: "9010", Role: "LEADER", Alive: "true", ErrMsg: "" };
   const frontends = [
-    { ...leader, Upgrade: "level 5 waits; run `quorate upgrade`" },
+    { ...leader, Upgrade: "cluster version 5 waits; run `quorate upgrade`" },
     { ...leader, Role: "FOLLOWER", ErrMsg: "disk nearly full: writes are refused" },
   ];
   const [disk, upgrade, ...others] = problems({
@@ -144,7 +144,7 @@ test("a waiting upgrade and a full disk are problems with a cure, the worst firs
   });
   assert.equal(disk.what, "[fd00::1]:9010: disk nearly full: writes are refused");
   assert.match(disk.cure, /^Free some space/);
-  assert.equal(upgrade.what, "An upgrade waits: level 5 waits");
+  assert.equal(upgrade.what, "An upgrade waits: cluster version 5 waits");
   assert.match(upgrade.cure, /quorate upgrade/);
   assert.deepEqual(others, []);
 });

@@ -34,7 +34,7 @@ pub fn root(warehouse: &Place) -> anyhow::Result<Place> {
 /// Returns the warehouse of a [`root`], or of a folder in it.
 pub fn warehouse(folder: &Place) -> anyhow::Result<Place> {
     let url = format!("{folder}/");
-    Place::parse(url.split_once(ROOT).context("the folder of branches")?.0)
+    Place::parse(url.split_once(ROOT).context("the location of branches")?.0)
 }
 
 /// The life in whose folder a place lies.
@@ -101,7 +101,7 @@ pub struct Lives {
 impl Lives {
     /// Keeps the files of a life, and those that earlier lives got from a time on.
     pub fn keep(&mut self, name: &str, time_us: i64) -> anyhow::Result<()> {
-        let (branch, number) = parts(name).context("the life of a branch")?;
+        let (branch, number) = parts(name).context("the incarnation of a branch")?;
         // A look may get the list twice, from two positions of the log.
         let known = self.kept.entry(branch.to_owned()).or_default().entry(number);
         known.and_modify(|from_us| *from_us = time_us.min(*from_us)).or_insert(time_us);
@@ -110,7 +110,7 @@ impl Lives {
 
     /// Notes that the files of a life have become garbage at a time.
     pub fn end(&mut self, name: String, time_us: i64) -> anyhow::Result<()> {
-        let (_, number) = parts(&name).context("the life of a branch")?;
+        let (_, number) = parts(&name).context("the incarnation of a branch")?;
         self.ended.insert(number, (name, time_us));
         Ok(())
     }

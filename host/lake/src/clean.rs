@@ -312,7 +312,7 @@ fn check_garbage(alive: &Alive<'_>, wanted: &Wanted, file: &Listed) -> anyhow::R
     } else if alive.is_of_branch(file) {
         "is kept for a branch"
     } else if needs_owner && alive.owners.table_folder(place).is_none() {
-        "is in no folder of a table"
+        "is in no location of a table"
     } else {
         return Ok(());
     };

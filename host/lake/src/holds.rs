@@ -79,7 +79,7 @@ impl HoldList {
     pub(crate) fn add(&mut self, id: u64, name: String, hold: Hold) -> anyhow::Result<()> {
         let owner = self.owners.entry(id).or_default();
         owner.name = name;
-        owner.add(hold).with_context(|| format!("a hold of {}", owner.name))
+        owner.add(hold).with_context(|| format!("a pin of {}", owner.name))
     }
 }
 
@@ -148,6 +148,6 @@ pub(crate) fn decode(
     detail: String,
     time_ms: &str,
 ) -> anyhow::Result<Hold> {
-    let time_ms = time_ms.parse().context("the time of a hold")?;
+    let time_ms = time_ms.parse().context("the time of a pin")?;
     Hold::decode(Columns { kind, location, detail, time_ms })
 }

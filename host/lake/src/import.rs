@@ -92,7 +92,7 @@ async fn examine(
     let outside = |what: &str, place: &Place| {
         Decision::Skip(format!(
             "its {what} is at {place}, outside of {warehouse}. Create another catalog for that \
-             folder, and take it over there"
+             location, and take it over there"
         ))
     };
     let document = Place::parse(&offer.document).map_err(skip)?;
@@ -194,7 +194,7 @@ fn admit(
     let inside = near.find(|(other, _)| other.is_in(&folder)).map(|(_, name)| name);
     if let Some(other) = around.or(inside) {
         return Decision::Skip(format!(
-            "its folder {folder} overlaps with the folder of table {other}. Unless that is the \
+            "its location {folder} overlaps with the location of table {other}. Unless that is the \
              same table under another name, copy its rows into a new table"
         ));
     }

@@ -157,7 +157,7 @@ impl Metadata {
         let json = plain(content)?;
         let bytes = json.len();
         ensure!(bytes <= FILE_BYTES_MAX, "it has more than {FILE_BYTES_MAX} bytes");
-        let document: Self = serde_json::from_slice(&json).context("it is no metadata document")?;
+        let document: Self = serde_json::from_slice(&json).context("it is no metadata file")?;
         let version = document.format_version;
         ensure!(version <= FORMAT_MAX, "version {version} of the table format is not supported");
         let names_files = |one: &Snapshot| one.manifest_list.is_some() || one.manifests.is_some();

@@ -180,7 +180,7 @@ impl<'a> Reader<'a> {
 
     /// Parses a document without compression. It counts until it is dropped.
     pub fn parse(&self, json: &[u8]) -> Result<Metadata, Fault> {
-        let bytes = json::weigh(json).context("it is no metadata document");
+        let bytes = json::weigh(json).context("it is no metadata file");
         let held = self.room.for_document(bytes.map_err(Fault::damaged)?)?;
         let mut metadata = Metadata::parse(json).map_err(Fault::damaged)?;
         metadata._held = held;

@@ -78,13 +78,13 @@ pub async fn holds(client: &dyn Statements) -> anyhow::Result<HoldList> {
         list.is_known = true;
         for [id, kind, name, location, detail, time_ms] in rows {
             let hold = crate::holds::decode(kind, location, detail, &time_ms)?;
-            list.add(id.parse().context("the id of a hold")?, name, hold)?;
+            list.add(id.parse().context("the id of a pin")?, name, hold)?;
         }
         // The relation is in the order of the ids, so only the last owner may lack rows.
         let Some((last, _)) = is_cut.then(|| list.owners.pop_last()).flatten() else {
             return Ok(list);
         };
-        ensure!(last > from, "a table has more than {HOLDS_MAX} holds; use a newer program");
+        ensure!(last > from, "a table has more than {HOLDS_MAX} pins; use a newer program");
         from = last;
     }
 }
@@ -102,7 +102,7 @@ pub async fn moments(client: &dyn Statements, catalog: &str) -> anyhow::Result<K
     );
     let mut moments = KeptMoments::default();
     for [kind, seconds] in uncut(client, &query, ["Kind", "Seconds"]).await? {
-        let time_us = i64::from(seconds.parse::<u32>().context("the time of a hold")?) * 1_000_000;
+        let time_us = i64::from(seconds.parse::<u32>().context("the time of a pin")?) * 1_000_000;
         match kind.as_str() {
             "RETENTION" => moments.retained_us = Some(time_us),
             _ => moments.tags.push(time_us),
@@ -202,7 +202,7 @@ fn unpack<const N: usize>(packed: &str) -> Option<Vec<[String; N]>> {
 fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
     let (mut inventory, mut names) = (Inventory::default(), Vec::new());
     for [part, name, kind, state, location, detail] in rows {
-        let place = Place::parse(&location).with_context(|| format!("the folder of {name}"));
+        let place = Place::parse(&location).with_context(|| format!("the location of {name}"));
         if part == "WAREHOUSE" {
             inventory.warehouses.push(place?);
             names.push(name);
@@ -235,7 +235,7 @@ fn parse(rows: Vec<Row>) -> anyhow::Result<(Inventory, Vec<String>)> {
             inventory.tables.push(Table { name, state, is_view, folder: place?, document });
         } else if let Ok(place) = place {
             if !chosen_ms.is_empty() && role != Role::Database {
-                let time_ms: i64 = chosen_ms.parse().context("the time of a folder")?;
+                let time_ms: i64 = chosen_ms.parse().context("the time of a location")?;
                 inventory.chosen.push((place.clone(), time_ms.saturating_mul(1000)));
             }
             // A property may have any text. No file is listed at what is no place.

@@ -344,7 +344,7 @@ impl Worker {
         lease: &Lease<'_>,
     ) -> anyhow::Result<Outcome> {
         let Parts { cluster, engines, .. } = &self.parts;
-        let warehouse = Place::parse(&task.warehouse).context("the folder of the catalog")?;
+        let warehouse = Place::parse(&task.warehouse).context("the location of the catalog")?;
         if let Some(reason) = cluster.other_owner(&warehouse).await? {
             return Ok(Outcome::of(Ending::Skipped, reason));
         }

@@ -96,8 +96,8 @@ impl Barrier {
         let own = self.cluster.identity().generation;
         let removed = |began: &str| {
             let message = format!(
-                "the position {position} in wait_lsn belongs to generation {} of the cluster, and \
-                 this is generation {own}{began}; run SET wait_lsn = DEFAULT and read again",
+                "the catalog version {position} in wait_lsn belongs to epoch {} of the cluster, \
+                 and this is epoch {own}{began}; run SET wait_lsn = DEFAULT and read again",
                 position.generation
             );
             Failure::of(errors::OTHER_GENERATION, message)

@@ -31,7 +31,7 @@ pub async fn watch_folders(health: Health) {
             Ok(folders) => health.documents().look_for(&folders).await,
             Err(failure) => tracing::debug!(
                 target: "quorate::server::backend::folders",
-                "cannot list the folders of documents: {failure}"
+                "cannot list the locations of external files: {failure}"
             ),
         }
         sleep(INTERVAL).await;

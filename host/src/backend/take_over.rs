@@ -55,7 +55,8 @@ impl Services {
         let confirmation = Record::of(&self.cluster.machine().view()).confirmation();
         if let Some(setting) = confirmation {
             let (host, set) = (Caller::HOST, HostCommand::Set(vec![setting]));
-            let remark = ". The folder is taken over, but backups still wait; repeat the statement";
+            let remark =
+                ". The location is taken over, but backups still wait; repeat the statement";
             let confirmed = self.cluster.run(&host, set, deadline).await;
             confirmed.map_err(|failure| with_remark(failure, remark))?;
         }

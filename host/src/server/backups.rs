@@ -157,7 +157,7 @@ impl Schedule {
         }
         let oldest = record.saved.last().map_or(0, |(_, lsn, _)| *lsn);
         let released = end.run_until_cancelled(self.holds.release_before(oldest)).await;
-        let stay = |why: String| format!("the backup is saved, but older holds stay: {why}");
+        let stay = |why: String| format!("the backup is saved, but older pins stay: {why}");
         released.unwrap_or(Ok(())).map_err(stay)
     }
 

@@ -168,8 +168,8 @@ fn folders(config: &Config, joins: bool) -> Vec<Finding> {
         let there = existing(path);
         if !there.is_dir() || access(there, Access::WRITE_OK | Access::EXEC_OK).is_err() {
             let text = format!(
-                "{key}: {} is no folder that this user can write; run this command as the user of \
-                 the frontend, or give the folder to that user",
+                "{key}: {} is no directory that this user can write; run this command as the user \
+                 of the frontend, or give the directory to that user",
                 there.display()
             );
             found.push(Verdict::Failed.of("folders", text));

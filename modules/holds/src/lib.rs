@@ -107,7 +107,7 @@ impl Hold {
             "BRANCH-CUT" => {
                 Self::LaterLives { root: location, number: number()?, earlier_ms: time_ms }
             }
-            _ => bail!("the catalog has the unknown hold '{kind}'; use a newer program"),
+            _ => bail!("the catalog has the unknown pin '{kind}'; use a newer program"),
         })
     }
 }

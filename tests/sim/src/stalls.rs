@@ -99,7 +99,7 @@ impl Host {
     /// Returns whether `why` names the level as the reason for a stall, and the program of
     /// this host really does not know the newer level.
     pub(super) fn is_too_old(&self, why: &str) -> bool {
-        why.contains("this program knows levels") && !self.installed.levels().contain(NEWER)
+        why.contains("this program knows versions") && !self.installed.levels().contain(NEWER)
     }
 }
 

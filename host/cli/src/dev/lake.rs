@@ -75,7 +75,7 @@ async fn create(client: &mut Client, dir: &Path, retention: &str) -> anyhow::Res
     let folder = std::path::absolute(dir.join(NAME))?;
     std::fs::create_dir_all(&folder)
         .with_context(|| format!("cannot create {}", folder.display()))?;
-    let folder = folder.to_str().context("the path of the folder is not UTF-8")?;
+    let folder = folder.to_str().context("the path of the directory is not UTF-8")?;
     let url = format!("file://{folder}").replace('\\', "\\\\").replace('"', "\\\"");
     let statement = format!(
         "CREATE EXTERNAL CATALOG IF NOT EXISTS {NAME} PROPERTIES (\"type\" = \"iceberg\", \

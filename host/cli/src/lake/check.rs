@@ -52,7 +52,7 @@ fn advice(kind: Kind) -> &'static str {
              outcome was unknown"
         }
         Kind::Unchecked => {
-            "UNCHECKED: the check has left these files and folders out, for the reasons shown"
+            "UNCHECKED: the check has left these files and locations out, for the reasons shown"
         }
         Kind::Unknown => {
             "UNKNOWN: the catalog does not know these tables. They were dropped without PURGE, or \

@@ -189,21 +189,21 @@ fn explain(reason: Kept, wanted: &Wanted) -> &'static str {
             "--other-files deletes nothing while a table is in doubt"
         }
         Kept::Other => {
-            "they belong to no Iceberg table, or are orphans in a folder that quorate.holds \
+            "they belong to no Iceberg table, or are orphans in a location that quorate.holds \
              calls shared; --other-files lists them"
         }
-        Kept::UnknownTable => "they are in the folders of unknown tables",
+        Kept::UnknownTable => "they are in the locations of unknown tables",
         Kept::Doubt => "a table that could not be read may need them",
         Kept::Shared => "their tables have gc.enabled off",
         Kept::Staged => "their tables are being created, or a property or quorate.holds keeps them",
-        Kept::Foreign => "their folders are other warehouses, with a .quorate.json of their own",
+        Kept::Foreign => "their locations are other warehouses, with a .quorate.json of their own",
         Kept::Link => "they are symbolic links, or lie behind one",
     }
 }
 
 pub fn describe(Doubt { table, file, reason, is_everywhere }: &Doubt) -> String {
     let extent = match is_everywhere {
-        true => "; it may have files in the folder of any table, so only metadata files can go",
+        true => "; it may have files in the location of any table, so only metadata files can go",
         false => "",
     };
     format!("{table}: cannot use {file}: {reason}{extent}")

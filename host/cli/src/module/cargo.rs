@@ -38,8 +38,8 @@ struct Package {
 pub(super) fn manifest(folder: &Path) -> anyhow::Result<PathBuf> {
     folder.join("Cargo.toml").canonicalize().with_context(|| {
         format!(
-            "{} has no Cargo.toml; name the folder of a crate, or create one with `quorate module \
-             new`",
+            "{} has no Cargo.toml; name the directory of a crate, or create one with `quorate \
+             module new`",
             folder.display()
         )
     })

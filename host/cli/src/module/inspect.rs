@@ -102,7 +102,10 @@ impl Report {
             fact("Interface", or_none(inspection.interface.clone().unwrap_or_default()));
         }
         if let Some(Needs { level, release, interface }) = &self.needs {
-            fact("Needs", format!("release {release} and level {level}, for {interface}"));
+            fact(
+                "Needs",
+                format!("release {release} and cluster version {level}, for {interface}"),
+            );
         }
         if let Some(description) = self.description.as_ref().filter(|it| !it.is_rule()) {
             fact("Schema", description.schema.to_string());

@@ -28,7 +28,7 @@ impl Sources {
         for (count, entry) in entries.flatten().enumerate() {
             ensure!(
                 count < ENTRIES_MAX,
-                "{} has more than {ENTRIES_MAX} files; move the crate into a folder of its own",
+                "{} has more than {ENTRIES_MAX} files; move the crate into a directory of its own",
                 folder.display()
             );
             if entry.path().extension().is_some_and(|own| endings.iter().any(|it| own == *it)) {

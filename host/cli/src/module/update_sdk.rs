@@ -72,8 +72,8 @@ fn template_of(folder: &Path) -> anyhow::Result<&'static Template> {
         [&MODULE, &RULE, &JAVASCRIPT_RULE].into_iter().find_map(with_manifest)
     else {
         bail!(
-            "{} has no copy of the SDK in {SDK}; name the folder of a crate that `quorate module \
-             new` has created",
+            "{} has no copy of the SDK in {SDK}; name the directory of a crate that `quorate \
+             module new` has created",
             folder.display()
         );
     };
@@ -126,7 +126,7 @@ fn new_folder(folder: &Path) -> anyhow::Result<PathBuf> {
             Err(error) => bail!("cannot create {}: {error}", path.display()),
         }
     }
-    bail!("there are {COPIES_MAX} folders sdk.replaced-N in {}; delete some", folder.display())
+    bail!("there are {COPIES_MAX} directories sdk.replaced-N in {}; delete some", folder.display())
 }
 
 /// Writes a file completely or not at all.

@@ -62,7 +62,7 @@ pub async fn save(
     let is_bucket = matches!(&place, Place::Bucket(location) if location.path().is_empty());
     if is_bucket || target.as_os_str().as_encoded_bytes().ends_with(b"/") {
         return Err(Exit::usage(anyhow!(
-            "{place} is a folder; add a file name, such as first.qbk"
+            "{place} is a directory; add a file name, such as first.qbk"
         )));
     }
     let (name, stop) = (place.to_string(), transfers.stop.clone());

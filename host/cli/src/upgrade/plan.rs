@@ -162,7 +162,10 @@ impl Plan {
         let (level, newest, active) = (self.level, Level::NEWEST, &self.active);
         if level < newest {
             add("Level", format!("rises from {level} to {newest}"));
-            add("ProgramRollback", "not possible once the level has risen; save a backup".into());
+            add(
+                "ProgramRollback",
+                "not possible once the cluster version has risen; save a backup".into(),
+            );
         } else {
             add("Level", format!("stays {level}"));
         }

@@ -223,7 +223,7 @@ export function Cluster() {
         ["Frontends that answer", `${alive.length} of ${all.length}`],
         ["Last log entry", count((leader ?? alive[0])?.AppliedLsn)],
         ["Module", (leader ?? alive[0])?.Module || "none"],
-        ["Level of the data format", (leader ?? alive[0])?.Level],
+        ["Cluster version", (leader ?? alive[0])?.Level],
       ]),
       card({ title: "Frontends" }, frontends(all)),
     ];

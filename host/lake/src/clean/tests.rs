@@ -479,7 +479,7 @@ fn a_file_that_a_defect_has_taken_for_garbage_stays_and_is_reported() {
         let error = run(remove(&alive, &(), &wanted, &file)).unwrap_err().to_string();
         assert!(error.contains(fault) && lake.store.has(&file.place), "{error}");
     }
-    for (path, fault) in [("/lake2/t/x", "is outside"), ("x", "is in no folder")] {
+    for (path, fault) in [("/lake2/t/x", "is outside"), ("x", "is in no location")] {
         let error = check_garbage(&alive, &wanted, &listed(path, 0)).unwrap_err().to_string();
         assert!(error.contains(fault), "{error}");
     }

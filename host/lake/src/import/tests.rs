@@ -44,9 +44,9 @@ fn tables_that_the_catalog_would_refuse_are_named_and_the_rest_is_taken() {
         (edited("newer", json!({ "format-version": 4 })), "version 4"),
         (lake.write(("/second/far", "far"), 1, &[]), "its metadata is at"),
         (at("gone.metadata.json"), "does not exist"),
-        (lake.write(("db", "around"), 1, &[]), "the folder of table known"),
-        (lake.write(("db/known/x", "inside"), 1, &[]), "the folder of table known"),
-        (lake.write(("orders", "second"), 1, &[]), "the folder of table offered"),
+        (lake.write(("db", "around"), 1, &[]), "the location of table known"),
+        (lake.write(("db/known/x", "inside"), 1, &[]), "the location of table known"),
+        (lake.write(("orders", "second"), 1, &[]), "the location of table offered"),
     ];
     let first = lake.write(("orders", "first"), 1, &[]);
     let documents = [&first].into_iter().chain(skipped.iter().map(|(document, _)| document));

@@ -42,7 +42,7 @@ impl Strays {
     pub fn overflow(&self, room: &Room, document: &Place) -> Option<(Place, Fault)> {
         let (folder, &bytes) = self.account(document)?;
         let is_full = bytes > TABLE_BYTES && bytes + self.beyond > room.share;
-        let reason = || format!("its folder has too many metadata files: {}", room.lacks(bytes));
+        let reason = || format!("its location has too many metadata files: {}", room.lacks(bytes));
         is_full.then(|| (folder.clone(), Fault::Damaged(reason())))
     }
 }

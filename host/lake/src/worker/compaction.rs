@@ -99,8 +99,8 @@ impl Merge<'_> {
         let reason = match self.check().await {
             Ok(Verdict::Fine(_)) => return Ok(outcome),
             Ok(Verdict::Refused(reason)) => bail!(
-                "the table has changed during the merge, and the engine may have copied rows of \
-                 others; quorate.changes shows its writers. Now {reason}"
+                "the table has changed during the compaction, and the engine may have copied rows \
+                 of others; quorate.changes shows its writers. Now {reason}"
             ),
             Ok(Verdict::Later(reason)) => reason,
             Err(error) => format!("{error:#}"),
@@ -126,7 +126,7 @@ impl Merge<'_> {
             Err(error) if is_transient(&error) => return Ok(Verdict::Later(format!("{error:#}"))),
             found => found?,
         };
-        ensure!(!is_cut, "the list of folders is cut; SET GLOBAL sql_select_limit = DEFAULT");
+        ensure!(!is_cut, "the list of locations is cut; SET GLOBAL sql_select_limit = DEFAULT");
         let live = || rows.iter().filter(|row| row.is_live_table && row.is_location);
         // The name alone may be that of another table by now.
         let location = self.details.location.as_deref();
@@ -237,8 +237,8 @@ fn folded(row: &Row) -> String {
 
 fn outside<T>(path: &str) -> Verdict<T> {
     Verdict::Refused(format!(
-        "{path:.SHOWN_CHARS$} is not in a folder that the table has for itself. If the table's \
-         users may read all files there, an administrator can name the folder as open_folder in \
+        "{path:.SHOWN_CHARS$} is not in a location that the table has for itself. If the table's \
+         users may read all files there, an administrator can name the location as open_folder in \
          the file of engines: see docs/use/compaction.md"
     ))
 }

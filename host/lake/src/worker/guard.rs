@@ -53,7 +53,7 @@ impl Budget {
         let needed = self.used.load(Relaxed) + READING_BYTES_MIN;
         ensure!(
             self.limit.is_none_or(|limit| needed <= limit),
-            "a clean-up of so many tables needs {needed} bytes of memory; raise \
+            "a cleanup of so many tables needs {needed} bytes of memory; raise \
              lake_worker_mem_limit, or set lake_worker = false and run `quorate lake worker` on \
              another machine"
         );

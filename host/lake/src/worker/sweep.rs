@@ -142,7 +142,7 @@ fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<
         .map(|first| format!("{} files could not be deleted, such as: {first}", failures.len()));
     let spared = found.spared.as_ref().map(|(folder, files)| {
         format!(
-            "{files} unused files stay in folders that tables share, such as {folder}. Switch \
+            "{files} unused files stay in locations that tables share, such as {folder}. Switch \
              maintenance on for the catalog and all these tables, or run `quorate lake clean`"
         )
     });

@@ -110,7 +110,7 @@ impl Tls {
         {
             let key = port.key();
             return Err(wrong(format!(
-                "{key} requires TLS, but there is no folder with its files"
+                "{key} requires TLS, but there is no directory with its files"
             )));
         }
         Ok(Arc::new(Self {

@@ -379,7 +379,7 @@ impl Runtime {
             return Ok(());
         }
         Err(Fault(format!(
-            "the cluster is at level {level}, and this program knows levels {}; start a newer \
+            "the cluster version is {level}, and this program knows versions {}; start a newer \
              release",
             self.levels
         )))

@@ -127,7 +127,7 @@ impl Record {
     pub fn warning(&self, lsn: u64, needs_hold: bool) -> Option<String> {
         let reason = match &self.unheld {
             Some((unheld, reason)) if *unheld == lsn => reason.as_str(),
-            _ if needs_hold && !self.held.contains(&lsn) => "no hold is recorded",
+            _ if needs_hold && !self.held.contains(&lsn) => "no pin is recorded",
             _ => return None,
         };
         Some(format!("maintenance keeps no files for this backup: {reason}"))

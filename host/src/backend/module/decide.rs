@@ -243,7 +243,7 @@ impl Services {
             }
             Ok(Evaluation::Read(_)) => {
                 let message =
-                    format!("the module asked for documents more than {ROUNDS_MAX} times");
+                    format!("the module asked for external files more than {ROUNDS_MAX} times");
                 return Err(lasting(request, Failure::of(errors::OTHER, message)));
             }
             Err(ReadError::Failure(refusal)) => return Err(refusal),

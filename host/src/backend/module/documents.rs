@@ -130,7 +130,7 @@ fn check_count(what: &str, count: usize, count_max: usize) -> Result<(), Failure
         return Ok(());
     }
     let message =
-        format!("the request must {what} {count} documents, at most {count_max}; {ADVICE}");
+        format!("the request must {what} {count} external files, at most {count_max}; {ADVICE}");
     Err(Failure::of(errors::MEMORY_LIMIT, message))
 }
 
@@ -139,14 +139,14 @@ fn check_bytes(what: &str, bytes: usize) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!(
-        "the request must {what} documents with {bytes} bytes, at most {BYTES_MAX}; {ADVICE}"
+        "the request must {what} external files with {bytes} bytes, at most {BYTES_MAX}; {ADVICE}"
     );
     Err(Failure::of(errors::MEMORY_LIMIT, message))
 }
 
 /// Returns the error for a document that the state names and that does not exist.
 pub fn missing(location: &str) -> Failure {
-    let message = format!("the document {location} is missing in its storage");
+    let message = format!("the file {location} is missing in its storage");
     Failure::of(errors::MISSING_DOCUMENT, message)
 }
 
@@ -416,11 +416,11 @@ fn decompressed(content: &[u8]) -> Result<Bytes, Failure> {
     match decoder.read_to_end(&mut plain) {
         Ok(bytes) if bytes <= DOCUMENT_BYTES_MAX => Ok(plain.into()),
         Ok(_) => {
-            let message = format!("a compressed document has more than {DOCUMENT_BYTES_MAX} bytes");
+            let message = format!("a compressed file has more than {DOCUMENT_BYTES_MAX} bytes");
             Err(Failure::of(errors::TOO_LARGE, message))
         }
         Err(error) => {
-            Err(Failure::of(errors::OTHER, format!("a compressed document is damaged: {error}")))
+            Err(Failure::of(errors::OTHER, format!("a compressed file is damaged: {error}")))
         }
     }
 }

@@ -47,7 +47,7 @@ impl Holds {
         };
         if let Err(reason) = self.extend(saving, Lsn(lsn)).await {
             self.release(lsn).await;
-            return BackupHold::Missing(format!("it cannot end at its hold, LSN {lsn}: {reason}"));
+            return BackupHold::Missing(format!("it cannot end at its pin, LSN {lsn}: {reason}"));
         }
         BackupHold::Kept(lsn)
     }
@@ -64,7 +64,7 @@ impl Holds {
     /// [`release_before`](Self::release_before) or the end of its time does it.
     pub async fn release(&self, lsn: u64) {
         if let Err(reason) = self.send(RELEASE, lsn).await {
-            tracing::warn!("the hold of a backup that does not exist stays: {reason}");
+            tracing::warn!("the pin of a backup that does not exist stays: {reason}");
         }
     }
 

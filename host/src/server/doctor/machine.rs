@@ -63,7 +63,10 @@ fn file_system(folder: &Path) -> io::Result<(Verdict, String)> {
             Verdict::Warning,
             format!("meta_dir is on {name}; put it on a volume with ext4 or XFS"),
         ),
-        None => (Verdict::Ok, "meta_dir is not in memory, in an overlay or on a share".to_owned()),
+        None => (
+            Verdict::Ok,
+            "meta_dir is not in memory, in an overlay or on a network share".to_owned(),
+        ),
     })
 }
 

@@ -29,7 +29,7 @@ async fn probe(stores: &Stores, url: &str) -> Result<(), String> {
         format!("{}; write a URL such as s3://bucket/lake or file:///data/lake", failure.message)
     })?;
     if folder.scheme() == Scheme::File && !Path::new(folder.path()).is_dir() {
-        return Err("there is no such folder on this machine; create or mount it".to_owned());
+        return Err("there is no such directory on this machine; create or mount it".to_owned());
     }
     stores.check_folder(&folder).await.map_err(|error| error.reason)?;
     let name = format!("{}/.quorate-doctor-{:016x}", folder.as_str(), rand::random::<u64>());

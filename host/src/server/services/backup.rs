@@ -36,7 +36,7 @@ pub(super) async fn begin(
     let mut saving = begin_saving(&holds.cluster, &holds.backups, stale).await?;
     let hold = match time {
         Some(_) => holds.hold(&mut saving, time).await,
-        None => holds.lacking("no hold was asked for").await,
+        None => holds.lacking("no pin was asked for").await,
     };
     let (parts, stream) = channel(PARTS_MAX);
     tokio::spawn(send(saving, parts));

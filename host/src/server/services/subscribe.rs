@@ -126,9 +126,8 @@ fn check_history(
     match recoveries.iter().find(|recovery| recovery.has_removed(&position)) {
         None => Ok(()),
         Some(recovery) => Err(refused(format!(
-            "a restore or a recovery began generation {} of the cluster at LSN {} and discarded \
-             entries of generation {} up to LSN {after}; read the state again and subscribe after \
-             its LSN",
+            "a restore or a recovery began epoch {} of the cluster at LSN {} and discarded entries \
+             of epoch {} up to LSN {after}; read the state again and subscribe after its LSN",
             recovery.generation, recovery.lsn, request.generation
         ))),
     }

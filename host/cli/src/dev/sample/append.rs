@@ -126,7 +126,7 @@ fn summary(earlier: &Value, files: &[DataFile]) -> Value {
 
 fn path(location: &str) -> anyhow::Result<&Path> {
     let path = location.strip_prefix("file://").map(Path::new).filter(|path| path.is_absolute());
-    path.with_context(|| format!("the sample needs a folder as its warehouse, not {location}"))
+    path.with_context(|| format!("the sample needs a directory as its warehouse, not {location}"))
 }
 
 /// Writes a file, and returns its location.

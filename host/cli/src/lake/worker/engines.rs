@@ -96,7 +96,7 @@ impl File {
             }
         };
         let limit = humantime::format_duration(engine.timeout);
-        let late = |_| Err(anyhow!("the merge took more than {limit}; raise its timeout"));
+        let late = |_| Err(anyhow!("the compaction took more than {limit}; raise its timeout"));
         let ended = timeout(engine.timeout, merge).await.unwrap_or_else(late);
         let ended = ended.unwrap_or_else(|error| Outcome::of(Ending::Failed, format!("{error:#}")));
         Ok(Outcome { message: engine.without_secrets(&ended.message), ..ended })
@@ -152,7 +152,7 @@ async fn starrocks(engine: &Engine, task: &Task) -> anyhow::Result<Outcome> {
     let connected = timeout(CONNECT_TIMEOUT, connect).await.context("StarRocks does not answer")?;
     let refused = "cannot log in to StarRocks (check url, login and ca_file of the engine)";
     Ok(match connected.context(refused)?.run(&statement).await {
-        Ok(()) => Outcome::of(Ending::Done, "merged by StarRocks"),
+        Ok(()) => Outcome::of(Ending::Done, "compacted by StarRocks"),
         Err(error) => Outcome::of(ending(&error.to_string()), format!("StarRocks: {error:#}")),
     })
 }

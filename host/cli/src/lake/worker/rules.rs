@@ -16,7 +16,7 @@ const COUNTS: &str = "SELECT Catalog, Name, Refusals, Warnings, Failures FROM qu
 const METRICS: [(&str, &str); 3] = [
     ("refusals", "Requests that a commit rule has refused."),
     ("warnings", "Changes that have passed with the warning of a commit rule."),
-    ("failures", "Changes on which a commit rule gave no verdict."),
+    ("failures", "Changes on which a commit rule gave no result."),
 ];
 
 /// Passes the metrics to `show` after the state has changed. Never returns.

@@ -196,7 +196,7 @@ fn a_commit_of_another_catalog_in_a_shared_folder_keeps_its_document() {
 #[test]
 fn a_hold_of_a_later_release_is_an_error() {
     let error = decode("LEGAL".into(), "/lake/t".into(), String::new(), "0").unwrap_err();
-    assert!(error.to_string().contains("unknown hold 'LEGAL'"), "{error}");
+    assert!(error.to_string().contains("unknown pin 'LEGAL'"), "{error}");
 }
 
 #[test]

@@ -48,7 +48,7 @@ impl TableAccess<'_> {
     pub async fn file(&self, path: &str) -> anyhow::Result<Place> {
         ensure!(
             self.bounds.has(path) && !self.bounds.is_left_by_link(&self.reader, path).await?,
-            "{path:.SHOWN_CHARS$} is not in a folder that the table has for itself"
+            "{path:.SHOWN_CHARS$} is not in a location that the table has for itself"
         );
         Place::parse(path)
     }
@@ -89,6 +89,6 @@ impl TableAccess<'_> {
                 Err(error) => return Err(error),
             }
         }
-        bail!("the cluster has not answered the commit of the merge")
+        bail!("the cluster has not answered the commit of the compaction")
     }
 }

@@ -30,7 +30,7 @@ impl BackupConfig {
         };
         if !location.is_none_or(is_known) {
             let expected =
-                "the URL of a folder: s3://.., gs://.., az://.., abfss://.. or file:///..";
+                "the URL of a location: s3://.., gs://.., az://.., abfss://.. or file:///..";
             return Err(get("backup_location").wrong(expected));
         }
         // The state records this URL, and users can read it there.

@@ -11,7 +11,7 @@ pub(super) fn check_path(key: &Key, setting: &Setting) -> Result<(), ConfigError
     let Setting { value, source_name } = setting;
     let is_path = key.name.ends_with("_dir") || key.name.ends_with("_file");
     let advice = match key.name {
-        "meta_dir" if value.is_empty() => Some("a frontend needs a folder; name one"),
+        "meta_dir" if value.is_empty() => Some("a frontend needs a directory; name one"),
         _ => is_path.then(|| forms::path_advice(value)).flatten(),
     };
     let Some(advice) = advice else { return Ok(()) };
@@ -20,7 +20,7 @@ pub(super) fn check_path(key: &Key, setting: &Setting) -> Result<(), ConfigError
         let folder = for_shell(Path::new(value));
         message += &format!(
             ". An earlier release has put data into {folder}: stop the frontend, and move that \
-             folder to the path that you write, or the frontend starts without its data"
+             directory to the path that you write, or the frontend starts without its data"
         );
     }
     Err(ConfigError { source_name: source_name.clone(), message, transient: false })

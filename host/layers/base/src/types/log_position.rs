@@ -28,7 +28,7 @@ impl LogPosition {
 
 /// The error for a text that is no [`LogPosition`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a position must be generation:lsn, as in @@last_lsn, or an LSN")]
+#[error("a catalog version must be epoch:lsn, as in @@last_lsn, or an LSN")]
 pub struct LogPositionError;
 
 impl fmt::Display for LogPosition {

@@ -89,7 +89,7 @@ impl Logins {
         };
         // Frontends of earlier releases would apply commands without the mark of the actor.
         if self.source.level() < Level::SIXTH {
-            return Err(refuse("below level 6. Finish the upgrade of the cluster"));
+            return Err(refuse("below cluster version 6. Finish the upgrade of the cluster"));
         }
         if actor.external.is_some() {
             return Err(refuse("with a token of an identity provider. Use one from CREATE TOKEN"));

@@ -226,7 +226,7 @@ impl Facts {
         let help = "Bytes of snapshots received since the start.";
         text.counter("quorate_snapshot_received_bytes", help, node.snapshot_bytes_received);
         let help = "Refused calls at edit_log_port since the start: the caller is unknown or meant \
-                    another cluster, generation or frontend.";
+                    another cluster, epoch or frontend.";
         text.counter("quorate_refused_calls_total", help, node.refused_calls);
         let stalled = u8::from(!status.stalled.is_empty());
         text.gauge("quorate_stalled", "1 if this frontend cannot apply entries.", stalled);
@@ -251,7 +251,7 @@ impl Facts {
         text.counter("quorate_audit_dropped_total", help, self.audit_dropped);
         let low = u8::from(status.low_on_disk);
         text.gauge("quorate_low_on_disk", "1 if the disk is almost full.", low);
-        text.gauge("quorate_level", "The level in force.", self.frontend.level);
+        text.gauge("quorate_level", "The cluster version in force.", self.frontend.level);
         let (name, waiting) = ("quorate_upgrade_waiting", self.frontend.waiting);
         text.metric(name, "gauge", "1 if this part of the program waits for `quorate upgrade`.");
         text.value(name, &[("part", "level")], u8::from(waiting.level.is_some()));
@@ -305,7 +305,7 @@ fn of_tls(status: &TlsStatus, text: &mut Text) {
 /// Writes the metrics about documents in folders and object stores.
 fn of_documents(counts: &DocumentCounts, text: &mut Text) {
     let name = "quorate_documents_total";
-    text.metric(name, "counter", "Documents of modules since the start, by what was done.");
+    text.metric(name, "counter", "External files of modules since the start, by what was done.");
     for (done, count) in [
         ("read", counts.read),
         ("cached", counts.cached),
@@ -315,14 +315,18 @@ fn of_documents(counts: &DocumentCounts, text: &mut Text) {
     ] {
         text.value(name, &[("done", done)], count);
     }
-    let help = "Bytes of documents in memory.";
+    let help = "Bytes of external files in memory.";
     text.gauge("quorate_document_cache_bytes", help, counts.cached_bytes);
 }
 
 /// Writes the metric about requests that take turns at an object.
 fn of_turns(frontend: &FrontendStatus, text: &mut Text) {
     let (name, counts) = ("quorate_turns_total", frontend.node.turns);
-    text.metric(name, "counter", "Requests that have waited for a turn, by the end of the wait.");
+    text.metric(
+        name,
+        "counter",
+        "Requests that have waited for an advisory lock, by the end of the wait.",
+    );
     for (end, count) in
         [("granted", counts.granted), ("ungranted", counts.ungranted), ("served", counts.served)]
     {

@@ -20,8 +20,8 @@ pub fn of_statement(statement: &str) -> Option<String> {
                 .to_owned()
         }
         HostStatement::Cluster(ClusterStatement::SetEngineEpoch(level)) => format!(
-            "level {level} cannot be lowered, and releases that lack it cannot open this data; \
-             the only way back is an earlier backup (docs/operate/upgrade.md)"
+            "cluster version {level} cannot be lowered, and releases that lack it cannot open this \
+             data; the only way back is an earlier backup (docs/operate/upgrade.md)"
         ),
         HostStatement::Module(ModuleStatement::Retire(_)) => {
             "all frontends delete the module's file; a rollback to it needs your own copy"
@@ -42,7 +42,7 @@ mod tests {
     fn only_a_statement_with_lasting_consequences_has_a_note() {
         for (statement, words) in [
             ("/* old */ alter system drop observer 'a:1'", "cannot return"),
-            ("ALTER SYSTEM SET ENGINE EPOCH 8", "level 8 cannot be lowered"),
+            ("ALTER SYSTEM SET ENGINE EPOCH 8", "cluster version 8 cannot be lowered"),
             ("ALTER SYSTEM CONFIRM CLOCK", "deleted"),
             ("RETIRE MODULE 'kv@1.0.0'", "your own copy"),
             ("PURGE MODULE 'kv'", "for good"),

@@ -38,9 +38,9 @@ pub(super) async fn check_folders(
     for marker in markers {
         if !reads(documents, marker).await {
             return Err(format!(
-                "this frontend does not see the folder with {}, in which the cluster keeps \
-                 documents, or it has another folder there. Mount the same folder here under the \
-                 same path, or drop the catalog that uses it",
+                "this frontend does not see the directory with {}, in which the cluster keeps \
+                 external files, or it has another directory there. Mount the same directory here \
+                 under the same path, or drop the catalog that uses it",
                 marker.location
             ));
         }
@@ -78,8 +78,8 @@ impl Cluster {
         match timeout_at(deadline, client.read_marker(request)).await {
             Ok(Ok(answer)) => match answer.into_inner().content {
                 Some(found) if found == *content => Ok(()),
-                Some(_) => Err("it has another folder there".to_owned()),
-                None => Err("it has no such folder".to_owned()),
+                Some(_) => Err("it has another directory there".to_owned()),
+                None => Err("it has no such directory".to_owned()),
             },
             Ok(Err(status)) => Err(status.message().to_owned()),
             Err(_elapsed) => Err("it does not answer".to_owned()),

@@ -198,7 +198,7 @@ impl Answering {
         let level = self.cluster().machine().view().level();
         if request.newest_level.max(1) < level.0 {
             return Err(Status::failed_precondition(format!(
-                "the cluster is at level {level}, which release {} does not know; install release \
+                "the cluster version is {level}, which release {} does not know; install release \
                  {} or a newer one",
                 request.version,
                 super::VERSION

@@ -58,9 +58,9 @@ impl fmt::Display for Waiting {
         let catalog = format_args!("the catalog of release {VERSION}");
         match (self.level, self.module) {
             (None, false) => return f.write_str("nothing waits"),
-            (Some(level), false) => write!(f, "level {level} waits")?,
+            (Some(level), false) => write!(f, "cluster version {level} waits")?,
             (None, true) => write!(f, "{catalog} waits")?,
-            (Some(level), true) => write!(f, "level {level} and {catalog} wait")?,
+            (Some(level), true) => write!(f, "cluster version {level} and {catalog} wait")?,
         }
         f.write_str("; run `quorate upgrade`")
     }
@@ -99,14 +99,15 @@ pub async fn raise_level(
         return Ok(view.lsn());
     }
     if to < from {
-        return refused(format!("level {from} is in force, and a level cannot be lowered"));
+        return refused(format!("cluster version {from} is in force, and cannot be lowered"));
     }
     let lacking = view.lacking(to).into_iter().filter_map(|node| view.frontend(node));
     let lacking: Vec<String> = lacking.map(|frontend| frontend.address()).collect();
     if !lacking.is_empty() {
         return refused(format!(
-            "frontends {} do not know level {to}; start a newer release there, or drop them. A \
-             frontend that has just been upgraded knows the level once it has compiled its modules",
+            "frontends {} do not know cluster version {to}; start a newer release there, or drop \
+             them. A frontend that has just been upgraded knows the version once it has compiled \
+             its modules",
             lacking.join(", ")
         ));
     }

@@ -45,7 +45,7 @@ impl Documents {
         }
         let message = format!(
             "cannot use {url}: it contains the backup_location of the cluster; choose another \
-             folder, or move the backups"
+             location, or move the backups"
         );
         Err(Failure::of(errors::INVALID_ARGUMENT, message))
     }

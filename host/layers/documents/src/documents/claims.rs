@@ -183,7 +183,7 @@ impl Documents {
             }
             self.mark(&folder, number, deadline).await?;
             let previous = Marker::owner(&seen.content);
-            crate::logging::warn!(%folder, previous, "took over a folder with documents");
+            crate::logging::warn!(%folder, previous, "took over a location with external files");
         }
         self.check_claimed(&found, deadline).await
     }
@@ -309,8 +309,8 @@ impl Documents {
             return Ok(());
         }
         let message = format!(
-            "every frontend must see {folder} under the same path, but these do not: {}. Mount \
-             the same folder there, or use an object store",
+            "every frontend must see {folder} under the same path, but these do not: {}. Mount the \
+             same directory there, or use an object store",
             strangers.join("; ")
         );
         Err(Failure::of(errors::STORAGE_UNREACHABLE, message))
@@ -320,7 +320,7 @@ impl Documents {
 fn overwrites(folder: &Location) -> Failure {
     let message = format!(
         "the store of {folder} ignores If-None-Match and overwrites files, so two clusters could \
-         both own the folder. Use a store, or a release of it, with conditional writes"
+         both own the location. Use a store, or a release of it, with conditional writes"
     );
     Failure::of(errors::INVALID_ARGUMENT, message)
 }
@@ -328,7 +328,7 @@ fn overwrites(folder: &Location) -> Failure {
 fn parse(folder: &str) -> Result<Location, Failure> {
     let folder = Location::parse(folder)?;
     if folder.scheme() == Scheme::File && folder.path().is_empty() {
-        let message = "a whole file system cannot hold documents: name a folder";
+        let message = "a whole file system cannot hold external files: name a directory";
         return Err(Failure::of(errors::INVALID_ARGUMENT, message));
     }
     Ok(folder)

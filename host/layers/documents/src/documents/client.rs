@@ -171,8 +171,8 @@ impl Documents {
             let bytes = bytes + next.as_ref().map_or(0, Bytes::len);
             if bytes > READ_BYTES_MAX {
                 let message = format!(
-                    "the request needs documents of over {READ_BYTES_MAX} bytes; use fewer objects \
-                     in one request"
+                    "the request needs external files of over {READ_BYTES_MAX} bytes; use fewer \
+                     objects in one request"
                 );
                 return Err(Failure::of(errors::TOO_LARGE, message));
             }
@@ -394,7 +394,7 @@ impl Documents {
             let stays = |at: &Location| Marker::is_at(at) || at.path().ends_with(".qbk");
             let Some(location) = parsed.filter(|at| !(checks_owner && stays(at))) else {
                 self.inner.counters.failed.add(1);
-                crate::logging::warn!("{text:?} is not deleted, because it names no document");
+                crate::logging::warn!("{text:?} is not deleted, because it names no external file");
                 continue;
             };
             let ended = CancellationToken::new();
@@ -402,7 +402,10 @@ impl Documents {
                 let mut discards = self.inner.discards.lock();
                 if discards.len() >= DISCARDS_MAX {
                     self.inner.counters.failed.add(1);
-                    crate::logging::warn!(%location, "too many documents are being deleted; this one stays");
+                    crate::logging::warn!(
+                        %location,
+                        "too many external files are being deleted; this one stays"
+                    );
                     continue;
                 }
                 discards.insert(location.clone(), ended.clone());
@@ -428,7 +431,10 @@ impl Documents {
                     Ok(()) => inner.counters.discarded.add(1),
                     Err(error) => {
                         inner.counters.failed.add(1);
-                        crate::logging::warn!(%location, "a document that nobody needs stays: {error}");
+                        crate::logging::warn!(
+                            %location,
+                            "an external file that nobody needs stays: {error}"
+                        );
                     }
                 }
                 inner.discards.lock().remove(&location);

@@ -75,7 +75,7 @@ pub fn create(location: &Location, content: &[u8]) -> Result<(), StoreError> {
 pub fn create_folder(location: &Location) -> Result<(), StoreError> {
     create_folders(path(location)).map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists | ErrorKind::NotADirectory => {
-            StoreError::new(StoreErrorKind::Exists, "a file is in the place of the folder")
+            StoreError::new(StoreErrorKind::Exists, "a file is in the place of the directory")
         }
         _ => refused(error),
     })
@@ -99,7 +99,7 @@ pub fn check_claim(claim: &Claim) -> Result<(), StoreError> {
     if is_same && get(&claim.next_marker) == Ok(None) {
         return Ok(());
     }
-    Err(StoreError::new(StoreErrorKind::ClaimChanged, "the markers of its folder have changed"))
+    Err(StoreError::new(StoreErrorKind::ClaimChanged, "the markers of its directory have changed"))
 }
 
 /// Checks that no symbolic link leads from `folder` to a document elsewhere. The folder itself may

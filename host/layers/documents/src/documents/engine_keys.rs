@@ -141,7 +141,7 @@ impl EngineKeys {
         let Some(section) = fitting.max_by_key(|section| section.folder.as_str().len()) else {
             return Err(unavailable(format!(
                 "this frontend has no keys that sign for {}: add a section [sign URL] for the \
-                 folder or its bucket to the file that engine_keys_file in fe.conf names",
+                 location or its bucket to the file that engine_keys_file in fe.conf names",
                 folders.first().map_or("", Location::as_str)
             )));
         };
@@ -229,8 +229,8 @@ fn missing(folders: &[Location], writes: bool) -> String {
     let folder = folders.first().map_or("", Location::as_str);
     let access = if writes { "write" } else { "read" };
     format!(
-        "this frontend has no keys for engines that {access} {folder}: add a section for the folder \
-         or its bucket to the file that engine_keys_file in fe.conf names"
+        "this frontend has no keys for engines that {access} {folder}: add a section for the \
+         location or its bucket to the file that engine_keys_file in fe.conf names"
     )
 }
 

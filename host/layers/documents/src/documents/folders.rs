@@ -351,7 +351,7 @@ impl Folders {
         let this = describe(self.owner, self.recovery());
         let message = format!(
             "{folder} belongs to {owner}; this is {this}. Nothing was written. If the other \
-             cluster no longer uses the folder, run ALTER SYSTEM TAKE OVER WAREHOUSE '{folder}'"
+             cluster no longer uses the location, run ALTER SYSTEM TAKE OVER WAREHOUSE '{folder}'"
         );
         Failure::of(errors::OTHER_OWNER, message)
     }
@@ -362,8 +362,8 @@ impl Folders {
             return unclaimed(&place);
         }
         let message = format!(
-            "this frontend does not see the folder with {place}, or nobody has claimed it: no \
-             folder above has a file .quorate.json. Mount the folder here under the same path"
+            "this frontend does not see the directory with {place}, or nobody has claimed it: no \
+             directory above has a file .quorate.json. Mount the directory here under the same path"
         );
         *self.unseen.lock() = Some(place);
         Failure::of(errors::STORAGE_UNREACHABLE, message)
@@ -376,7 +376,7 @@ fn parents(place: &Location) -> impl Iterator<Item = Location> {
 }
 
 pub(super) fn unclaimed(place: &Location) -> Failure {
-    let message = format!("{place} is in no folder that this cluster uses for documents");
+    let message = format!("{place} is in no location that this cluster uses for external files");
     Failure::of(errors::STORAGE_UNREACHABLE, message)
 }
 

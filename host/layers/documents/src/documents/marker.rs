@@ -36,7 +36,7 @@ pub(super) fn describe(
     recovery: Option<u64>,
 ) -> String {
     let recovery = recovery.map(|us| format!(" (recovery {us})")).unwrap_or_default();
-    format!("cluster {cluster}, generation {generation}{recovery}")
+    format!("cluster {cluster}, epoch {generation}{recovery}")
 }
 
 impl Marker {

@@ -33,7 +33,7 @@ impl OwnPlaces {
 
     fn refuse(&self, overlaps: impl Fn(&Path) -> bool) -> Result<(), StoreError> {
         let Some((name, _)) = self.0.iter().find(|(_, own)| overlaps(own)) else { return Ok(()) };
-        let reason = format!("it overlaps the {name} of a frontend; choose another folder");
+        let reason = format!("it overlaps the {name} of a frontend; choose another location");
         Err(StoreError::new(StoreErrorKind::Unsuitable, reason))
     }
 }

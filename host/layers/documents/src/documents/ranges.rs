@@ -50,7 +50,7 @@ pub(super) fn on_disk(
     let refused = |error: io::Error| StoreError::new(StoreErrorKind::Refused, error.to_string());
     let outside = |reason| Err(StoreError::new(StoreErrorKind::OutsideFolder, reason));
     if !file.is_in(folder) {
-        return outside("the file is in another folder");
+        return outside("the file is in another location");
     }
     // Without `NONBLOCK`, opening a named pipe would wait for a writer.
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;

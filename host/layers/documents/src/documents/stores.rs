@@ -290,9 +290,9 @@ impl DocumentStore for Stores {
             let reason = format!(
                 "this frontend does not know where the store is. Set AWS_REGION for Amazon S3, or \
                  AWS_ENDPOINT_URL for another store, and the keys, in the environment or in \
-                 storage_keys_file, where no section [store URL] contains this folder. Properties \
-                 of a catalog, such as aws.s3.endpoint, are for engines only. No role of the \
-                 machine was found: {cause}"
+                 storage_keys_file, where no section [store URL] contains this location. \
+                 Properties of a catalog, such as aws.s3.endpoint, are for engines only. No role \
+                 of the machine was found: {cause}"
             );
             Err(StoreError::new(StoreErrorKind::Unsuitable, reason))
         };

@@ -33,7 +33,7 @@ impl Documents {
             let reason = failure.message;
             crate::logging::warn!(
                 folder,
-                "a folder was not listed, so it counts as not empty: {reason}"
+                "a location was not listed, so it counts as not empty: {reason}"
             );
             false
         })

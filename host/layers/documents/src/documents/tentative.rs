@@ -46,7 +46,8 @@ impl Tentative {
     pub async fn keep(self) -> Result<Vec<String>, Failure> {
         // Nobody listens if the write has failed.
         let _ = self.keep.send(());
-        let message = "the write of a document was interrupted; nothing was changed. Try again";
+        let message =
+            "the write of an external file was interrupted; nothing was changed. Try again";
         self.task.await.unwrap_or_else(|_| Err(Failure::of(errors::STORAGE_UNREACHABLE, message)))
     }
 

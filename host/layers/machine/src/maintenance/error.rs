@@ -22,7 +22,7 @@ pub enum MaintenanceError {
     /// was given.
     #[error(
         "the state in {0} is not quarantined, so this command rebuilds nothing. If it is damaged, \
-         remove the folder `state`, and the next start creates it again. If that is impossible, \
+         remove the directory `state`, and the next start creates it again. If that is impossible, \
          use a backup of another frontend with --from FILE"
     )]
     NotQuarantined(PathBuf),
@@ -63,8 +63,8 @@ pub enum MaintenanceError {
     },
     /// A directory to compare belongs to another generation.
     #[error(
-        "{path} belongs to generation {found}, not to generation {wanted}; directories of the \
-         lower generation are obsolete since an earlier recovery, so leave them out"
+        "{path} belongs to epoch {found}, not to epoch {wanted}; directories of the lower epoch \
+         are obsolete since an earlier recovery, so leave them out"
     )]
     OtherGeneration {
         /// The directory to compare.
@@ -123,8 +123,8 @@ pub enum MaintenanceError {
     },
     /// State and identity file belong to different generations.
     #[error(
-        "{path} belongs to generation {identity}, but its state to generation {state}; recover \
-         from another directory"
+        "{path} belongs to epoch {identity}, but its state to epoch {state}; recover from another \
+         directory"
     )]
     Generation {
         /// The data directory.
@@ -150,7 +150,7 @@ pub enum MaintenanceError {
     )]
     Term(u64),
     /// The state refused to begin the generation. The entries for it are in the log.
-    #[error("the state refused the new generation: {0}")]
+    #[error("the state refused the new epoch: {0}")]
     Refused(String),
     /// Too many backups are being made.
     #[error("this frontend is already making {0} backups, the maximum; try again later")]
@@ -266,7 +266,7 @@ pub enum MaintenanceError {
         wanted: StateDigest,
     },
     /// No folder can be created for the temporary copy.
-    #[error("cannot create a folder in {path}: {source}; choose another place with --work-dir")]
+    #[error("cannot create a directory in {path}: {source}; choose another place with --work-dir")]
     NoPlace {
         /// The parent folder.
         path: PathBuf,

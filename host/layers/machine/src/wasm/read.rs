@@ -205,7 +205,7 @@ impl Module {
         })?;
         let columns = relation.columns.len();
         let rows = unpack_rows(&page.rows, columns).map_err(|error| {
-            let what = format!("rows of relation '{name}' are not {columns} columns wide");
+            let what = format!("rows of system table '{name}' are not {columns} columns wide");
             ReadError::Trap(format!("{what}, or damaged: {error}"))
         })?;
         Ok((rows, page.next))

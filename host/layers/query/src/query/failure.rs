@@ -59,7 +59,7 @@ pub(super) fn tables(tables_max: usize) -> Failure {
 }
 
 pub(super) fn ragged(name: &RelationName) -> Failure {
-    let message = format!("relation '{name}' returned a row that does not have its columns");
+    let message = format!("system table '{name}' returned a row that does not have its columns");
     Failure::of(errors::OTHER, message)
 }
 

@@ -59,9 +59,9 @@ impl RouteCheck {
             self.note_refused();
             crate::logging::warn!(
                 %reason,
-                "refused a call from another frontend: it does not name this cluster, generation \
-                 and frontend. Its sender may know an outdated address, or use a data directory \
-                 from before a recovery"
+                "refused a call from another frontend: it does not name this cluster, epoch and \
+                 frontend. Its sender may know an outdated address, or use a data directory from \
+                 before a recovery"
             );
             Status::failed_precondition(reason)
         })
@@ -82,7 +82,7 @@ impl RouteCheck {
         let [cluster, generation, sender, target] = route;
         let expected = [
             ("cluster", cluster, self.cluster.0),
-            ("generation", generation, self.generation.0),
+            ("epoch", generation, self.generation.0),
             ("frontend", target, self.node.0),
         ];
         for (name, got, own) in expected {
@@ -113,7 +113,7 @@ mod tests {
             ("7.2.1.3.4", "no valid"),
             ("7.2.x.3", "no valid"),
             ("8.2.1.3", "cluster 8, not for this cluster"),
-            ("7.1.1.3", "generation 1, not for this generation"),
+            ("7.1.1.3", "epoch 1, not for this epoch"),
             ("7.2.1.4", "frontend 4, not for this frontend"),
         ] {
             let mut metadata = MetadataMap::new();

@@ -184,8 +184,9 @@ impl Place {
         let remote = peers.get(self.leader.id, &self.leader.address).ok()?;
         let mut client = remote.control.clone();
         let reply = timeout(CALL_TIMEOUT, client.turn(remote.request(request))).await.ok()?;
-        let reply =
-            reply.inspect_err(|status| crate::logging::debug!(%status, "no turn from the leader"));
+        let reply = reply.inspect_err(
+            |status| crate::logging::debug!(%status, "no advisory lock from the leader"),
+        );
         Some(reply.ok()?.into_inner())
     }
 }

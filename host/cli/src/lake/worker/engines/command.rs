@@ -71,11 +71,11 @@ pub async fn merge(engine: &Engine, task: &Task) -> anyhow::Result<Outcome> {
         status?
     };
     if status.success() {
-        return Ok(Outcome::of(Ending::Done, "merged by the command"));
+        return Ok(Outcome::of(Ending::Done, "compacted by the command"));
     }
     // The output may contain secrets, so it stays out of the replicated message.
     let output = engine.without_secrets(&String::from_utf8_lossy(&[out, err].concat()));
-    tracing::warn!(task = task.id, ?output, "the command of a merge has ended with {status}");
+    tracing::warn!(task = task.id, ?output, "the command of a compaction has ended with {status}");
     let ending = if status.code() == Some(YIELDED) { Ending::Yielded } else { ending(&output) };
     let message = format!("the command has ended with {status}; the worker's log has its output");
     Ok(Outcome::of(ending, message))
@@ -84,7 +84,7 @@ pub async fn merge(engine: &Engine, task: &Task) -> anyhow::Result<Outcome> {
 fn command(engine: &Engine, task: &Task) -> anyhow::Result<Command> {
     ensure!(
         task.arguments.is_empty() || engine.arguments.iter().any(|one| one == ARGUMENTS),
-        "the command that merges takes no arguments and no WHERE; leave them out"
+        "the command that compacts takes no arguments and no WHERE; leave them out"
     );
     let values = [
         engine.catalog(task).to_owned(),

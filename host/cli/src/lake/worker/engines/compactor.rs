@@ -80,7 +80,7 @@ impl Compactor {
 
     /// Compacts the table of a task. Dropping the future kills the script.
     pub async fn merge(&self, task: &Task, table: TableAccess<'_>) -> anyhow::Result<Outcome> {
-        let folder = tempfile::tempdir().context("cannot create a folder in TMPDIR")?;
+        let folder = tempfile::tempdir().context("cannot create a directory in TMPDIR")?;
         let mut command = Command::new(&self.script);
         command.arg(PROTOCOL).env_clear().envs(variables()).env("TMPDIR", folder.path());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());

@@ -63,7 +63,7 @@ pub async fn merge(engine: &Engine, task: &Task, cancels: &TaskTracker) -> anyho
         let id = answer["id"].as_str().context("the answer is not that of Trino")?;
         let Some(next) = answer["nextUri"].as_str() else {
             query.next = None;
-            return Ok(Outcome::of(Ending::Done, format!("merged by Trino, in query {id}")));
+            return Ok(Outcome::of(Ending::Done, format!("compacted by Trino, in query {id}")));
         };
         let next = Url::parse(next).context("Trino has sent a wrong nextUri")?;
         ensure!(

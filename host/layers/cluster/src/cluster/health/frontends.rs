@@ -158,7 +158,9 @@ impl ClusterReport<'_> {
 fn upgrade(node: NodeId, view: &MachineView) -> Option<String> {
     let waiting = Waiting::of(view);
     match waiting.level.filter(|level| view.lacking(*level).contains(&node)) {
-        Some(level) => Some(format!("level {level} waits for a newer release on this frontend")),
+        Some(level) => {
+            Some(format!("cluster version {level} waits for a newer release on this frontend"))
+        }
         None => waiting.text(),
     }
 }

@@ -30,9 +30,9 @@ pub(in crate::cluster) fn compare(
     }
     if claimed.generation != own.generation.0 {
         return Err(Status::failed_precondition(format!(
-            "it is of generation {} of the cluster, the helper of generation {}: the cluster was \
-             recovered or restored in between. The frontend with the older generation must be \
-             added again with ALTER SYSTEM ADD and start with an empty meta_dir",
+            "it is of epoch {} of the cluster, the helper of epoch {}: the cluster was recovered \
+             or restored in between. The frontend with the older epoch must be added again with \
+             ALTER SYSTEM ADD and start with an empty meta_dir",
             claimed.generation, own.generation
         )));
     }

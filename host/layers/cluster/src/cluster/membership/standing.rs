@@ -54,10 +54,10 @@ pub enum Expulsion {
     },
     /// The cluster was recovered or restored without this frontend.
     #[error(
-        "the data directory is of generation {own} of the cluster, but the cluster was recovered \
-         or restored without this frontend and has generation {newer} now. Empty the data \
-         directory (meta_dir), run ALTER SYSTEM ADD FOLLOWER or OBSERVER \"{address}\" on another \
-         frontend, and start this one with --helper. With initial_members, emptying it is enough"
+        "the data directory is of epoch {own} of the cluster, but the cluster was recovered or \
+         restored without this frontend and has epoch {newer} now. Empty the data directory \
+         (meta_dir), run ALTER SYSTEM ADD FOLLOWER or OBSERVER \"{address}\" on another frontend, \
+         and start this one with --helper. With initial_members, emptying it is enough"
     )]
     Generation {
         /// The generation in the data directory.
@@ -306,7 +306,7 @@ pub(in crate::cluster) fn check_route(
         (format!("this frontend is not of cluster {cluster}"), OTHER_CLUSTER.to_owned())
     } else if generation != mine.generation.0 {
         let own = mine.generation;
-        (format!("the cluster is in generation {own}, not {generation}"), own.to_string())
+        (format!("the cluster is in epoch {own}, not {generation}"), own.to_string())
     } else if target != 0 && target != mine.node.0 {
         (format!("this is not frontend {target}"), mine.generation.to_string())
     } else {
@@ -361,7 +361,7 @@ mod tests {
         match verdict(&OWN, String::new(), peers, said) {
             None => "nothing".to_owned(),
             Some(Expulsion::Dropped { .. }) => "dropped".to_owned(),
-            Some(Expulsion::Generation { newer, .. }) => format!("generation {newer}"),
+            Some(Expulsion::Generation { newer, .. }) => format!("epoch {newer}"),
             Some(Expulsion::Cluster { .. }) => "another cluster".to_owned(),
             Some(other) => other.to_string(),
         }
@@ -388,7 +388,7 @@ mod tests {
 
     #[test]
     fn a_newer_generation_ends_an_older_one_and_not_the_other_way_round() {
-        assert_eq!(decide(2, &[PeerAnswer::Nothing, other(7, 3)]), "generation 3");
+        assert_eq!(decide(2, &[PeerAnswer::Nothing, other(7, 3)]), "epoch 3");
         assert_eq!(decide(2, &[other(7, 1), other(7, 1)]), "nothing");
     }
 

@@ -82,8 +82,8 @@ impl Cluster {
         let latest = deadline.min(Instant::now() + WAITING_TIME_MAX);
         timeout_at(latest, admitted).await.ok().flatten().ok_or_else(|| {
             let message = format!(
-                "the module '{name}' has used up its share of the cluster; nothing was changed. \
-                 Try again later, or send it fewer or cheaper commands"
+                "the module '{name}' has used up its quota; nothing was changed. Try again later, \
+                 or send it fewer or cheaper commands"
             );
             Failure::of(errors::BUSY, message)
         })

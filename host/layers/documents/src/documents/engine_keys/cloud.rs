@@ -64,7 +64,8 @@ impl Clouds {
     /// # Errors
     /// [`StoreErrorKind::Unsuitable`] if no key can be limited to the folders.
     pub async fn keys(self, wanted: Wanted, store: Arc<Store>) -> Result<Keys, StoreError> {
-        let first = wanted.folders.first().ok_or_else(|| unsuitable("the table has no folder"))?;
+        let first =
+            wanted.folders.first().ok_or_else(|| unsuitable("the table has no location"))?;
         let (keys, valid) = match &self.account(first, &store).await?.0 {
             Account::Azure(account) => account.keys(&wanted).await?,
             Account::Google(account) => account.keys(&wanted).await?,

@@ -45,7 +45,7 @@ pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
             Entry::Section(title) => {
                 sections.push(section(&title).ok_or_else(|| {
                     format!(
-                        "line {number} is not [read URL], [write URL] or [sign URL] with a folder \
+                        "line {number} is not [read URL], [write URL] or [sign URL] with a prefix \
                          or bucket"
                     )
                 })?);

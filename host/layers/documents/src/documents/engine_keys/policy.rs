@@ -54,8 +54,8 @@ impl Rights<'_> {
         let shortest = policies.last().map_or(0, String::len);
         if shortest > CHARS_MAX {
             let message = format!(
-                "the policy of temporary keys for the {} folders of this table has {shortest} \
-                 characters, at most {CHARS_MAX} are possible: copy the table to a folder with a \
+                "the policy of temporary keys for the {} locations of this table has {shortest} \
+                 characters, at most {CHARS_MAX} are possible: copy the table to a location with a \
                  short name, or give the engine keys of its own",
                 self.folders.len()
             );

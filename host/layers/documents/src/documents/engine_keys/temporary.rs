@@ -166,8 +166,8 @@ impl Issuer {
             return Ok(Issued { settings, at, valid: wanted.lifetime() });
         }
         let message = format!(
-            "AWS refuses the policy for the folders of this table ({TOO_LONG}): copy the table to \
-             a folder with a short name, or give the engine keys of its own"
+            "AWS refuses the policy for the locations of this table ({TOO_LONG}): copy the table \
+             to a location with a short name, or give the engine keys of its own"
         );
         Err(Failure::of(errors::TOO_LARGE, message))
     }

@@ -119,7 +119,7 @@ fn slip(entries: &[(usize, Entry)]) -> Option<String> {
         (title.contains(":/") || after_keyword(title).is_some()).then(|| {
             format!(
                 "line {number} begins a profile of AWS, which is not tied to a bucket; for the \
-                 keys of one bucket or folder, write [store s3://bucket/folder]"
+                 keys of one bucket or prefix, write [store s3://bucket/folder]"
             )
         })
     })
@@ -134,9 +134,11 @@ impl Section {
             is_name && folder.scheme() != Scheme::File && !url.contains('*')
         };
         let Some(folder) = Location::parse(url).ok().filter(is_plain) else {
-            return Err("needs the URL of one bucket or folder, without a port, keys or *; write \
-                        it like [store s3://bucket/folder]"
-                .to_owned());
+            return Err(
+                "needs the URL of one bucket or prefix, without a port, keys or *; write it \
+                 like [store s3://bucket/folder]"
+                    .to_owned(),
+            );
         };
         if earlier.iter().any(|section| section.folder == folder) {
             return Err(format!("begins a second section for {folder}; remove one"));
@@ -199,7 +201,7 @@ impl Section {
         {
             Some(Self { folder, .. }) => Err(format!(
                 "lies inside [store {folder}], but in another store; give both the same endpoint \
-                 and region, or folders that do not overlap"
+                 and region, or prefixes that do not overlap"
             )),
             None => Ok(()),
         }

@@ -50,7 +50,7 @@ async fn write(documents: &Documents, url: String) -> Result<(), quorate_wire::F
 async fn a_folder_that_a_frontend_does_not_see_is_not_claimed() {
     let folder = tempfile::tempdir().unwrap();
     let lake = url(folder.path());
-    let alone = cluster(1, disk()).with_peers(others(&["fe2:9010 (it has no such folder)"]));
+    let alone = cluster(1, disk()).with_peers(others(&["fe2:9010 (it has no such directory)"]));
     let refused = alone.claim(&lake, soon()).await.unwrap_err();
     assert!(errors::STORAGE_UNREACHABLE.is(&refused), "{refused}");
     assert!(refused.message.contains("fe2:9010"), "{refused}");

@@ -47,8 +47,8 @@ impl Transfers {
         });
         let Some(rival) = rival(&others, generation, origin, time) else { return Ok(()) };
         Err(TransferError::Unsuitable(format!(
-            "the newest backup is of generation {generation}, which did not begin from the last \
-             backup before it, and so lacks changes. Name one file: {newest}, or {}",
+            "the newest backup is of epoch {generation}, which did not begin from the last backup \
+             before it, and so lacks changes. Name one file: {newest}, or {}",
             folder.join(&rival.to_string())?
         )))
     }

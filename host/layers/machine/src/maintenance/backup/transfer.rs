@@ -350,8 +350,8 @@ impl Transfers {
         let claimed = self.runtime.block_on(self.stores.claimed_around(&folder));
         if let Some(warehouse) = claimed.map_err(|error| cannot("access", &folder, error))? {
             return Err(unsuitable(&format!(
-                "it is in the warehouse {warehouse}, where engines can read them and a clean-up \
-                 can delete them; choose another folder"
+                "it is in the warehouse {warehouse}, where engines can read them and a cleanup can \
+                 delete them; choose another location"
             )));
         }
         let place = Place::from(folder.clone());
@@ -359,7 +359,7 @@ impl Transfers {
             let real = path.ancestors().find_map(|around| around.canonicalize().ok());
             if real.is_some_and(|real| real.ancestors().any(is_data_directory)) {
                 return Err(unsuitable(
-                    &"it is in the meta_dir of a frontend; choose another folder",
+                    &"it is in the meta_dir of a frontend; choose another location",
                 ));
             }
             if !path.is_dir() {

@@ -230,7 +230,7 @@ fn check_fit(
         return Ok(Err("it does not belong to a cluster".to_owned()));
     };
     if (cluster, generation) != (identity.cluster, identity.generation) {
-        return Ok(Err(format!("it belongs to generation {generation} of cluster {cluster}")));
+        return Ok(Err(format!("it belongs to epoch {generation} of cluster {cluster}")));
     }
     let (last, positions) = (manifest.snapshot.last, log.positions());
     if let Some(purged) = positions.purged.filter(|purged| purged.index > last.index) {

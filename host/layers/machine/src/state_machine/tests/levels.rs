@@ -92,7 +92,7 @@ fn a_program_that_lacks_the_level_stalls_at_the_step_and_does_not_open_the_state
     old.apply(&cluster.log.entries);
     cluster.host(change(1, NEXT.0));
     let step = cluster.log.entries.last().unwrap();
-    let told = format!("the cluster is at level {NEXT}, and this program knows levels 1 to");
+    let told = format!("the cluster version is {NEXT}, and this program knows versions 1 to");
     let fault = old.applier.apply(std::slice::from_ref(step), &|_| Ok(())).unwrap_err();
     assert!(fault.0.contains(&told), "{fault}");
     assert_eq!(old.machine.lsn().0 + 1, cluster.node.machine.lsn().0);

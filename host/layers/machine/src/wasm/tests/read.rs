@@ -145,7 +145,7 @@ fn rows_of_another_width_than_described_are_an_error_that_names_the_relation() {
     let call = read_call(Arc::new(MapView::default()));
     let error = module.scan(call, &wider.relations[0], &[], None).unwrap_err().failure();
     assert_eq!(error.code, 1105);
-    let told = "rows of relation 'test.names' are not 2 columns wide";
+    let told = "rows of system table 'test.names' are not 2 columns wide";
     assert!(error.message.contains(told), "{error}");
     // The module still answers further calls.
     let evaluated = evaluate_on(&module, read_call(Arc::new(MapView::default())), "Cx");

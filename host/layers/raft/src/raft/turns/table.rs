@@ -74,9 +74,9 @@ impl Table {
     /// Renews the place of a ticket, or adds one at the end.
     fn enter(&self, key: &[u8], ticket: Ticket) -> Result<(), Status> {
         if key.len() > KEY_BYTES_MAX {
-            return Err(Status::invalid_argument("the key of the turn is too long"));
+            return Err(Status::invalid_argument("the key of the advisory lock is too long"));
         }
-        let full = || Status::resource_exhausted("too many requests wait for turns");
+        let full = || Status::resource_exhausted("too many requests wait for advisory locks");
         let (mut lines, now) = (self.0.lock(), Instant::now());
         if lines.by_key.len() >= KEYS_MAX && !lines.by_key.contains_key(key) {
             lines.by_key.retain(|_, line| line.places.iter().any(|(_, end)| *end > now));

@@ -119,8 +119,8 @@ impl UserShare {
         };
         let admitted = timeout_at(deadline, self.share.enter(decide)).await.ok().flatten();
         admitted.map(Some).ok_or_else(|| {
-            let message = "your large changes have used up your share of the cluster; nothing was \
-                           changed. Send fewer at once, or raise query_timeout";
+            let message = "your large changes have used up your quota; nothing was changed. Send \
+                           fewer at once, or raise query_timeout";
             Failure::of(errors::BUSY, message)
         })
     }

@@ -104,7 +104,9 @@ impl Account {
         );
         Err(match path {
             "" => refused(reason),
-            _ => unconfined(&format!("{reason}. A folder also needs a hierarchical namespace")),
+            _ => unconfined(&format!(
+                "{reason}. A SAS for a directory also needs a hierarchical namespace"
+            )),
         })
     }
 }
@@ -152,7 +154,7 @@ fn opened_path(wanted: &Wanted) -> Result<&str, StoreError> {
     let folders = outermost(&wanted.folders);
     let [folder] = folders[..] else {
         let count = folders.len();
-        return Err(unconfined(&format!("the table has {count} folders, and a SAS opens one")));
+        return Err(unconfined(&format!("the table has {count} locations, and a SAS opens one")));
     };
     if !wanted.written.is_empty() && !wanted.written.contains(folder) {
         return Err(unconfined(&format!("a SAS cannot write only a part of {folder}")));

@@ -76,7 +76,7 @@ impl Account {
         ];
         let url = wanted.setting(SERVICE).unwrap_or(EXCHANGE_URL);
         let advice = "Check that the frontend has the scope cloud-platform. For a table with many \
-                      folders, give the engine keys of its own";
+                      locations, give the engine keys of its own";
         let (token, valid) = ask(&self.client, url, &form, advice).await?;
         let expiry_ms = since_epoch(now + valid).as_millis().to_string();
         let settings = [("gcs.oauth2.token", token), ("gcs.oauth2.token-expires-at", expiry_ms)];

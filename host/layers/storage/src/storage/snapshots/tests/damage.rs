@@ -31,7 +31,7 @@ fn damage_in_an_old_table_file_ends_in_an_error_and_not_in_the_next_snapshot() {
     apply(&*state, 6);
     let error = snapshots.build(2).unwrap_err().to_string();
     // The snapshot finds the changed file, or a compaction finds the damaged block before.
-    for part in ["state/gen-1", ".sst", "remove the folder `state`"] {
+    for part in ["state/gen-1", ".sst", "remove the directory `state`"] {
         assert!(error.contains(part), "{part} in: {error}");
     }
     let reported = state.failure().borrow().clone().expect("the frontend must stop");
