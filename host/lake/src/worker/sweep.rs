@@ -352,3 +352,22 @@ impl Scope for Sweep<'_> {
         *youngest_us = Some(time_us).max(*youngest_us);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Doubt, Found, Summary, problem};
+
+    #[test]
+    fn a_doubt_about_a_hidden_table_names_only_its_bucket() {
+        let doubt = Doubt {
+            table: "a.s.secret".to_owned(),
+            file: "s3://a/secret/1.json".to_owned(),
+            reason: "secret".to_owned(),
+            is_everywhere: true,
+        };
+        let found = Found { hidden: [doubt.table.clone()].into(), ..Found::default() };
+        let summary = Summary { doubts: vec![doubt], ..Summary::default() };
+        let told = problem(&summary, &found).expect("a doubt is a problem");
+        assert!(told.ends_with("in s3://a") && !told.contains("secret"), "{told}");
+    }
+}
