@@ -148,7 +148,7 @@ fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<
     });
     let named = doubts.iter().filter(|doubt: &&Doubt| !found.hidden.contains(&doubt.table));
     let example = named.min_by_key(|doubt| !doubt.is_everywhere).map_or_else(
-        || "This task cleans none of them".to_owned(),
+        || hidden_example(doubts),
         |doubt| format!("{}: cannot use {}: {}", doubt.table, doubt.file, doubt.reason),
     );
     let worst = (!doubts.is_empty()).then(|| {
@@ -159,6 +159,15 @@ fn problem(Summary { doubts, failures, .. }: &Summary, found: &Found) -> Option<
         )
     });
     [worst, spared, failed].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"))
+}
+
+/// Describes doubts about tables whose names and paths not all who see the task may know.
+fn hidden_example(doubts: &[Doubt]) -> String {
+    let worst = doubts.iter().min_by_key(|doubt| !doubt.is_everywhere);
+    let file = worst.and_then(|doubt| Place::parse(&doubt.file).ok());
+    let bucket = file.iter().filter(|file| !file.is_on_disk()).flat_map(Place::ancestors).last();
+    let hint = bucket.map_or(String::new(), |bucket| format!(". It cannot use a file in {bucket}"));
+    format!("This task cleans none of them{hint}")
 }
 
 impl Sweep<'_> {
