@@ -70,13 +70,19 @@ impl Fields<'_> {
     }
 }
 
+/// Removes the quotes and escapes that `?text` adds, unless it has an escape that JSON lacks.
+fn unquoted(text: String) -> String {
+    serde_json::from_str::<String>(&text).unwrap_or(text)
+}
+
 impl Visit for Fields<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
         self.put(field, self.secrets.hide(value));
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        self.record_str(field, &format!("{value:?}"));
+        let text = format!("{value:?}");
+        self.record_str(field, &if field.name() == "message" { text } else { unquoted(text) });
     }
 
     fn record_u64(&mut self, field: &Field, value: u64) {
@@ -93,5 +99,18 @@ impl Visit for Fields<'_> {
 
     fn record_bool(&mut self, field: &Field, value: bool) {
         self.put(field, value);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::unquoted;
+
+    #[test]
+    fn a_text_is_not_quoted_twice() {
+        for text in ["b.s.big", "a \"name\"\n", ""] {
+            assert_eq!(unquoted(format!("{text:?}")), text);
+        }
+        assert_eq!(unquoted("Some(1)".to_owned()), "Some(1)");
     }
 }
