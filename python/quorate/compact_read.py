@@ -26,6 +26,8 @@ BATCH_ROWS = 1 << 15
 BATCH_BYTES = 16 << 20
 FIRST_BATCH_ROWS = 64
 BATCH_GROWTH_MAX = 32
+# Without a buffer, Arrow holds all stored bytes of a row group in memory.
+COLUMN_BUFFER_BYTES = 64 << 10
 NANOS_PER_MICRO = 1000
 LISTS = (pa.ListArray, pa.LargeListArray, pa.FixedSizeListArray)
 LIST_VIEWS = (pa.ListViewArray, pa.LargeListViewArray)
@@ -99,7 +101,11 @@ class Reader:
 
 def opened(old: Local, int96_unit: str) -> parquet.ParquetFile:
     return parquet.ParquetFile(
-        old.path, coerce_int96_timestamp_unit=int96_unit, page_checksum_verification=True
+        old.path,
+        buffer_size=COLUMN_BUFFER_BYTES,
+        coerce_int96_timestamp_unit=int96_unit,
+        page_checksum_verification=True,
+        pre_buffer=False,
     )
 
 

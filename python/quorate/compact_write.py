@@ -38,11 +38,16 @@ def rewritten(table: Table, old: list[Local], deletes: list[Local], to: Scratch)
     folder_of(table, table.specs()[old[0].entry.spec_id], old[0].entry.partition)
     reader, deleted = Reader(table), deleted_rows(old, deletes)
     batches = (one for file in old for one in reader.batches(file, deleted[file.entry.file_path]))
-    return [
-        to.hold(written(table, partition, rows, to))
-        for portion in portions(batches)
-        for partition, rows in arranged(portion, table)
-    ]
+    new: list[Local] = []
+    # The C library keeps freed memory, which neither a sort's large arrays nor DuckDB can reuse.
+    pool = pa.default_memory_pool()
+    for portion in portions(batches):
+        pool.release_unused()
+        new += [to.hold(written(table, *part, to)) for part in arranged(portion, table)]
+        # Otherwise these rows would stay in memory while the next are read.
+        del portion
+    pool.release_unused()
+    return new
 
 
 def portions(batches: Iterable[pa.RecordBatch]) -> Iterator[pa.Table]:

@@ -2,12 +2,15 @@
 
 import struct
 from math import inf, nan
+from random import Random
+from unittest import mock
 
 import pyarrow as pa
 from local_table import LocalCase, columns, spec
 from pyiceberg import types
 from pyiceberg.table.sorting import NullOrder, SortDirection, SortField
 from pyiceberg.transforms import parse_transform
+from quorate import compact_write
 
 LONG, DOUBLE, TEXT = types.LongType(), types.DoubleType(), types.StringType()
 
@@ -108,3 +111,20 @@ class Order(LocalCase):
         ):
             table.edit = lambda it, change=change: it["sort-orders"][-1]["fields"][0].update(change)
             self.assert_declines(table, reason)
+
+    def test_a_sort_begins_without_the_old_file_or_earlier_rows_in_memory(self):
+        table = self.table(columns(x=types.BinaryType()), order=[by(1)])
+        random, portion_bytes = Random(0), 8 << 20
+        table.add({"x": [random.randbytes(256) for _ in range(100_000)]}, use_dictionary=False)
+        real, before, beside = compact_write.arranged, pa.total_allocated_bytes(), []
+
+        def measured(rows, table):
+            beside.append(pa.total_allocated_bytes() - before - rows.nbytes)
+            return real(rows, table)
+
+        with (
+            mock.patch.multiple(compact_write, arranged=measured, ROWS_BYTES_MAX=portion_bytes),
+            mock.patch("quorate.compact_read.BATCH_ROWS", 1024),
+        ):
+            self.assertEqual(table.compact(rewrite_all=True), "compacted 1 file into 4")
+        self.assertLess(max(beside), portion_bytes)
