@@ -10,6 +10,7 @@ mod clock;
 mod files;
 mod import;
 mod inventory;
+mod outages;
 mod register;
 mod remote;
 pub mod rest;

@@ -1,30 +1,30 @@
 //! Gives the library `quorate_lake` the stores of this machine.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt, TryStreamExt};
+use parking_lot::Mutex;
 use quorate::documents::{
     Calls, DocumentStore, ListedPart, Location, Scheme, StoreError, StoreErrorKind, Stores,
 };
 use quorate_lake::{Entry, FILE_BYTES_MAX, Listed, Place, Store};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
-/// Time limit for a call, including all attempts.
-const TIMEOUT: Duration = Duration::from_secs(60);
-/// Time limit once this many calls in a row have failed. Else a store that is away would cost the
-/// long one for each file.
-const SHORT_TIMEOUT: Duration = Duration::from_secs(5);
-const FAILURES_MAX: u32 = 16;
+use super::outages::{Gate, TIMEOUT, is_unanswered};
+
+/// Maximum number of stores that a worker remembers.
+const STORES_MAX: usize = 1024;
 /// Size in bytes of the parts in which a file is read that is too large for a frontend.
 const PART_BYTES: usize = 8 << 20;
 /// The name of the file that tells the time of a store. Clean-ups skip it, as they do markers.
 const CLOCK: &str = ".quorate-clock";
+
+type Gates = BTreeMap<String, Arc<Gate>>;
 
 /// The files that the keys of this machine open. Repeats calls that were not answered.
 #[derive(Clone)]
@@ -32,31 +32,66 @@ pub struct Files {
     store: Arc<dyn DocumentStore>,
     /// The same store if it is a real one, which can have large files and odd keys.
     real: Option<Stores>,
-    calls: Calls,
-    /// The number of calls that have failed since the last success.
-    failures: Arc<AtomicU32>,
+    /// The gate of all places that have none in `gates`.
+    common: Arc<Gate>,
+    /// In a worker, the gate of each bucket, and of each folder that lies in a store of its own.
+    gates: Option<Arc<Mutex<Gates>>>,
 }
 
 impl Files {
     /// Returns the files of a simulated store. The pauses between attempts are always the same.
     pub fn new(store: Arc<dyn DocumentStore>) -> Self {
-        Self { store, real: None, calls: Calls::seeded(0), failures: Arc::default() }
+        Self { store, real: None, common: Gate::new("", Calls::seeded(0)), gates: None }
     }
 
     pub fn real(stores: Stores) -> Self {
-        Self { real: Some(stores.clone()), calls: Calls::default(), ..Self::new(Arc::new(stores)) }
+        let common = Gate::new("", Calls::default());
+        Self { real: Some(stores.clone()), common, ..Self::new(Arc::new(stores)) }
+    }
+
+    /// Returns real files whose calls to an object store fail at once while it is out.
+    pub fn of_worker(stores: Stores) -> Self {
+        Self { gates: Some(Arc::default()), ..Self::real(stores) }
+    }
+
+    /// Returns the gate of a place's store. Disks have none, because a path does not tell its disk.
+    async fn gate(&self, at: &Location) -> Option<Arc<Gate>> {
+        let gates = self.gates.as_ref().filter(|_| at.scheme() != Scheme::File)?;
+        let top = timeout(TIMEOUT, self.store.top_of_store(at)).await.ok()?;
+        let store = top.as_ref().map_or(at.bucket(), Location::as_str);
+        let mut gates = gates.lock();
+        if gates.len() >= STORES_MAX {
+            gates.clear();
+        }
+        let new = || Gate::new(store, Calls::default());
+        Some(Arc::clone(gates.entry(store.to_owned()).or_insert_with(new)))
+    }
+
+    /// Fails if the store of a place is known to be out.
+    pub async fn check_store(&self, at: &Location) -> Result<(), StoreError> {
+        self.gate(at).await.map_or(Ok(()), |gate| gate.check())
+    }
+
+    /// Finds out whether the store is out, after a failure in one of its folders.
+    pub async fn suspect_store(&self, folder: &Location) {
+        let Some(gate) = self.gate(folder).await else { return };
+        // The answer that there is no such file is enough.
+        let Ok(file) = Location::parse(&format!("{folder}/{CLOCK}")) else { return };
+        let store = Arc::clone(&self.store);
+        let probe = move || store.get(&file).map(|found| found.map(drop)).boxed();
+        gate.suspect(folder.as_str(), probe).await;
     }
 
     async fn call<T: Send + 'static>(
         &self,
+        file: &Location,
         call: impl Fn() -> BoxFuture<'static, Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
-        let is_away = self.failures.load(Ordering::Relaxed) >= FAILURES_MAX;
-        let deadline = Instant::now() + if is_away { SHORT_TIMEOUT } else { TIMEOUT };
-        let answer = self.calls.make(deadline, call).await;
-        match answer {
-            Ok(_) => self.failures.store(0, Ordering::Relaxed),
-            Err(_) => drop(self.failures.fetch_add(1, Ordering::Relaxed)),
+        let gate = self.gate(file).await.unwrap_or_else(|| Arc::clone(&self.common));
+        let answer = gate.call(call).await;
+        let is_suspect = answer.as_ref().is_err_and(is_unanswered);
+        if is_suspect && let Some(folder) = file.parent() {
+            self.suspect_store(&folder).await;
         }
         answer
     }
@@ -77,13 +112,13 @@ impl Files {
         let probe = location(&Place::parse(&format!("{folder}/{CLOCK}"))?)?;
         let folder = self.outside_frontend(folder).await?;
         // A worker that was killed may have left one.
-        self.call(|| stores.delete(&probe)).await?;
-        match self.call(|| stores.create(&probe, Bytes::from_static(b"-"))).await {
+        self.call(&probe, || stores.delete(&probe)).await?;
+        match self.call(&probe, || stores.create(&probe, Bytes::from_static(b"-"))).await {
             Err(error) if error.kind != StoreErrorKind::Exists => return Err(error.into()),
             _ => {}
         }
         let listed = timeout(TIMEOUT, stores.children(&folder)).await;
-        self.call(|| stores.delete(&probe)).await?;
+        self.call(&probe, || stores.delete(&probe)).await?;
         let found = listed??.into_iter().find(|file| file.location == probe);
         Ok(found.with_context(|| format!("the store does not list {probe}"))?.created_us)
     }
@@ -91,7 +126,7 @@ impl Files {
     /// Creates a file. Fails if another file has its name.
     pub(crate) async fn create(&self, file: &Place, content: Bytes) -> anyhow::Result<()> {
         let file = self.outside_frontend(file).await?;
-        match self.call(|| self.store.create(&file, content.clone())).await {
+        match self.call(&file, || self.store.create(&file, content.clone())).await {
             // The answer to an earlier attempt may have been lost.
             Err(error) if error.kind == StoreErrorKind::Exists => {
                 ensure!(self.content(&file).await? == Some(content), "{file} exists already");
@@ -106,17 +141,17 @@ impl Files {
             use StoreErrorKind::{Throttled, Unavailable, Unknown};
             !matches!(error.kind, Unavailable | Throttled | Unknown)
         };
-        let (error, stores) = match (self.call(|| self.store.get(file)).await, &self.real) {
+        let (error, stores) = match (self.call(file, || self.store.get(file)).await, &self.real) {
             (Err(error), Some(stores)) if is_final(&error) => (error, stores),
             (found, _) => return Ok(found?),
         };
-        let size = self.call(|| stores.size(file)).await.ok();
+        let size = self.call(file, || stores.size(file)).await.ok();
         let size = size.filter(|size| *size > PART_BYTES as u64).ok_or(error)?;
         ensure!(size <= FILE_BYTES_MAX as u64, "it has more than {FILE_BYTES_MAX} bytes");
         let mut content = Vec::with_capacity(usize::try_from(size)?);
         for begin in (0..size).step_by(PART_BYTES) {
             let end = size.min(begin + PART_BYTES as u64);
-            content.extend_from_slice(&self.call(|| stores.part(file, begin..end)).await?);
+            content.extend_from_slice(&self.call(file, || stores.part(file, begin..end)).await?);
         }
         ensure!(content.len() as u64 == size, "it has changed while it was read");
         Ok(Some(content.into()))
@@ -140,7 +175,7 @@ impl Store for Files {
                 let (stores, file) = (stores.clone(), file.clone());
                 async move { stores.length(&file).await }.boxed()
             };
-            Ok(self.call(length).await?)
+            Ok(self.call(&file, length).await?)
         };
         size.boxed()
     }
@@ -166,7 +201,7 @@ impl Store for Files {
     fn delete<'a>(&'a self, file: &'a Place) -> BoxFuture<'a, anyhow::Result<()>> {
         let delete = async move {
             let file = self.outside_frontend(file).await?;
-            let deleted = self.call(|| self.store.delete(&file)).await;
+            let deleted = self.call(&file, || self.store.delete(&file)).await;
             deleted.with_context(|| format!("cannot delete {file}"))
         };
         delete.boxed()
@@ -190,4 +225,55 @@ pub fn location(place: &Place) -> anyhow::Result<Location> {
 
 pub fn place(location: &Location) -> anyhow::Result<Place> {
     Place::parse(location.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::future::pending;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_outage_fails_the_reads_of_its_bucket_alone() -> anyhow::Result<()> {
+        let files = Files { gates: Some(Arc::default()), ..Files::new(Arc::new(Frozen)) };
+        let dead = Place::parse("s3://a/t/file")?;
+        assert!(files.read(&dead).await.is_err());
+        let began = tokio::time::Instant::now();
+        // A cleanup must not take the file for a missing one.
+        assert!(files.read(&dead).await.is_err());
+        assert!(files.check_store(&location(&dead)?).await.is_err());
+        assert_eq!(files.read(&Place::parse("s3://b/t/file")?).await?, None);
+        assert!(began.elapsed().is_zero());
+        Ok(())
+    }
+
+    type Answer<T> = BoxFuture<'static, Result<T, StoreError>>;
+
+    /// Answers only reads in the bucket `b`, which is empty.
+    struct Frozen;
+
+    impl DocumentStore for Frozen {
+        fn get(&self, at: &Location) -> Answer<Option<Bytes>> {
+            if at.bucket() == "s3://b" {
+                std::future::ready(Ok(None)).boxed()
+            } else {
+                pending().boxed()
+            }
+        }
+
+        fn create(&self, _: &Location, _: Bytes) -> Answer<()> {
+            pending().boxed()
+        }
+
+        fn delete(&self, _: &Location) -> Answer<()> {
+            pending().boxed()
+        }
+
+        fn list(
+            &self,
+            _: &Location,
+        ) -> BoxStream<'static, Result<quorate::documents::Listed, StoreError>> {
+            stream::pending().boxed()
+        }
+    }
 }

@@ -22,7 +22,7 @@ use quorate_lake::worker::{Ending, Event, Worker};
 use quorate_wire::errors;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::files::location;
+use super::files::{Files, location};
 
 /// Time limit for a statement. A query for all tables can take long.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(300);
@@ -55,17 +55,23 @@ async fn work(worker: &Worker, engines: &engines::File, stop: impl Future<Output
 /// Returns the reason if a warehouse is not that of this cluster and generation.
 async fn other_owner(
     stores: &Stores,
+    files: &Files,
     owner: (ClusterId, Generation),
     recovery: Option<u64>,
     warehouse: &Place,
 ) -> anyhow::Result<Option<String>> {
+    let warehouse = location(warehouse)?;
+    files.check_store(&warehouse).await?;
     // A new one remembers no earlier answer.
     let documents = Documents::new(Arc::new(stores.clone()), owner, 0, CACHE_BYTES)
         .with_recovery(move || recovery);
-    match documents.check_owner(&location(warehouse)?, Instant::now() + OWNER_TIMEOUT).await {
+    match documents.check_owner(&warehouse, Instant::now() + OWNER_TIMEOUT).await {
         Ok(()) => Ok(None),
         Err(failure) if errors::OTHER_OWNER.is(&failure) => Ok(Some(failure.message)),
-        Err(failure) => Err(anyhow!(failure.message)),
+        Err(failure) => {
+            files.suspect_store(&warehouse).await;
+            Err(anyhow!(failure.message))
+        }
     }
 }
 

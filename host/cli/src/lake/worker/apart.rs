@@ -79,7 +79,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     lines.try_init().map_err(|error| anyhow!("cannot start the log: {error}"))?;
     warnings.iter().chain(&engines.warnings()).for_each(|warning| tracing::warn!("{warning}"));
 
-    let (files, link) = (Files::real(stores.clone()), watch::Sender::new(None));
+    let (files, link) = (Files::of_worker(stores.clone()), watch::Sender::new(None));
     let engines = Arc::new(engines.with(engines::Compactor::find(files.clone())));
     let frontends = Arc::new(Frontends { stores, files: files.clone(), link, lsn: Mutex::new(0) });
     let is_wanted = |kind: &Kind| kinds.iter().any(|name| name == kind.name());
@@ -228,7 +228,7 @@ impl Cluster for Frontends {
     fn other_owner<'a>(&'a self, at: &'a Place) -> BoxFuture<'a, anyhow::Result<Option<String>>> {
         let look = async move {
             let Link { owner, recovery, .. } = self.current()?.0;
-            other_owner(&self.stores, owner, recovery, at).await
+            other_owner(&self.stores, &self.files, owner, recovery, at).await
         };
         look.boxed()
     }

@@ -64,7 +64,7 @@ impl Inside {
     pub fn start(config: &Config, frontend: &Frontend) -> Self {
         let inside = Self { stop: CancellationToken::new(), ended: CancellationToken::new() };
         let (identity, stores) = (frontend.identity(), Stores::of_frontend(config));
-        let (local, files) = (frontend.local(), Files::real(stores.clone()));
+        let (local, files) = (frontend.local(), Files::of_worker(stores.clone()));
         local.set_metrics(no_metrics().concat());
         let own = Own { local, stores, files, owner: (identity.cluster, identity.generation) };
         let (config, stop) = (config.clone(), inside.stop.clone());
@@ -178,7 +178,7 @@ impl Cluster for Own {
             if at.is_on_disk() {
                 self.stores.check_folder(&location(at)?).await?;
             }
-            other_owner(&self.stores, self.owner, self.local.recovery_us(), at).await
+            other_owner(&self.stores, &self.files, self.owner, self.local.recovery_us(), at).await
         };
         look.boxed()
     }
