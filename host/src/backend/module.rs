@@ -17,7 +17,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_sql::{begins_with_any, quote_string, redacted};
+use quorate_sql::{begins_with_any, quote_string, redacted, tokens};
 use quorate_wire::{Codec, Failure, HttpRequest, Reply, errors};
 use tokio::time::{Instant, timeout_at};
 
@@ -57,14 +57,26 @@ enum Ended {
 
 /// Returns whether a request takes something away, in any module, and so works on a full disk.
 fn room(request: &Request) -> Room {
-    let frees = match request {
-        Request::Http(request) => {
-            HttpRequest::unpack(request).is_ok_and(|it| it.method == "DELETE")
+    match request {
+        Request::Http(it) if HttpRequest::unpack(it).is_ok_and(|it| it.method == "DELETE") => {
+            Room::Removes
         }
-        Request::Text(text) => begins_with_any(text, &["DROP", "REVOKE", "ERASE", "CANCEL"]),
-        Request::Bytes(_) => false,
-    };
-    if frees { Room::Frees } else { Room::Takes }
+        Request::Text(text) if begins_with_any(text, &["REVOKE", "CANCEL", "RELEASE"]) => {
+            Room::Frees
+        }
+        Request::Text(text)
+            if begins_with_any(text, &["DROP", "ERASE"]) || alters_catalog(text) =>
+        {
+            Room::Removes
+        }
+        _ => Room::Takes,
+    }
+}
+
+/// The properties of a catalog decide how much history it keeps.
+fn alters_catalog(text: &str) -> bool {
+    begins_with_any(text, &["ALTER"])
+        && tokens(text).is_ok_and(|all| all.get(1).is_some_and(|it| it.is_word("CATALOG")))
 }
 
 /// Proposes the command of a request. An HTTP client can turn to another frontend, so it does not

@@ -73,7 +73,7 @@ impl Reclaimer {
         }
         let used = self.usage().await.filter(|used| used.snapshot_bytes() < HELD_BYTES_MAX);
         let Some(used) = used else { return false };
-        if begins {
+        if begins || self.cluster.node().proposer().is_full() {
             self.shorten_feed(retained_bytes).await;
         }
         let first =

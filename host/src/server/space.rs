@@ -171,6 +171,7 @@ pub(super) async fn watch_space(
                     room.free_bytes
                 );
             }
+            proposer.note_space(room.free_bytes, low_bytes);
             proposer.set_full(is_full);
             let may = handed_over.is_none_or(|at| at.elapsed() >= HAND_OVER_INTERVAL);
             if is_full && may && hand_over(&health, "the disk is nearly full").await {

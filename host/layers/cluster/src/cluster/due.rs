@@ -103,6 +103,7 @@ pub(in crate::cluster) async fn propose_due(
     applied: impl Fn(&MachineView),
 ) {
     let mut changes = Changes::of(cluster);
+    let proposer = cluster.node().proposer();
     loop {
         // Only the leader proposes, so the others need not read the state after each entry.
         changes.leading().await;
@@ -112,12 +113,17 @@ pub(in crate::cluster) async fn propose_due(
                 changes.wait().await;
                 LOOK_INTERVAL
             }
+            // Steps take room on the disk, also those that remove rows.
+            Some(_) if proposer.removal_pause().is_none() => CLOCK_INTERVAL,
             Some((command, Duration::ZERO)) => {
                 let began = Instant::now();
                 match cluster.propose(command).await {
                     Ok(_) => {
                         applied(&cluster.machine().view());
-                        rest_after(began.elapsed())
+                        match proposer.is_full() {
+                            true => REST_MAX.max(proposer.removal_pause().unwrap_or_default()),
+                            false => rest_after(began.elapsed()),
+                        }
                     }
                     Err(failure) => {
                         crate::logging::debug!(

@@ -11,6 +11,7 @@
 
 mod batcher;
 mod queue;
+mod removals;
 mod returning;
 
 use std::collections::BTreeSet;
@@ -26,6 +27,7 @@ use parking_lot::Mutex;
 use queue::Admission;
 pub(super) use queue::{Answer, ProposalBatch, ProposalClass, Queue};
 use quorate_wire::{Codec, Failure, errors};
+use removals::Removals;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
@@ -52,8 +54,10 @@ const NO_SPACE_PATIENCE: Duration = Duration::from_secs(2);
 #[doc(hidden)]
 pub enum Room {
     Takes,
-    /// The command takes state away, or the right to add state.
+    /// The command takes a right, a task or a pin away.
     Frees,
+    /// The command takes state away, which needs room at first.
+    Removes,
 }
 
 /// Proposes commands, and waits for their outcomes. Clones share one queue and are cheap.
@@ -66,6 +70,7 @@ struct Shared {
     client: u64,
     requests: Mutex<Requests>,
     admission: Arc<Admission>,
+    removals: Removals,
     queue: Arc<Queue>,
     leadership: watch::Receiver<Leadership>,
 }
@@ -85,7 +90,10 @@ impl Proposer {
         leadership: watch::Receiver<Leadership>,
     ) -> Self {
         let (requests, admission) = (Mutex::default(), Arc::default());
-        Self { shared: Arc::new(Shared { client, requests, admission, queue, leadership }) }
+        let removals = Removals::new();
+        Self {
+            shared: Arc::new(Shared { client, requests, admission, removals, queue, leadership }),
+        }
     }
 
     /// Sets whether module commands are refused because this frontend's disk is nearly full. This
@@ -98,6 +106,18 @@ impl Proposer {
     /// Returns whether module commands are refused.
     pub fn is_full(&self) -> bool {
         self.shared.queue.is_full()
+    }
+
+    /// Notes the free space of this frontend's disk, and its low watermark.
+    #[doc(hidden)]
+    pub fn note_space(&self, free_bytes: u64, low_bytes: u64) {
+        self.shared.removals.note_space(free_bytes, low_bytes);
+    }
+
+    /// Returns the least time between two commands that remove state, if the disk allows any.
+    #[doc(hidden)]
+    pub fn removal_pause(&self) -> Option<Duration> {
+        self.shared.removals.pause()
     }
 
     /// Returns the times that the writes of this frontend have spent in each stage.
@@ -136,8 +156,10 @@ impl Proposer {
         give_up: impl Future<Output = ()>,
     ) -> Result<(Lsn, Outcome), ProposeError> {
         let mut class = ProposalClass::of(&action, true);
-        let frees_room = !class.is_of_module() || room == Room::Frees;
-        if self.is_full() && !frees_room {
+        let frees_room = !class.is_of_module() || room != Room::Takes;
+        let removals = &self.shared.removals;
+        let removes = room == Room::Removes;
+        if self.is_full() && (!frees_room || (removes && !removals.admit(deadline).await)) {
             return Err(ProposeError::NoSpace);
         }
         let mut give_up = pin!(give_up.fuse());
@@ -180,7 +202,14 @@ impl Proposer {
                 },
                 Ok(Ok(Answer::NotAppended)) => {}
                 Ok(Ok(Answer::Unconfirmed)) => return Err(ProposeError::OutcomeUnknown),
-                Ok(Ok(Answer::NoSpace)) if frees_room => class.insists = class.is_of_module(),
+                Ok(Ok(Answer::NoSpace)) if frees_room => {
+                    // A disk with room says nothing about the room that the leader has left.
+                    let is_slowed = removes && !class.insists && !self.is_full();
+                    if is_slowed && !removals.admit_slowly(deadline).await {
+                        return Err(ProposeError::LeaderNoSpace.or_unknown(unknown));
+                    }
+                    class.insists = class.is_of_module();
+                }
                 Ok(Ok(Answer::NoSpace)) if Instant::now() < patient_until => {}
                 Ok(Ok(Answer::NoSpace)) => {
                     return Err(ProposeError::LeaderNoSpace.or_unknown(unknown));

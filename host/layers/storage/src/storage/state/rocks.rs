@@ -49,7 +49,8 @@ const FILE_BYTES: u64 = 8 << 20;
 /// Size of the table files that one call of `compact` merges, in bytes.
 const SLICE_BYTES: u64 = 3 * FILE_BYTES;
 /// Size of the files of the next level that one table file may span, and that its merge rewrites.
-const MERGE_BYTES_MAX: u64 = 8 * FILE_BYTES;
+/// A disk that refuses writes must still have room for one such merge in each level.
+const MERGE_BYTES_MAX: u64 = 4 * FILE_BYTES;
 /// Maximum number of table files that are open at the same time.
 const OPEN_FILES_MAX: i32 = 512;
 /// Estimate of the bytes that a record takes up in a RocksDB batch beside its key and value.
