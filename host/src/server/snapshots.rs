@@ -69,7 +69,10 @@ impl SnapshotKeeper {
                 }
             }
             if let Some(upto) = self.dispensable() {
-                tracing::info!(%upto, "purging the log");
+                // A log at its limit in bytes loses a few entries each second.
+                if self.is_whole_batch(upto) {
+                    tracing::info!(%upto, "purging the log");
+                }
                 if let Err(error) = self.cluster.node().purge(upto).await {
                     tracing::warn!("cannot purge the log: {error}");
                 }
@@ -91,6 +94,7 @@ impl SnapshotKeeper {
         }
         if self.is_low() {
             rules.keep_bytes = rules.keep_bytes.min(LOW_KEEP_BYTES);
+            rules.keep_entries = rules.keep_entries.min(LOW_KEEP_ENTRIES);
         }
         rules
     }
@@ -188,18 +192,20 @@ impl SnapshotKeeper {
         let status = self.cluster.node().status();
         let (newest, applied) = (status.snapshot_lsn?.0, self.cluster.machine().lsn().0);
         let purged = status.purged_lsn.unwrap_or_default().0;
-        let keep_entries =
-            if self.is_low() { LOW_KEEP_ENTRIES } else { u64::MAX }.min(rules.keep_entries);
         let needed = self.cluster.node().needs_of_others().after.filter(|_| !self.is_low());
         let by_entries =
-            applied.saturating_sub(keep_entries).min(needed.map_or(u64::MAX, |it| it.0));
+            applied.saturating_sub(rules.keep_entries).min(needed.map_or(u64::MAX, |it| it.0));
         let by_bytes = self.log.start_of_tail(rules.keep_bytes).0.saturating_sub(1);
         let pins = self.log.pins().into_iter().filter(|after| {
             after.0 >= purged && !self.is_tight() && self.log.bytes_after(*after) < PINNED_BYTES_MAX
         });
         let upto = pins.map(|after| after.0).fold(by_entries.max(by_bytes).min(newest), u64::min);
-        let batch = PURGE_ENTRIES_MIN.min(keep_entries / 10 + 1);
         let is_over = by_bytes > purged;
-        (upto > purged && (is_over || upto - purged >= batch)).then_some(Lsn(upto))
+        (upto > purged && (is_over || self.is_whole_batch(Lsn(upto)))).then_some(Lsn(upto))
+    }
+
+    fn is_whole_batch(&self, upto: Lsn) -> bool {
+        let purged = self.cluster.node().status().purged_lsn.unwrap_or_default();
+        upto.0 >= purged.0 + PURGE_ENTRIES_MIN.min(self.rules().keep_entries / 10 + 1)
     }
 }

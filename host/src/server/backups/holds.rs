@@ -1,7 +1,7 @@
 //! Asks the module to keep the documents and files that a backup names.
 //!
 //! The host knows no tables. It sends the statements of "Backups and take-overs" in
-//! `docs/extend/reference.md` to a default module whose description lists them.
+//! `docs/internals/host-services.md` to a default module whose description lists them.
 
 use std::time::Duration;
 
