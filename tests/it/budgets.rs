@@ -1,11 +1,12 @@
 //! A frontend on a small disk, and with little memory and few threads.
 
 use std::fs;
+use std::process::Command;
 use std::thread;
 
 use quorate_tests::disk::Disk;
 use quorate_tests::sim::Dice;
-use quorate_tests::{Cluster, Frontend, eventually, lake};
+use quorate_tests::{Cluster, Ended, Frontend, binary, eventually, lake, run_program};
 use serde_json::json;
 
 const MIB: u64 = 1 << 20;
@@ -32,6 +33,65 @@ fn wait_for_state_below(frontend: &Frontend, mebibytes: u64) {
     });
 }
 
+/// Creates `n0`, `n1` and so on. Returns the value of their property, which has 200 KiB.
+fn create_large_namespaces(frontend: &Frontend, count: usize) -> String {
+    let dice = Dice::new(1);
+    let text: String = (0..200 << 10).map(|_| char::from(dice.within(&(48..=90)) as u8)).collect();
+    for number in 0..count {
+        let body = json!({"namespace": [format!("n{number}")], "properties": {"p": text}});
+        assert_eq!(frontend.ask("POST", NAMESPACES, &body.to_string()).0, 200);
+    }
+    text
+}
+
+#[test]
+fn drops_leave_the_last_room_alone_and_history_can_be_given_up_on_a_full_disk() {
+    let dir = crate::folder();
+    let disk = Disk::mount(&dir.path().join("fe1/meta"), 1024 * MIB);
+    let cluster = Cluster::start_in(dir.path(), 1, None);
+    lake::create(&cluster, &dir.path().join("lake"));
+    let frontend = &cluster.frontends[0];
+    let client = frontend.mariadb();
+    client.ok("ALTER CATALOG lake SET ('history.retention' = '7d'); CREATE DATABASE lake.old");
+    client.ok("ALTER SYSTEM CREATE IMAGE");
+    disk.leave(30 * MIB);
+    eventually("the frontend has seen that almost no room is left", || {
+        client.run("ALTER CATALOG lake SET ('history.retention' = '8d')").err()
+    });
+    client.error("DROP DATABASE lake.old", "ERROR 1021");
+
+    client.ok(&format!("ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '{}')", 1024 * MIB));
+    disk.clear();
+    eventually("drops are accepted", || client.run("DROP DATABASE lake.old").ok());
+    client.ok("ALTER CATALOG lake SET ('history.retention' = 'off'); RELEASE BACKUPS BEFORE 1");
+    client.error("CREATE DATABASE more", "ERROR 1021");
+}
+
+#[test]
+fn a_restore_from_a_pipe_keeps_its_copy_of_the_backup_off_a_small_disk() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_in(dir.path(), 1, None);
+    lake::create(&cluster, &dir.path().join("lake"));
+    let frontend = &cluster.frontends[0];
+    create_large_namespaces(frontend, 250);
+    frontend.mariadb().ok("ALTER SYSTEM CREATE IMAGE");
+    let file = dir.path().join("backup").display().to_string();
+    run_program(["snapshot", "save", &file, "--server", &frontend.rpc()]).expect(0, &[]);
+    let bytes = fs::metadata(&file).expect("the backup exists").len();
+
+    let target = dir.path().join("restored");
+    let disk = Disk::mount(&target, 320 * MIB);
+    disk.leave(2 * bytes - MIB);
+    let restore = |temporary: &std::path::Path| {
+        let script = "exec \"$0\" snapshot restore - --host 127.0.0.1 --meta-dir \"$2\" <\"$1\"";
+        let mut shell = Command::new("sh");
+        shell.args(["-c", script]).arg(binary()).arg(&file).arg(target.join("meta"));
+        Ended::of(shell.env("TMPDIR", temporary))
+    };
+    restore(&target).expect(1, &["nothing was changed", "Set TMPDIR"]);
+    restore(dir.path()).expect(0, &["Users: 'root'@'%'"]);
+}
+
 #[test]
 fn a_full_disk_gets_the_room_of_old_changes_and_of_dropped_rows_back_without_writes() {
     const COUNT: usize = 200;
@@ -42,12 +102,7 @@ fn a_full_disk_gets_the_room_of_old_changes_and_of_dropped_rows_back_without_wri
     let frontend = &mut cluster.frontends[0];
     let low_bytes = setting(frontend, "min_free_disk_bytes");
     assert!((200 * MIB..=256 * MIB).contains(&low_bytes), "{low_bytes}");
-    let dice = Dice::new(1);
-    let text: String = (0..200 << 10).map(|_| char::from(dice.within(&(48..=90)) as u8)).collect();
-    for number in 0..COUNT {
-        let body = json!({"namespace": [format!("n{number}")], "properties": {"p": text}});
-        assert_eq!(frontend.ask("POST", NAMESPACES, &body.to_string()).0, 200);
-    }
+    let text = create_large_namespaces(frontend, COUNT);
     let client = frontend.mariadb();
     client.ok("ALTER SYSTEM CREATE IMAGE");
 

@@ -1,5 +1,6 @@
 //! `quorate snapshot`: snapshots and backups.
 
+mod room;
 mod save;
 
 use std::fs::File;
@@ -261,10 +262,12 @@ fn fetch(options: &mut RestoreOptions, transfers: &Transfers) -> Result<Option<F
     }
     // In a container, the volume of the data directory may be the only place that can be written.
     let near = options.meta_dir.ancestors().find(|folder| folder.is_dir());
-    let copy = tempfile::tempfile_in(near.unwrap_or(Path::new(".")));
+    let near = near.unwrap_or(Path::new("."));
+    let copy = tempfile::tempfile_in(near);
     let copy = copy.or_else(|_| tempfile::tempfile());
     let mut copy = copy.context("cannot create a temporary file in --meta-dir or TMPDIR")?;
     check(&mut copy)?;
+    let copy = room::make_for_restore(copy, near)?;
     options.file = format!("/proc/self/fd/{}", copy.as_raw_fd()).into();
     Ok(Some(copy))
 }
