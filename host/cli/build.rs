@@ -35,6 +35,8 @@ fn main() -> Result<()> {
     let is_release = env::var("PROFILE")? == "release";
     version(is_release)?;
     link_libstdcxx(&out.join("static"))?;
+    // GNU ld, the linker for arm64, reads LZ4 before it knows that RocksDB needs these two files.
+    println!("cargo:rustc-link-arg-bins=-Wl,-u,LZ4_createStream,-u,LZ4_createStreamHC");
     // Releases, tests and `make run` have the shipped bytes. A plain `cargo build` is to end soon.
     let is_shipped = is_release || cfg!(feature = "fault-injection");
     let catalog = match is_shipped {
