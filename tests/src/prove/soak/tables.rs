@@ -54,6 +54,7 @@ pub(super) fn run(dir: &Path, out: &Path, count: usize) -> Result<Vec<Row>> {
     }
     sleep(REST);
     let samples = sampler.finish()?;
+    eprintln!("comparing the digests, and removing the files, which can take many minutes");
     let listed = Row::new("tables", format!("{lost} LOST"), Finding::Violations(lost));
     Ok([vec![pulse.row(), listed], fleet.judge()?, levels::figures(&samples)].concat())
 }
