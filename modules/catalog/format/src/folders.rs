@@ -63,7 +63,7 @@ fn rebuilt(url: &str) -> Result<String, Refusal> {
     let parts: Vec<_> = split.bucket().into_iter().chain(split.segments()).collect();
     let is_folder = !parts.is_empty() && !parts.iter().any(|part| [".", ".."].contains(part));
     match split.normal().filter(|_| is_folder) {
-        None => Err(refused("it has no directory or prefix, or a part '.' or '..'")),
+        None => Err(refused("it has no folder, or a part '.' or '..'")),
         Some(normal) if parts.len() <= DEPTH_MAX => Ok(normal),
         Some(_) => Err(refused(&format!("it has more than {DEPTH_MAX} parts"))),
     }
