@@ -6,7 +6,6 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use quorate::storage::{Space, Watermarks};
 
 const MIB: u64 = 1 << 20;
 /// The room for the WAL and for compiled modules, which a backup does not contain.
@@ -37,5 +36,6 @@ pub fn make_for_restore(mut copy: File, target: &Path) -> Result<File> {
 }
 
 fn free_bytes(path: &Path) -> Option<u64> {
-    Some(Space::new(path, Watermarks::default()).check().ok()?.free_bytes)
+    let disk = rustix::fs::statvfs(path).ok()?;
+    Some(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
