@@ -6,6 +6,7 @@ mod clients;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use quorate::types::Level;
@@ -13,13 +14,15 @@ use quorate::types::Level;
 use self::back::WayBack;
 use self::clients::{Clients, Written};
 use super::report::{Finding, Row};
-use crate::{Cluster, Ended, Frontend, eventually, lake, run_program};
+use crate::{Cluster, Ended, Frontend, eventually, eventually_within, lake, run_program};
 
 const VOTERS: usize = 3;
 /// Position of the observer in the cluster.
 const OBSERVER: usize = VOTERS;
 /// The advice in every message about an upgrade that is not finished.
 const ADVICE: &str = "run `quorate upgrade`";
+/// A frontend announces the new level only after it has compiled the catalog for that level.
+const COMPILE_LIMIT: Duration = Duration::from_mins(10);
 
 /// Options of the proof.
 #[derive(Debug, Clone, clap::Args)]
@@ -234,7 +237,7 @@ impl Proof {
     /// Checks that statements, metrics and logs say that the upgrade is not finished.
     fn check_waiting(&mut self) {
         let all = self.cluster.frontends.len();
-        let text = eventually("each row of SHOW FRONTENDS advises the upgrade", || {
+        let text = eventually_within(COMPILE_LIMIT, "each frontend advises the upgrade", || {
             let mut texts = self.shown("SHOW FRONTENDS");
             texts.retain(|text| text.contains(ADVICE));
             (texts.len() == all).then(|| texts.swap_remove(0))
