@@ -21,7 +21,7 @@ const VOTERS: usize = 3;
 const OBSERVER: usize = VOTERS;
 /// The advice in every message about an upgrade that is not finished.
 const ADVICE: &str = "run `quorate upgrade`";
-/// A frontend announces the new level only after it has compiled the catalog for that level.
+/// Time limit for a step in which frontends compile the catalog, for example for the new level.
 const COMPILE_LIMIT: Duration = Duration::from_mins(10);
 
 /// Options of the proof.

@@ -6,9 +6,9 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::clients::Written;
-use super::{Proof, Release, VOTERS, choose};
+use super::{COMPILE_LIMIT, Proof, Release, VOTERS, choose};
 use crate::prove::report::{Finding, Row};
-use crate::{Cluster, Ended, Frontend, run_program};
+use crate::{Cluster, Ended, Frontend, eventually_within, run_program};
 
 /// The property that the new catalog commits, so that the backup lacks it.
 pub const AFTER_UPGRADE: &str = "after_upgrade";
@@ -79,6 +79,11 @@ impl WayBack {
         let mut cluster = Cluster::grow(&self.dir, first);
         for _ in 1..VOTERS {
             cluster.add_prepared("FOLLOWER", 0, prepare);
+        }
+        for frontend in &cluster.frontends {
+            eventually_within(COMPILE_LIMIT, "the old program has compiled the catalog", || {
+                frontend.mariadb().run("SHOW TABLES FROM back.d").ok()
+            });
         }
         cluster.wait_whole();
         cluster
