@@ -1,4 +1,4 @@
-"""Works with the branches and moments of a Quorate cluster, or runs a temporary catalog.
+"""Works with the branches and the history of a Quorate cluster, or runs a temporary catalog.
 
 with quorate.connect("http://127.0.0.1:8030").branch("nightly") as branch:
     branch.duckdb.sql("DELETE FROM lake.shop.orders WHERE status = 'cancelled'")

@@ -38,7 +38,7 @@ class Branch(Warehouse):
         #: A name such as "nightly~4711", which never means a later branch of the same name.
         self.pinned_name = name
         self.pinned_warehouse = f"{clients.name}@{name}"
-        #: The result of the last merge that has changed the lake, or else of the last merge.
+        #: The result of the last merge that has changed main, or else of the last merge.
         self.merged: Outcome | None = None
         self._lake, self._is_dropped = quoting.name(clients.name), False
         self._appends = " WITH APPENDS" if with_appends else ""
@@ -67,18 +67,18 @@ class Branch(Warehouse):
             log.warning("The branch %s is merged, but not dropped: %s", self.warehouse, failure)
 
     def base(self) -> str:
-        """Returns the moment of the lake at which the branch began, or was last merged."""
+        """Returns the point in time of main at which the branch began, or was last merged."""
         return str(self._row()["Position"])
 
     def diff(self, *, keys: Keys | None = None, limits: DiffLimits | None = None) -> Diff:
-        """Returns the changes of the branch since its base, without those of the lake since then.
+        """Returns the changes of the branch since its base, without those of main since then.
 
         `keys` has the columns that pair the rows of a table, in place of its primary key.
         """
         return self._diff(keys or {}, limits or DiffLimits())
 
     def plan_merge(self) -> MergePlan:
-        """Tries the merge with the lake's rules, and changes nothing."""
+        """Tries the merge with the rules of main, and changes nothing."""
         # A plan without rows would name no version.
         version = self._row().get("Version")
         plan = self._plan(None)
@@ -115,7 +115,7 @@ class Branch(Warehouse):
         return diff.version
 
     def merge(self, version: str | None = None) -> Outcome:
-        """Gives the lake all changes or none. The branch then begins again at the lake's state.
+        """Gives main all changes or none. The branch then begins again at the state of main.
 
         Fails with 1020 unless the branch has this `version`, or else the one that `gate` has seen.
         """

@@ -1,4 +1,4 @@
-"""A catalog of a running cluster, with its branches, tags and moments."""
+"""A catalog of a running cluster, with its branches, tags and history."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Connection(Warehouse):
         self.close()
 
     def close(self) -> None:
-        """Closes the DuckDB connections, also those of branches and moments."""
+        """Closes the DuckDB connections, also those of branches and points in time."""
         for one in list(self._opened):
             one.close()
         super().close()
@@ -60,8 +60,8 @@ class Connection(Warehouse):
         """Creates a branch. As a `with` block, it merges on success and stays on failure.
 
         `replace` first discards a branch with this name, such as that of a failed run. The branch
-        begins now or `at` a moment, and is dropped `expire_after` its last write, such as "1d".
-        `with_appends` lets the merge replay appends over tables that have changed in the lake.
+        begins now or `at` a point in time, and is dropped `expire_after` its last write, such as
+        "1d". `with_appends` lets the merge replay appends over tables that have changed in main.
         """
         verb = "CREATE OR REPLACE" if replace else "CREATE"
         statement = f"{verb} BRANCH {self._on_catalog(name)}{_as_of(at)}"
@@ -99,7 +99,7 @@ class Connection(Warehouse):
         return [row["Name"] for row in rows]
 
     def tag(self, name: str, *, at: Moment | None = None) -> Tag:
-        """Keeps the present state of all tables, or that `at` a moment, until `drop_tag`."""
+        """Keeps the state of all tables, now or `at` a point in time, until `drop_tag`."""
         self.sql(f"CREATE TAG {self._on_catalog(name)}{_as_of(at)}")
         for tag in self.tags():
             if tag.name == name:
@@ -116,7 +116,7 @@ class Connection(Warehouse):
         self.sql(f"DROP TAG {self._on_catalog(name)}")
 
     def at(self, moment: Moment) -> Warehouse:
-        """Returns the catalog as it was at a moment, for reading."""
+        """Returns the catalog as it was at a point in time, for reading."""
         own = f"{self.name}@"
         past = Warehouse(
             self._frontend, self._clients, f"{own}{moment_text(moment).removeprefix(own)}"
@@ -133,7 +133,7 @@ class Connection(Warehouse):
         keys: Keys | None = None,
         limits: DiffLimits | None = None,
     ) -> Diff:
-        """Returns the changes from one moment to another, by default to the present.
+        """Returns the changes from one point in time to another, by default to the present.
 
         `keys` has the columns that pair the rows of a table, in place of its primary key.
         """
@@ -146,7 +146,7 @@ class Connection(Warehouse):
     def restore(
         self, moment: Moment, *, database: str | None = None, table: str | None = None
     ) -> Outcome:
-        """Sets the whole catalog back to a moment, or one `database`, or one `table`.
+        """Sets the whole catalog back to a point in time, or one `database`, or one `table`.
 
         The table is "shop.orders", or only its own name if the database is given too. The restore
         drops tables that were created since.

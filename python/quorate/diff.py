@@ -85,7 +85,7 @@ class TableDiff:
     #: The reason why a part of the comparison is missing.
     problem: str | None = None
     notes: tuple[str, ...] = ()
-    #: The lake has changed this table too, since the branch began.
+    #: Main has changed this table too, since the branch began.
     changed_in_lake: bool = False
     #: Whether a row remains. This can be known although `rows_after` is not.
     has_rows_after: bool | None = None

@@ -29,10 +29,10 @@ class Rows(list[dict[str, Any]]):
 
 @dataclass(frozen=True)
 class Tag:
-    """A name that keeps a moment of the whole catalog."""
+    """A name that keeps a point in time of the whole catalog."""
 
     name: str
-    #: The moment as generation and LSN, such as "1:4711".
+    #: The point in time as epoch and LSN, such as "1:4711".
     position: str
     time: datetime
 
@@ -56,9 +56,9 @@ class Outcome:
 
     #: The number of changed tables, views and databases.
     changed: int
-    #: The moment before. None if nothing has changed.
+    #: The point in time before the change. None if nothing has changed.
     before: str | None
-    #: The tag that keeps this moment, unless the catalog's retention does.
+    #: The tag that keeps this point in time, unless the catalog's retention does.
     tag: str | None
     #: The SQL that takes the change back, together with later commits to the changed tables.
     undo: str | None
@@ -78,12 +78,12 @@ class PlannedChange:
     #: The table or view.
     name: str | None
     kind: str
-    #: "create", "replace", "change", "rename", "drop", or "none" if only the lake has changed it.
+    #: "create", "replace", "change", "rename", "drop", or "none" if only main has changed it.
     change: str
     rows_in_lake: int | None
     rows_on_branch: int | None
     conflict: str | None
-    #: The verdict of rules and privileges. None if the change was not judged.
+    #: The result of rules and privileges. None if the change was not evaluated.
     rules: str | None
     details: str | None
     #: "conflict", "refusal", "unchecked", "warning", "remark", or None if there is nothing to say.

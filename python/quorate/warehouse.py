@@ -1,4 +1,4 @@
-"""A catalog, a branch or a moment, with its clients."""
+"""A catalog, a branch or a point in time, with its clients."""
 
 from __future__ import annotations
 
