@@ -1,4 +1,4 @@
-"""Starts the trial. docs/reference/guarantees.md describes it."""
+"""Starts the trial. docs/internals/reliability.md describes it."""
 
 import sys
 
