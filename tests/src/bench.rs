@@ -25,6 +25,7 @@ pub mod state;
 pub mod tables;
 pub mod threads;
 pub mod usage;
+mod warm_up;
 
 use futures_util::future::LocalBoxFuture;
 use quorate_cli::load::Plan;

@@ -1,25 +1,28 @@
 //! Appends and loads of few and many clients, beside the catalogs in Java.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
-use quorate_cli::load::Plan;
 use serde_json::json;
 
 use super::{Catalog, FIRST_SNAPSHOTS};
 use crate::bench::chart::{self, Panel};
 use crate::bench::lake::Options;
 use crate::bench::lake::site::{Server, Site};
+use crate::bench::warm_up::WarmUp;
 use crate::bench::{Operation, System, report};
 
 /// Numbers of clients. Few are the usual case for a catalog.
 const CLIENTS: [usize; 3] = [1, 8, 64];
 /// Number of tables of each catalog.
 const TABLES: usize = 256;
-/// The load with which a JVM compiles its code: numbers of clients, and times as those of so many
-/// rounds.
-const WARM_UP: [(Operation, usize, u32); 3] =
-    [(Operation::Put, 8, 18), (Operation::Put, 1, 3), (Operation::Get, 8, 6)];
+/// The loads with which a JVM compiles its code. A catalog answers far more loads than appends in
+/// the same time.
+const WARM_UP: [WarmUp; 2] = [
+    WarmUp { operation: Operation::Put, clients: 8, window: Duration::from_secs(10) },
+    WarmUp { operation: Operation::Get, clients: 8, window: Duration::from_secs(4) },
+];
 
 /// Measures all catalogs of a site, and prints and returns the results.
 pub async fn run(site: &Site, options: &Options) -> Result<Vec<Panel>> {
@@ -30,12 +33,9 @@ pub async fn run(site: &Site, options: &Options) -> Result<Vec<Panel>> {
         // Nessie shows only the newest snapshot of a table, and refuses to remove one.
         let kept = if server == Server::Nessie { usize::MAX } else { FIRST_SNAPSHOTS };
         catalog.fill(client, options, &json!({}), (1, kept)).await?;
-        // All get the same load, so that their tables have histories of a similar length.
-        eprintln!("{}: warming up", catalog.name);
-        for (operation, clients, rounds) in WARM_UP {
-            let plan =
-                Plan { duration: options.rounds.plan.duration * rounds, ..options.rounds.plan };
-            catalog.run(operation, clients, plan).await?;
+        // Quorate is warmed up too, so that the tables of all catalogs have a history.
+        for warm_up in WARM_UP {
+            warm_up.run(&catalog).await?;
         }
         catalogs.push(catalog);
     }
