@@ -13,6 +13,8 @@ use quorate_wire::errors::{Entry, TABLE};
 mod layers;
 #[path = "tidy/paths.rs"]
 mod paths;
+#[path = "tidy/promises.rs"]
+mod promises;
 
 /// Maximum length of a source file, in lines.
 const FILE_LINES_MAX: usize = 500;
@@ -330,29 +332,6 @@ fn error_numbers_and_states_are_written_in_their_table_only() {
                     let line = code[..at].lines().count();
                     findings.push(format!("{name}:{line}: use a code of quorate_wire::errors"));
                 }
-            }
-        }
-    }
-    report(&findings);
-}
-
-#[test]
-fn each_promise_about_security_names_tests_that_exist() {
-    let text = fs::read_to_string(xtask::workspace().join("SECURITY.md"));
-    let text = text.expect("the document can be read");
-    let (_, promises) = text.split_once("| promise | test |").expect("the document has the table");
-    let rows = promises.lines().take_while(|line| line.is_empty() || line.starts_with('|'));
-    let (all, mut findings) = (files(), Vec::new());
-    for row in rows.filter(|row| row.contains(" | ") && !row.starts_with("| **")) {
-        let tests = row.rsplit(" | ").next().unwrap_or_default();
-        let tests: Vec<_> = tests.split('`').skip(1).step_by(2).collect();
-        if tests.is_empty() {
-            findings.push(format!("no test in: {row}"));
-        }
-        for test in tests {
-            let opening = format!("fn {test}(");
-            if !all.iter().any(|(_, text)| text.contains(&opening)) {
-                findings.push(format!("there is no test {test}"));
             }
         }
     }
