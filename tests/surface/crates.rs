@@ -28,16 +28,25 @@ const UNRELEASED: &str = "unreleased.rust";
 /// Separates an item and its promises in a file.
 const SEPARATOR: &str = " | ";
 
-fn list(root: &Path, items: fn(&str, &Path) -> Lines) -> Lines {
+fn list(root: &Path, items: sdk::List) -> Lines {
     let of_crate = |(name, folder)| items(name, &root.join(folder).join("src/lib.rs"));
     let lines = CRATES.into_iter().flat_map(of_crate).map(|line| line.replacen("sdk ", "", 1));
     lines.chain(proto::members(&root.join("host/proto"))).collect()
 }
 
-/// Returns the text of a list, in which the promises about an item share a line.
+/// Returns the promises of all releases.
+fn promised() -> Lines {
+    let lists = source::files(folder(), "crates");
+    assert!(!lists.is_empty(), "{} has no list of crates", folder().display());
+    let packed: Lines = lists.iter().flat_map(|path| read_list(path)).collect();
+    packed.iter().flat_map(|line| unpacked(line)).collect()
+}
+
+/// Returns the text of a list with the promises that no release has made. The promises about an
+/// item share a line.
 pub fn packed(root: &Path) -> String {
     let mut items = BTreeMap::<String, String>::new();
-    for line in list(root, sdk::list_shown) {
+    for line in &list(root, sdk::list_shown) - &promised() {
         assert!(!line.contains(SEPARATOR), "{line}");
         // An item is a path, or a crate and a type.
         let words: Vec<_> = line.split(' ').collect();
@@ -75,10 +84,7 @@ fn compare_additions(added: &Lines, listed: &Lines) -> String {
 
 #[test]
 fn public_rust_items_stay_and_new_types_can_grow() {
-    let lists = source::files(folder(), "crates");
-    assert!(!lists.is_empty(), "{} has no list of crates", folder().display());
-    let packed: Lines = lists.iter().flat_map(|path| read_list(path)).collect();
-    let promised: Lines = packed.iter().flat_map(|line| unpacked(line)).collect();
+    let promised = promised();
     let (present, exceptions) =
         (list(&workspace(), sdk::list), read_list(&folder().join("exceptions")));
     let mut findings = String::new();

@@ -64,14 +64,14 @@ fn program() -> PathBuf {
 }
 
 /// Returns the list for a tree of sources and the program that was built from it.
-fn surface(root: &Path, program: &Path) -> Lines {
+fn surface(root: &Path, program: &Path, items: sdk::List) -> Lines {
     let kinds = [
         commands::list(program),
         header::list(&source::read(&root.join("guest-sdk/c/quorate.h"))),
         names::list(root),
         proto::list(&root.join("host/proto")),
-        sdk::list("quorate_guest", &root.join("guest-sdk/src/lib.rs")),
-        sdk::list("quorate_wire", &root.join("guest-sdk/wire/src/lib.rs")),
+        items("quorate_guest", &root.join("guest-sdk/src/lib.rs")),
+        items("quorate_wire", &root.join("guest-sdk/wire/src/lib.rs")),
         wit::list(&root.join("wit")),
         words::list(root),
     ];
@@ -88,13 +88,16 @@ fn kind(line: &str) -> &str {
     line.split(' ').next().unwrap_or_default()
 }
 
+/// Writes the lines that no other list has, without those of hidden items.
 fn write_list(version: &str) {
     let path = folder().join(format!("{version}.txt"));
     assert!(!path.exists(), "{} exists, and the list of a release never changes", path.display());
     let root = env::var_os(SOURCES).map_or_else(workspace, PathBuf::from);
     let crates = crates::packed(&root);
     fs::write(path.with_extension("crates"), crates).expect("the list can be written");
-    let mut lines = surface(&root, &program());
+    let earlier: Lines =
+        source::files(folder(), "txt").iter().flat_map(|it| read_list(it)).collect();
+    let mut lines = &surface(&root, &program(), sdk::list_shown) - &earlier;
     // Words that came with a higher level are in no digest.
     if source::host_files(&root, "state_machine")
         .iter()
@@ -125,7 +128,7 @@ fn everything_that_a_release_has_offered_is_still_there() {
         return write_list(&version);
     }
     let program = program();
-    let mut kept = surface(&workspace(), &program);
+    let mut kept = surface(&workspace(), &program, sdk::list);
     kept.extend(read_list(&folder().join("exceptions")));
     let lists = source::files(folder(), "txt");
     assert!(!lists.is_empty(), "{} has no list", folder().display());

@@ -25,7 +25,7 @@ pub fn list(root: &Path) -> Lines {
     for script in source::files(&root.join("bin"), "sh") {
         lines.extend(named("env", &VARIABLES, source::read(&script).split(|c| !is_in_name(c))));
     }
-    for file in source::host_files(root, "http/metrics") {
+    for file in source::host_files(root, "") {
         lines.extend(named("metric", &METRICS, code_of(&file).split('"')));
     }
     lines

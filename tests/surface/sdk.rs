@@ -12,6 +12,8 @@ use syn::{Item, UseTree};
 use crate::Lines;
 use crate::source::{self, has};
 
+/// Lists the items of the library with this name and this `lib.rs`.
+pub type List = fn(&str, &Path) -> Lines;
 /// Reads a file of sources.
 type Parse = fn(&Path) -> syn::File;
 

@@ -35,6 +35,10 @@ pub fn parse(path: &Path) -> syn::File {
 
 /// Works like [`parse`], but makes each item private that the documentation hides.
 pub fn parse_shown(path: &Path) -> syn::File {
+    parse_shown_text(path, &read(path))
+}
+
+fn parse_shown_text(path: &Path, text: &str) -> syn::File {
     let mut is_hidden = false;
     let shown = |line: &str| {
         let code = line.trim_start();
@@ -45,19 +49,25 @@ pub fn parse_shown(path: &Path) -> syn::File {
         let is_private = std::mem::take(&mut is_hidden);
         code.strip_prefix("pub ").filter(|_| is_private).unwrap_or(line).to_owned()
     };
-    let mut file = parse_text(path, &read(path).lines().map(shown).collect::<Vec<_>>().join("\n"));
-    file.items.iter_mut().for_each(drop_hidden_methods);
+    let mut file = parse_text(path, &text.lines().map(shown).collect::<Vec<_>>().join("\n"));
+    file.items.iter_mut().for_each(drop_hidden_members);
     file
 }
 
-/// Removes the methods of a hidden `impl`, and the hidden methods that a trait provides.
-fn drop_hidden_methods(item: &mut syn::Item) {
+/// Removes the methods of a hidden `impl`, the hidden members that a trait provides, and the hidden
+/// variants that no `match` must name.
+fn drop_hidden_members(item: &mut syn::Item) {
     match item {
         syn::Item::Impl(block) if has(&block.attrs, "doc(hidden)") => block.items.clear(),
         syn::Item::Trait(declared) => declared.items.retain(|member| match member {
             syn::TraitItem::Fn(it) => it.default.is_none() || !has(&it.attrs, "doc(hidden)"),
+            syn::TraitItem::Const(it) => it.default.is_none() || !has(&it.attrs, "doc(hidden)"),
             _ => true,
         }),
+        syn::Item::Enum(declared) if has(&declared.attrs, "non_exhaustive") => {
+            let variants = std::mem::take(&mut declared.variants).into_iter();
+            declared.variants = variants.filter(|it| !has(&it.attrs, "doc(hidden)")).collect();
+        }
         _ => {}
     }
 }
@@ -160,4 +170,16 @@ pub fn only(names: impl IntoIterator<Item = String>) -> String {
 #[should_panic(expected = "the host has no module moved_away")]
 fn a_pattern_that_matches_no_file_fails() {
     host_files(&crate::workspace(), "moved_away");
+}
+
+#[test]
+fn a_hidden_variant_is_promised_only_if_a_match_must_name_it() {
+    let variants = |attribute: &str| {
+        let code = format!("{attribute}\npub enum E {{\nShown,\n#[doc(hidden)]\nHidden,\n}}");
+        let file = parse_shown_text(Path::new(""), &code);
+        let [syn::Item::Enum(declared)] = file.items.as_slice() else { panic!("it has one enum") };
+        Vec::from_iter(declared.variants.iter().map(|variant| variant.ident.to_string()))
+    };
+    assert_eq!(variants("#[non_exhaustive]"), ["Shown"]);
+    assert_eq!(variants(""), ["Shown", "Hidden"]);
 }

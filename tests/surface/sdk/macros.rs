@@ -19,7 +19,8 @@ pub fn expand(item: Item) -> Option<Item> {
             let names = rows.iter().filter(|it| matches!(it, TokenTree::Ident(_))).step_by(2);
             quote!(pub enum Reason { #(#names),* })
         }
-        ("bindgen" | "export" | "object" | "optional" | "thread_local" | "word", _) => return None,
+        ("bindgen" | "export" | "object" | "optional" | "word", _) => return None,
+        ("task_local" | "thread_local", _) => return None,
         _ => return Some(item),
     };
     Some(syn::parse2(code).expect("the call has the form that its macro takes"))
