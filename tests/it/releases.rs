@@ -2,6 +2,7 @@
 //!
 //! The README beside the fixtures describes them, and the format of `expected.txt`.
 
+mod level_eight;
 mod level_five;
 mod level_seven;
 mod level_six;
@@ -10,11 +11,15 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use quorate::cluster::VERSION;
 use quorate::types::Level;
-use quorate_tests::{Ended, Frontend, binary, eventually, files, modules};
+use quorate_tests::{Ended, Frontend, binary, eventually, eventually_within, files, modules};
 use serde_json::Value;
+
+/// On a new machine, a module waits while the frontend compiles the catalogs of a fixture.
+const COMPILE_LIMIT: Duration = Duration::from_mins(5);
 
 /// A folder of fixtures with `expected.txt`, from a cluster that a release has founded.
 struct Fixture {
@@ -28,8 +33,8 @@ struct Fixture {
     fields: &'static str,
 }
 
-/// The cluster of release 0.1.0. The archives of 0.2.0 to 0.2.3 continue it. Those of 0.3.0 and
-/// 0.4.0 only have the same folder and port.
+/// The cluster of release 0.1.0. The archives of 0.2.0 to 0.2.3 continue it. Those from 0.3.0
+/// on only have the same folder and port.
 const FIRST: Fixture = Fixture {
     commit: "49c0d13",
     home: "/tmp/quorate-release-49c0d13",
@@ -215,7 +220,11 @@ impl Release {
 
     /// Activates a module, and accepts what that breaks.
     fn activate(&self, module: &str) -> Vec<String> {
-        let plan = self.sql("root", &format!("EXPLAIN ACTIVATE MODULE '{module}'"));
+        let plan = eventually_within(COMPILE_LIMIT, "the frontend acknowledges the module", || {
+            let plan = self.sql("root", &format!("EXPLAIN ACTIVATE MODULE '{module}'"));
+            let mut missing = plan.iter().filter_map(|line| line.strip_prefix("MissingVoters\t"));
+            missing.all(str::is_empty).then_some(plan)
+        });
         let token = plan.iter().find_map(|line| line.strip_prefix("Token\t"));
         let breaking = token.map(|token| format!("BREAKING '{token}'")).unwrap_or_default();
         self.frontend.mariadb().ok(&format!("ACTIVATE MODULE '{module}' {breaking}"));

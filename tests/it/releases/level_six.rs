@@ -60,13 +60,16 @@ pub(super) fn verify_and_upgrade(archive: &str) -> Release {
     release
 }
 
-/// Checks the catalog `lake`, which the fixtures of 0.3.0 and 0.4.0 fill by the same steps.
+/// Checks the catalog `lake`, which the fixtures since 0.3.0 fill by the same steps.
 pub(super) fn assert_lake_and_merge(mut release: Release) {
     assert_eq!(rows(&release, "lake"), ["events\t3", "orders\t4", "report\t1"]);
     assert_eq!(rows(&release, "lake@damaged"), ["events\t3", "orders\t1", "report\t1"]);
     for (query, row) in [
         ("SELECT Name, ExpireAfter FROM quorate.branches WHERE Name = 'dev'", "dev\tnever"),
-        ("SELECT Object, Refusals FROM quorate.commit_rules", "lake.shop.report\t1"),
+        (
+            "SELECT Object, Refusals FROM quorate.commit_rules WHERE `Catalog` = 'lake'",
+            "lake.shop.report\t1",
+        ),
         ("SELECT Delivered, Pending, Message FROM quorate.webhooks", "1\t2\tthe receiver is away"),
         ("SELECT name FROM lake.shop.`report$refs`", "main"),
     ] {
