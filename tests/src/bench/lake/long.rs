@@ -89,7 +89,7 @@ impl System {
         self.bytes = answer.len();
         for _ in 0..COMMITS {
             let (name, began) = (format!("plain-{}", rand::random::<u64>()), Instant::now());
-            if site.name() == "minio" {
+            if site.has_bucket() {
                 files.write(&format!("s3://{BUCKET}/{name}"), answer.clone()).await?;
             } else {
                 let mut file = std::fs::File::create(site.dir.join(name))?;

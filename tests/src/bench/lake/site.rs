@@ -12,9 +12,13 @@ use crate::bench::java::JavaCatalog;
 use crate::bench::rustberg::Rustberg;
 use crate::bench::seaweedfs::Seaweedfs;
 use crate::lake::appender::create_namespace;
-use crate::lake::http::Client;
+use crate::lake::http::{Client, Miss};
 use crate::lake::{self, BUCKET, Minio, Python, Rows, addresses};
 use crate::{Cluster, Frontend};
+
+/// Number of times that a request is sent to a store that does not answer it. A store may close an
+/// idle connection just when a request begins.
+const STORE_ATTEMPTS: usize = 3;
 
 /// A catalog that runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,7 +128,11 @@ impl Site {
 
     /// Returns the name of the store.
     pub fn name(&self) -> &'static str {
-        if self.minio.is_some() { "minio" } else { "folder" }
+        if self.has_bucket() { "MinIO" } else { "local" }
+    }
+
+    pub fn has_bucket(&self) -> bool {
+        self.minio.is_some()
     }
 
     /// Returns the catalogs, Quorate first.
@@ -204,8 +212,51 @@ fn local(url: &str) -> &str {
     url.trim_start_matches("file://")
 }
 
+/// Reads or writes a whole object, so a repetition does no harm.
 async fn send(client: &mut Client, method: &str, url: &str, content: Bytes) -> Result<Bytes> {
     let (_, key) = url.trim_start_matches("s3://").split_once('/').context("no key")?;
-    let answer = client.send(method, &format!("{BUCKET}/{key}"), content).await;
+    let path = format!("{BUCKET}/{key}");
+    let mut answer = client.send(method, &path, content.clone()).await;
+    for _ in 1..STORE_ATTEMPTS {
+        let Err(Miss::Unknown(reason) | Miss::Unavailable(reason)) = &answer else { break };
+        eprintln!("repeating {method} {url}: {reason}");
+        answer = client.send(method, &path, content.clone()).await;
+    }
     answer.map_err(|miss| anyhow!("{method} {url}: {miss:?}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Starts a store that closes its first connections without an answer. Returns its address.
+    async fn store_that_closes(connections: usize) -> Result<String> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let address = listener.local_addr()?.to_string();
+        tokio::spawn(async move {
+            for number in 0..=connections {
+                let (mut stream, _) = listener.accept().await?;
+                let mut lines = BufReader::new(&mut stream).lines();
+                while lines.next_line().await?.is_some_and(|line| !line.is_empty()) {}
+                if number == connections {
+                    stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nlist").await?;
+                }
+            }
+            anyhow::Ok(())
+        });
+        Ok(address)
+    }
+
+    #[tokio::test]
+    async fn a_request_is_repeated_a_few_times_if_the_store_closes_the_connection() -> Result<()> {
+        let address = store_that_closes(1).await?;
+        assert_eq!(Files::at(Some(&address)).read("s3://bucket/file").await?, "list");
+
+        let address = store_that_closes(STORE_ATTEMPTS).await?;
+        assert!(Files::at(Some(&address)).read("s3://bucket/file").await.is_err());
+        Ok(())
+    }
 }
