@@ -32,21 +32,31 @@ pub struct Work {
 
 /// Adds a counter for each kind of work. Threads that end meanwhile are missing in it.
 pub fn count(processes: &[u32], counters: &mut Counters) {
-    for process in processes {
-        let threads = fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
-        for thread in threads {
-            let Some((name, seconds)) = read(&thread.path()) else { continue };
-            let known = WORK.iter().find(|(start, _)| name.trim_end().starts_with(start));
-            let work = known.map_or(OTHER, |(_, work)| work);
-            *counters.entry(format!("{PREFIX}{work}")).or_default() += seconds;
-        }
+    for Thread { name, seconds } in of(processes) {
+        let known = WORK.iter().find(|(start, _)| name.starts_with(start));
+        let work = known.map_or(OTHER, |(_, work)| work);
+        *counters.entry(format!("{PREFIX}{work}")).or_default() += seconds;
     }
 }
 
-fn read(thread: &Path) -> Option<(String, f64)> {
+/// A thread that runs.
+pub(super) struct Thread {
+    /// The first 15 bytes of its name.
+    pub name: String,
+    /// Its processor time so far.
+    pub seconds: f64,
+}
+
+/// Returns the threads of these processes.
+pub(super) fn of(processes: &[u32]) -> impl Iterator<Item = Thread> {
+    let folders = processes.iter().flat_map(|id| fs::read_dir(format!("/proc/{id}/task")));
+    folders.flatten().flatten().filter_map(|thread| read(&thread.path()))
+}
+
+fn read(thread: &Path) -> Option<Thread> {
     let name = fs::read_to_string(thread.join("comm")).ok()?;
     let cpu = usage::processor_time(&thread.join("stat")).ok()?;
-    Some((name, cpu.as_secs_f64()))
+    Some(Thread { name: name.trim_end().to_owned(), seconds: cpu.as_secs_f64() })
 }
 
 /// Returns the work that took time during `operations`, the longest first.

@@ -17,26 +17,32 @@ use crate::bench::{Operation, System, report};
 const CLIENTS: [usize; 3] = [1, 8, 64];
 /// Number of tables of each catalog.
 const TABLES: usize = 256;
+const WARM_UP_CLIENTS: usize = 8;
 /// The loads with which a JVM compiles its code. A catalog answers far more loads than appends in
 /// the same time.
 const WARM_UP: [WarmUp; 2] = [
-    WarmUp { operation: Operation::Put, clients: 8, window: Duration::from_secs(10) },
-    WarmUp { operation: Operation::Get, clients: 8, window: Duration::from_secs(4) },
+    WarmUp { operation: Operation::Put, clients: WARM_UP_CLIENTS, window: Duration::from_secs(5) },
+    WarmUp { operation: Operation::Get, clients: WARM_UP_CLIENTS, window: Duration::from_secs(3) },
 ];
 
 /// Measures all catalogs of a site, and prints and returns the results.
 pub async fn run(site: &Site, options: &Options) -> Result<Vec<Panel>> {
     let (options, mut catalogs) = (&Options { tables: TABLES, ..options.clone() }, Vec::new());
     for &server in site.servers() {
-        let mut catalog = Catalog { name: server.name(), site, server, workers: Vec::new() };
         let client = |number| site.client(server, number);
         // Nessie shows only the newest snapshot of a table, and refuses to remove one.
         let kept = if server == Server::Nessie { usize::MAX } else { FIRST_SNAPSHOTS };
-        catalog.fill(client, options, &json!({}), (1, kept)).await?;
-        // Quorate is warmed up too, so that the tables of all catalogs have a history.
+        // The warm-up has tables of its own. Otherwise a long warm-up would leave its catalog with
+        // longer manifest lists and metadata logs than the other catalogs have.
+        eprintln!("{}: warming up", server.name());
+        let mut spare = Catalog { name: "spare", site, server, workers: Vec::new() };
+        let few = Options { clients: WARM_UP_CLIENTS, ..options.clone() };
+        spare.fill(client, &few, &json!({}), (1, kept)).await?;
         for warm_up in WARM_UP {
-            warm_up.run(&catalog).await?;
+            warm_up.run(&spare).await?;
         }
+        let mut catalog = Catalog { name: server.name(), site, server, workers: Vec::new() };
+        catalog.fill(client, options, &json!({}), (1, kept)).await?;
         catalogs.push(catalog);
     }
     let side = |is_ours| {
