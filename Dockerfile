@@ -6,7 +6,7 @@ FROM rust:1-bookworm AS build
 WORKDIR /sources
 ENV QUORATE_CACHE=/cache
 COPY . .
-# With --build-arg PGO=yes, the build takes twice as long, and the program is faster.
+# With --build-arg PGO=yes, the build takes twice as long, for a small gain in speed.
 ARG PGO
 RUN --mount=type=cache,target=/sources/target \
     --mount=type=cache,target=/cache \
