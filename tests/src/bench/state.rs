@@ -5,6 +5,8 @@
 //! use. Before each round of snapshots and before each restart, a tenth of the values is written
 //! again. Without that, a snapshot would share nearly all files with the previous one, and a
 //! restart would find the whole state in table files.
+//!
+//! The run needs about ten times as much free disk space as the state has.
 
 use std::path::Path;
 use std::thread;

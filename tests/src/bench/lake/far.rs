@@ -1,5 +1,11 @@
 //! Commits and loads while each trip to the store takes long, by clients that go round the
 //! frontends as behind a load balancer.
+//!
+//! The time of a request shows how many trips it waits for in a row. Clients write their own files
+//! beforehand and without the delay, which leaves frontends little time between two commits.
+//! Quorate rebases an append that lost a race. rustberg refuses it, so its time includes a second
+//! attempt without a pause: a load, two delayed trips for the lists, and a commit. The part fails
+//! if an answer lacks a snapshot, or if Quorate has left an append unchecked.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,10 @@
 //! Work on one table, searches and a restore, in lakes of several sizes.
+//!
+//! Each table has eight columns and a snapshot with one row, in files of its own. The lakes need
+//! some gigabytes in `--dir`. Processor time and memory are those of the frontend; the peak is its
+//! `VmHWM`, which is set back before each round. The console's statements run without a browser.
+//! `remove_orphan_files` must delete one orphan; the first one in a cluster reads each table, and
+//! is printed apart. `RESTORE CATALOG` runs once, after commits have emptied every table.
 
 pub(crate) mod content;
 

@@ -1,5 +1,8 @@
 //! One commit to a table with a long history, beside one to a short history, and beside the least
 //! that any catalog must do with so many bytes.
+//!
+//! Memory is not measured: an append needs a multiple of the metadata file's size. The first commit
+//! to a registered table and a removal of snapshots read the whole file, and need more.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

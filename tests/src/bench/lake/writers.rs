@@ -1,4 +1,7 @@
 //! Many writers on one table. Each does the steps of Iceberg's Java library, with its retries.
+//!
+//! The part counts the appends that give up, and the acknowledged snapshots that a table lacks
+//! afterwards. SeaweedFS 4.18 loses some.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,7 @@
 //! Commits alone, and while another user sends costly statements through all frontends.
+//!
+//! Each round has a new user without debt, for whom each frontend admits a command at once. So give
+//! the rounds time, for example with `--seconds 15`.
 
 use std::cell::Cell;
 use std::convert::Infallible;
