@@ -331,9 +331,10 @@ impl Session {
         self.transaction.open
     }
 
-    /// Returns how many rows `SHOW WARNINGS` would list, errors included.
+    /// Returns how many warnings and errors the last statement has caused. As in MySQL, that is 0
+    /// for `SHOW WARNINGS`, or a client that fetches all warnings would ask without end.
     pub fn warning_count(&self) -> usize {
-        self.diagnostics.count()
+        self.diagnostics.new_count()
     }
 
     /// Returns the changes since the last call.

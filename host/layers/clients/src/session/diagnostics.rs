@@ -25,12 +25,15 @@ pub(super) struct Diagnostics {
     /// The warnings of the last statement, or its error if it failed.
     conditions: Vec<Warning>,
     failed: bool,
+    /// True if a later statement has asked for the conditions, and so has kept them.
+    are_kept: bool,
 }
 
 impl Diagnostics {
     /// Stores the warnings or the error of a statement, in place of those of the previous one.
     pub fn record(&mut self, result: &Result<Reply, Failure>) {
         self.failed = result.is_err();
+        self.are_kept = false;
         let condition = |code, message: &str| {
             let message = message[..message.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned();
             Warning { code, message }
@@ -47,6 +50,16 @@ impl Diagnostics {
     /// Returns the number of warnings and errors.
     pub fn count(&self) -> usize {
         self.conditions.len()
+    }
+
+    /// Keeps the conditions beyond a statement that has asked for them.
+    pub fn keep(&mut self) {
+        self.are_kept = true;
+    }
+
+    /// Returns the number of warnings and errors that the last statement has caused itself.
+    pub fn new_count(&self) -> usize {
+        if self.are_kept { 0 } else { self.count() }
     }
 
     /// Returns the number of errors.

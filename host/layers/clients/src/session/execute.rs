@@ -173,7 +173,9 @@ impl Session {
             Err(failure) => Err(failure),
         };
         let result = result.map_err(shortened);
-        if !keeps_warnings || result.is_err() {
+        if keeps_warnings && result.is_ok() {
+            self.diagnostics.keep();
+        } else {
             self.record(&result);
         }
         self.sessions.note(began, result.is_err());

@@ -382,8 +382,10 @@ async fn rollback_warns_only_when_there_was_something_to_undo() {
 async fn warnings_last_until_the_next_statement() {
     let (fake, _, mut session) = session();
     session.execute("WARN").await.unwrap();
+    assert_eq!(session.warning_count(), 1);
     assert_eq!(rows(&mut session, "SHOW COUNT(*) WARNINGS").await, [["1"]]);
     assert_eq!(rows(&mut session, "SHOW WARNINGS").await, [["Warning", "1287", "odd"]]);
+    assert_eq!(session.warning_count(), 0, "or Connector/Python would ask again without end");
     assert!(rows(&mut session, "SHOW WARNINGS LIMIT 1, 5").await.is_empty());
     session.execute("SELECT @@warning_count").await.unwrap();
     assert_eq!(fake.scopes.lock()[0].system_variables["warning_count"], Value::Int(1));
