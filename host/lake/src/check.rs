@@ -18,6 +18,10 @@ const FINDINGS_MAX: usize = 20;
 /// The reason why a young document is not called newer.
 const YOUNG: &str = "it is newer than the table, but its commit may still be running. Repeat the \
                      check in ten minutes";
+/// The doubt about a newer document that a merge has written. A large merge writes its documents
+/// before a later table can fail it.
+const MERGED: &str = "a MERGE BRANCH has written it, and may have failed afterwards. Register it \
+                      only if you know that the merge has succeeded";
 
 /// A difference between the catalog and the warehouse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,7 +32,7 @@ pub struct Finding {
     pub table: String,
     /// The URL of the file.
     pub file: String,
-    /// The reason why a file cannot be used; else empty.
+    /// The reason why a file cannot be used, or a doubt about it; else empty.
     pub reason: String,
 }
 
@@ -155,16 +159,34 @@ pub async fn check(
             }
         }
     }
-
-    let unlisted = survey.unlisted.iter().map(|(folder, why)| (folder, folder, why.clone()));
-    let strays = survey.unread.iter().filter(|(folder, _)| !unread.contains_key(folder));
-    let strays = strays.map(|(folder, (file, fault))| (folder, file, fault.to_string()));
-    for (folder, file, reason) in unlisted.chain(strays).filter(|one| !survey.is_foreign(one.0)) {
-        findings.push(Finding::new(Kind::Unchecked, folder.as_str(), file.as_str(), reason));
-    }
+    doubt_merges(&reader, &mut findings).await;
+    findings.extend(unchecked_folders(&survey, &unread));
     findings.sort();
     findings.dedup();
     Ok(findings)
+}
+
+/// Adds the doubt to the newer documents that a merge has written.
+async fn doubt_merges(reader: &Reader<'_>, findings: &mut [Finding]) {
+    for finding in findings.iter_mut().filter(|finding| finding.kind == Kind::Newer) {
+        let Ok(file) = Place::parse(&finding.file) else { continue };
+        if reader.metadata(&file).await.is_ok_and(|metadata| metadata.is_from_merge()) {
+            MERGED.clone_into(&mut finding.reason);
+        }
+    }
+}
+
+/// Returns the folders that cannot be listed, or that have an unknown document which cannot be
+/// read. `unread` has the tables whose own documents cannot be read, by their folders.
+fn unchecked_folders(survey: &Survey, unread: &HashMap<&Place, &Table>) -> Vec<Finding> {
+    let unlisted = survey.unlisted.iter().map(|(folder, why)| (folder, folder, why.clone()));
+    let strays = survey.unread.iter().filter(|(folder, _)| !unread.contains_key(folder));
+    let strays = strays.map(|(folder, (file, fault))| (folder, file, fault.to_string()));
+    let own = unlisted.chain(strays).filter(|one| !survey.is_foreign(one.0));
+    own.map(|(folder, file, why)| {
+        Finding::new(Kind::Unchecked, folder.as_str(), file.as_str(), why)
+    })
+    .collect()
 }
 
 /// Returns the files of one table that are missing or cannot be read.

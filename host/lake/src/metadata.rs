@@ -24,6 +24,8 @@ const ENDINGS: [&str; 2] = [".metadata.json", ".metadata.json.gz"];
 /// The beginnings of the fields in which streaming writers record their progress.
 const STREAMING: [&str; 3] =
     ["flink.job-id", "spark.sql.streaming.queryId", "kafka.connect.offsets"];
+/// The field with which the merge of a branch marks the snapshots that it adds.
+const MERGED_BRANCH: &str = "quorate.branch";
 
 /// A metadata document, without the parts that say nothing about files.
 #[derive(Debug, Deserialize)]
@@ -84,6 +86,7 @@ const _: () = assert!(size_of::<Snapshot>() <= ITEM_BYTES);
 struct Summary {
     has_files: bool,
     is_streamed: bool,
+    is_merged: bool,
 }
 
 impl<'de> Deserialize<'de> for Summary {
@@ -104,6 +107,7 @@ impl<'de> Visitor<'de> for Summary {
         struct Total(#[serde(deserialize_with = "scalar")] Option<Value>);
         while let Some(name) = fields.next_key::<String>()? {
             self.is_streamed |= STREAMING.iter().any(|start| name.starts_with(start));
+            self.is_merged |= name == MERGED_BRANCH;
             if name == "total-data-files" {
                 let Total(total) = fields.next_value()?;
                 self.has_files = total.and_then(|it| it.as_str()?.parse::<u64>().ok()) > Some(0);
@@ -243,6 +247,13 @@ impl Metadata {
         let (later, newest) =
             all.find(|(_, it)| it.summary.as_ref().is_some_and(|it| it.is_streamed))?;
         Some((newest.timestamp_ms.saturating_mul(1000), later == 0))
+    }
+
+    /// Returns whether the merge of a branch has added a snapshot since the previous document.
+    pub(crate) fn is_from_merge(&self) -> bool {
+        let previous_ms = self.metadata_log.iter().flatten().filter_map(|it| it.timestamp_ms).max();
+        let mut added = self.snapshots().iter().filter(|it| Some(it.timestamp_ms) > previous_ms);
+        added.any(|it| it.summary.as_ref().is_some_and(|summary| summary.is_merged))
     }
 
     /// Returns the path of the manifest list of the newest snapshot.

@@ -48,8 +48,8 @@ fn advice(kind: Kind) -> &'static str {
             "NEWER: the warehouse has newer versions of these tables than the catalog. After a \
              restore of the cluster, these are commits after the backup, and `quorate lake \
              register CATALOG NAMESPACE TABLE FILE --replace` brings them back in place of any \
-             commits since the restore. Otherwise a commit, a MERGE BRANCH or a RESTORE has failed \
-             and left these files. Do not register the files of a failed MERGE BRANCH or RESTORE, \
+             commits since the restore. But a commit, a MERGE BRANCH or a RESTORE that fails also \
+             leaves such files. Do not register the files of a failed MERGE BRANCH or RESTORE, \
              because that would publish only a part of its changes"
         }
         Kind::Unchecked => {

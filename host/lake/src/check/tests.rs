@@ -63,6 +63,24 @@ fn newer_versions_and_unknown_tables_are_told_apart_by_their_uuids() {
 }
 
 #[test]
+fn a_newer_document_says_if_a_merge_has_written_it() {
+    let mut lake = Lake::new();
+    lake.add("t", State::Live, &[]);
+    let summary = json!({ "quorate.branch": "dev" });
+    let merged = json!({ "manifest-list": "file:///l", "timestamp-ms": 4, "summary": summary });
+    let reasons_after = |number| {
+        let document = lake.write(("t", "t"), number, &[]);
+        lake.edit(&document, &document, &json!({ "snapshots": [merged] }));
+        let mut catalog = lake.inventory.clone();
+        let findings = run(check(&lake.store, &mut catalog, (&at(""), 1), &mut |_| {})).unwrap();
+        Vec::from_iter(findings.into_iter().map(|finding| (finding.kind, finding.reason)))
+    };
+    assert_eq!(reasons_after(4), [(Kind::Newer, MERGED.to_owned())]);
+    // A later commit proves that the merge has succeeded.
+    assert_eq!(reasons_after(5), [(Kind::Newer, String::new())]);
+}
+
+#[test]
 fn a_number_alone_does_not_make_a_document_newer_or_older() {
     let mut lake = Lake::new();
     let current = lake.add("t", State::Live, &[]);
