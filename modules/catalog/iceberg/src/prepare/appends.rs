@@ -35,6 +35,7 @@ mod tentative;
 pub(crate) use check::Checked;
 pub(super) use check::DOCUMENTS_MAX;
 pub(super) use files::FILE_BYTES_MAX;
+pub(super) use missing::is_plain;
 pub use queue::{Company, Waiting};
 pub use rebase::Merged;
 pub(super) use rebase::list_header;

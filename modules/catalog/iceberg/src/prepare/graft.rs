@@ -33,6 +33,7 @@ use crate::state::rules::Switches;
 use crate::state::rules::rows::RULES;
 
 mod files;
+mod missing;
 mod new;
 mod replay;
 

@@ -27,7 +27,7 @@ pub(super) struct Suspect {
 }
 
 /// Returns whether all engines take a location for the same file as the catalog.
-fn is_plain(location: &str) -> bool {
+pub(in crate::prepare) fn is_plain(location: &str) -> bool {
     let path = location.split_once("://").map_or(location, |(_, path)| path);
     !path.contains("//") && !path.contains('%')
 }

@@ -84,6 +84,8 @@ impl Scope<'_> {
         shelf.fetch(sized(&parents).chain(sized(&lists)))?;
         let (new, mut gone) = difference(shelf, (&lists, &parents), &mut found);
         shelf.fetch(sized(&new))?;
+        let needed = lists.iter().chain(&new).filter(|one| one.is_current);
+        self.check_existence(graft, shelf, needed.map(|one| one.path.as_str()))?;
         let mut inherited = BTreeSet::new();
         let (mut all, mut has_others) = (Found::default(), false);
         visit(shelf, &new, &mut all, |path, _, _| has_others |= homes.of_file(path) > Home::Shared);

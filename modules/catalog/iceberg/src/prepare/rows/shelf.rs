@@ -135,8 +135,7 @@ impl<'a> Shelf<'a> {
             }
         }
         let Scope { store, documents, .. } = *self.scope;
-        let mut counts = BTreeMap::<&str, usize>::new();
-        documents.iter().for_each(|one| *counts.entry(&one.location).or_default() += 1);
+        let counts = self.read_counts();
         let reads = |url: &str| counts.get(url).copied().unwrap_or(0);
         let ask = |urls: Vec<&String>, is_optional: bool| {
             if documents.len() + urls.len() > READS_MAX {
@@ -172,6 +171,48 @@ impl<'a> Shelf<'a> {
         }
         absent.truncate(LATE_MAX);
         ask(absent, false)
+    }
+
+    /// Returns how often the host has read each file. A second read is never optional.
+    fn read_counts(&self) -> BTreeMap<&'a str, usize> {
+        let mut counts = BTreeMap::<&str, usize>::new();
+        self.scope.documents.iter().for_each(|one| *counts.entry(&one.location).or_default() += 1);
+        counts
+    }
+
+    fn has(&self, url: &str) -> bool {
+        self.made(url).is_some() || parts::size(self.scope.store, url).is_some()
+    }
+
+    /// Returns whether any fetched file exists.
+    pub fn has_any_file(&self) -> bool {
+        self.fetched.values().flatten().any(|file| self.has(&file.url))
+    }
+
+    /// Returns one of these fetched files that the store lacks, and not one that is only late.
+    pub fn find_missing<'f>(
+        &self,
+        locations: impl Iterator<Item = &'f str>,
+    ) -> Result<Option<&'f str>, Halt> {
+        let counts = self.read_counts();
+        let mut doubtful = None;
+        let mut is_store_slow = false;
+        for location in locations {
+            let Ok(Located { url, .. }) = &self.fetched[location] else { continue };
+            let was_read_again = counts.get(url.as_str()) > Some(&1);
+            if self.has(url) {
+                is_store_slow |= was_read_again;
+            } else if was_read_again {
+                return Ok(Some(location));
+            } else {
+                doubtful.get_or_insert(url);
+            }
+        }
+        // `fetch` reads no more late files once any file is missing. One further read settles the
+        // doubt; with a slow store, each file would take one of the request's few rounds.
+        let Some(url) = doubtful.filter(|_| !is_store_slow) else { return Ok(None) };
+        parts::read_as(self.scope.store, url, Reading { is_held: true, optional_bytes_max: None });
+        Err(Halt::Read(vec![url.clone()]))
     }
 
     /// Decodes a fetched file. The error is the reason for an unknown verdict.

@@ -11,6 +11,7 @@ mod columns;
 mod deletes;
 mod files;
 mod gates;
+mod missing;
 mod parts;
 
 const MERGE: &str = "MERGE BRANCH dev INTO lake";

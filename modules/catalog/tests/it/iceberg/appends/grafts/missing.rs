@@ -1,0 +1,100 @@
+//! Merges of branches whose manifest lists or manifests do not exist.
+
+use super::*;
+
+const UNREADABLE: &str = "the table would become unreadable";
+const UNCHECKED: &str = "cannot be checked";
+
+impl Lake {
+    /// Commits a snapshot with all its files.
+    fn committed(&mut self, operation: &str) -> Draft {
+        let mut draft = self.draft(2);
+        draft.snapshot["summary"]["operation"] = operation.into();
+        self.commit_files(&draft, &[file(2)]);
+        draft
+    }
+
+    /// Puts a new, empty table in the place of `orders` on the branch.
+    fn replace_on_dev(&mut self) {
+        self.run("DROP TABLE `lake@dev`.shop.orders");
+        self.client.done("POST", &on_dev(TABLES), &new_table("orders"));
+    }
+
+    /// Asserts that the merge fails while the store lacks a file, and succeeds with the file.
+    #[track_caller]
+    fn assert_merge_needs(&mut self, location: &str) {
+        let content = self.client.harness.documents.get(location).unwrap().to_vec();
+        self.client.harness.documents.remove(location);
+        self.assert_told(UNREADABLE);
+        self.assert_refused(MERGE, location.rsplit('/').next().unwrap());
+        self.client.harness.documents.put(location, content);
+        self.merge(MERGE);
+        assert!(self.ids().contains(&2));
+    }
+}
+
+#[test]
+fn a_merge_needs_the_list_and_the_new_manifests_of_a_head() {
+    for operation in ["append", "overwrite"] {
+        for is_replaced in [false, true] {
+            for is_list in [true, false] {
+                let mut lake = Lake::branched(2);
+                if is_replaced {
+                    lake.replace_on_dev();
+                }
+                let head = lake.dev().committed(operation);
+                lake.assert_merge_needs(if is_list { head.list() } else { &head.entries[0].path });
+            }
+        }
+    }
+}
+
+#[test]
+fn a_merge_needs_the_list_of_the_first_append_to_a_table() {
+    let mut lake = Lake::new(2, false);
+    lake.run(CREATE);
+    let head = lake.dev().committed("append");
+    lake.assert_merge_needs(head.list());
+}
+
+#[test]
+fn lost_lists_of_earlier_snapshots_stop_no_merge_and_hide_no_lost_file_of_the_head() {
+    for is_list in [true, false] {
+        let mut lake = Lake::branched(2);
+        let earlier = ["overwrite"; 3].map(|operation| lake.dev().committed(operation));
+        let head = lake.committed("overwrite");
+        for draft in &earlier {
+            lake.client.harness.documents.remove(draft.list());
+        }
+        lake.assert_merge_needs(if is_list { head.list() } else { &head.entries[0].path });
+    }
+}
+
+#[test]
+fn a_large_merge_publishes_nothing_if_a_list_is_lost() {
+    let mut lake = Lake::branched(2);
+    lake.run("ALTER CATALOG lake SET ('restore.step-size' = '1')");
+    lake.dev().insert(3);
+    lake.client.done("POST", &on_dev(TABLES), &new_table("more"));
+    let head = lake.at(on_dev(&format!("{TABLES}/more"))).committed("append");
+    lake.client.harness.documents.remove(head.list());
+    let message = lake.client.harness.text_to_end(MERGE).unwrap_err().message;
+    assert!(message.contains(UNREADABLE), "{message}");
+    lake.main().insert(4);
+    assert_eq!(lake.ids(), [1, 4]);
+}
+
+#[test]
+fn a_script_that_never_writes_its_lists_merges_with_a_warning() {
+    let mut lake = Lake::new(2, false);
+    lake.run(CREATE);
+    for is_replaced in [false, true] {
+        if is_replaced {
+            lake.replace_on_dev();
+        }
+        let unwritten = lake.dev().draft(2);
+        lake.post(&unwritten.commit());
+        assert!(lake.merge(MERGE).contains(UNCHECKED));
+        assert_eq!(lake.ancestors(), [unwritten.id]);
+    }
+}
