@@ -30,7 +30,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 pub use report::{Remark, RemarkLevel, Report};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::{Semaphore, oneshot};
 
 use crate::maintenance::MaintenanceError;
 use crate::maintenance::thread::STACK_BYTES;
@@ -46,6 +46,8 @@ pub const ENTRIES_DEFAULT: u64 = 10_000;
 pub const ENTRIES_MAX: u64 = 1_000_000;
 /// The lowest priority on Linux.
 const NICENESS: i32 = 19;
+/// The number of times that a run begins again because its entries were purged from the log.
+const RESTARTS_MAX: usize = 3;
 
 /// Starts the shadow runs of one frontend. Cheap to clone.
 #[derive(Clone)]
@@ -151,6 +153,7 @@ pub struct ShadowOptions {
 }
 
 /// The limits of a run.
+#[derive(Clone)]
 struct Bounds {
     deadline: Instant,
     stop: Arc<AtomicBool>,
@@ -224,7 +227,9 @@ impl Shadows {
         let parts = self.parts.clone();
         let work = move || {
             lower_priority(NICENESS);
-            let done = parts.run_in_place(options, bounds, turn);
+            let done = restart_after_purges(|| parts.run_in_place(options, bounds.clone()));
+            // The caller may begin the next run as soon as it has the result.
+            drop(turn);
             // The receiver is gone if the caller has stopped the run.
             let _ = sender.send(done);
         };
@@ -234,14 +239,25 @@ impl Shadows {
     }
 }
 
+/// Repeats a run that has lost its entries. A frontend with a tight disk purges even pinned
+/// entries, but only after a new snapshot, from which the next run starts.
+fn restart_after_purges(
+    mut run: impl FnMut() -> Result<Report, ShadowError>,
+) -> Result<Report, ShadowError> {
+    for _ in 0..RESTARTS_MAX {
+        match run() {
+            Err(ShadowError::Purged(lsn)) => {
+                crate::logging::info!("the check of a module begins again: LSN {lsn} was purged");
+            }
+            done => return done,
+        }
+    }
+    run()
+}
+
 impl Parts {
     /// Runs with an empty folder and removes it before the next run can begin.
-    fn run_in_place(
-        &self,
-        options: ShadowOptions,
-        bounds: Bounds,
-        _turn: OwnedSemaphorePermit,
-    ) -> Result<Report, ShadowError> {
+    fn run_in_place(&self, options: ShadowOptions, bounds: Bounds) -> Result<Report, ShadowError> {
         let failed = |source| MaintenanceError::Unwritable { path: self.folder.clone(), source };
         if self.folder.exists() {
             std::fs::remove_dir_all(&self.folder).map_err(failed)?;
@@ -252,5 +268,23 @@ impl Parts {
             crate::logging::warn!("cannot remove {}: {error}", self.folder.display());
         }
         done
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run_after(errors: impl IntoIterator<Item = ShadowError>) -> Result<Report, ShadowError> {
+        let mut errors = errors.into_iter();
+        restart_after_purges(|| errors.next().map_or_else(|| Ok(Report::default()), Err))
+    }
+
+    #[test]
+    fn a_run_begins_again_after_a_few_purges_and_after_no_other_error() {
+        let purges = |count| (0..).map(ShadowError::Purged).take(count);
+        assert!(run_after(purges(RESTARTS_MAX)).is_ok());
+        assert!(matches!(run_after(purges(RESTARTS_MAX + 1)), Err(ShadowError::Purged(_))));
+        assert!(matches!(run_after([ShadowError::Deadline]), Err(ShadowError::Deadline)));
     }
 }

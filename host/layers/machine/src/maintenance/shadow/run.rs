@@ -430,8 +430,7 @@ impl Attempt<'_> {
     }
 
     fn goes_on(&self) -> ShouldContinue {
-        let Bounds { deadline, stop } = &self.bounds;
-        let bounds = Bounds { deadline: *deadline, stop: Arc::clone(stop) };
+        let bounds = self.bounds.clone();
         Arc::new(move || bounds.goes_on())
     }
 
