@@ -1,5 +1,6 @@
 """A merge brings the files that PyIceberg and DuckDB have written on a branch into the lake."""
 
+from pathlib import Path
 from unittest.mock import patch
 
 from branched import DEV, FOLDING, Case
@@ -114,6 +115,20 @@ class Grafts(Case):
 
     def test_deletion_vectors_of_the_branch_outlast_a_clean(self) -> None:
         self.delete_beside_a_clean(3)
+
+    def test_the_cache_does_not_hide_the_loss_of_a_list_that_the_catalog_wrote(self) -> None:
+        self.create("t", 1, 2)
+        fork = self.branch()
+        duck(0, DEV).sql(f"UPDATE lake.{self.name('t')} SET id = 3, total = 30 WHERE id = 1")
+        listing = Path(fork.refresh().current_snapshot().manifest_list.removeprefix("file://"))
+        content = listing.read_bytes()
+        listing.unlink()
+        with self.assertRaisesRegex(SqlError, "would become unreadable"):
+            self.merge()
+        self.assert_rows("t", [1, 2])
+        listing.write_bytes(content)
+        self.merge()
+        self.assert_rows("t", [2, 3])
 
     def test_no_column_shows_the_values_of_another(self) -> None:
         table, fork = self.create("t", 1), self.branch()

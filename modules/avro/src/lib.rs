@@ -118,6 +118,25 @@ pub fn read_within<const N: usize>(
     records(file, budget, &mut Picker { ids, visit })
 }
 
+/// Returns whether a file begins as Avro but does not end with its mark, as after a broken copy.
+/// An encrypted file is not torn, and a cut exactly between two blocks cannot be seen.
+#[doc(hidden)]
+pub fn is_torn(file: &[u8]) -> bool {
+    let Some(header) = file.strip_prefix(MAGIC) else { return MAGIC.starts_with(file) };
+    sync_mark(header).is_none_or(|sync| !file.ends_with(sync))
+}
+
+/// Returns the mark that follows the keys and values of a header.
+fn sync_mark(header: &[u8]) -> Option<&[u8]> {
+    let mut input = Input::new(header);
+    while let (count @ 1.., _) = input.block().ok()? {
+        for _ in 0..count {
+            input.skip_bytes().and_then(|()| input.skip_bytes()).ok()?;
+        }
+    }
+    input.into_inner().get(..SYNC_BYTES)
+}
+
 /// A reader of records.
 trait Visitor {
     /// Reads the next record.

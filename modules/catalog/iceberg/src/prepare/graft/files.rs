@@ -79,16 +79,16 @@ impl Scope<'_> {
         if lists.is_empty() && found.doubt.is_none() {
             return Ok(Vec::new());
         }
-        let (shelf, homes) = (&mut Shelf::new(self, change), self.homes(graft));
+        let (shelf, homes) = (&mut Shelf::uncached(self, change), self.homes(graft));
         homes.locations().for_each(|folder| shelf.homes.add(folder));
         shelf.fetch(sized(&parents).chain(sized(&lists)))?;
         let (new, mut gone) = difference(shelf, (&lists, &parents), &mut found);
         shelf.fetch(sized(&new))?;
-        let needed = lists.iter().chain(&new).filter(|one| one.is_current);
-        self.check_existence(graft, shelf, needed.map(|one| one.path.as_str()))?;
         let mut inherited = BTreeSet::new();
         let (mut all, mut has_others) = (Found::default(), false);
         visit(shelf, &new, &mut all, |path, _, _| has_others |= homes.of_file(path) > Home::Shared);
+        let needed = lists.iter().chain(&new).filter(|one| one.is_current);
+        self.refuse_lost(graft, change, shelf, needed.map(|one| one.path.as_str()))?;
         if has_others {
             // A manifest that an engine has rewritten names the older files too.
             gone.retain(|one| homes.of_file(&one.path) <= Home::Shared);
@@ -129,6 +129,18 @@ impl Scope<'_> {
         homes
     }
 
+    /// Returns whether the caller may see folders, which may contain the values of partitions.
+    pub(super) fn shows_folders(
+        &self,
+        graft: &Graft<'_>,
+        change: &RowChange<'_>,
+        shelf: &Shelf<'_>,
+    ) -> bool {
+        let on = change.object.unwrap_or(graft.fork).securable(graft.warehouse.id);
+        let reads = change.object.is_none() || self.access().may(ObjectPrivilege::Select, on);
+        reads && !shelf.has_shared_files()
+    }
+
     fn verdict(
         &self,
         graft: &Graft<'_>,
@@ -136,10 +148,7 @@ impl Scope<'_> {
         shelf: &Shelf<'_>,
         Found { foreign, outside, doubt }: Found,
     ) -> Result<Vec<String>, Refusal> {
-        // The folders may contain the values of partitions.
-        let on = change.object.unwrap_or(graft.fork).securable(graft.warehouse.id);
-        let reads = change.object.is_none() || self.access().may(ObjectPrivilege::Select, on);
-        let shows_folders = reads && !shelf.has_shared_files();
+        let shows_folders = self.shows_folders(graft, change, shelf);
         let shown = |path: &str| if shows_folders { short(path) } else { file_name(path) };
         if let Some(path) = foreign {
             let message = format!(

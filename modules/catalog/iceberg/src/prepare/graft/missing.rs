@@ -4,41 +4,57 @@
 //! Benchmarks and scripts commit lists that they never write. Their tables were never readable, so
 //! their merges only get a warning.
 
+use quorate_guest::folders::{is_empty, survey};
+
 use super::{Graft, Onto, Stop};
+use crate::format::folders;
 use crate::format::refusal::{Reason, Refusal};
+use crate::format::rows::short;
 use crate::prepare::appends::{Halt, is_plain};
+use crate::prepare::rows::RowChange;
 use crate::prepare::rows::shelf::{Shelf, file_name};
 use crate::prepare::{Probe, Scope};
 use crate::state::appends::COUNTS;
 use crate::state::branches::Branched;
 
 impl Scope<'_> {
-    /// Fails if the store lacks one of the `needed` files, which `shelf` has fetched.
-    pub(super) fn check_existence<'f>(
+    /// Fails if one of the `needed` files is missing or cut short. `shelf` has read them all.
+    pub(super) fn refuse_lost<'f>(
         &self,
         graft: &Graft<'_>,
+        change: &RowChange<'_>,
         shelf: &Shelf<'_>,
         needed: impl Iterator<Item = &'f str>,
     ) -> Result<(), Stop> {
-        let Some(location) = shelf.find_missing(needed.filter(|it| is_plain(it)))? else {
+        let Some(location) = shelf.find_lost(needed.filter(|it| is_plain(it)))? else {
             return Ok(());
         };
-        if !self.has_real_lists(graft, shelf)? {
+        if !shelf.has_decoded && !self.has_real_files(graft)? {
             return Ok(());
         }
+        let mut file = file_name(location);
+        if self.shows_folders(graft, change, shelf) {
+            file = format!("{}/{file}", short(folders::parent(location)));
+        }
         let message = format!(
-            "the table would become unreadable, because the store lacks the branch's file {}. Put \
-             the file back from a copy, or repeat the work on a new branch",
-            file_name(location)
+            "the table would become unreadable, because its file {file} is missing or cut short. \
+             Put the file back from a copy, or repeat the work on a new branch"
         );
         Err(Refusal::new(Reason::NoFile, message).into())
     }
 
-    /// Returns whether a list of the table, or of the table that it replaces, has ever been found.
-    fn has_real_lists(&self, graft: &Graft<'_>, shelf: &Shelf<'_>) -> Result<bool, Stop> {
+    /// Returns whether an engine has written files of the table, or of the table that it replaces.
+    fn has_real_files(&self, graft: &Graft<'_>) -> Result<bool, Stop> {
         let counts = COUNTS.get(&Branched::new(self.store, graft.branch), &graft.fork.id);
-        if shelf.has_any_file() || counts.is_some_and(|counts| counts.last.is_some()) {
+        if counts.is_some_and(|counts| counts.last.is_some()) {
             return Ok(true);
+        }
+        // The catalog does not read the list of `CREATE TABLE AS`.
+        let data = format!("{}/data", graft.fork.location);
+        match is_empty(self.documents, &data) {
+            None => return Err(Halt::Read(vec![survey(self.store, &data)]).into()),
+            Some(false) => return Ok(true),
+            Some(true) => {}
         }
         let Onto::New { replaced: Some(source), .. } = graft.onto else { return Ok(false) };
         let probe = Probe { source, snapshot: source.current, was_away: false };

@@ -32,7 +32,7 @@ pub(super) fn write(
     replay: Replay,
     random: &mut Random,
 ) -> Result<(Route, Documents), Stop> {
-    let (lake, shelf) = (sides.lake, &mut Shelf::new(scope, change));
+    let (lake, shelf) = (sides.lake, &mut Shelf::uncached(scope, change));
     shelf.fetch(replay.lists.iter().flatten().map(|list| (list, None)))?;
     let (manifests, gain) = new_manifests(shelf, &replay).map_err(Stop::Conflict)?;
     shelf.fetch(manifests.iter().map(|one| (&one.path, one.bytes)))?;

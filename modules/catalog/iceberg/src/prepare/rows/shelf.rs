@@ -41,6 +41,8 @@ const ENTRIES_MAX: usize = 200_000;
 pub(in crate::prepare) const KEPT_BYTES_MAX: usize = 16 << 20;
 /// The number of late files that are read again. Only the host limits the size of such a read.
 const LATE_MAX: usize = 2;
+/// The number of files of one read that bypass the host's cache. The host limits such wishes.
+const UNCACHED_MAX: usize = 256;
 
 pub(in crate::prepare) struct Shelf<'a> {
     scope: &'a Scope<'a>,
@@ -55,6 +57,11 @@ pub(in crate::prepare) struct Shelf<'a> {
     kept_bytes: usize,
     /// By location, each fetched file, or the reason why the file is not read.
     fetched: BTreeMap<String, Result<Located, &'static str>>,
+    bypasses_cache: bool,
+    /// True if a file has been decoded without an error.
+    pub has_decoded: bool,
+    /// The locations of the files that could not be decoded because they are cut short.
+    torn: BTreeSet<String>,
 }
 
 /// Returns the name of a file. The folders may contain the values of partitions.
@@ -65,6 +72,12 @@ pub fn file_name(location: &str) -> String {
 impl<'a> Shelf<'a> {
     pub fn new(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
         Self::with_room(READS_MAX, scope, change)
+    }
+
+    /// Returns a shelf that asks the store even for the files that the catalog has written. The
+    /// host may still have such a file in its cache after the store has lost the file.
+    pub fn uncached(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
+        Self { bypasses_cache: true, ..Self::new(scope, change) }
     }
 
     /// Returns a shelf for files that are copied. A request writes fewer files than it reads.
@@ -83,7 +96,20 @@ impl<'a> Shelf<'a> {
         let count = share.saturating_sub(READS_OF_TABLE);
         let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
         let (budget, fetched) = (Budget::small(plain), BTreeMap::new());
-        Self { scope, change, homes, named, count, bytes, budget, kept_bytes: 0, fetched }
+        Self {
+            scope,
+            change,
+            homes,
+            named,
+            count,
+            bytes,
+            budget,
+            kept_bytes: 0,
+            fetched,
+            bypasses_cache: false,
+            has_decoded: false,
+            torn: BTreeSet::new(),
+        }
     }
 
     /// Returns whether a fetched file lies in a folder that the table only names, such as a shared
@@ -148,6 +174,9 @@ impl<'a> Shelf<'a> {
                     is_optional.then(|| limits.get(*url).copied().unwrap_or(FILE_BYTES_MAX));
                 parts::read_as(store, url, Reading { is_held: true, optional_bytes_max });
             }
+            if self.bypasses_cache {
+                urls.iter().take(UNCACHED_MAX).for_each(|url| parts::read_anew(store, url));
+            }
             Err(Halt::Read(urls.into_iter().cloned().collect()))
         };
         let stored = self.fetched.values().flatten().map(|it| &it.url);
@@ -162,12 +191,7 @@ impl<'a> Shelf<'a> {
             return Ok(());
         }
         if counts.len() < documents.len() {
-            let message = format!(
-                "The commit cannot be checked now, because the store has not given {} in time. \
-                 Nothing was changed. Send the same request again",
-                absent[0]
-            );
-            return Err(Halt::Refused(Refusal::new(Reason::Busy, message)));
+            return Err(late(absent[0]));
         }
         absent.truncate(LATE_MAX);
         ask(absent, false)
@@ -180,38 +204,33 @@ impl<'a> Shelf<'a> {
         counts
     }
 
-    fn has(&self, url: &str) -> bool {
-        self.made(url).is_some() || parts::size(self.scope.store, url).is_some()
-    }
-
-    /// Returns whether any fetched file exists.
-    pub fn has_any_file(&self) -> bool {
-        self.fetched.values().flatten().any(|file| self.has(&file.url))
-    }
-
-    /// Returns one of these fetched files that the store lacks, and not one that is only late.
-    pub fn find_missing<'f>(
+    /// Returns one of these fetched files that the store lacks, or that decoding has found cut
+    /// short. A file that is only late is not lost.
+    pub fn find_lost<'f>(
         &self,
         locations: impl Iterator<Item = &'f str>,
     ) -> Result<Option<&'f str>, Halt> {
+        let store = self.scope.store;
         let counts = self.read_counts();
         let mut doubtful = None;
         let mut is_store_slow = false;
         for location in locations {
             let Ok(Located { url, .. }) = &self.fetched[location] else { continue };
+            let is_absent = self.made(url).is_none() && parts::size(store, url).is_none();
             let was_read_again = counts.get(url.as_str()) > Some(&1);
-            if self.has(url) {
-                is_store_slow |= was_read_again;
-            } else if was_read_again {
+            if (is_absent && was_read_again) || self.torn.contains(location) {
                 return Ok(Some(location));
-            } else {
-                doubtful.get_or_insert(url);
             }
+            is_store_slow |= was_read_again;
+            doubtful = doubtful.or(is_absent.then_some(url));
         }
-        // `fetch` reads no more late files once any file is missing. One further read settles the
-        // doubt; with a slow store, each file would take one of the request's few rounds.
-        let Some(url) = doubtful.filter(|_| !is_store_slow) else { return Ok(None) };
-        parts::read_as(self.scope.store, url, Reading { is_held: true, optional_bytes_max: None });
+        // `fetch` reads no more late files once any file is missing, which leaves a doubt.
+        let Some(url) = doubtful else { return Ok(None) };
+        if is_store_slow {
+            // Each late file would take one of the request's few rounds.
+            return Err(late(url));
+        }
+        parts::read_as(store, url, Reading { is_held: true, optional_bytes_max: None });
         Err(Halt::Read(vec![url.clone()]))
     }
 
@@ -221,7 +240,13 @@ impl<'a> Shelf<'a> {
         location: &str,
         read: impl FnOnce(&[u8], &mut Budget) -> Result<T, E>,
     ) -> Result<T, String> {
-        read(&self.content(location)?, &mut self.budget).map_err(|_| damaged(location))
+        let content = self.content(location)?;
+        let result = read(&content, &mut self.budget);
+        self.has_decoded |= result.is_ok();
+        if result.is_err() && quorate_avro::is_torn(&content) {
+            self.torn.insert(location.to_owned());
+        }
+        result.map_err(|_| damaged(location))
     }
 
     fn content(&self, location: &str) -> Result<Vec<u8>, String> {
@@ -308,6 +333,14 @@ impl<'a> Shelf<'a> {
         }
         Ok(())
     }
+}
+
+fn late(url: &str) -> Halt {
+    let message = format!(
+        "The commit cannot be checked now, because the store has not given {url} in time. Nothing \
+         was changed. Send the same request again"
+    );
+    Halt::Refused(Refusal::new(Reason::Busy, message))
 }
 
 fn damaged(location: &str) -> String {

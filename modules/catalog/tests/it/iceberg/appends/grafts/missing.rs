@@ -20,13 +20,16 @@ impl Lake {
         self.client.done("POST", &on_dev(TABLES), &new_table("orders"));
     }
 
-    /// Asserts that the merge fails while the store lacks a file, and succeeds with the file.
+    /// Asserts that the merge fails while a file is missing or cut short, and then succeeds.
     #[track_caller]
     fn assert_merge_needs(&mut self, location: &str) {
         let content = self.client.harness.documents.get(location).unwrap().to_vec();
         self.client.harness.documents.remove(location);
         self.assert_told(UNREADABLE);
-        self.assert_refused(MERGE, location.rsplit('/').next().unwrap());
+        for length in [0, 2, 20, content.len() - 1] {
+            self.client.harness.documents.put(location, content[..length].to_vec());
+            self.assert_refused(MERGE, location);
+        }
         self.client.harness.documents.put(location, content);
         self.merge(MERGE);
         assert!(self.ids().contains(&2));
@@ -54,6 +57,16 @@ fn a_merge_needs_the_list_of_the_first_append_to_a_table() {
     let mut lake = Lake::new(2, false);
     lake.run(CREATE);
     let head = lake.dev().committed("append");
+    lake.assert_merge_needs(head.list());
+}
+
+#[test]
+fn a_merge_needs_a_list_that_the_catalog_has_never_read_if_the_table_has_data_files() {
+    let mut lake = Lake::new(2, false);
+    lake.run(CREATE);
+    lake.replace_on_dev();
+    let head = lake.dev().committed("overwrite");
+    lake.client.harness.documents.put(&format!("{}/data/2.parquet", lake.folder), vec![2]);
     lake.assert_merge_needs(head.list());
 }
 
