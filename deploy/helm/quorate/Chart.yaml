@@ -3,7 +3,7 @@ name: quorate
 description: A replicated Iceberg catalog that needs no database
 type: application
 # Both are the version of the program.
-version: 0.5.0
-appVersion: "0.5.0"
+version: 0.6.0
+appVersion: "0.6.0"
 kubeVersion: ">=1.27.0-0"
 keywords: [iceberg, catalog, lakehouse]

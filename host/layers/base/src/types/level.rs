@@ -31,8 +31,11 @@ impl Level {
     pub const SEVENTH: Self = Self(7);
     /// The level of release 0.5.0.
     pub const EIGHTH: Self = Self(8);
+    /// The level of release 0.6.0.
+    #[doc(hidden)]
+    pub const NINTH: Self = Self(9);
     /// The highest level that this program knows.
-    pub const NEWEST: Self = Self::EIGHTH;
+    pub const NEWEST: Self = Self::NINTH;
 }
 
 impl Default for Level {
