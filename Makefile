@@ -21,7 +21,7 @@ measure = QUORATE_PROGRAM=$(abspath $(target))/package/production/quorate cargo 
 # `make test-all` runs.
 long_tests = ($(foreach name,$(shell grep -v '^\#' .config/long-tests.txt),test(=$(name)) or) none())
 longest_simulations = test(/^sim::(all_invariants_hold_over_many|initial_members_form|a_seed_is_one)/)
-release_tests = ((test(/^(releases|format2|old_modules)::/) - test(/^releases::level_(seven|eight)::/)) & binary_id(quorate-tests::it))
+release_tests = ((test(/^(releases|format2|old_modules)::/) - test(/^releases::level_eight::/)) & binary_id(quorate-tests::it))
 package_tests = (test(/^package::the_(debian|service|start)/) or test(/^package::systemd/) or test(/^deploy_guide::frontends/))
 component_tests = (test(cargo_component) or test(built_by_jco) or test(own_rules::a_rule_is_installed_bound))
 author_tests = ((test(/^module_guide::/) or test(/^module_loop::(a_crate|a_wrong|the_bindings)/) or test(/^application_clients::/)) - $(component_tests))
@@ -222,7 +222,7 @@ endif
 ### Before a release
 
 # The commit of the last release.
-release = b1eb5c1
+release = d6275db0
 
 test-upgrade: test-build  ## upgrades a cluster of the last release while clients write
 	@old=$$(xtask/release.sh $(release)) && $(proof) upgrade --from "$$old" $(args)
