@@ -39,7 +39,7 @@
 #   dagster    the same with Dagster; needs Python 3.11. Prints their folder
 #   generators Schemathesis, and the generators of clients in Python and TypeScript. Prints their
 #              folder
-#   iceberg-go the program of tests/go. Needs Go, or else micromamba. Prints its path
+#   iceberg-go the program of tests/clients/go. Needs Go, or else micromamba. Prints its path
 #   azurite    Microsoft's emulator of Azure Blob Storage, for a test (190 MB installed). Prints its
 #              folder
 #   provider   an OpenID Connect provider, for tests of logins. Prints the path of its script
@@ -47,14 +47,11 @@
 #              Prints their folder
 #   spark      Spark with Iceberg's libraries, and Java and Maven (600 MB installed). Prints its
 #              folder
-#   flink      the libraries of tests/flink, and Java and Maven. Prints their folder
+#   flink      the libraries of tests/clients/flink, and Java and Maven. Prints their folder
 #   kit        Iceberg's REST Compatibility Kit, and Java and Maven. Prints its folder
 #   hive       Hive Metastore 2.3 and 4, and Thrift for PyIceberg. Prints their folder
-#   rustberg   the Iceberg catalog rustberg with PostgreSQL, for `make bench-lake`. Prints its
-#              folder
-#   rivals     Iceberg's REST fixture and Nessie, with Java 21 and PostgreSQL, for the same comparison.
+#   rivals     Iceberg's REST fixture and Nessie, with Java 21 and PostgreSQL, for `make bench name=lake`.
 #              Needs micromamba. Prints their folder
-#   seaweedfs  SeaweedFS from conda-forge, for the same comparison. Prints its folder
 #
 # The guest toolchain is rustup's when rustup can provide the target. Otherwise it is Debian's
 # rustc, for which the standard library is built from Debian's own source package.
@@ -127,7 +124,7 @@ for part in "${parts[@]}"; do
     dagster) show '' install_beside_lake dagster "Dagster and its libraries" ;;
     iceberg-go) show /iceberg-go install_iceberg_go ;;
     provider) show /provider.mjs install_provider ;;
-    lake | s3fs | generators | azurite | engines | spark | flink | kit | hive | seaweedfs | rustberg | rivals)
+    lake | s3fs | generators | azurite | engines | spark | flink | kit | hive | rivals)
         show '' "install_$part"
         ;;
     *) die "unknown part '$part'; the head of this script lists the parts" ;;

@@ -6,8 +6,8 @@
 #
 # Each machine is a layer over the system of this one, so nothing is installed here. That needs root
 # rights and overlayfs, but no network. BASE names another folder with a Debian system, for example
-# one made by debootstrap. The machines have no systemd: tests/machine/systemctl runs what the unit
-# runs.
+# one made by debootstrap. The machines have no systemd: tests/stubs/machine/systemctl runs what the
+# unit runs.
 set -euo pipefail
 
 say() { printf '\033[1m==> %s\033[0m\n' "$*"; }
@@ -55,7 +55,7 @@ create() {
     mount -t tmpfs tmpfs "$machine/system/tmp"
     mkdir "$machine/system/packages"
     mount --bind "$PACKAGES" "$machine/system/packages"
-    install -D tests/machine/systemctl "$machine/system/usr/local/bin/systemctl"
+    install -D tests/stubs/machine/systemctl "$machine/system/usr/local/bin/systemctl"
 }
 on() { # machine, command: runs a command on a machine
     local number=$1

@@ -24,7 +24,7 @@ fn generated_clients_call_a_module_and_schemathesis_finds_no_fault() {
     let document = seats(frontend).with("Authorization", &login).ask("GET", "openapi.json", "");
     std::fs::write(dir.path().join("openapi.json"), document.body.to_string()).expect("it writes");
     for name in ["client.py", "client.mts", "schemathesis.toml"] {
-        let source = xtask::workspace().join("tests/applications").join(name);
+        let source = xtask::workspace().join("tests/clients/applications").join(name);
         std::fs::copy(source, dir.path().join(name)).expect("a test may copy files");
     }
     std::os::unix::fs::symlink(tools.join("node_modules"), dir.path().join("node_modules"))

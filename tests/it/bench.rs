@@ -1,14 +1,8 @@
-//! `quorate bench` measures clusters and leaves nothing behind. `make bench args=--state` measures
-//! snapshots and restarts.
+//! `quorate bench` measures clusters and leaves nothing behind.
 
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
 use quorate::faults::COMPILED_MODULES;
-use quorate_cli::load::Plan;
-use quorate_tests::bench::{compare::Rounds, state};
-use quorate_tests::endurance::history::Verdict;
-use quorate_tests::prove::Finding::{Statements, Violations, Writes};
 use quorate_tests::{
     Cluster, Ended, Frontend, binary, compiled_modules, eventually, free_dev_ports, lake, modules,
     run_program, send_signal,
@@ -86,19 +80,4 @@ fn each_load_that_trains_the_production_build_gets_answers() {
     }
     workloads.dedup();
     assert_eq!(workloads, ["lake", "ddl", "mixed", "kv"]);
-}
-
-#[test]
-fn snapshots_and_restarts_of_a_filled_cluster_lose_no_write() {
-    let dir = crate::folder();
-    let plan = Plan { warm_up: Duration::ZERO, duration: Duration::from_millis(50), rate: None };
-    let rows = state::measure(dir.path(), 0.001, Rounds { count: 1, plan });
-    let rows = rows.expect("the measurement succeeds");
-    // The writes during snapshots, all writes, and the digests.
-    let checks = crate::prove::checks(&rows);
-    let expected = matches!(
-        checks[..],
-        [Statements { ok: 1.., failed: 0 }, Writes(Verdict { lost: 0, .. }), Violations(0)]
-    );
-    assert!(expected, "{checks:?}");
 }

@@ -21,7 +21,7 @@ pub(crate) const MACHINES: [&str; 4] = ["10.1.3.11", "10.1.3.12", "10.1.3.13", "
 const META_DIRS: [&str; 2] = ["var/lib/quorate/meta", "opt/quorate/meta"];
 
 /// The machines of the guide, simulated on this one. A folder stands for the root of each machine,
-/// and the scripts in `tests/machine` for apt-get and systemctl.
+/// and the scripts in `tests/stubs/machine` for apt-get and systemctl.
 struct Site {
     /// Dropped before the folder is removed.
     _reaper: Reaper,
@@ -70,7 +70,8 @@ impl Site {
 
     fn shell(&self, text: &str, machine: &str) -> String {
         let path = std::env::var("PATH").expect("there is a PATH");
-        let (scripts, root) = (xtask::workspace().join("tests/machine"), self.folder(machine));
+        let (scripts, root) =
+            (xtask::workspace().join("tests/stubs/machine"), self.folder(machine));
         let path = format!("{}:{}/usr/bin:{path}", scripts.display(), root.display());
         let mut bash = Command::new("bash");
         bash.args(["-euo", "pipefail", "-c", &self.here(text, machine)]);

@@ -40,6 +40,7 @@ mod earlier_rust;
 mod endurance;
 mod engines;
 mod failover;
+mod filled_cluster;
 mod flink;
 mod follow_ups;
 mod format2;

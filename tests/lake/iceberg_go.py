@@ -1,4 +1,4 @@
-"""Runs the program of tests/go, which ICEBERG_GO names."""
+"""Runs the program of tests/clients/go, which ICEBERG_GO names."""
 
 import os
 import subprocess

@@ -28,7 +28,7 @@ def metastore(libraries: str, port: int, folder: str) -> Iterator[str]:
     }
     if Path(libraries).name == "2":
         settings["datanucleus.connectionPoolingType"] = "None"
-        main = [Path(__file__).parents[1] / "hive/Metastore2.java"]
+        main = [Path(__file__).parents[1] / "stubs/hive/Metastore2.java"]
     else:
         settings |= {
             "metastore.thrift.bind.host": "127.0.0.1",

@@ -17,7 +17,7 @@ from clients import URIS, duck, rows
 from test_moments import data_files, local
 from tools import PORTS, SqlError, becomes_true, sql
 
-JOB = Path(__file__).parent.parent / "flink/Job.java"
+JOB = Path(__file__).parent.parent / "clients/flink/Job.java"
 SHORT_AGES = {
     "maintenance.longest-write": "10s",
     "maintenance.min-file-age": "10s",

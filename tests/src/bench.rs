@@ -1,10 +1,8 @@
-//! The benchmarks. [`peers`] compares Quorate with other systems. [`tables`] measures statements of
-//! the catalog. [`lake`] compares Iceberg tables with another catalog. [`secure`] measures the price
-//! of TLS, accounts and grants. [`state`] measures a cluster with a large state.
+//! The benchmarks. [`peers`] compares the replicated log with other systems, and [`lake`] compares
+//! Iceberg tables with other catalogs.
 //!
 //! The loop of [`quorate_cli::load`] drives all systems that are compared.
 
-pub mod applications;
 mod chart;
 pub mod compare;
 pub mod ddl;
@@ -18,19 +16,12 @@ pub mod peers;
 pub mod postgres;
 pub mod quorate;
 pub mod report;
-pub mod rustberg;
-pub mod seaweedfs;
-pub mod secure;
-pub mod state;
-pub mod tables;
 pub mod threads;
 pub mod usage;
 mod warm_up;
 
 use futures_util::future::LocalBoxFuture;
 use quorate_cli::load::Plan;
-use quorate_cli::tls;
-use tokio_rustls::rustls::ClientConfig;
 use tonic::transport::{Channel, Endpoint};
 
 use load::{Counters, Measured};
@@ -89,18 +80,10 @@ pub trait System {
 
 /// Returns a gRPC channel for each of `count` clients. Connections go to the addresses in turn, and
 /// [`CLIENTS_PER_CONNECTION`] clients share one.
-async fn channels(
-    addresses: &[String],
-    count: usize,
-    config: Option<&ClientConfig>,
-) -> anyhow::Result<Vec<Channel>> {
+async fn channels(addresses: &[String], count: usize) -> anyhow::Result<Vec<Channel>> {
     let mut channels = Vec::new();
     for number in 0..count.div_ceil(CLIENTS_PER_CONNECTION) {
-        let endpoint = endpoint(&addresses[number % addresses.len()])?;
-        let channel = match config {
-            Some(config) => tls::connect(&endpoint, config.clone()).await?,
-            None => endpoint.connect().await?,
-        };
+        let channel = endpoint(&addresses[number % addresses.len()])?.connect().await?;
         channels.extend(std::iter::repeat_n(channel, CLIENTS_PER_CONNECTION));
     }
     channels.truncate(count);

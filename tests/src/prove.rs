@@ -14,7 +14,6 @@ pub mod idle;
 pub mod kills;
 pub mod lake;
 pub mod load;
-pub mod logins;
 pub mod maintenance;
 pub mod members;
 pub mod network;

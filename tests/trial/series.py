@@ -56,7 +56,7 @@ def parse():
     if options.store == "s3" and not os.environ["ENGINES_FOLDER"]:
         parser.error("MinIO needs micromamba. Install it, or choose --store folder")
     if options.store == "s3" and "iceberg-go" in options.engines:
-        print("iceberg-go is left out: the program of tests/go has no client for buckets")
+        print("iceberg-go is left out: the program of tests/clients/go has no client for buckets")
         options.engines.remove("iceberg-go")
     return options
 

@@ -103,7 +103,7 @@ fill_promtool() {
 }
 
 install_generators() {
-    local source="$root/tests/applications"
+    local source="$root/tests/clients/applications"
     install_once "generators-$(digest "$source"/{requirements.txt,package-lock.json})" \
         "Schemathesis and the generators of clients" fill_generators
 }
@@ -114,7 +114,7 @@ fill_generators() {
 }
 
 install_iceberg_go() {
-    local source="$root/tests/go" go=go
+    local source="$root/tests/clients/go" go=go
     # Since 1.21, Go fetches the version that a module needs.
     if ! go version 2>/dev/null | grep -qE 'go1\.(2[1-9]|[3-9][0-9])'; then
         install_once go-1.26 Go fill_with_conda go-nocgo=1.26
@@ -147,7 +147,7 @@ fill_azurite() {
 }
 
 install_provider() {
-    local source="$root/tests/provider"
+    local source="$root/tests/stubs/provider"
     install_once "provider-$(digest "$source"/*)" oidc-provider fill_with_npm "$source"/*
 }
 
@@ -197,7 +197,7 @@ fill_spark() {
 }
 
 install_flink() {
-    local pins="$root/tests/flink/pom.xml"
+    local pins="$root/tests/clients/flink/pom.xml"
     setup_java
     install_once "flink-$(digest "$pins")" "Flink with Iceberg (170 MB to download)" fill_flink
 }
@@ -215,7 +215,7 @@ fill_kit() { maven_libraries "$pins" "$folder"; }
 # The libraries of two Hive Metastores are in the folders `2` and `4`. Spark has release 2.3, and
 # Hadoop for both.
 install_hive() {
-    local pins="$root/tests/hive/pom.xml" thrift=0.25.0 spark lake
+    local pins="$root/tests/stubs/hive/pom.xml" thrift=0.25.0 spark lake
     install_spark
     spark=$folder
     install_lake
@@ -232,7 +232,7 @@ fill_hive() {
 
 # The folder has Iceberg's REST fixture in `fixture`, Nessie as `nessie.jar`, and the Java of both.
 install_rivals() {
-    local sources="$root/tests/rivals" nessie=0.99.0 java
+    local sources="$root/tests/src/bench/java" nessie=0.99.0 java
     install_packages postgresql
     install_once java-21 "the tools of Java 21" fill_with_conda openjdk=21
     java=$folder
@@ -250,22 +250,10 @@ fill_rivals() {
     "$java/bin/javac" -proc:none -cp "$folder/fixture/*" -d "$folder/fixture" "$sources"/*.java
 }
 
-install_seaweedfs() {
-    local version=4.18
-    install_once "seaweedfs-$version" "SeaweedFS $version" fill_with_conda "seaweedfs=$version"
-}
-
 install_kubernetes() {
     local kubernetes=1.34.3 helm=4.2.0 etcd=3.4.16 compose=5.5.1
     command -v openssl >/dev/null || install_packages openssl
     install_once "kubernetes-$kubernetes-$helm-$etcd-$compose" "Kubernetes $kubernetes and Helm $helm" \
         fill_with_conda "kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" \
         "kubernetes-helm=$helm" "etcd=$etcd" "docker-compose=$compose"
-}
-
-install_rustberg() {
-    local version=0.3.0
-    install_packages postgresql
-    install_once "rustberg-$version-s3" "rustberg $version from source" fill_with_cargo \
-        --no-default-features --features cli,catalog-postgres,storage-s3 "rustberg@$version"
 }

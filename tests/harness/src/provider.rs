@@ -1,4 +1,4 @@
-//! The OpenID Connect provider of `tests/provider`, whose head lists its clients and users.
+//! The OpenID Connect provider of `tests/stubs/provider`, whose head lists its clients and users.
 
 use std::process::Command;
 

@@ -1,6 +1,6 @@
 //! The machines of a team, with the addresses, names and ports of the manual. Each is a network
 //! namespace without a way out, and a folder that stands for its root. The scripts in
-//! `tests/machine` stand for apt-get and systemctl.
+//! `tests/stubs/machine` stand for apt-get and systemctl.
 //!
 //! A command on a machine gets an empty home, a `PATH`, and what the manual has exported there.
 
@@ -126,7 +126,7 @@ impl Machines {
         let root = self.root(machine);
         let programs = format!(
             "{}:{root}/usr/local/bin:{root}/usr/bin:{}",
-            xtask::workspace().join("tests/machine").display(),
+            xtask::workspace().join("tests/stubs/machine").display(),
             std::env::var("PATH").expect("there is a PATH"),
             root = root.display()
         );

@@ -120,9 +120,9 @@ fn announce(began: Instant, title: &str) {
     eprintln!("{:>4} s  {title}", began.elapsed().as_secs());
 }
 
-/// Returns the path of a file in `tests/team`.
+/// Returns the path of a file in `tests/it/team/scripts`.
 pub fn script(name: &str) -> String {
-    format!("'{}'", xtask::workspace().join("tests/team").join(name).display())
+    format!("'{}'", xtask::workspace().join("tests/it/team/scripts").join(name).display())
 }
 
 /// Returns the free space that the guide asks for.

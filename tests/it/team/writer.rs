@@ -1,4 +1,4 @@
-//! The job that appends to a table during all stories: `tests/team/writer.py`.
+//! The job that appends to a table during all stories: `tests/it/team/scripts/writer.py`.
 
 use std::fs::{self, File};
 use std::path::PathBuf;

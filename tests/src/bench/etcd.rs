@@ -77,7 +77,7 @@ impl Etcd {
     }
 
     async fn clients(&self, operation: Operation, count: usize) -> Result<Vec<EtcdClient>> {
-        let channels = channels(&self.addresses, count, None).await?;
+        let channels = channels(&self.addresses, count).await?;
         let client =
             |channel| EtcdClient { client: KvClient::new(channel), operation, value: value() };
         Ok(channels.into_iter().map(client).collect())

@@ -70,7 +70,7 @@ impl Quorate {
             Self { cluster, leader, has_feed: Cell::new(true) }
         };
         let started = tokio::task::spawn_blocking(start).await?;
-        let channels = channels(&started.addresses(), FILLERS, None).await?;
+        let channels = channels(&started.addresses(), FILLERS).await?;
         fill(unary(channels, Operation::Put)).await?;
         Ok(started)
     }
@@ -132,7 +132,7 @@ impl System for Entrance<'_> {
     fn run(&self, operation: Operation, clients: usize, plan: Plan) -> Running<'_> {
         async move {
             self.quorate.set_feed(self.way != Way::WithoutFeed);
-            let channels = channels(&self.quorate.addresses(), clients, None).await?;
+            let channels = channels(&self.quorate.addresses(), clients).await?;
             if self.way == Way::Stream {
                 return measure(self, plan, streaming(&channels, operation).await?).await;
             }

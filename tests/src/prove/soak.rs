@@ -4,6 +4,7 @@
 mod appends;
 mod cgroups;
 mod chart;
+mod content;
 mod events;
 mod fleet;
 mod hours;

@@ -30,24 +30,10 @@ pub async fn create_namespace(client: &mut Client, name: &str) -> Result<()> {
 /// # Errors
 /// If the catalog refuses it.
 pub async fn create_table(client: &mut Client, namespace: &str, name: &str) -> Result<()> {
-    create_table_with(client, namespace, name, &json!({})).await
-}
-
-/// Creates a table for [`Rows`] with these properties.
-///
-/// # Errors
-/// If the catalog refuses it.
-pub async fn create_table_with(
-    client: &mut Client,
-    namespace: &str,
-    name: &str,
-    properties: &Value,
-) -> Result<()> {
     let field = json!({ "id": 1, "name": "id", "type": "long", "required": false });
     let schema = json!({ "type": "struct", "schema-id": 0, "fields": [field] });
     // Nessie needs `stage-create`, which the specification leaves optional.
-    let body =
-        json!({ "name": name, "schema": schema, "properties": properties, "stage-create": false });
+    let body = json!({ "name": name, "schema": schema, "properties": {}, "stage-create": false });
     match client.call("POST", &format!("/namespaces/{namespace}/tables"), Some(&body)).await {
         Ok(_) => Ok(()),
         Err(miss) => bail!("cannot create the table {name}: {miss:?}"),

@@ -106,11 +106,6 @@ impl Minio {
         self.url.trim_start_matches("http://")
     }
 
-    /// Makes all further settings for clients name a proxy at `host:port` instead of the server.
-    pub fn hide_behind(&mut self, proxy: &str) {
-        self.url = format!("http://{proxy}");
-    }
-
     /// Lets clients without keys read and write the bucket.
     ///
     /// # Panics

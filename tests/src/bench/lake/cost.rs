@@ -28,7 +28,7 @@ pub struct Cost {
 /// A measurement that has begun.
 pub struct Meter {
     process: u32,
-    pub began: Instant,
+    began: Instant,
     usage: Usage,
     resident_bytes: u64,
 }

@@ -1,7 +1,6 @@
-//! Commits to many tables and loads of them, beside rustberg. Commits to a catalog with history
-//! or rules, beside one without.
+//! Commits to many tables and loads of them. Commits to a catalog with history or rules, beside one
+//! without.
 
-pub mod branches;
 pub mod rivals;
 
 use std::sync::Arc;
@@ -10,7 +9,6 @@ use anyhow::{Result, ensure};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use quorate_cli::load::{self, Plan};
-use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use super::site::{Files, Server, Site};
@@ -59,28 +57,6 @@ struct Turn {
     operation: Operation,
 }
 
-/// Measures Quorate with and without the check of appends, and rustberg. Prints the results.
-pub async fn run(site: &Site, options: &Options) -> Result<()> {
-    println!("{}", report::header());
-    for snapshots in &options.snapshots {
-        let filled = async |name, server, properties| {
-            let mut catalog = Catalog { name, site, server, workers: Vec::new() };
-            let client = |number| site.client(server, number);
-            catalog.fill(client, options, &properties, (*snapshots, *snapshots)).await?;
-            anyhow::Ok(catalog)
-        };
-        let ours = filled("quorate", Server::Quorate, json!({})).await?;
-        let switch = json!({ "commit.check-appends": "false" });
-        let unchecked = filled("unchecked", Server::Quorate, switch).await?;
-        let theirs = filled("rustberg", Server::Rustberg, json!({})).await?;
-        let (name, load) = (format!("commit/{snapshots}"), (Operation::Put, options.clients));
-        options.rounds.compare(&name, load, &[&ours, &unchecked], &[&theirs]).await?;
-        let (name, load) = (format!("load/{snapshots}"), (Operation::Get, options.clients));
-        options.rounds.compare(&name, load, &[&ours], &[&theirs]).await?;
-    }
-    Ok(())
-}
-
 /// Measures commits to two catalogs of one cluster, of which one keeps its history, and prints the
 /// results.
 ///
@@ -120,9 +96,9 @@ async fn price(
     let client = |number| client_of(site, featured, number);
     let [mut with, mut without] =
         names.map(|name| Catalog { name, site, server: Server::Quorate, workers: Vec::new() });
-    let (none, sizes) = (json!({}), (FIRST_SNAPSHOTS, kept));
-    with.fill(client, options, &none, sizes).await?;
-    without.fill(|number| site.client(Server::Quorate, number), options, &none, sizes).await?;
+    let sizes = (FIRST_SNAPSHOTS, kept);
+    with.fill(client, options, sizes).await?;
+    without.fill(|number| site.client(Server::Quorate, number), options, sizes).await?;
     println!("{}", report::header());
     let load = (Operation::Put, options.clients);
     options.rounds.compare("append", load, &[&with], &[&without]).await?;
@@ -154,21 +130,20 @@ impl Catalog<'_> {
         &mut self,
         client: impl Fn(usize) -> Client,
         options: &Options,
-        properties: &Value,
         (snapshots, kept): (usize, usize),
     ) -> Result<()> {
         eprintln!("{}: {} tables with {snapshots} snapshots", self.name, options.tables);
         let prefix = format!("{}_{snapshots}", self.name.replace(' ', "_"));
         let tasks = (0..options.clients).map(|number| {
             let (mut client, mut files) = (client(number), self.site.files());
-            let (rows, properties) = (Arc::clone(&self.site.rows), properties.clone());
+            let rows = Arc::clone(&self.site.rows);
             let numbers = (number..options.tables).step_by(options.clients);
             let names: Vec<_> = numbers.map(|table| format!("{prefix}_t{table}")).collect();
             tokio::spawn(async move {
                 let mut tables = Vec::new();
                 for name in &names {
-                    let (connections, table) = ((&mut client, &mut files), (&**name, &properties));
-                    tables.push(Table::create(connections, &rows, table, snapshots).await?);
+                    let connections = (&mut client, &mut files);
+                    tables.push(Table::create(connections, &rows, name, snapshots).await?);
                 }
                 anyhow::Ok(Worker { client, files, tables, next: 0, kept })
             })

@@ -6,11 +6,8 @@ use std::sync::Arc;
 use anyhow::{Context, Result, anyhow};
 use bytes::Bytes;
 
-use super::delay::Delay;
 use super::{FRONTENDS, NAMESPACE};
 use crate::bench::java::JavaCatalog;
-use crate::bench::rustberg::Rustberg;
-use crate::bench::seaweedfs::Seaweedfs;
 use crate::lake::appender::create_namespace;
 use crate::lake::http::{Client, Miss};
 use crate::lake::{self, BUCKET, Minio, Python, Rows, addresses};
@@ -26,8 +23,6 @@ pub enum Server {
     Quorate,
     /// Quorate with one frontend.
     Single,
-    Rustberg,
-    Seaweedfs,
     Fixture,
     Nessie,
 }
@@ -36,8 +31,6 @@ impl Server {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Quorate => "quorate",
-            Self::Rustberg => "rustberg",
-            Self::Seaweedfs => "seaweedfs",
             Self::Single => "one frontend",
             Self::Fixture => "fixture",
             Self::Nessie => "nessie",
@@ -50,15 +43,11 @@ impl Server {
 pub enum Store {
     Folder,
     Minio,
-    /// MinIO behind a [`Delay`].
-    Far,
 }
 
 /// A catalog beside the cluster of three frontends.
 enum Other {
     Single(Cluster),
-    Rustberg(Rustberg),
-    Seaweedfs(Seaweedfs),
     Java(JavaCatalog),
 }
 
@@ -69,9 +58,6 @@ pub struct Site {
     others: Vec<Other>,
     servers: &'static [Server],
     minio: Option<Minio>,
-    _delay: Option<Delay>,
-    /// The address of MinIO itself, also if it is behind a delay.
-    near: Option<String>,
     pub rows: Arc<Rows>,
     pub dir: PathBuf,
 }
@@ -82,14 +68,8 @@ impl Site {
         eprintln!("starting {servers:?} in {}; a missing one is installed first", dir.display());
         let python = Python::new();
         let rows = Arc::new(Rows::prepare(&python, &dir.join("rows"), 1));
-        let mut minio = (store != Store::Folder).then(|| Minio::start(&python, &dir.join("store")));
+        let minio = (store == Store::Minio).then(|| Minio::start(&python, &dir.join("store")));
         minio.iter().for_each(|minio| minio.open_to_all(&python));
-        let near = minio.as_ref().map(|minio| minio.address().to_owned());
-        let mut delay = None;
-        if let (Store::Far, Some(minio)) = (store, &mut minio) {
-            let proxy = delay.insert(Delay::before(minio.address()).await?);
-            minio.hide_behind(&proxy.address);
-        }
         let prepare = |_, frontend: &mut Frontend| {
             for (name, value) in minio.iter().flat_map(Minio::environment) {
                 frontend.set_environment(&name, &value);
@@ -100,7 +80,7 @@ impl Site {
             let cluster = tokio::task::block_in_place(start);
             match store {
                 Store::Folder => lake::create(&cluster, &dir.join(format!("{name}-warehouse"))),
-                _ => lake::create_at(&cluster, &format!("s3://{BUCKET}/{name}")),
+                Store::Minio => lake::create_at(&cluster, &format!("s3://{BUCKET}/{name}")),
             }
             cluster
         };
@@ -110,8 +90,6 @@ impl Site {
             others.push(match server {
                 Server::Quorate => unreachable!("the cluster comes first"),
                 Server::Single => Other::Single(quorate("single", 1)),
-                Server::Rustberg => Other::Rustberg(Rustberg::start(&dir, minio).await?),
-                Server::Seaweedfs => Other::Seaweedfs(Seaweedfs::start(&dir).await?),
                 Server::Fixture => Other::Java(JavaCatalog::fixture(&dir, minio).await?),
                 Server::Nessie => {
                     let minio = minio.context("Nessie needs a bucket")?;
@@ -119,7 +97,7 @@ impl Site {
                 }
             });
         }
-        let site = Self { cluster, others, servers, minio, _delay: delay, near, rows, dir };
+        let site = Self { cluster, others, servers, minio, rows, dir };
         for server in site.servers() {
             create_namespace(&mut site.client(*server, 0), NAMESPACE).await?;
         }
@@ -128,11 +106,7 @@ impl Site {
 
     /// Returns the name of the store.
     pub fn name(&self) -> &'static str {
-        if self.has_bucket() { "MinIO" } else { "local" }
-    }
-
-    pub fn has_bucket(&self) -> bool {
-        self.minio.is_some()
+        if self.minio.is_some() { "MinIO" } else { "local" }
     }
 
     /// Returns the catalogs, Quorate first.
@@ -145,19 +119,15 @@ impl Site {
         match self.other(server) {
             None => Client::new(addresses(&self.cluster), number),
             Some(Other::Single(cluster)) => Client::new(addresses(cluster), number),
-            Some(Other::Rustberg(rustberg)) => rustberg.client(),
-            Some(Other::Seaweedfs(seaweedfs)) => seaweedfs.client(),
             Some(Other::Java(catalog)) => catalog.client(),
         }
     }
 
-    /// Returns the ids of the processes of a catalog. SeaweedFS has none apart from its store.
+    /// Returns the ids of the processes of a catalog.
     pub fn processes(&self, server: Server) -> Vec<u32> {
         match self.other(server) {
             None => self.cluster.processes(),
             Some(Other::Single(cluster)) => cluster.processes(),
-            Some(Other::Rustberg(rustberg)) => rustberg.processes(),
-            Some(Other::Seaweedfs(_)) => Vec::new(),
             Some(Other::Java(catalog)) => catalog.processes(),
         }
     }
@@ -172,37 +142,19 @@ impl Site {
     pub fn files(&self) -> Files {
         Files::at(self.minio.as_ref().map(Minio::address))
     }
-
-    /// Creates a client of the store whose requests are not delayed.
-    pub fn near_files(&self) -> Files {
-        Files::at(self.near.as_deref())
-    }
 }
 
-/// Reads and writes files by their URL. All clients on one site use one store, also those of
-/// SeaweedFS, whose catalog reads none of their files.
+/// Writes files by their URL. All clients on one site use one store.
 pub struct Files(Option<Client>);
 
 impl Files {
-    /// Creates a client of a warehouse in a folder.
-    pub fn in_folder() -> Self {
-        Self(None)
-    }
-
     fn at(minio: Option<&str>) -> Self {
         Self(minio.map(|address| Client::with_prefix("/", vec![address.to_owned()], 0)))
     }
 
-    pub async fn read(&mut self, url: &str) -> Result<Bytes> {
-        match &mut self.0 {
-            Some(client) => send(client, "GET", url, Bytes::new()).await,
-            None => Ok(std::fs::read(local(url)).with_context(|| format!("read {url}"))?.into()),
-        }
-    }
-
     pub async fn write(&mut self, url: &str, content: Bytes) -> Result<()> {
         match &mut self.0 {
-            Some(client) => send(client, "PUT", url, content).await.map(drop),
+            Some(client) => put(client, url, content).await,
             None => std::fs::write(local(url), content).with_context(|| format!("write {url}")),
         }
     }
@@ -212,17 +164,17 @@ fn local(url: &str) -> &str {
     url.trim_start_matches("file://")
 }
 
-/// Reads or writes a whole object, so a repetition does no harm.
-async fn send(client: &mut Client, method: &str, url: &str, content: Bytes) -> Result<Bytes> {
+/// Writes a whole object, so a repetition does no harm.
+async fn put(client: &mut Client, url: &str, content: Bytes) -> Result<()> {
     let (_, key) = url.trim_start_matches("s3://").split_once('/').context("no key")?;
     let path = format!("{BUCKET}/{key}");
-    let mut answer = client.send(method, &path, content.clone()).await;
+    let mut answer = client.send("PUT", &path, content.clone()).await;
     for _ in 1..STORE_ATTEMPTS {
         let Err(Miss::Unknown(reason) | Miss::Unavailable(reason)) = &answer else { break };
-        eprintln!("repeating {method} {url}: {reason}");
-        answer = client.send(method, &path, content.clone()).await;
+        eprintln!("repeating PUT {url}: {reason}");
+        answer = client.send("PUT", &path, content.clone()).await;
     }
-    answer.map_err(|miss| anyhow!("{method} {url}: {miss:?}"))
+    answer.map(drop).map_err(|miss| anyhow!("PUT {url}: {miss:?}"))
 }
 
 #[cfg(test)]
@@ -242,7 +194,7 @@ mod tests {
                 let mut lines = BufReader::new(&mut stream).lines();
                 while lines.next_line().await?.is_some_and(|line| !line.is_empty()) {}
                 if number == connections {
-                    stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nlist").await?;
+                    stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").await?;
                 }
             }
             anyhow::Ok(())
@@ -253,10 +205,10 @@ mod tests {
     #[tokio::test]
     async fn a_request_is_repeated_a_few_times_if_the_store_closes_the_connection() -> Result<()> {
         let address = store_that_closes(1).await?;
-        assert_eq!(Files::at(Some(&address)).read("s3://bucket/file").await?, "list");
+        assert!(Files::at(Some(&address)).write("s3://bucket/file", Bytes::new()).await.is_ok());
 
         let address = store_that_closes(STORE_ATTEMPTS).await?;
-        assert!(Files::at(Some(&address)).read("s3://bucket/file").await.is_err());
+        assert!(Files::at(Some(&address)).write("s3://bucket/file", Bytes::new()).await.is_err());
         Ok(())
     }
 }

@@ -5,12 +5,11 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use quorate_cli::Appends;
-use serde_json::Value;
 
 use super::site::Files;
 use super::{NAMESPACE, failed};
 use crate::lake::Rows;
-use crate::lake::appender::create_table_with;
+use crate::lake::appender::create_table;
 use crate::lake::http::Client;
 
 /// Maximum number of snapshots that one commit adds while a table is filled.
@@ -27,15 +26,14 @@ pub struct Table {
 }
 
 impl Table {
-    /// Creates a table with these properties and this number of snapshots. Only the last one has a
-    /// list.
+    /// Creates a table with this number of snapshots. Only the last one has a list.
     pub async fn create(
         (client, files): (&mut Client, &mut Files),
         rows: &Arc<Rows>,
-        (name, properties): (&str, &Value),
+        name: &str,
         snapshots: usize,
     ) -> Result<Self> {
-        create_table_with(client, NAMESPACE, name, properties).await?;
+        create_table(client, NAMESPACE, name).await?;
         let path = format!("/namespaces/{NAMESPACE}/tables/{name}");
         let loaded = client.send("GET", &path, Bytes::new()).await;
         let appends = Appends::after(&loaded.map_err(|miss| failed(&path, &miss))?)?;
@@ -47,19 +45,6 @@ impl Table {
         let commit = table.prepare(files, FIRST_MANIFESTS, snapshots).await?;
         table.send(client, "POST", commit).await?;
         Ok(table)
-    }
-
-    /// Returns the table as the catalog of `client` has it now, for example a branch.
-    pub async fn load(&self, client: &mut Client, files: &mut Files) -> Result<Self> {
-        let loaded = self.send(client, "GET", Bytes::new()).await?;
-        let answer: Value = serde_json::from_slice(&loaded)?;
-        let metadata = &answer["metadata"];
-        let mut snapshots = metadata["snapshots"].as_array().into_iter().flatten();
-        let current = snapshots.find(|one| one["snapshot-id"] == metadata["current-snapshot-id"]);
-        let url = current.and_then(|snapshot| snapshot["manifest-list"].as_str());
-        let list = files.read(url.context("the table has no snapshot")?).await?.to_vec();
-        let (path, rows) = (self.path.clone(), Arc::clone(&self.rows));
-        Ok(Self { path, appends: Appends::after(&loaded)?, rows, list: Some(list) })
     }
 
     /// Writes the list of the next snapshot, with this number of new manifests. Returns the commit,

@@ -27,8 +27,6 @@ enum Command {
     Sim(sim::Arguments),
     /// Measures puts, gets and the creation of tables, in comparison with other systems
     Bench(bench::Arguments),
-    /// Measures the calls, lookups and live events of a module for applications
-    Applications,
     /// Causes random faults under write load and checks the data. Keeps data and logs after a
     /// failure
     Endurance(endurance::Arguments),
@@ -113,7 +111,6 @@ fn main() -> Result<()> {
     match Command::parse() {
         Command::Sim(arguments) => sim::run(&arguments),
         Command::Bench(arguments) => bench::run(arguments),
-        Command::Applications => quorate_tests::bench::applications::run(),
         Command::Endurance(arguments) => endurance::run(arguments),
         Command::Soak { selection, options } => {
             selection.prove(|part, dir| soak::run(*part, dir, &options))

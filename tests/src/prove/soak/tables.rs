@@ -8,14 +8,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use serde_json::json;
 
+use super::content::{Content, TABLES_PER_DATABASE, names};
 use super::fleet::{FRONTENDS, Fleet, WAREHOUSE};
 use super::levels;
 use super::pulse::Pulse;
 use super::samples::Sampler;
-use crate::bench::lake::large::CREATED_AT_ONCE;
-use crate::bench::lake::large::content::{Content, TABLES_PER_DATABASE, names};
 use crate::prove::{Finding, Row};
 
+/// Number of tables in a transaction that creates them. With more, the catalog does not list all
+/// their folders, and takes the others for shared ones.
+const CREATED_AT_ONCE: usize = 25;
 /// Minimum time between the beginnings of two transactions.
 const INTERVAL: Duration = Duration::from_millis(250);
 /// The time without requests before the last sample.

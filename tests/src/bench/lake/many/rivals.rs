@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use serde_json::json;
 
 use super::{Catalog, FIRST_SNAPSHOTS};
 use crate::bench::chart::{self, Panel};
@@ -37,12 +36,12 @@ pub async fn run(site: &Site, options: &Options) -> Result<Vec<Panel>> {
         eprintln!("{}: warming up", server.name());
         let mut spare = Catalog { name: "spare", site, server, workers: Vec::new() };
         let few = Options { clients: WARM_UP_CLIENTS, ..options.clone() };
-        spare.fill(client, &few, &json!({}), (1, kept)).await?;
+        spare.fill(client, &few, (1, kept)).await?;
         for warm_up in WARM_UP {
             warm_up.run(&spare).await?;
         }
         let mut catalog = Catalog { name: server.name(), site, server, workers: Vec::new() };
-        catalog.fill(client, options, &json!({}), (1, kept)).await?;
+        catalog.fill(client, options, (1, kept)).await?;
         catalogs.push(catalog);
     }
     let side = |is_ours| {

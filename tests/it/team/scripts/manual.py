@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-DOCS = Path(__file__).resolve().parents[2] / "docs"
+DOCS = Path(__file__).resolve().parents[4] / "docs"
 BLOCK = re.compile(r"^```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 CONSOLE = "https://10.1.3.11:8030"
 CA_FILE = os.environ["QUORATE_CA_FILE"]

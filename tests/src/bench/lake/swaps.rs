@@ -1,4 +1,4 @@
-//! The cost of `quorate module publish --limit 0` in a large lake, and after many earlier swaps.
+//! The cost of `quorate module publish --limit 0` after many earlier swaps.
 
 use std::path::Path;
 use std::time::Duration;
@@ -6,7 +6,6 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::cost::{self, Cost, Meter};
-use super::{Options, large};
 use crate::bench::usage::resident_bytes;
 use crate::builds::numbered;
 use crate::files::files;
@@ -24,24 +23,8 @@ fn publish(frontend: &Frontend, file: &str) -> Result<Cost> {
     meter.read(1)
 }
 
-/// Publishes and rolls back one catalog. The first round compiles it, and does not count.
-pub async fn in_large_lakes(dir: &Path, options: &Options) -> Result<()> {
-    cost::print_header();
-    for size in &options.sizes {
-        let cluster = large::filled(&dir.join(size.to_string()), *size).await?;
-        let frontend = &cluster.frontends[0];
-        let mut costs = Vec::new();
-        for _ in 0..=options.rounds.count {
-            costs.push(publish(frontend, &options.module.to_string_lossy())?);
-            frontend.module(&["rollback"]).expect(0, &[]);
-        }
-        cost::print(&format!("{size:>7}: publish"), &costs[1..]);
-    }
-    Ok(())
-}
-
 /// Publishes builds that differ in their stamps, and retires none.
-pub async fn again_and_again(dir: &Path, catalog: &Path) -> Result<()> {
+pub async fn run(dir: &Path, catalog: &Path) -> Result<()> {
     cost::print_header();
     for (name, module) in [("kv", modules::KV), ("catalog", &*catalog.to_string_lossy())] {
         let cluster = Cluster::start_in(&dir.join(name), 1, None);

@@ -31,7 +31,7 @@ impl Content {
         let rows = Rows::prepare(&Python::new(), Path::new(&folder), 1);
         let path = format!("{folder}/0.parquet");
         let at = rows.manifest().windows(path.len()).position(|part| part == path.as_bytes());
-        let at = at.context("choose a --dir whose path needs no escapes in a URL")?;
+        let at = at.context("choose a folder whose path needs no escapes in a URL")?;
         let parquet = fs::read(&path)?;
         fs::remove_dir_all(&warehouse)?;
         Ok(Self { warehouse, rows, parquet, path_at: at..at + path.len() })
@@ -84,17 +84,6 @@ impl Content {
         let content = self.rows.list_with(None, &manifest, 1, (snapshot_id(table), 1))?;
         Ok(fs::write(list(&folder, table), content)?)
     }
-
-    /// Writes a data file that no snapshot names.
-    pub fn write_orphan(&self, table: usize) -> Result<()> {
-        let folder = folder(&self.warehouse, table);
-        Ok(fs::write(format!("{folder}/data/orphan-{table}.parquet"), &self.parquet)?)
-    }
-}
-
-/// Returns the part of a transaction after which a table has no rows.
-pub fn emptying(table: usize) -> Value {
-    change(table, &json!([]), &json!([{ "action": "remove-snapshot-ref", "ref-name": "main" }]))
 }
 
 fn change(table: usize, requirements: &Value, updates: &Value) -> Value {
@@ -109,16 +98,16 @@ pub fn names(table: usize) -> (String, String) {
 }
 
 /// Returns the name of the column that only this table has.
-pub fn own_column(table: usize) -> String {
+fn own_column(table: usize) -> String {
     format!("only_{table}")
 }
 
-pub fn snapshot_id(table: usize) -> i64 {
+fn snapshot_id(table: usize) -> i64 {
     table as i64 + 1
 }
 
 /// Returns a schema with the common columns and one more.
-pub fn schema(last: &str) -> Value {
+fn schema(last: &str) -> Value {
     let field = |(id, name)| json!({ "id": id, "name": name, "type": "long", "required": false });
     let fields: Vec<_> = (1..).zip(COMMON_COLUMNS.into_iter().chain([last])).map(field).collect();
     json!({ "type": "struct", "schema-id": 0, "fields": fields })
