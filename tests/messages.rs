@@ -6,10 +6,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The files that may read Quorate's own messages. They cannot import each other.
-const OWN: [&str; 3] = [
+const OWN: [&str; 4] = [
     "host/console/web/core/wording.js",
     "host/lake/src/statements/wording.rs",
     "host/layers/base/src/types/wording.rs",
+    "host/refusal/src/wording.rs",
 ];
 /// Other files that may search in a text, with the number of searches and the reason.
 const EXCEPTIONS: &[(&str, usize, &str)] = &[

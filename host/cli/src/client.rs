@@ -16,7 +16,7 @@ use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::{
     Consistency, ExecuteRequest, ExecuteResponse, Rows, execute_request, execute_response,
 };
-use quorate_lake::statements::refusal;
+use quorate_refusal::refusal;
 use quorate_wire::{Failure, errors};
 use rustls::ClientConfig;
 use tokio::net::lookup_host;

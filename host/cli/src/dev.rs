@@ -19,7 +19,7 @@ use indicatif::ProgressBar;
 use quorate::compile_cache::{self, COMPILED_FOLDER, COMPILED_MODULES};
 use quorate::outside;
 use quorate::proto::client::Rows;
-use quorate_lake::statements::is_error;
+use quorate_refusal::is_error;
 use quorate_wire::errors;
 use tokio::net::TcpSocket;
 use tokio::process::{Child, Command};

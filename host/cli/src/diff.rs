@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::{ArgGroup, Args};
-use quorate_lake::statements::is_error;
+use quorate_refusal::is_error;
 use quorate_wire::errors;
 
 use super::client::{Connector, Endpoints, port};

@@ -23,7 +23,7 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use clap::{Args, Subcommand};
 use quorate::proto::client::InstallModuleRequest;
-use quorate_lake::statements::{failure_in, is_transient};
+use quorate_refusal::{failure_in, is_transient};
 use quorate_wire::errors;
 
 use super::client::{Client, Endpoints, call_error, execute, rows};

@@ -7,7 +7,7 @@ use anyhow::anyhow;
 use clap::{ArgGroup, Args, Subcommand};
 use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execute_request};
-use quorate_lake::statements::failure_in;
+use quorate_refusal::failure_in;
 use quorate_sql::{quote_ident, quote_string};
 
 use super::client::{Endpoints, latest_rows, result_set};

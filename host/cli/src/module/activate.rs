@@ -7,7 +7,7 @@ use anyhow::anyhow;
 use clap::Args;
 use quorate::proto::client::{Rows, value};
 use quorate::types::wording;
-use quorate_lake::statements::retold;
+use quorate_refusal::retold;
 
 use super::TIMEOUT;
 use crate::client::{Client, Endpoints, execute, rows};

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, anyhow};
 use quorate::proto::client::Rows;
-use quorate_lake::statements::is_error;
+use quorate_refusal::is_error;
 use quorate_sql::{quote_ident, quote_string};
 use quorate_wire::errors;
 

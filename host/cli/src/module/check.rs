@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::Args;
-use quorate_lake::statements::retold;
+use quorate_refusal::retold;
 
 use crate::client::{Client, Endpoints, latest_rows};
 use crate::{Exit, table};

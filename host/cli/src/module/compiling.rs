@@ -1,7 +1,7 @@
 //! Waits for the voters that still compile an installed module.
 
 use quorate::compile_cache::COMPILE_TIMEOUT;
-use quorate_lake::statements::is_error;
+use quorate_refusal::is_error;
 use quorate_sql::quote_string;
 use quorate_wire::errors;
 

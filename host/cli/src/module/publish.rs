@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use quorate::proto::client::Rows;
-use quorate_lake::statements::retold;
+use quorate_refusal::retold;
 use quorate_sql::quote_string;
 
 use super::activate::{self, GateArguments};
