@@ -73,7 +73,7 @@ while read -r -u 3 package target; do
         ;;
     quorate-storage | quorate-raft | quorate-cluster | quorate-harness) xtask/setup.sh host ;;
     quorate) xtask/setup.sh host && options+=("$faults") ;;
-    quorate-surface) make --no-print-directory test-build ;;
+    quorate-surface) make --no-print-directory build ;;
     quorate-tests)
         xtask/setup.sh host client c
         # One call of Cargo builds the program and the tests side by side.

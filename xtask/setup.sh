@@ -28,8 +28,8 @@
 #   nginx      Debian's nginx, for the test of a proxy. Prints its path
 #   promtool   Prometheus' tool that tests the alert rules. Prints its path
 #   qemu       qemu-x86_64, which emulates old processors
-#   etcd       etcd and strace, for the comparisons in `make bench` and `make prove-pauses`
-#   pods       dnsmasq, the name server for the pods of `make prove-kubernetes`
+#   etcd       etcd and strace, for the comparisons in `make bench` and `make prove name=pauses`
+#   pods       dnsmasq, the name server for the pods of `make prove name=kubernetes`
 #   lake       PyIceberg, DuckDB and an S3 server, for tests and the demo (150 MB to download, 540
 #              MB installed). Prints their folder
 #   s3fs       the files of PyIceberg for remote signing. Prints their folder

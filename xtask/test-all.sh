@@ -7,26 +7,26 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# The other targets are parts of `test`, or this script.
-targets=$(sed -nE 's/^(test(-[a-z]+)?):.*/\1/p' Makefile | grep -vxE 'test-(all|build|quick)')
+targets=$(sed -nE 's/^(test(-[a-z-]+)?):.*## .*/\1/p' Makefile | grep -vx test-all)
 if [ "${1:-}" = --others ]; then
-    echo "Not run: $(grep -vx test <<<"$targets" | xargs). \`make help-all\` describes these targets." | fmt -w 100
+    echo "Not run: $(grep -vx test <<<"$targets" | xargs). \`make help\` describes these targets." | fmt -w 100
     exit
 fi
 
 # Prints why a target cannot run here, or nothing.
 obstacle() {
     case $1 in
-    test-package) echo 'needs root, and installs a package on this machine' ;;
     test-install) echo 'needs root, and compiles RocksDB and the optimised program again' ;;
     test-arm) echo 'compiles RocksDB and the program again, for arm64' ;;
-    test-engines | test-chart) command -v micromamba >/dev/null || echo 'needs micromamba' ;;
     test-team) [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null || echo 'needs root and micromamba' ;;
     test-upgrade) [ "$(git rev-parse --is-shallow-repository 2>&1)" = false ] || echo 'needs the history of a full clone' ;;
     esac
 }
 
 passed=() failed=() skipped=()
+# These targets leave out a part by themselves.
+command -v micromamba >/dev/null ||
+    skipped+=('test-deploy ONLY=chart, test-engines ONLY=batch: need micromamba')
 for target in $targets; do
     reason=$(obstacle "$target")
     if [ -n "$reason" ]; then

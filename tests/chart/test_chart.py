@@ -1,4 +1,4 @@
-"""Checks the Helm chart on a real API server, and the Compose file. `make test-chart` runs it.
+"""Checks the Helm chart on a real API server, and the Compose file. `make test-deploy` runs it.
 
 No controller runs, so the tests create the pods and claims of a StatefulSet themselves.
 """

@@ -1,4 +1,4 @@
-//! Runs one round of the test that `make endurance` runs for half an hour.
+//! Runs one round of the test that `make prove name=endurance` runs for half an hour.
 
 use quorate_tests::endurance::run::{Options, run};
 

@@ -1,4 +1,4 @@
-//! Flink as a streaming writer. `make test-streaming` runs this test.
+//! Flink as a streaming writer. `make test-engines ONLY=flink` runs this test.
 
 use quorate_tests::{Cluster, lake};
 

@@ -66,6 +66,7 @@ mod lifecycle;
 mod links;
 mod live_events;
 mod logs;
+mod make;
 mod membership;
 mod module_guide;
 mod module_loop;

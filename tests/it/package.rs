@@ -1,5 +1,5 @@
 //! The packages of `make package`: their files, the service, the scripts, and the rules for
-//! monitoring. `make test-package` also installs, upgrades and removes the Debian package.
+//! monitoring. `make test-install` also installs, upgrades and removes the Debian package.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -311,7 +311,7 @@ fn a_module_in_c_is_the_same_in_every_folder() {
 
 #[test]
 fn the_version_names_the_commit_of_a_clone() {
-    // Only a release build does: `make test-package` checks such a program.
+    // Only a release build does: `make test-install` checks such a program.
     let shown = quorate_tests::run_program(["--version"]).expect(0, &[]);
     assert_eq!(
         shown.trim(),

@@ -1,4 +1,4 @@
-//! Runs short versions of the measurements of `make prove-ha` and `make prove-modules`.
+//! Runs short versions of the measurements of `make prove name=ha` and `make prove name=modules`.
 
 use quorate_tests::endurance::history::Verdict;
 use quorate_tests::prove::Finding::{self, Figure, Statements, Violations, Writes};

@@ -6,7 +6,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 setup=$here/../../xtask/setup.sh
 
 if [ "$(id -u)" != 0 ] || ! command -v micromamba >/dev/null; then
-    echo 'prove-kubernetes did not run: it needs root for namespaces, and micromamba for Helm'
+    echo 'the proof kubernetes did not run: it needs root for namespaces, and micromamba for Helm'
     exit 0
 fi
 "$setup" client image pods

@@ -1,5 +1,5 @@
 //! Measures the promises about high availability and about swapping modules on real processes:
-//! `make prove-ha`, `make prove-modules`.
+//! `make prove name=ha`, `make prove name=modules`.
 //!
 //! Each part starts a new cluster with clients that write at a moderate rate, causes an event, and
 //! returns rows of a report. A gap is the longest time between two acknowledged writes, over all

@@ -51,7 +51,7 @@ pub fn accepts(program: &Path, line: &str) -> bool {
 /// Parses a command line and asks for help, so that the command does not run.
 fn help(program: &Path, call: &str) -> Output {
     let ended = Command::new(program).args(call.split(' ').skip(1)).arg("-h").env_clear().output();
-    ended.unwrap_or_else(|error| panic!("{}: {error}; run `make test-build`", program.display()))
+    ended.unwrap_or_else(|error| panic!("{}: {error}; run `make build`", program.display()))
 }
 
 /// Returns the entries of a help text, each as one line and with the heading above it.

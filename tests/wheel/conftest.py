@@ -8,6 +8,10 @@ import quorate
 NUMBERS = itertools.count()
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "costly: CI cannot afford it, so ONLY=ci leaves it out")
+
+
 @pytest.fixture(scope="module")
 def lake():
     """It has no retention, so only tags and branches keep moments."""

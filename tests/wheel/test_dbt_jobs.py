@@ -81,7 +81,7 @@ def test_the_page_on_dbt_builds_a_model_in_main(quorate_sample, tmp_path):
     assert built == source
 
 
-@pytest.mark.skipif("QUORATE_DAGSTER" not in os.environ, reason="`make test-dagster` runs it")
+@pytest.mark.skipif("QUORATE_DAGSTER" not in os.environ, reason="`make test-wheel` runs it")
 def test_dagster_merges_a_good_run_and_keeps_the_branch_of_a_bad_one(reader, quorate_lake):
     lake, folder = quorate_lake, reader.folder
     (folder / "bin/dagster").symlink_to(os.environ["QUORATE_DAGSTER"])

@@ -1,5 +1,5 @@
 //! Counts the round trips that an append and a load wait for, if the frontends are far apart:
-//! `make prove-distance`.
+//! `make prove name=distance`.
 
 use std::path::Path;
 use std::sync::Arc;

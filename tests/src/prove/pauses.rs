@@ -1,5 +1,5 @@
 //! Measures the longest pause of writes during faults of machines, disks, links and clocks, beside
-//! etcd: `make prove-pauses`.
+//! etcd: `make prove name=pauses`.
 //!
 //! Each system has three voters in network namespaces, and default settings. A client writes
 //! without a break at each follower that the fault leaves in the connected majority.

@@ -1,5 +1,5 @@
 //! Shows that the optimised program lives within the smallest machines that the manual allows: the
-//! second half of `make endurance`.
+//! second half of `make prove name=endurance`.
 
 mod appends;
 mod cgroups;

@@ -1,5 +1,4 @@
-//! The program behind `make sim`, `make bench`, `make endurance`, `make prove-*` and
-//! `make test-upgrade`.
+//! The program behind `make sim`, `make bench`, `make prove` and `make test-upgrade`.
 
 mod bench;
 mod endurance;
