@@ -50,7 +50,7 @@ use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
 use crate::session::{Answer, Backend, Request, Sessions, Statement, StatementContext, keep_with};
-use crate::session::{Application, Step};
+use crate::session::{ActiveModule, Application, Step};
 use crate::types::Caller;
 use crate::wasm::lower_priority;
 
@@ -238,6 +238,18 @@ impl Backend for Services {
         let Description { name, version, .. } = module.description();
         let (name, version) = (name.clone(), version.clone());
         Ok(module.api().cloned().map(|api| Application { name, version, api }))
+    }
+
+    fn active_modules(&self, caller: &Caller) -> Vec<ActiveModule> {
+        let view = self.cluster.machine().view();
+        let seen = view.active_modules().map(|active| ActiveModule {
+            description: active.module.description().clone(),
+            api: active.module.api().cloned(),
+            digest: active.digest,
+            is_beside: active.is_beside,
+            refusal: permission::check_module(&view, caller, active).err(),
+        });
+        seen.collect()
     }
 }
 

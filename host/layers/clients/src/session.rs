@@ -73,7 +73,7 @@ use std::time::Duration;
 
 use answer::Transaction;
 #[doc(hidden)]
-pub use application::Application;
+pub use application::{ActiveModule, Application};
 pub(crate) use application::HostRoute;
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use quorate_wire::{Api, Failure, HttpRequest, errors};
+use quorate_wire::{Api, Description, Failure, HttpRequest, errors};
 
 use super::execute::Ended;
 use super::http::named;
@@ -12,7 +12,7 @@ use super::identity::Identity;
 use super::live::Follower;
 use super::running::Effect;
 use super::{Consistency, FrontendServices, Session, Statement, StatementContext};
-use crate::types::EventPosition;
+use crate::types::{EventPosition, ModuleDigest};
 
 /// An active module with its interface.
 #[derive(Debug, Clone)]
@@ -21,6 +21,19 @@ pub struct Application {
     pub name: String,
     pub version: String,
     pub api: Arc<Api>,
+}
+
+/// An active module, as one caller sees it.
+#[derive(Debug, Clone)]
+#[doc(hidden)]
+pub struct ActiveModule {
+    pub description: Description,
+    pub api: Option<Arc<Api>>,
+    pub digest: ModuleDigest,
+    /// False for the default module.
+    pub is_beside: bool,
+    /// The error that the caller gets for using the module, if any.
+    pub refusal: Option<Failure>,
 }
 
 /// A route of the host.

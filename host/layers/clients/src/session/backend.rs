@@ -229,4 +229,11 @@ pub trait Backend: Send + Sync + 'static {
     ) -> Result<Option<super::Application>, Failure> {
         Ok(None)
     }
+
+    /// Returns the modules that are active in the state that this frontend has applied, the default
+    /// one first.
+    #[doc(hidden)]
+    fn active_modules(&self, _caller: &Caller) -> Vec<super::ActiveModule> {
+        Vec::new()
+    }
 }
