@@ -16,7 +16,7 @@ use quorate::proto::client::client_client::ClientClient;
 use quorate::proto::client::{
     Consistency, ExecuteRequest, ExecuteResponse, Rows, execute_request, execute_response,
 };
-use quorate_refusal::refusal;
+use quorate_refusal::{refusal, retold};
 use quorate_wire::{Failure, errors};
 use rustls::ClientConfig;
 use tokio::net::lookup_host;
@@ -297,6 +297,12 @@ pub async fn port(
     let port = found.rows.first().and_then(|row| table::cell(&found, row, "Value"));
     let port = port.filter(|port| !port.is_empty());
     port.map(|port| port.parse().context("the frontend sent no port")).transpose()
+}
+
+/// Adds a line of advice in the terms of the command line to an error, which keeps its code. The
+/// advice of a frontend names SQL.
+pub fn with_hint(error: &anyhow::Error, hint: &str) -> anyhow::Error {
+    retold(error, |text| format!("{text}\nhint: {hint}"))
 }
 
 /// Returns the error of a call. If the frontend has sent a failure, it stays inside.

@@ -394,7 +394,7 @@ async fn look(members: &[Member], connector: &Connector) -> anyhow::Result<Resul
             Some(row) => {
                 let is = |name| table::cell(&frontends, row, name).as_deref() == Some("true");
                 let module = table::cell(&frontends, row, "Module");
-                let serves = module.is_some_and(|module| module.contains('@'));
+                let serves = module.is_some_and(|module| !module.is_empty());
                 ready += usize::from(is("Alive") && is("Join") && serves);
             }
         }

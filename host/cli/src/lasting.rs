@@ -4,12 +4,11 @@
 
 use std::time::Duration;
 
-use quorate::proto::client::Rows;
 pub use quorate::session::lasting::of_statement;
 use quorate_sql::{HostStatement, ModuleStatement, host_statement};
 
-use crate::client::{Client, rows};
-use crate::module::activate;
+use crate::client::Client;
+use crate::module::plan::ActivationPlan;
 use crate::table;
 
 /// Prints a note about a step.
@@ -21,8 +20,8 @@ pub fn tell(step: &str) {
 pub async fn foresee(client: &mut Client, statement: &str, limit: Duration) -> Option<String> {
     match host_statement(statement) {
         Ok(Some(HostStatement::Module(ModuleStatement::Activate(_)))) => {
-            let explain = format!("EXPLAIN {statement}");
-            let plan = tokio::time::timeout(limit, rows(client, &explain, limit)).await;
+            let plan = ActivationPlan::of(client, statement, limit);
+            let plan = tokio::time::timeout(limit, plan).await;
             of_plan(&plan.ok()?.ok()?)
         }
         _ => of_statement(statement),
@@ -30,10 +29,10 @@ pub async fn foresee(client: &mut Client, statement: &str, limit: Duration) -> O
 }
 
 /// Says whether the activation with this plan can be undone.
-pub fn of_plan(plan: &Rows) -> Option<String> {
-    let from = activate::property(plan, "From")?;
+pub fn of_plan(plan: &ActivationPlan) -> Option<String> {
+    let from = table::property(&plan.rows, "From")?;
     Some(format!(
         "a rollback to the module before ({from}) is {}",
-        activate::property(plan, "Rollback")?
+        table::property(&plan.rows, "Rollback")?
     ))
 }

@@ -28,6 +28,7 @@ mod module;
 mod precompile;
 mod prompt;
 mod recover;
+mod release_0_5;
 mod repair;
 mod replay;
 mod routes;

@@ -1,6 +1,6 @@
 //! `quorate module`: creates, checks, installs and activates modules.
 
-pub mod activate;
+mod activate;
 mod bindings;
 mod cargo;
 pub mod check;
@@ -8,8 +8,10 @@ mod compiling;
 mod dev;
 mod inspect;
 mod logs;
+pub mod migration;
 mod new;
 mod pack;
+pub mod plan;
 mod project;
 mod publish;
 mod sources;
@@ -26,6 +28,7 @@ use quorate::proto::client::InstallModuleRequest;
 use quorate_refusal::{failure_in, is_transient};
 use quorate_wire::errors;
 
+use self::plan::ActivationPlan;
 use super::client::{Client, Endpoints, call_error, execute, rows};
 use super::{Exit, lasting, table, waiting};
 
@@ -160,7 +163,7 @@ async fn install(endpoints: &Endpoints, file: &Path, signature: Option<&Path>) -
     let module = upload(&mut client, &component, signature).await?;
     let statement = format!("SHOW MODULE {}", quorate_sql::quote_string(&module));
     let shown = rows(&mut client, &statement, TIMEOUT).await.ok();
-    let is_rule = |shown| activate::property(shown, "Kind").is_some_and(|kind| kind == "rule");
+    let is_rule = |shown| table::property(shown, "Kind").is_some_and(|kind| kind == "rule");
     table::print_error(&if shown.as_ref().is_some_and(is_rule) {
         format!("next: CREATE COMMIT RULE name USING '{module}' ON CATALOG catalog")
     } else {
@@ -222,10 +225,8 @@ pub async fn upload(
 
 /// Returns the names of the voters that have not said that they can run a module.
 async fn missing_voters(client: &mut Client, module: &str) -> anyhow::Result<Vec<String>> {
-    let statement = format!("EXPLAIN ACTIVATE MODULE {}", quorate_sql::quote_string(module));
-    let plan = rows(client, &statement, TIMEOUT).await?;
-    let names = activate::property(&plan, "MissingVoters").unwrap_or_default();
-    Ok(names.split_terminator(", ").map(str::to_owned).collect())
+    let plan = ActivationPlan::of(client, &activate::head(module, false), TIMEOUT).await?;
+    Ok(plan.facts.missing_voters)
 }
 
 /// Returns a component and its signature, which by default is in a file beside it.

@@ -67,6 +67,17 @@ pub fn cell(rows: &Rows, row: &Row, column: &str) -> Option<String> {
     row.values.get(at).filter(|value| value.value.is_some()).map(text)
 }
 
+/// Returns the values of a property, in rows with the columns `Property` and `Value`.
+pub fn properties(rows: &Rows, name: &str) -> Vec<String> {
+    let has_name = |row: &&Row| cell(rows, row, "Property").as_deref() == Some(name);
+    rows.rows.iter().filter(has_name).filter_map(|row| cell(rows, row, "Value")).collect()
+}
+
+/// Returns the first of those values.
+pub fn property(rows: &Rows, name: &str) -> Option<String> {
+    properties(rows, name).into_iter().next()
+}
+
 /// Formats a value. Bytes that are not UTF-8 are written in hexadecimal.
 pub fn text(cell: &Value) -> String {
     match &cell.value {

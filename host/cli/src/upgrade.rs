@@ -17,8 +17,9 @@ use quorate::types::Level;
 use quorate_sql::quote_string;
 
 use self::plan::{Catalog, Plan};
-use crate::client::{Client, Endpoints, execute, rows};
-use crate::module::{self, TIMEOUT, activate, check};
+use crate::client::{Client, Endpoints, execute};
+use crate::module::plan::ActivationPlan;
+use crate::module::{self, TIMEOUT, check, migration};
 use crate::start::CATALOG;
 use crate::{Exit, lasting, table, waiting};
 
@@ -88,7 +89,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
                 let module = quote_string(&plan.active.module);
                 execute(&mut client, &format!("ACTIVATE MODULE {module}"), TIMEOUT).await?;
             }
-            activate::watch_migration(&mut client).await?;
+            migration::watch(&mut client, None).await?;
         }
         Catalog::Replaced => {
             let from = &plan.active.module;
@@ -145,20 +146,19 @@ async fn replace(
     if let Some(token) = &arguments.breaking {
         statement = format!("{statement} BREAKING {}", quote_string(token));
     }
-    let explain = format!("EXPLAIN {statement}");
     waiting::for_frontends(&format!("compile {to}"), COMPILE_TIMEOUT, async || {
-        let plan = rows(client, &explain, TIMEOUT).await?;
-        match plan::property(&plan, "RefusedBy") {
+        let plan = ActivationPlan::of(client, &statement, TIMEOUT).await?;
+        match table::property(&plan.rows, "RefusedBy") {
             Some(refusal) => Err(anyhow!("{to} cannot run on {refusal}")),
-            None => Ok(plan::property(&plan, "MissingVoters").unwrap_or_default()),
+            None => Ok(plan.facts.missing_voters.join(", ")),
         }
     })
     .await?;
-    let plan = rows(client, &explain, TIMEOUT).await?;
-    if let Some(token) = plan::property(&plan, "Token")
+    let plan = ActivationPlan::of(client, &statement, TIMEOUT).await?;
+    if let Some(token) = plan.token()
         && arguments.breaking.as_ref() != Some(&token)
     {
-        table::print_rows(&plan)?;
+        table::print_rows(&plan.rows)?;
         return Err(
             anyhow!("clients will notice {to}; to accept that, add --breaking {token}").into()
         );
@@ -170,5 +170,5 @@ async fn replace(
     let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
     table::print(&format!("{to} is active at LSN {lsn}"))?;
     lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
-    activate::watch_migration(client).await
+    migration::watch(client, None).await
 }

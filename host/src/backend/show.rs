@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_wire::{Body, Failure, Warning, errors};
+use quorate_wire::{Body, Column, Failure, Warning, errors};
 use tokio::time::Instant;
 
 use super::Services;
@@ -26,9 +26,22 @@ impl Services {
         let limit = self.cluster.node().patience(CONFIRM_TIMEOUT);
         context.deadline = context.deadline.min(Instant::now() + limit);
         let confirmed = self.barrier.wait(&context).await;
-        let rows = self.health.frontends().await;
+        let mut rows = self.health.frontends().await;
+
+        // Contact can be lost while the frontends are asked.
+        let contact = self.cluster.node().contact().problem();
+        let doubt = confirmed.err().or(contact.map(|why| Failure::of(errors::NO_LEADER, why)));
+        let confirmation = match &doubt {
+            None => "CONFIRMED",
+            Some(failure) if lacks_majority(failure) => "NO_MAJORITY",
+            Some(_) => "UNCONFIRMED",
+        };
+        rows.columns.push(Column::text("Confirmation"));
+        rows.rows.iter_mut().for_each(|row| row.push(confirmation.into()));
+
+        // `quorate status` takes the first warning for the reason of the doubt.
         let mut answer = self.here(rows);
-        if let Err(failure) = confirmed {
+        if let Some(failure) = doubt {
             answer.reply.warnings.push(outdated(failure, answer.lsn));
         }
         // Dropped voters have no rows. `quorate status` counts the warnings with this code.
@@ -68,9 +81,13 @@ impl Services {
     }
 }
 
+fn lacks_majority(failure: &Failure) -> bool {
+    *failure == ReadError::NoLeader.failure()
+}
+
 /// Returns the warning that a list may be out of date, with the reason.
 fn outdated(failure: Failure, lsn: u64) -> Warning {
-    let reason = if failure == ReadError::NoLeader.failure() {
+    let reason = if lacks_majority(&failure) {
         // The message of this failure advises to run SHOW FRONTENDS, so it is replaced.
         NO_MAJORITY.to_owned()
     } else {

@@ -1,39 +1,13 @@
 //! `quorate module activate` and `rollback`: print the plan, activate, and follow the migration.
 
-use std::fmt::Write as _;
-use std::time::Duration;
-
-use anyhow::anyhow;
 use clap::Args;
-use quorate::proto::client::{Rows, value};
-use quorate::types::wording;
-use quorate_refusal::retold;
+use quorate_sql::quote_string;
 
-use super::TIMEOUT;
-use crate::client::{Client, Endpoints, execute, rows};
+use super::plan::{ActivationPlan, PlanFacts};
+use super::{TIMEOUT, migration};
+use crate::client::{Client, Endpoints, execute, with_hint};
 use crate::interval::{HOURS, MINUTES, SECONDS};
 use crate::{Exit, interval, lasting, table};
-
-/// Pause between two readings of a migration's progress.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
-
-/// Advice of the cluster that names SQL, and the same advice for the command line.
-const ADVICE: [(&str, &str); 11] = [
-    ("add QUORUM", "add --quorum"),
-    ("add BESIDE", "add --beside"),
-    ("leave out BESIDE", "leave out --beside"),
-    ("with BESIDE", "with --beside"),
-    ("DEACTIVATE MODULE", "`quorate module deactivate`"),
-    (
-        "add BREAKING and the token that EXPLAIN ACTIVATE MODULE shows",
-        "add --breaking and the plan's token",
-    ),
-    ("EXPLAIN ACTIVATE MODULE shows", "--plan shows"),
-    ("CANCEL MODULE ACTIVATION", "`quorate module cancel`"),
-    ("SHOW MODULES lists", "`quorate module list` lists"),
-    ("SHOW MODULE shows", "`quorate module show` shows"),
-    ("CHECK MODULE shows", "`quorate module check` shows"),
-];
 
 /// The frontends that must be able to run the module. By default, all voters must.
 #[derive(Args, Clone, Copy, Default)]
@@ -88,138 +62,138 @@ pub struct ShowArguments {
     plan: bool,
 }
 
+/// An option with which a user can overcome a refusal.
+#[derive(Clone, Copy)]
+pub(super) enum Remedy {
+    Beside,
+    Breaking,
+    Quorum,
+}
+
+/// An activation or a rollback, as a command orders it.
+pub(super) struct Activation<'a> {
+    /// The beginning of the statement, up to the place of `FROM`.
+    pub head: String,
+    pub gate: GateArguments,
+    /// The clause with the time of an activation that is to come later.
+    pub schedule: Option<String>,
+    /// The token that approves breaking changes.
+    pub token: Option<String>,
+    /// The options that the command has.
+    pub remedies: &'a [Remedy],
+}
+
 pub async fn activate(endpoints: &Endpoints, arguments: &Arguments) -> Result<(), Exit> {
     let Arguments { module, beside, gate, at_lsn, after, breaking, show } = arguments;
-    let beside = if *beside { " BESIDE" } else { "" };
-    let statement = format!("ACTIVATE MODULE {}{beside}", quorate_sql::quote_string(module));
-    let mut how = gate.words().to_owned();
-    if let Some(lsn) = at_lsn {
-        let _ = write!(how, " AT LSN {lsn}");
-    }
-    if let Some(time) = after {
-        let time = interval::to_sql(time, &[SECONDS, MINUTES, HOURS])?;
-        let _ = write!(how, " AFTER {time}");
-    }
-    if let Some(token) = breaking {
-        let _ = write!(how, " BREAKING {}", quorate_sql::quote_string(token));
-    }
-    let later = at_lsn.is_some() || after.is_some();
-    run(&mut endpoints.connect().await?, (&statement, &how), show, later).await
+    let schedule = match after {
+        Some(time) => {
+            Some(format!("AFTER {}", interval::to_sql(time, &[SECONDS, MINUTES, HOURS])?))
+        }
+        None => at_lsn.map(|lsn| format!("AT LSN {lsn}")),
+    };
+    let activation = Activation {
+        head: head(module, *beside),
+        gate: *gate,
+        schedule,
+        token: breaking.clone(),
+        remedies: &[Remedy::Beside, Remedy::Breaking, Remedy::Quorum],
+    };
+    activation.plan_or_run(&mut endpoints.connect().await?, show).await
 }
 
 pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> Result<(), Exit> {
-    let statement = naming("ROLLBACK MODULE", arguments.name.as_deref());
-    run(
-        &mut endpoints.connect().await?,
-        (&statement, arguments.gate.words()),
-        &arguments.show,
-        false,
-    )
-    .await
+    let activation = Activation {
+        head: naming("ROLLBACK MODULE", arguments.name.as_deref()),
+        gate: arguments.gate,
+        schedule: None,
+        token: None,
+        remedies: &[Remedy::Quorum],
+    };
+    activation.plan_or_run(&mut endpoints.connect().await?, &arguments.show).await
 }
 
-/// Prints the plan of an activation and carries it out. [`run`] explains the statement.
-pub(super) async fn at_once(client: &mut Client, statement: (&str, &str)) -> Result<(), Exit> {
-    run(client, statement, &ShowArguments { plan: false }, false).await
+/// Returns the statement that activates a module, without further clauses.
+pub(super) fn head(module: &str, is_beside: bool) -> String {
+    format!("ACTIVATE MODULE {}{}", quote_string(module), if is_beside { " BESIDE" } else { "" })
 }
 
 /// Appends the name of a module to the beginning of a statement, if there is one.
 pub(super) fn naming(words: &str, name: Option<&str>) -> String {
-    name.map_or_else(|| words.to_owned(), |it| format!("{words} {}", quorate_sql::quote_string(it)))
+    name.map_or_else(|| words.to_owned(), |it| format!("{words} {}", quote_string(it)))
 }
 
-/// Prints the plan of a statement, then runs the statement. `what` is its beginning, and `how` has
-/// the clauses after the module. Inserts a `FROM` clause with the module that is active in the
-/// plan. The cluster then refuses the statement if another module has become active meanwhile.
-async fn run(
-    client: &mut Client,
-    (what, how): (&str, &str),
-    show: &ShowArguments,
-    later: bool,
-) -> Result<(), Exit> {
-    let advised = |error: anyhow::Error| retold(&error, reworded);
-    let explain = format!("EXPLAIN {what}{how}");
-    let mut plan = rows(client, &explain, TIMEOUT).await.map_err(advised)?;
-    for cell in plan.rows.iter_mut().flat_map(|row| &mut row.values) {
-        if let Some(value::Value::Text(text)) = &mut cell.value {
-            *text = reworded(text);
+impl Activation<'_> {
+    async fn plan_or_run(&self, client: &mut Client, show: &ShowArguments) -> Result<(), Exit> {
+        if !show.plan {
+            return self.run(client).await;
         }
+        let plan = self.print_plan(client).await?;
+        self.hints(&plan).for_each(|hint| table::print_error(&format!("hint: {hint}")));
+        Ok(())
     }
-    table::print_rows(&plan)?;
-    if show.plan {
-        return Ok(());
-    }
-    let statement = format!("{what} FROM {}{how}", from(&plan));
-    let lsn = execute(client, &statement, TIMEOUT).await.map_err(advised)?.lsn;
-    lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
-    let to = property(&plan, "To").filter(|_| property(&plan, "Place").is_some());
-    let beside = to.as_deref().and_then(|to| to.split_once('@')).map(|(name, _)| name);
-    if later {
-        let name = beside.map_or_else(String::new, |name| format!(" {name}"));
-        table::print(&format!(
-            "activation scheduled (LSN {lsn}); to cancel it: quorate module cancel{name}"
-        ))?;
-        return Ok(());
-    }
-    table::print(&format!("activated at LSN {lsn}"))?;
-    watch_migration_at(client, beside).await
-}
 
-fn reworded(text: &str) -> String {
-    ADVICE.iter().fold(text.to_owned(), |text, (sql, own)| text.replace(sql, own))
-}
+    /// Prints the plan, carries it out, and follows the migration.
+    pub async fn run(&self, client: &mut Client) -> Result<(), Exit> {
+        let plan = self.print_plan(client).await?;
 
-/// Returns the first value of a property of a plan.
-pub fn property(plan: &Rows, name: &str) -> Option<String> {
-    plan.rows.iter().find_map(|row| match &row.values[..] {
-        [property, value] if table::text(property) == name => Some(table::text(value)),
-        _ => None,
-    })
-}
-
-/// Returns the active module of a plan as a SQL string, or `NONE`.
-fn from(plan: &Rows) -> String {
-    let row = property(plan, "From");
-    let module = row.as_deref().and_then(|told| told.rsplit_once(", schema "));
-    module.map_or_else(|| "NONE".to_owned(), |(module, _)| quorate_sql::quote_string(module))
-}
-
-/// Prints the progress of a stepped migration of the default module until it ends.
-pub async fn watch_migration(client: &mut Client) -> Result<(), Exit> {
-    watch_migration_at(client, None).await
-}
-
-/// Works as [`watch_migration`], or for the module with the name `beside`.
-pub async fn watch_migration_at(client: &mut Client, beside: Option<&str>) -> Result<(), Exit> {
-    let mut shown = None;
-    loop {
-        let modules = rows(client, "SHOW MODULES", TIMEOUT).await?;
-        match (migration(&modules, beside), &shown) {
-            (None, None) => return Ok(()),
-            (None, Some(_)) => {
-                table::print("the migration is complete")?;
-                return Ok(());
+        // With FROM, the cluster refuses if another module has become active since the plan.
+        let from = plan.facts.from_module.as_deref().map_or_else(|| "NONE".into(), quote_string);
+        let statement = format!("{} FROM {from}{}", self.head, self.clauses());
+        let lsn = match execute(client, &statement, TIMEOUT).await {
+            Ok(response) => response.lsn,
+            Err(error) => {
+                let hints = self.hints(&plan);
+                return Err(hints.fold(error, |error, hint| with_hint(&error, &hint)).into());
             }
-            (Some(progress), _) if wording::has_migration_stopped(&progress) => {
-                return Err(anyhow!("the migration {}", reworded(&progress)).into());
-            }
-            (progress, _) if progress == shown => {}
-            (Some(progress), _) => {
-                table::print_error(&format!("migrating {progress}"));
-                shown = Some(progress);
-            }
+        };
+        lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
+
+        if self.schedule.is_some() {
+            let name = plan.beside().map_or_else(String::new, |name| format!(" {name}"));
+            table::print(&format!(
+                "activation scheduled (LSN {lsn}); to cancel it: quorate module cancel{name}"
+            ))?;
+            return Ok(());
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        table::print(&format!("activated at LSN {lsn}"))?;
+        migration::watch(client, plan.beside()).await
     }
-}
 
-/// Returns the text of the `Migration` column if a migration is in progress.
-fn migration(modules: &Rows, beside: Option<&str>) -> Option<String> {
-    modules.rows.iter().find_map(|row| {
-        let cell = |column| table::cell(modules, row, column);
-        let place = cell("Name").filter(|_| cell("Kind").as_deref() == Some("beside"));
-        cell("Migration").filter(|_| place.as_deref() == beside)
-    })
+    async fn print_plan(&self, client: &mut Client) -> anyhow::Result<ActivationPlan> {
+        let statement = format!("{}{}", self.head, self.clauses());
+        let plan = ActivationPlan::of(client, &statement, TIMEOUT).await?;
+        table::print_rows(&plan.rows)?;
+        Ok(plan)
+    }
+
+    /// Returns the clauses that follow `FROM`, each after a space.
+    fn clauses(&self) -> String {
+        let schedule = self.schedule.as_ref().map(|clause| format!(" {clause}"));
+        let approval =
+            self.token.as_ref().map(|token| format!(" BREAKING {}", quote_string(token)));
+        [Some(self.gate.words().to_owned()), schedule, approval].into_iter().flatten().collect()
+    }
+
+    /// Returns advice on the options that remove an obstacle of the plan.
+    fn hints(&self, plan: &ActivationPlan) -> impl Iterator<Item = String> {
+        let PlanFacts { voters, missing_voters, .. } = &plan.facts;
+        let ready = voters.saturating_sub(missing_voters.len());
+        let has_only_majority = ready > voters / 2 && ready < self.gate.needed(*voters);
+        let is_approved = self.token.is_some() && self.token == plan.token();
+
+        self.remedies.iter().filter_map(move |remedy| match remedy {
+            Remedy::Beside if plan.replaces_another_module() && !is_approved => {
+                Some("to keep both modules active, add --beside".to_owned())
+            }
+            Remedy::Breaking if !is_approved => {
+                Some(format!("to accept the breaking changes, add --breaking {}", plan.token()?))
+            }
+            Remedy::Quorum if has_only_majority => {
+                Some("to go on with a majority of the voters, add --quorum".to_owned())
+            }
+            _ => None,
+        })
+    }
 }
 
 impl GateArguments {
@@ -232,7 +206,7 @@ impl GateArguments {
         }
     }
 
-    pub(super) fn words(&self) -> &'static str {
+    fn words(&self) -> &'static str {
         match (self.force, self.quorum) {
             (true, _) => " FORCE",
             (_, true) => " QUORUM",

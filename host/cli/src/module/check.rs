@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use clap::Args;
-use quorate_refusal::retold;
+use quorate_refusal::is_error;
+use quorate_wire::errors;
 
-use crate::client::{Client, Endpoints, latest_rows};
+use crate::client::{Client, Endpoints, latest_rows, with_hint};
 use crate::{Exit, table};
 
 /// Severity of a finding because of which the module should not be activated.
@@ -57,8 +58,11 @@ pub async fn check_at(
     let limit = limit.map_or_else(String::new, |limit| format!(" LIMIT {limit}"));
     let statement = format!("CHECK MODULE {}{beside}{limit}", quorate_sql::quote_string(module));
     let found = latest_rows(client, &statement, timeout).await.map_err(|error| {
-        let advice = format!("allow the check more than {} s", timeout.as_secs());
-        retold(&error, |text| text.replace("raise query_timeout or lower LIMIT", &advice))
+        if !is_error(&error, errors::TIMEOUT) {
+            return error;
+        }
+        let seconds = timeout.as_secs();
+        with_hint(&error, &format!("allow the check more than {seconds} s; --help has the option"))
     })?;
     let mut errors = 0;
     for row in &found.rows {

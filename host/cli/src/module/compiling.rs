@@ -2,11 +2,11 @@
 
 use quorate::compile_cache::COMPILE_TIMEOUT;
 use quorate_refusal::is_error;
-use quorate_sql::quote_string;
 use quorate_wire::errors;
 
 use super::TIMEOUT;
-use super::activate::{GateArguments, property};
+use super::activate::{self, GateArguments};
+use super::plan::{ActivationPlan, PlanFacts};
 use crate::client::{Client, rows};
 use crate::{table, waiting};
 
@@ -27,48 +27,28 @@ async fn awaited(
     module: &str,
     gate: GateArguments,
 ) -> anyhow::Result<Vec<String>> {
-    let explain = format!("EXPLAIN ACTIVATE MODULE {}", quote_string(module));
-    let plan = rows(client, &explain, TIMEOUT).await?;
-    let missing = property(&plan, "MissingVoters").unwrap_or_default();
-    if missing.is_empty() {
+    let plan = ActivationPlan::of(client, &activate::head(module, false), TIMEOUT).await?;
+    let PlanFacts { voters, missing_voters, refusing_frontends, .. } = plan.facts;
+    let ready = voters.saturating_sub(missing_voters.len());
+    let lacking = gate.needed(voters).saturating_sub(ready);
+    if lacking == 0 {
         return Ok(Vec::new());
     }
-    let missing: Vec<_> = missing.split(", ").collect();
-    let has_refused = |name: &str| {
-        plan.rows.iter().any(|row| match &row.values[..] {
-            [key, value] if table::text(key) == "RefusedBy" => {
-                table::text(value).split_once(": ").is_some_and(|(who, _)| who == name)
-            }
-            _ => false,
-        })
-    };
-    let voters = match voters(client).await {
+
+    let down = match frontends_down(client).await {
         // A user who may only change modules cannot learn which voters are down.
-        Err(error) if is_error(&error, errors::DENIED) => {
-            let ready = property(&plan, "AcknowledgedBy").unwrap_or_default();
-            let names = ready.split_terminator(", ").chain(missing.iter().copied());
-            names.map(|name| Voter { name: name.to_owned(), is_alive: true }).collect()
-        }
-        voters => voters?,
+        Err(error) if is_error(&error, errors::DENIED) => Vec::new(),
+        down => down?,
     };
-    let ready = voters.len().saturating_sub(missing.len());
-    let lacking = gate.needed(voters.len()).saturating_sub(ready);
-    let alive = voters.into_iter().filter(|voter| voter.is_alive).map(|voter| voter.name);
-    let silent: Vec<_> = alive.filter(|it| missing.contains(&&**it) && !has_refused(it)).collect();
-    Ok(if (1..=silent.len()).contains(&lacking) { silent } else { Vec::new() })
+    let mut silent = missing_voters;
+    silent.retain(|name| !down.contains(name) && !refusing_frontends.contains(name));
+    Ok(if lacking <= silent.len() { silent } else { Vec::new() })
 }
 
-struct Voter {
-    name: String,
-    is_alive: bool,
-}
-
-async fn voters(client: &mut Client) -> anyhow::Result<Vec<Voter>> {
+/// Returns the names of the frontends that do not answer.
+async fn frontends_down(client: &mut Client) -> anyhow::Result<Vec<String>> {
     let frontends = rows(client, "SHOW FRONTENDS", TIMEOUT).await?;
-    let voters = frontends.rows.iter().filter_map(|row| {
-        let cell = |column| table::cell(&frontends, row, column);
-        cell("Role").filter(|role| role != "OBSERVER")?;
-        Some(Voter { name: cell("Name")?, is_alive: cell("Alive")? == "true" })
-    });
-    Ok(voters.collect())
+    let cell = |row, column| table::cell(&frontends, row, column);
+    let down = frontends.rows.iter().filter(|row| cell(row, "Alive").as_deref() != Some("true"));
+    Ok(down.filter_map(|row| cell(row, "Name")).collect())
 }

@@ -29,7 +29,7 @@ pub(super) struct Arguments {
     /// Directory of the crate
     #[arg(default_value = ".", value_name = "DIR")]
     folder: PathBuf,
-    /// Replace the default module, such as the catalog, instead of running beside it
+    /// Replace a default module of another name, instead of running beside it
     #[arg(long)]
     default: bool,
     /// Also publish to a cluster whose frontends lack `development = true`; breaking changes are
@@ -195,6 +195,7 @@ impl Publisher<'_> {
             replay_limit: Some(0),
             check_timeout: TIMEOUT,
             moves_bindings: true,
+            remedies: &[],
         };
         let all = Listed::all(client).await?;
         let done = put_in_force(client, &module, &all, &order).await;

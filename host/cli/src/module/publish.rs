@@ -6,12 +6,13 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use quorate::proto::client::Rows;
-use quorate_refusal::retold;
-use quorate_sql::quote_string;
+use quorate_refusal::is_error;
+use quorate_wire::errors;
 
-use super::activate::{self, GateArguments};
-use super::{TIMEOUT, bindings, check, compiling, project, stamp};
-use crate::client::{Client, Endpoints, latest_rows, rows};
+use super::activate::{self, Activation, GateArguments, Remedy};
+use super::plan::ActivationPlan;
+use super::{TIMEOUT, bindings, check, compiling, migration, project, stamp};
+use crate::client::{Client, Endpoints, latest_rows, with_hint};
 use crate::{Exit, table};
 
 /// The subjects of a check's findings that the token of the activation approves.
@@ -29,7 +30,7 @@ pub(super) struct Arguments {
     /// Add digits of the file's digest to its version, so that each build can be published
     #[arg(long, conflicts_with = "signature")]
     stamp: bool,
-    /// Replace the default module, such as the catalog, instead of running beside it
+    /// Replace a default module of another name, instead of running beside it
     #[arg(long)]
     default: bool,
     /// Confirm a breaking change with the token that the plan shows
@@ -56,6 +57,8 @@ pub(super) struct Order<'a> {
     pub replay_limit: Option<u64>,
     pub check_timeout: Duration,
     pub moves_bindings: bool,
+    /// The options that the command has for a refused activation.
+    pub remedies: &'a [Remedy],
 }
 
 /// The breaking changes that the user accepts.
@@ -90,10 +93,13 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
     table::print_error(&format!("installing {}", file.display()));
     let uploaded = super::upload(&mut client, &component, signature).await;
     let module = uploaded.map_err(|Exit { code, error }| {
+        if !is_error(&error, errors::ALREADY_EXISTS) {
+            return Exit::new(code, error);
+        }
         let manifest = project::manifest_name(folder);
-        let own = &format!("raise the version in {manifest}, or add --stamp");
-        let advised = |text: &str| text.replace("give the new file another version", own);
-        Exit::new(code, retold(&error, advised))
+        let hint =
+            format!("if the version is taken, raise the version in {manifest}, or add --stamp");
+        Exit::new(code, with_hint(&error, &hint))
     })?;
     let order = Order {
         as_default: arguments.default,
@@ -102,6 +108,7 @@ pub(super) async fn run(endpoints: &Endpoints, arguments: &Arguments) -> Result<
         replay_limit: arguments.limit,
         check_timeout: Duration::from_secs(arguments.timeout),
         moves_bindings: arguments.move_bindings,
+        remedies: &[Remedy::Breaking, Remedy::Quorum],
     };
     let all = Listed::all(&mut client).await?;
     put_in_force(&mut client, &module, &all, &order).await
@@ -132,7 +139,7 @@ pub(super) async fn put_in_force(
     }
     if own.is_active() {
         table::print(&format!("{module} is active already"))?;
-        return activate::watch_migration_at(client, own.is_beside().then_some(&*own.name)).await;
+        return migration::watch(client, own.is_beside().then_some(&*own.name)).await;
     }
 
     compiling::wait(client, module, order.gate).await?;
@@ -146,18 +153,14 @@ pub(super) async fn put_in_force(
     })?;
 
     table::print_error(&format!("activating {module}"));
-    let what = format!("ACTIVATE MODULE {}", quote_string(module));
-    let what = if is_beside { what + " BESIDE" } else { what };
+    let head = activate::head(module, is_beside);
     let token = match order.approval {
         Approval::Nothing => None,
         Approval::Token(token) => Some(token.to_owned()),
-        Approval::All => {
-            activate::property(&rows(client, &format!("EXPLAIN {what}"), TIMEOUT).await?, "Token")
-        }
+        Approval::All => ActivationPlan::of(client, &head, TIMEOUT).await?.token(),
     };
-    let breaking = token.map(|token| format!(" BREAKING {}", quote_string(&token)));
-    let how = format!("{}{}", order.gate.words(), breaking.unwrap_or_default());
-    activate::at_once(client, (&what, &how)).await?;
+    let (gate, remedies) = (order.gate, order.remedies);
+    Activation { head, gate, schedule: None, token, remedies }.run(client).await?;
     if is_beside {
         table::print_error(&format!("next: quorate sql --module {} STATEMENT", own.name));
     }

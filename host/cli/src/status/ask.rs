@@ -10,15 +10,15 @@ use quorate::proto::client::execute_response::Body;
 use quorate::proto::client::{
     Consistency, ExecuteRequest, ExecuteResponse, Row, Rows, execute_request,
 };
-use quorate::types::{FrontendProblem, wording};
+use quorate::types::FrontendProblem;
 use quorate_wire::errors;
 use serde::Serialize;
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Code;
 
-use super::judge::{Frontend, Role, View};
+use super::judge::{Doubt, Frontend, Role, View};
 use crate::client::{Client, Connector, Endpoints, address, call_error};
-use crate::{Exit, exit, table};
+use crate::{Exit, exit, release_0_5, table};
 
 /// The time for which other endpoints are awaited after an answer that a majority has confirmed.
 const STRAGGLER_TIME: Duration = Duration::from_secs(1);
@@ -133,17 +133,26 @@ fn view(endpoint: &str, response: ExecuteResponse) -> Option<View> {
     let of_vote = u32::from(errors::CHANGED_MEANWHILE.number);
     let (votes, others): (Vec<_>, Vec<_>) =
         response.warnings.into_iter().partition(|warning| warning.code == of_vote);
-    let warnings = others.into_iter().map(|warning| warning.message);
-    let (doubts, mut notes): (Vec<_>, Vec<_>) = warnings.partition(|it| wording::is_outdated(it));
+    let mut notes: Vec<_> = others.into_iter().map(|warning| warning.message).collect();
+    let first = rows.rows.first()?;
+    let doubt = match text(&rows, first, "Confirmation").as_deref() {
+        Some("CONFIRMED") => None,
+        Some(code) => {
+            // The first warning has the reason.
+            let reason = if notes.is_empty() { code.to_owned() } else { notes.remove(0) };
+            Some(Doubt { lacks_majority: code == "NO_MAJORITY", reason })
+        }
+        None => release_0_5::take_doubt(&mut notes),
+    };
+
     let upgrades = rows.rows.iter().filter_map(|row| text(&rows, row, "Upgrade"));
     notes.extend(upgrades.collect::<BTreeSet<_>>());
-    let first = rows.rows.first()?;
     Some(View {
         endpoint: endpoint.to_owned(),
         cluster: text(&rows, first, "ClusterId")?,
         term: rows.rows.iter().filter_map(|row| number(&rows, row, "Term")).max().unwrap_or(0),
         level: number(&rows, first, "Level"),
-        doubt: doubts.into_iter().next(),
+        doubt,
         dropped_voters: votes.into_iter().map(|warning| warning.message).collect(),
         notes,
         frontends: rows.rows.iter().map(|row| frontend(&rows, row)).collect::<Option<_>>()?,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::net::IpAddr;
 
-use quorate::types::{FrontendProblem, wording};
+use quorate::types::FrontendProblem;
 use serde::Serialize;
 
 /// A frontend has caught up if it lacks no entry that is older than this, in milliseconds.
@@ -18,12 +18,21 @@ pub struct View {
     pub cluster: String,
     pub term: u64,
     pub level: Option<u64>,
-    /// The reason why no leader with a majority has confirmed this view.
-    pub doubt: Option<String>,
+    /// Set if no leader with a majority has confirmed this view.
+    pub doubt: Option<Doubt>,
     /// A message for each frontend that was dropped and still votes. It has no row.
     pub dropped_voters: Vec<String>,
     pub notes: Vec<String>,
     pub frontends: Vec<Frontend>,
+}
+
+/// The cause for which a view is not confirmed.
+#[derive(Clone)]
+pub struct Doubt {
+    /// False for a cause in the frontend itself, such as its lag.
+    pub lacks_majority: bool,
+    /// The cause, for people.
+    pub reason: String,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -185,7 +194,7 @@ impl View {
     /// confirmation, but still sees the others.
     fn has_majority(&self) -> bool {
         self.doubt.as_ref().is_none_or(|doubt| {
-            !wording::lacks_majority(doubt)
+            !doubt.lacks_majority
                 && self.leader().is_some_and(|leader| leader.alive)
                 && self.may_elect()
         })
@@ -234,7 +243,7 @@ impl View {
 pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
     let view = views.iter().max_by_key(|view| view.rank()).ok_or("no frontend has answered")?;
     let mut problems = view.dropped_voters.clone();
-    problems.extend(view.doubt.iter().map(|doubt| format!("{}: {doubt}", view.endpoint)));
+    problems.extend(view.doubt.iter().map(|doubt| format!("{}: {}", view.endpoint, doubt.reason)));
     for other in views.iter().filter(|other| other.cluster != view.cluster) {
         problems.push(format!("{} is of another cluster, {}", other.endpoint, other.cluster));
     }
@@ -368,7 +377,8 @@ mod tests {
     #[test]
     fn a_confirmed_view_wins_over_a_lonely_leader() {
         let mut lonely = cluster(3);
-        (lonely.doubt, lonely.term) = (Some("no majority of the followers answers".to_owned()), 9);
+        let doubt = Doubt { lacks_majority: true, reason: "nobody answers".to_owned() };
+        (lonely.doubt, lonely.term) = (Some(doubt), 9);
         let alone = report(std::slice::from_ref(&lonely), &["fe1"]).unwrap();
         assert_eq!((alone.state, alone.leader), (State::NoMajority, None));
         assert!(!alone.can_stop.unwrap().allowed);
@@ -393,7 +403,8 @@ mod tests {
 
     #[test]
     fn a_view_that_lags_and_a_second_cluster_allow_no_stop() {
-        let behind = View { doubt: Some("this frontend lags".to_owned()), ..cluster(3) };
+        let doubt = Doubt { lacks_majority: false, reason: "this frontend lags".to_owned() };
+        let behind = View { doubt: Some(doubt), ..cluster(3) };
         let other = View { cluster: "7".to_owned(), ..cluster(3) };
         for views in [vec![behind], vec![cluster(3), other]] {
             let found = report(&views, &["fe1"]).unwrap();

@@ -5,13 +5,13 @@ use std::time::Duration;
 use anyhow::Context;
 use quorate::cluster::VERSION;
 use quorate::cluster::upgrade::compare_release;
-use quorate::proto::client::Rows;
-use quorate::types::{Level, ModuleDigest, wording};
-use quorate_sql::quote_string;
+use quorate::proto::client::Row;
+use quorate::types::{Level, ModuleDigest};
 
 use super::carried;
-use crate::client::{Client, latest_rows, rows};
+use crate::client::{Client, latest_rows};
 use crate::module::TIMEOUT;
+use crate::module::migration::PendingMigration;
 use crate::start::CATALOG;
 use crate::table;
 
@@ -40,6 +40,7 @@ pub struct Frontend {
 
 /// The active module.
 pub struct Active {
+    name: String,
     /// Name and version.
     pub module: String,
     digest: String,
@@ -47,7 +48,7 @@ pub struct Active {
     migrates_from: Vec<u32>,
     /// The release that it came with, if any.
     release: Option<String>,
-    migration: Option<String>,
+    migration: Option<PendingMigration>,
 }
 
 /// The effect of the upgrade on the active module.
@@ -77,7 +78,7 @@ impl Plan {
             }
             (_, None) if is_own => Catalog::Present,
             (_, Some(migration)) if is_own => {
-                Catalog::Migrating { is_stopped: wording::has_migration_stopped(migration) }
+                Catalog::Migrating { is_stopped: migration.is_stopped }
             }
             (None, _) if !replaces_any => Catalog::Kept(
                 "it did not come with a release. --replace-catalog replaces it".to_owned(),
@@ -114,8 +115,8 @@ impl Plan {
                 active.module
             ));
         }
-        if let Some(migration) = &active.migration {
-            return Some(format!("{} must end its migration first: {migration}", active.module));
+        if let Some(PendingMigration { progress, .. }) = &active.migration {
+            return Some(format!("{} must end its migration first: {progress}", active.module));
         }
         let takes_rows =
             carried::SCHEMA == active.schema || carried::MIGRATES_FROM.contains(&active.schema);
@@ -212,29 +213,32 @@ pub async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Frontend>> {
 impl Active {
     async fn read(client: &mut Client) -> anyhow::Result<Self> {
         let modules = latest_rows(client, "SHOW MODULES", TIMEOUT).await?;
-        let module = modules.rows.iter().find_map(|row| {
+        let is_default = |row: &&Row| {
             let cell = |column| table::cell(&modules, row, column);
-            cell("ActiveSinceLsn").filter(|_| cell("Kind").as_deref() != Some("beside"))?;
-            Some(format!("{}@{}", cell("Name")?, cell("Version")?))
-        });
-        let module = module.context("no module is active: the cluster is still being founded")?;
-        let shown =
-            rows(client, &format!("SHOW MODULE {}", quote_string(&module)), TIMEOUT).await?;
-        let value = |name| property(&shown, name);
-        let migrates_from = value("MigratesFrom").unwrap_or_default();
+            cell("ActiveSinceLsn").is_some() && cell("Kind").as_deref() != Some("beside")
+        };
+        let row = modules.rows.iter().find(is_default);
+        let row = row.context("no module is active: the cluster is still being founded")?;
+
+        let cell = |column| table::cell(&modules, row, column);
+        let required =
+            |column| cell(column).with_context(|| format!("the frontend sent no {column}"));
+        // Earlier releases lack the column, and nothing is replaced while one of them runs.
+        let migrates_from = cell("MigratesFrom").map(|list| serde_json::from_str(&list));
         Ok(Self {
-            module,
-            digest: value("Digest").context("the frontend sent no digest")?,
-            schema: value("Schema").and_then(|it| it.parse().ok()).context("there is no schema")?,
-            migrates_from: migrates_from.split(", ").filter_map(|it| it.parse().ok()).collect(),
-            release: value("ShippedWith"),
-            migration: value("Migration"),
+            name: required("Name")?,
+            module: format!("{}@{}", required("Name")?, required("Version")?),
+            digest: required("Digest")?,
+            schema: required("Schema")?.parse()?,
+            migrates_from: migrates_from.transpose()?.unwrap_or_default(),
+            release: cell("ShippedWith"),
+            migration: PendingMigration::of(&modules, row),
         })
     }
 
     /// Returns whether the module has the name of the program's catalog, and thus its rows.
     fn is_catalog(&self) -> bool {
-        self.module.split_once('@').is_some_and(|(name, _)| name == carried::NAME)
+        self.name == carried::NAME
     }
 
     fn planned_migration(&self) -> String {
@@ -259,10 +263,4 @@ impl Active {
             format!("not possible: {module} cannot read rows of schema {}", carried::SCHEMA)
         }
     }
-}
-
-/// Returns the first value of a property, in rows of properties and values.
-pub fn property(rows: &Rows, name: &str) -> Option<String> {
-    let is_it = |row: &&_| table::cell(rows, row, "Property").as_deref() == Some(name);
-    table::cell(rows, rows.rows.iter().find(is_it)?, "Value")
 }

@@ -1,6 +1,7 @@
 //! Builds the rows of statements that list modules.
 
-use quorate_wire::{Column, ColumnType, Failure, Rows, Value};
+use quorate_wire::{Api, Column, ColumnType, Description, Failure, Rows, Value};
+use semver::Version;
 
 use super::unreadable;
 use crate::cluster::upgrade::{Waiting, release_of};
@@ -26,8 +27,14 @@ pub(in crate::backend) fn modules(view: &MachineView) -> Rows {
         Column::text("ShippedWith"),
         Column::text("Upgrade"),
         Column::text("Kind"),
+        Column::text("MigrationState"),
+        Column::text("MigratesFrom"),
+        Column::text("IsService"),
     ];
-    let rows = view.modules().into_iter().map(|module| {
+    let mut modules = view.modules();
+    modules.sort_by_cached_key(|module| list_order(&module.description));
+
+    let rows = modules.into_iter().map(|module| {
         let nodes = |refused: bool| {
             let given = module.acknowledgements.iter();
             let nodes = given.filter(|(_, refusal)| refusal.is_some() == refused);
@@ -49,9 +56,17 @@ pub(in crate::backend) fn modules(view: &MachineView) -> Rows {
             release_of(view, module.manifest.digest).map(str::to_owned).into(),
             is_default.then(|| Waiting::of(view).text()).flatten().into(),
             kind(view, &module).into(),
+            migration(view, &module).map(migration_state).into(),
+            serde_json::json!(module.description.migrates_from).to_string().into(),
+            Api::of_description(&module.manifest.description).is_some().to_string().into(),
         ]
     });
     Rows { columns, rows: rows.collect() }
+}
+
+/// Returns the key by which a list sorts modules. Versions that are not semantic come first.
+fn list_order(description: &Description) -> (String, Option<Version>) {
+    (description.name.clone(), Version::parse(&description.version).ok())
 }
 
 fn active<'a>(view: &'a MachineView, module: &ModuleStatus) -> Option<&'a Active> {
@@ -79,6 +94,10 @@ fn kind_name(is_beside: bool) -> &'static str {
     if is_beside { "beside" } else { "default" }
 }
 
+fn migration_state(migration: &Migration) -> &'static str {
+    if migration.stopped.is_some() { "STOPPED" } else { "RUNNING" }
+}
+
 fn progress(migration: &Migration, schema: u32) -> String {
     let Migration { from, steps, stopped, .. } = migration;
     let what = if *from == schema { "indexes".to_owned() } else { format!("from schema {from}") };
@@ -100,6 +119,7 @@ pub(in crate::backend) fn history(view: &MachineView) -> Result<Rows, Failure> {
         Column::new("SchemaTo", ColumnType::UInt),
         Column::text("Outcome"),
         Column::text("Kind"),
+        Column::text("OutcomeCode"),
     ];
     let installed = view.modules();
     let name = |digest: ModuleDigest| {
@@ -111,6 +131,7 @@ pub(in crate::backend) fn history(view: &MachineView) -> Result<Rows, Failure> {
     };
     let rows =
         view.whole_history().map_err(unreadable)?.into_iter().map(|(activation, is_beside)| {
+            let (code, outcome) = outcome(&activation);
             vec![
                 activation.lsn.0.into(),
                 format_time(activation.time_us.cast_signed()).into(),
@@ -119,20 +140,24 @@ pub(in crate::backend) fn history(view: &MachineView) -> Result<Rows, Failure> {
                 name(activation.to).into(),
                 activation.schema_from.map(u64::from).into(),
                 activation.schema_to.map(u64::from).into(),
-                outcome(&activation).into(),
+                outcome.into(),
                 kind_name(is_beside).into(),
+                code.into(),
             ]
         });
     Ok(Rows { columns, rows: rows.collect() })
 }
 
-fn outcome(activation: &Activation) -> String {
+/// Returns the outcome of an activation as a code for programs, and as a text for people.
+fn outcome(activation: &Activation) -> (&'static str, String) {
     match &activation.outcome {
-        Outcome::Applied(_) if activation.has_switched() => "activated".to_owned(),
-        Outcome::Applied(_) if activation.has_deactivated() => "deactivated".to_owned(),
-        Outcome::Applied(_) => "migration resumed".to_owned(),
-        Outcome::Refused(failure) => failure.message.clone(),
-        Outcome::Rejected(rejection) => rejection.failure().message,
+        Outcome::Applied(_) if activation.has_switched() => ("ACTIVATED", "activated".to_owned()),
+        Outcome::Applied(_) if activation.has_deactivated() => {
+            ("DEACTIVATED", "deactivated".to_owned())
+        }
+        Outcome::Applied(_) => ("RESUMED", "migration resumed".to_owned()),
+        Outcome::Refused(failure) => ("REFUSED", failure.message.clone()),
+        Outcome::Rejected(rejection) => ("REFUSED", rejection.failure().message),
     }
 }
 

@@ -21,8 +21,10 @@ pub fn rows(cluster: &Cluster) -> Rows {
         Column::new("Lsn", ColumnType::UInt),
         Column::new("LineOfEntry", ColumnType::UInt),
         Column::text("Text"),
+        Column::text("Address"),
     ];
     let frontend = frontend_name(&cluster.machine().view(), cluster.identity().node);
+    let address = cluster.frontend().address();
     let rows = cluster.machine().module_lines().into_iter().map(|line| {
         let (name, version) = line.module.split_once('@').unwrap_or_default();
         vec![
@@ -35,6 +37,7 @@ pub fn rows(cluster: &Cluster) -> Rows {
             line.lsn.0.into(),
             line.of_entry.into(),
             line.text.into(),
+            address.as_str().into(),
         ]
     });
     Rows { columns, rows: rows.collect() }

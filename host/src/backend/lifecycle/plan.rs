@@ -5,7 +5,9 @@ use quorate_wire::{Description, Failure, Rows};
 use super::listing::{Properties, frontend_name};
 use super::order::Order;
 use super::reasons::advised;
-use crate::state_machine::{MachineView, Plan, RowChange, RowPlan, Weight, limits_at};
+use crate::state_machine::{
+    MachineView, ModuleStatus, Plan, RowChange, RowPlan, Weight, limits_at,
+};
 use crate::types::{AckPolicy, ActivationTime, NodeId, format_time};
 
 /// Returns the rows of `EXPLAIN ACTIVATE MODULE`. Blocks.
@@ -57,13 +59,38 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
     rows.add("TakesEffect", time(view, order.when));
     add_changes(&mut rows, &plan, &of_rows.changes);
     of_rows.warnings.iter().for_each(|text| rows.add("Warning", text));
+    add_facts(&mut rows, view, &plan, target);
     let refusal = wanted.command().check_level(view.level()).err().or(plan.refusal);
+    rows.add("VerdictCode", if refusal.is_some() { "REFUSED" } else { "ACTIVATES" });
     let verdict = refusal.map_or_else(
         || "it would be activated".to_owned(),
         |refusal| format!("it would be refused: {}", advised(view, wanted, refusal).message),
     );
     rows.add("Verdict", verdict);
     Ok(rows.rows())
+}
+
+/// Adds the rows for programs, each with one bare value. They are no further column, because the
+/// program of release 0.5.0 reads only plans with two columns.
+fn add_facts(
+    rows: &mut Properties,
+    view: &MachineView,
+    plan: &Plan,
+    target: Option<&ModuleStatus>,
+) {
+    let from = plan.from.as_ref().map(|from| format!("{}@{}", from.name, from.version));
+    rows.add_some("FromModule", from);
+    rows.add_some("ToName", target.map(|target| &target.description.name));
+
+    rows.add("Voters", view.membership().membership().voter_ids().count());
+    for node in &plan.missing {
+        rows.add("MissingVoter", frontend_name(view, *node));
+    }
+    for (node, refusal) in target.iter().flat_map(|target| &target.acknowledgements) {
+        if refusal.is_some() {
+            rows.add("RefusingFrontend", frontend_name(view, *node));
+        }
+    }
 }
 
 /// Adds what the activation changes for clients and in the stored rows.

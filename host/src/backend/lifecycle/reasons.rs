@@ -126,14 +126,14 @@ impl Services {
         }
     }
 
-    /// Adds the reasons of traps to the rows of the history, which lead from LSN to outcome and
-    /// kind.
+    /// Adds the reasons of traps to the rows of the history, which lead from LSN to outcome,
+    /// kind and code.
     pub(super) fn add_refusals(&self, context: &StatementContext, rows: &mut Rows) {
         if !self.sees_panics(context) {
             return;
         }
         for row in &mut rows.rows {
-            if let [Value::UInt(lsn), .., Value::Text(outcome), _] = &mut row[..]
+            if let [Value::UInt(lsn), .., Value::Text(outcome), _, _] = &mut row[..]
                 && tells_of_trap(outcome)
                 && let Some(reason) = self.cluster.machine().trap(TrapSite::Activation(Lsn(*lsn)))
             {

@@ -1,0 +1,77 @@
+//! The plan of an activation or a rollback: facts for this program, and rows for people.
+
+use std::time::Duration;
+
+use quorate::proto::client::Rows;
+
+use crate::client::{Client, rows};
+use crate::{release_0_5, table};
+
+/// The properties for programs. They repeat what the others say, so people do not get them.
+const FOR_PROGRAMS: [&str; 6] =
+    ["FromModule", "ToName", "Voters", "MissingVoter", "RefusingFrontend", "VerdictCode"];
+
+/// The answer to `EXPLAIN ACTIVATE MODULE` or `EXPLAIN ROLLBACK MODULE`.
+pub struct ActivationPlan {
+    pub facts: PlanFacts,
+    /// The rows for people.
+    pub rows: Rows,
+}
+
+/// The modules and the frontends of a plan.
+#[derive(Debug, PartialEq, Eq)]
+pub struct PlanFacts {
+    /// The module that is active now in the same place, as `name@version`.
+    pub from_module: Option<String>,
+    /// The name of the module that would become active.
+    pub to_name: Option<String>,
+    /// The number of voters.
+    pub voters: usize,
+    /// The names of the voters that have not said that they can run the module.
+    pub missing_voters: Vec<String>,
+    /// The names of the frontends that have said that they cannot.
+    pub refusing_frontends: Vec<String>,
+}
+
+impl ActivationPlan {
+    /// Asks for the plan of a statement.
+    pub async fn of(
+        client: &mut Client,
+        statement: &str,
+        timeout: Duration,
+    ) -> anyhow::Result<Self> {
+        let mut answer = rows(client, &format!("EXPLAIN {statement}"), timeout).await?;
+        let facts = match table::property(&answer, "Voters") {
+            Some(voters) => PlanFacts {
+                from_module: table::property(&answer, "FromModule"),
+                to_name: table::property(&answer, "ToName"),
+                voters: voters.parse()?,
+                missing_voters: table::properties(&answer, "MissingVoter"),
+                refusing_frontends: table::properties(&answer, "RefusingFrontend"),
+            },
+            None => release_0_5::plan_facts(&answer),
+        };
+
+        answer.rows.retain(|row| {
+            let property = row.values.first().map(table::text).unwrap_or_default();
+            !FOR_PROGRAMS.contains(&property.as_str())
+        });
+        Ok(Self { facts, rows: answer })
+    }
+
+    /// Returns the token that approves the breaking changes, if there are any.
+    pub fn token(&self) -> Option<String> {
+        table::property(&self.rows, "Token")
+    }
+
+    /// Returns the name of the module if it would be active beside the default one.
+    pub fn beside(&self) -> Option<&str> {
+        table::property(&self.rows, "Place")?;
+        self.facts.to_name.as_deref()
+    }
+
+    /// Returns whether the module would replace a default module of another name.
+    pub fn replaces_another_module(&self) -> bool {
+        table::property(&self.rows, "Advice").is_some()
+    }
+}
