@@ -1,5 +1,5 @@
-//! Builds the catalog module that the program contains, collects the files that `quorate module
-//! new` writes, finds the commit for `--version`, and links libstdc++ statically.
+//! Builds the catalog module if the program is to contain it, collects the files that `quorate
+//! module new` writes, finds the commit for `--version`, and links libstdc++ statically.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -39,12 +39,15 @@ fn main() -> Result<()> {
     println!("cargo:rustc-link-arg-bins=-Wl,-u,LZ4_createStream,-u,LZ4_createStreamHC");
     // Releases, tests and `make run` have the shipped bytes. A plain `cargo build` is to end soon.
     let is_shipped = is_release || cfg!(feature = "fault-injection");
-    let catalog = match is_shipped {
-        true => xtask::build_module(&xtask::CATALOG, &out)?,
-        false => xtask::build_dev_catalog(&out)?,
-    };
-    xtask::watch_sources(&catalog)?;
-    println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
+    if cfg!(feature = "lake") {
+        let catalog = if is_shipped {
+            xtask::build_module(&xtask::CATALOG, &out)?
+        } else {
+            xtask::build_dev_catalog(&out)?
+        };
+        xtask::watch_sources(&catalog)?;
+        println!("cargo:rustc-env=QUORATE_CATALOG={}", catalog.display());
+    }
     let build = if is_shipped { "" } else { "+dev" };
     println!("cargo:rustc-env=QUORATE_CATALOG_VERSION={}{build}", xtask::CATALOG.version());
     Ok(())
@@ -62,6 +65,9 @@ fn version(is_release: bool) -> Result<()> {
     }
     if cfg!(feature = "fault-injection") {
         version += " (with crash points)";
+    }
+    if cfg!(not(feature = "lake")) {
+        version += " (host only)";
     }
     println!("cargo:rustc-env=QUORATE_VERSION={version}");
     Ok(())

@@ -42,6 +42,8 @@ pub use enter::user;
 pub use error::{RequiredAction, StartError};
 pub use identity::configure;
 pub use local::Local;
+#[doc(hidden)]
+pub use preflight::stored_modules;
 pub use preflight::{check_files, keep_short_name};
 pub use root_password::RootPassword;
 pub use space::DiskSpace;

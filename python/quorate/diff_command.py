@@ -46,7 +46,7 @@ def limit(text: str) -> tuple[str, int]:
 
 
 def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
-    """Reads the arguments that host/cli/src/diff.rs passes on, and explains in its help."""
+    """Reads the arguments that host/cli/src/lake/diff.rs passes on, and explains in its help."""
     parser = argparse.ArgumentParser(
         "quorate diff",
         usage="%(prog)s [OPTIONS] <SINCE [UNTIL] | --branch NAME>",

@@ -5,7 +5,9 @@
 
 mod ddl;
 mod kv;
+#[cfg(feature = "lake")]
 mod lake;
+#[cfg(feature = "lake")]
 mod mixed;
 mod results;
 mod site;
@@ -16,14 +18,14 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::{Args, ValueEnum};
 use ddl::Ddl;
+#[cfg(feature = "lake")]
 pub use lake::Appends;
-use lake::Lake;
-use mixed::Mixed;
 use serde::Serialize;
 use site::Site;
 
 use self::kv::Kv;
 use super::client::Endpoints;
+use super::edition::HAS_LAKE;
 use super::signals::StopSignals;
 use super::{Exit, table};
 use crate::load::{self, Plan, Report};
@@ -66,7 +68,7 @@ pub struct Arguments {
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Iceberg catalog for the workloads lake and mixed (default: the only one)
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", hide = !HAS_LAKE)]
     catalog: Option<String>,
     #[command(flatten)]
     kv: kv::Options,
@@ -79,10 +81,13 @@ enum Kind {
     /// Puts and gets over gRPC; needs the module kv
     Kv,
     /// CREATE TABLE, DROP TABLE and DESC over the MySQL port
+    #[value(hide = !HAS_LAKE)]
     Ddl,
     /// Commits to Iceberg tables and loads of their metadata, over HTTP
+    #[value(hide = !HAS_LAKE)]
     Lake,
     /// As ddl and as lake in turn
+    #[value(hide = !HAS_LAKE)]
     Mixed,
 }
 
@@ -118,12 +123,19 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     let site = Site::open(&arguments.endpoints).await?;
     let writes = Writes(arguments.writes);
     let ddl = || Ddl::new(&site, writes);
-    let lake = || Lake::new(&site, writes, arguments.catalog.clone());
     match arguments.workload {
         Kind::Kv => bench(&arguments, &site, Kv::new(&site, writes, &arguments.kv)).await,
         Kind::Ddl => bench(&arguments, &site, ddl()).await,
-        Kind::Lake => bench(&arguments, &site, lake()).await,
-        Kind::Mixed => bench(&arguments, &site, Mixed { ddl: ddl(), lake: lake() }).await,
+        #[cfg(feature = "lake")]
+        Kind::Lake | Kind::Mixed => {
+            let lake = lake::Lake::new(&site, writes, arguments.catalog.clone());
+            if let Kind::Mixed = arguments.workload {
+                return bench(&arguments, &site, mixed::Mixed { ddl: ddl(), lake }).await;
+            }
+            bench(&arguments, &site, lake).await
+        }
+        #[cfg(not(feature = "lake"))]
+        Kind::Lake | Kind::Mixed => Err(super::edition::no_lake("this workload")),
     }
 }
 

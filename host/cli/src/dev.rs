@@ -4,8 +4,8 @@
 //! those pipes, so all frontends stop when it ends, even if it is killed.
 
 mod greeting;
-mod lake;
-mod sample;
+pub mod lake;
+mod modules;
 
 use std::io::IsTerminal;
 use std::net::Ipv4Addr;
@@ -25,10 +25,12 @@ use tokio::net::TcpSocket;
 use tokio::process::{Child, Command};
 
 use super::client::{Client, Connector, execute, rows};
+use super::edition::{self, HAS_LAKE};
 use super::login::LoginArguments;
 use super::signals::{StopSignals, stdin_closed};
+use super::start::{MODULE_HELP, MODULE_VARIABLE};
 use super::waiting::StartLimit;
-use super::{Exit, lasting, log, table};
+use super::{Exit, first_module, lasting, log, table};
 
 /// Time limit for the start, without compilations. If not all frontends have joined by then, all
 /// are stopped.
@@ -39,7 +41,7 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time limit for one statement during the start.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit for a statement that is not repeated.
-const SETUP_TIMEOUT: Duration = Duration::from_secs(60);
+pub const SETUP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the answer to a probe, in bytes.
 const PROBE_BYTES_MAX: usize = 64 << 10;
 /// Shortest and longest pause between two checks of the frontends.
@@ -57,11 +59,11 @@ const BASE_PORT_MAX: u16 = u16::MAX - 2 * PORTS * EACH_KIND_MAX;
 #[derive(Args)]
 pub struct Arguments {
     /// Create a small shop with rows and four weeks of history, unless lake.shop exists
-    #[arg(long, conflicts_with = "module")]
+    #[arg(long, conflicts_with = "module", hide = !HAS_LAKE)]
     sample: bool,
     /// Time for which the catalog lake keeps each point in time, or "off". No expiry removes the
     /// snapshots of that time (default: 7d for a new catalog)
-    #[arg(long, value_name = "DURATION", conflicts_with = "module")]
+    #[arg(long, value_name = "DURATION", conflicts_with = "module", hide = !HAS_LAKE)]
     retention: Option<String>,
     /// Number of frontends that vote
     #[arg(long, default_value_t = 3)]
@@ -77,8 +79,7 @@ pub struct Arguments {
     /// Delete the data of earlier runs first
     #[arg(long)]
     reset: bool,
-    /// Component file of the first module of a new cluster (default: the catalog)
-    #[arg(long)]
+    #[arg(long, value_name = "FILE", help = MODULE_HELP)]
     module: Option<PathBuf>,
     /// First port; each frontend uses five consecutive ports (default: 9010, 9020, 9030, 8030 and
     /// 8181 for the first frontend, one higher for each further one)
@@ -111,6 +112,11 @@ struct Member {
 }
 
 pub async fn run(mut arguments: Arguments) -> Result<(), Exit> {
+    let has_retention = arguments.retention.is_some();
+    edition::refuse_lake_options(&[
+        ("--sample", arguments.sample),
+        ("--retention", has_retention),
+    ])?;
     let connector = arguments.login.connector().await?;
     let mut stops = StopSignals::new()?;
     let temporary = arguments.temporary.then(|| tempfile::TempDir::with_prefix("quorate-"));
@@ -122,10 +128,14 @@ pub async fn run(mut arguments: Arguments) -> Result<(), Exit> {
     let mut members = (0..arguments.frontends + arguments.observers)
         .map(|index| Member::new(&arguments, index))
         .collect::<anyhow::Result<Vec<_>>>()?;
+    let has_data = || members.iter().any(|it| quorate::config::has_data(&it.dir.join("meta")));
+    if arguments.reset || !has_data() {
+        first_module::check(arguments.module.as_deref())?;
+    }
     if arguments.reset {
         reset(&arguments.dir).map_err(Exit::usage)?;
     }
-    let is_new = !members.iter().any(|it| quorate::config::has_data(&it.dir.join("meta")));
+    let is_new = !has_data();
     if is_new && !arguments.temporary {
         let dir = std::path::absolute(&arguments.dir)?;
         lasting::tell(&format!("founding a NEW cluster, because {} has none", dir.display()));
@@ -168,9 +178,12 @@ async fn serve(
         formed => formed?,
     };
     let contents = lake::prepare(arguments, &members[0], &connector).await?;
-    match arguments.json {
-        true => greeting::for_programs(&arguments.dir, &members[0], contents)?,
-        false => greeting::for_people(&arguments.dir, members, &connector, &frontends, contents)?,
+    let services = modules::services(arguments, &members[0], &connector).await?;
+    let offer = greeting::Offer { contents, services };
+    if arguments.json {
+        greeting::for_programs(&arguments.dir, &members[0], &offer)?;
+    } else {
+        greeting::for_people(&arguments.dir, members, &connector, &frontends, &offer)?;
     }
     watch(members).await
 }
@@ -246,7 +259,7 @@ impl Member {
         format!("http://127.0.0.1:{}", self.ports[3])
     }
 
-    fn iceberg(&self) -> String {
+    fn rest(&self) -> String {
         format!("http://127.0.0.1:{}", self.ports[4])
     }
 
@@ -298,6 +311,7 @@ impl Member {
         let program = std::env::current_exe().context("cannot find the path of this program")?;
         let mut command = Command::new(program);
         command.arg("start").arg("--stop-with-stdin").env(COMPILED_MODULES, compiled);
+        command.env_remove(MODULE_VARIABLE);
         for setting in self.settings() {
             command.arg("--set").arg(setting);
         }

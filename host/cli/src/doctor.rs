@@ -10,18 +10,19 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, anyhow};
 use clap::Args;
 use futures_util::{StreamExt, stream};
-use quorate::config::Config;
 use quorate::config::secrets::shown_path;
+use quorate::config::{Config, has_data};
 use quorate::proto::client::{ExecuteRequest, execute_request};
-use quorate::server::RootPassword;
 use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
+use quorate::server::{RootPassword, stored_modules};
+use quorate_wire::contract::offers_lake;
 use quorate_wire::errors;
 use serde_json::json;
 
 use super::client::{Client, call_error, result_set, rows};
-use super::lake::worker::inside;
+use super::edition::{self, HAS_LAKE};
 use super::login::LoginArguments;
-use super::{Exit, exit, start, table};
+use super::{Exit, exit, first_module, start, table};
 
 /// Time limit for a statement.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -35,9 +36,9 @@ pub struct Arguments {
     start: start::Arguments,
     /// Directory or bucket in which to write, read and delete a small object; may be repeated
     /// (default: the warehouses of the cluster)
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", hide = !HAS_LAKE)]
     warehouse: Vec<String>,
-    /// gRPC addresses (host:rpc_port) of frontends to ask for clocks and warehouses, separated by
+    /// gRPC addresses (host:rpc_port) of frontends to ask about the cluster, separated by
     /// commas (default: this frontend, if it runs)
     #[arg(long, value_delimiter = ',', env = "QUORATE_ENDPOINTS")]
     endpoints: Vec<String>,
@@ -95,20 +96,21 @@ async fn findings(
     let mut found = vec![Verdict::Ok.of("configuration", "all values fit their keys")];
     found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("configuration", text)));
     found.extend(examine(config, arguments.start.joins()));
-    found.extend(files_of_options(&arguments.start));
-    match inside::check(config) {
+    found.extend(files_of_options(&arguments.start, config));
+    match edition::check_worker(config) {
         Ok(warnings) if !warnings.is_empty() => {
             found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("lake_worker", text)));
         }
-        Ok(_) if config.lake_worker.engines_file.is_none() => {}
+        Ok(_) if !HAS_LAKE || config.lake_worker.engines_file.is_none() => {}
         Ok(_) => found.push(Verdict::Ok.of("lake_worker", "lake_engines_file can be used")),
         Err(error) => found.push(Verdict::Failed.of("lake_worker", format!("{error:#}"))),
     }
     let (mut warehouses, mut is_listed) = (arguments.warehouse.clone(), false);
+    let mut has_lake = None;
     let endpoints = endpoints(arguments, config);
     let mut answering = None;
     if endpoints.is_empty() {
-        let text = "no frontend runs here; to compare clocks and find warehouses, name one with --endpoints";
+        let text = "no frontend runs here; to compare clocks and ask the cluster, name one with --endpoints";
         needless.push(Verdict::Skipped.of("cluster", text));
     } else {
         let connector = arguments.login.connector().await?;
@@ -120,7 +122,9 @@ async fn findings(
                 if !is_listed {
                     found.extend(frontends(&mut client).await?);
                     if warehouses.is_empty() {
-                        warehouses = listed_warehouses(&mut client).await?;
+                        let listed = listed_warehouses(&mut client).await?;
+                        has_lake = Some(listed.is_some());
+                        warehouses = listed.unwrap_or_default();
                     }
                     is_listed = true;
                 }
@@ -136,7 +140,7 @@ async fn findings(
     }
     let is_of_cluster = arguments.start.joins() || !endpoints.is_empty();
     needless.extend(production::check(config, is_of_cluster, answering).await);
-    if warehouses.is_empty() {
+    if warehouses.is_empty() && has_lake.unwrap_or_else(|| expects_lake(&arguments.start, config)) {
         let list = if is_listed || endpoints.is_empty() { &mut *needless } else { &mut found };
         list.push(Verdict::Skipped.of("warehouse", "none is known; name one with --warehouse"));
     }
@@ -147,8 +151,16 @@ async fn findings(
     Ok(found)
 }
 
+/// Returns whether the frontend has a lake in its data, or would found a cluster with one.
+fn expects_lake(arguments: &start::Arguments, config: &Config) -> bool {
+    if first_module::may_found(config, arguments.joins()) {
+        return HAS_LAKE && arguments.module.is_none();
+    }
+    stored_modules(&config.meta_dir).is_some_and(|modules| modules.iter().any(offers_lake))
+}
+
 /// Checks the files that the options of a start name.
-fn files_of_options(arguments: &start::Arguments) -> Vec<Finding> {
+fn files_of_options(arguments: &start::Arguments, config: &Config) -> Vec<Finding> {
     let finding = |option: &str, file: &Path, result: io::Result<()>| {
         let named = format!("{option} {}", shown_path(file));
         match result {
@@ -158,7 +170,14 @@ fn files_of_options(arguments: &start::Arguments) -> Vec<Finding> {
         }
     };
     let mut found = Vec::new();
-    if let Some(file) = arguments.module.as_deref() {
+    if first_module::may_found(config, arguments.joins())
+        && let Err(Exit { error, .. }) = first_module::check(arguments.module.as_deref())
+    {
+        found.push(Verdict::Failed.of("files", format!("--module: {error:#}")));
+    } else if let Some(file) = arguments.module.as_deref()
+        // Only a frontend without data needs the file.
+        && !has_data(&config.meta_dir)
+    {
         found.push(finding("--module", file, std::fs::read(file).map(drop)));
     }
     if let Some(file) = arguments.reset_root_password_from.as_deref() {
@@ -222,8 +241,8 @@ async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Finding>> {
     Ok(problems)
 }
 
-/// Returns the warehouses of the cluster. A module without the relation has none.
-async fn listed_warehouses(client: &mut Client) -> anyhow::Result<Vec<String>> {
+/// Returns the warehouses of the cluster, or `None` if no module has a table of them.
+async fn listed_warehouses(client: &mut Client) -> anyhow::Result<Option<Vec<String>>> {
     let statement = "SELECT DISTINCT Location FROM quorate.warehouses";
     let request = ExecuteRequest {
         request: Some(execute_request::Request::Statement(statement.to_owned())),
@@ -236,9 +255,9 @@ async fn listed_warehouses(client: &mut Client) -> anyhow::Result<Vec<String>> {
     let found = match client.execute(request).await {
         Ok(response) => result_set(response.into_inner(), statement)?,
         Err(status) if number(&status) == Some(errors::UNKNOWN_TABLE.number) => {
-            return Ok(Vec::new());
+            return Ok(None);
         }
         Err(status) => return Err(call_error(&status)),
     };
-    Ok(found.rows.iter().filter_map(|row| table::cell(&found, row, "Location")).collect())
+    Ok(Some(found.rows.iter().filter_map(|row| table::cell(&found, row, "Location")).collect()))
 }

@@ -4,11 +4,7 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{Command, CommandFactory, FromArgMatches};
 
 use super::Arguments;
-
-pub const EXAMPLE: &str = "Example:
-  quorate dev --sample                      # a cluster on this machine, with a small shop
-  quorate sql 'SHOW TABLES FROM lake.shop'  # in another terminal
-  quorate help dev                          # the options of a command";
+use super::edition::HAS_LAKE;
 
 /// The commands in the order of the help. clap has no groups of commands.
 const GROUPS: [(&str, &[&str]); 6] = [
@@ -33,6 +29,14 @@ fn template(program: &Command) -> String {
     let (header, literal) = (program.get_styles().get_header(), program.get_styles().get_literal());
     let mut list = String::new();
     for (title, names) in GROUPS {
+        // The host alone hides the commands of the lake.
+        let is_hidden =
+            |name: &str| program.find_subcommand(name).is_some_and(Command::is_hide_set);
+        let names: Vec<_> = names.iter().filter(|name| !is_hidden(name)).collect();
+        if names.is_empty() {
+            continue;
+        }
+
         list += &format!(" {header}{title}{header:#}\n");
         for name in names {
             list += &format!("  {literal}{name:<10}{literal:#} {}\n", summary(program, name));
@@ -61,6 +65,10 @@ fn with_hints(mut error: clap::Error) -> clap::Error {
             "to try Quorate on this machine: quorate dev",
             "to run one server of a cluster: quorate start",
         ],
+        Some("rollback" | "undo") if !HAS_LAKE => &[
+            "to activate the previous module again: quorate module rollback",
+            "to restore a cluster from a backup: quorate backup restore",
+        ],
         Some("restore" | "rollback" | "undo") => &[
             "to undo changes of a table: quorate restore TIME --table shop.orders",
             "to restore a cluster from a backup: quorate backup restore",
@@ -83,6 +91,9 @@ mod tests {
         let visible = program.get_subcommands().filter(|command| !command.is_hide_set());
         let mut visible: Vec<_> = visible.map(Command::get_name).chain(["help"]).collect();
         let mut grouped = GROUPS.map(|(_, names)| names).concat();
+        if !HAS_LAKE {
+            grouped.retain(|name| visible.contains(name));
+        }
         visible.sort_unstable();
         grouped.sort_unstable();
         assert_eq!(grouped, visible);

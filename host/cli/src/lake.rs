@@ -1,19 +1,27 @@
-//! `quorate lake`: looks after the warehouse of an Iceberg catalog.
+//! The parts of the program that only the feature `lake` has, for use through `edition`.
 //!
-//! These commands are clients. They ask a frontend for the tables, and read and delete files with
-//! the keys of the machine on which they run. The library `quorate_lake` does the work.
+//! `quorate lake` looks after the warehouse of an Iceberg catalog. Its commands are clients. They
+//! ask a frontend for the tables, and read and delete files with the keys of the machine on which
+//! they run. The library `quorate_lake` does the work.
 
 mod catalog;
 mod check;
 mod clean;
 mod clock;
+pub mod convert;
+pub mod diff;
 mod files;
 mod import;
 mod inventory;
 mod outages;
+pub mod precompile;
 mod register;
 mod remote;
 pub mod rest;
+mod routes;
+pub mod sample;
+mod script;
+pub mod versions;
 pub mod worker;
 
 pub use catalog::rest;
@@ -24,6 +32,9 @@ use quorate_lake::Progress;
 pub use rest::{Properties, Rest};
 
 use super::Exit;
+
+/// The catalog module, with which a new cluster starts.
+pub static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
 
 /// The template of the bar for [`progress`].
 const BAR: &str = "{spinner} {human_pos} {msg}";

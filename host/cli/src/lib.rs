@@ -1,23 +1,25 @@
-//! The program `quorate`: the command line, the tools for warehouses, and the catalog module with
-//! which a new cluster starts.
+//! The program `quorate`: the command line. The default feature `lake` adds the tools for
+//! warehouses, and the catalog module with which a new cluster starts.
 //!
 //! Commands print data to standard output and everything else to standard error. The `exit` module
 //! defines the exit codes.
 
 #![warn(missing_docs)]
+#![cfg_attr(not(feature = "lake"), allow(dead_code, reason = "some helpers serve only the lake"))]
 
 mod allocator;
 mod bench;
 mod cert;
 mod client;
-mod convert;
 mod daemon;
 mod dev;
-mod diff;
 mod doctor;
+mod edition;
 mod exit;
+mod first_module;
 mod help;
 mod interval;
+#[cfg(feature = "lake")]
 mod lake;
 mod lasting;
 pub mod load;
@@ -25,14 +27,11 @@ mod log;
 mod login;
 mod manual;
 mod module;
-mod precompile;
 mod prompt;
 mod recover;
 mod release_0_5;
 mod repair;
 mod replay;
-mod routes;
-mod script;
 mod settings;
 mod signals;
 mod snapshot;
@@ -46,12 +45,12 @@ mod table;
 mod token;
 mod upgrade;
 mod verify;
-mod versions;
 mod waiting;
 
 use std::num::NonZero;
 
 /// Commits to Iceberg tables, for benchmarks.
+#[cfg(feature = "lake")]
 pub use bench::Appends;
 use clap::{Parser, Subcommand};
 pub use client::conversation::Conversation;
@@ -59,6 +58,7 @@ pub use client::tls;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 /// The clean-up of a warehouse, for simulations.
+#[cfg(feature = "lake")]
 pub use lake::{Inventory, State, Table, clean_up};
 use quorate::config::secrets::Secrets;
 // Programs that depend on the package `quorate` find the server here too.
@@ -68,13 +68,14 @@ pub use quorate::*;
 /// The paths of release 0.1.0.
 #[deprecated(note = "these items are at the root of the crate")]
 pub mod cli {
-    pub use crate::{Appends, Conversation, Inventory, State, Table, clean_up, main, tls};
+    #[cfg(feature = "lake")]
+    pub use crate::{Appends, Inventory, State, Table, clean_up};
+    pub use crate::{Conversation, main, tls};
 }
 
-/// Quorate: an Apache Iceberg REST catalog, on a replicated host for WebAssembly modules
 #[derive(Parser)]
 #[command(name = "quorate", version = env!("QUORATE_VERSION"), max_term_width = 100)]
-#[command(after_help = help::EXAMPLE)]
+#[command(about = edition::ABOUT, after_help = edition::EXAMPLE)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -86,40 +87,25 @@ enum Command {
     Start(start::Arguments),
     /// Stop a frontend that runs on this machine
     Stop(stop::Arguments),
-    /// Run a development cluster with an Iceberg catalog on this machine
+    /// Run a development cluster on this machine
     Dev(dev::Arguments),
     /// Measure a cluster with many clients at once
     Bench(bench::Arguments),
-    /// Create, list and drop branches: writable copies of a catalog
-    Branch(versions::Branch),
     /// Make certificates and keys for TLS
     Cert(cert::Arguments),
     /// Repair a stopped frontend
     Cluster(repair::Arguments),
-    /// Convert a data directory or a backup from before release 0.1.0 into a new data directory
-    Convert(convert::Arguments),
-    /// Show the changed tables, columns and rows of a branch, or between two points in time
-    Diff(diff::Arguments),
-    /// Check settings, machine, warehouses and safety for production; takes the options of start
+    /// Check settings, machine, cluster and safety for production; takes the options of start
     Doctor(doctor::Arguments),
-    /// Import Iceberg tables, check and clean up their files, run a maintenance worker
-    Lake(lake::Arguments),
     /// Write the manual pages and the completions for shells
     #[command(hide = true)]
     Manual(manual::Arguments),
-    /// Merge a branch into main, or test that in a dry run
-    Merge(versions::Merge),
     /// Create, check, install and activate modules
     Module(module::Arguments),
-    /// Write a copy of this program that starts without compiling its catalog
-    #[command(hide = true)]
-    Precompile(precompile::Arguments),
     /// Recover a cluster that has permanently lost its majority
     Recover(recover::Arguments),
     /// Replay one log entry of a stopped frontend and show what it did
     Replay(replay::Arguments),
-    /// Set tables back to a point in time
-    Restore(versions::Restore),
     /// Save, verify and restore backups; take Raft snapshots
     #[command(visible_alias = "backup")]
     Snapshot(snapshot::Arguments),
@@ -129,14 +115,14 @@ enum Command {
     Status(status::Arguments),
     /// Print committed changes as JSON, one object per line
     Subscribe(subscribe::Arguments),
-    /// Create, list and drop tags: named points in time of a catalog
-    Tag(versions::Tag),
     /// Create, list and revoke tokens with which programs log in
     Token(token::Arguments),
-    /// Finish an upgrade: raise the cluster version and activate the catalog of this program
+    #[command(about = upgrade::ABOUT)]
     Upgrade(upgrade::Arguments),
     /// Replay the log of a stopped frontend and compare the state digests
     Verify(verify::Arguments),
+    #[command(flatten)]
+    OfLake(edition::LakeCommand),
 }
 
 /// An error and the exit code of the process.
@@ -201,28 +187,21 @@ fn execute(command: Command) -> LocalBoxFuture<'static, Result<(), Exit>> {
         Command::Stop(arguments) => stop::run(arguments).boxed_local(),
         Command::Dev(arguments) => dev::run(arguments).boxed_local(),
         Command::Bench(arguments) => bench::run(arguments).boxed_local(),
-        Command::Branch(arguments) => versions::branch(arguments).boxed_local(),
         Command::Cert(arguments) => async move { cert::run(&arguments) }.boxed_local(),
         Command::Cluster(arguments) => repair::run(arguments).boxed_local(),
-        Command::Convert(arguments) => convert::run(arguments).boxed_local(),
-        Command::Diff(arguments) => diff::run(arguments).boxed_local(),
         Command::Doctor(arguments) => doctor::run(arguments).boxed_local(),
-        Command::Lake(arguments) => lake::run(arguments).boxed_local(),
         Command::Manual(arguments) => async move { manual::run(&arguments) }.boxed_local(),
-        Command::Merge(arguments) => versions::merge(arguments).boxed_local(),
         Command::Module(arguments) => module::run(arguments).boxed_local(),
-        Command::Precompile(arguments) => async move { precompile::run(&arguments) }.boxed_local(),
         Command::Recover(arguments) => recover::run(arguments).boxed_local(),
         Command::Replay(arguments) => replay::run(arguments).boxed_local(),
-        Command::Restore(arguments) => versions::restore(arguments).boxed_local(),
         Command::Snapshot(arguments) => snapshot::run(arguments).boxed_local(),
         Command::Sql(arguments) => sql::run(arguments).boxed_local(),
         Command::Status(arguments) => status::run(arguments).boxed_local(),
         Command::Subscribe(arguments) => subscribe::run(arguments).boxed_local(),
-        Command::Tag(arguments) => versions::tag(arguments).boxed_local(),
         Command::Token(arguments) => token::run(arguments).boxed_local(),
         Command::Upgrade(arguments) => upgrade::run(arguments).boxed_local(),
         Command::Verify(arguments) => verify::run(arguments).boxed_local(),
+        Command::OfLake(command) => command.execute(),
     }
 }
 

@@ -1,12 +1,14 @@
 //! `quorate recover`: recovers a cluster from one survivor after a majority was lost.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
 use quorate::maintenance::{
     MaintenanceError, Recovery, RecoveryOptions, StartedGeneration, Survey,
 };
+use quorate::server::stored_modules;
+use quorate_wire::contract::offers_lake;
 
 use super::{Exit, exit, table};
 
@@ -40,6 +42,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
 
 fn recover(arguments: Arguments) -> Result<(), Exit> {
     let Arguments { meta_dir, compare, host, edit_log_port, drop_uncommitted, yes } = arguments;
+    let recovered = meta_dir.clone();
     let options = RecoveryOptions { meta_dir, compare, host, edit_log_port, drop_uncommitted };
     let recovery = match Recovery::plan(options) {
         Ok(recovery) => recovery,
@@ -80,7 +83,7 @@ fn recover(arguments: Arguments) -> Result<(), Exit> {
         .into());
     }
     let begun = recovery.execute().map_err(refusal)?;
-    tell(&begun)?;
+    tell(&begun, has_lake(&recovered))?;
     table::print_error(&format!(
         "next: start this frontend as before, at {}. Do not start any other frontend with its old \
          data directory: empty the directory first, then add the frontend again with ALTER SYSTEM \
@@ -92,7 +95,7 @@ fn recover(arguments: Arguments) -> Result<(), Exit> {
 }
 
 /// Describes the new generation of the cluster, after a recovery or a restore.
-pub(super) fn tell(begun: &StartedGeneration) -> Result<(), Exit> {
+pub(super) fn tell(begun: &StartedGeneration, has_lake: bool) -> Result<(), Exit> {
     let StartedGeneration { identity, address, lsn, kept, users, .. } = begun;
     table::print(&format!(
         "cluster {} continues as epoch {} with frontend {} at {address}, from LSN {lsn} on; all \
@@ -105,11 +108,20 @@ pub(super) fn tell(begun: &StartedGeneration) -> Result<(), Exit> {
          in. All tokens were removed; create them again with CREATE TOKEN. Users: {}",
         users.join(", ")
     ));
-    table::print_error(
+    table::print_error(if has_lake {
         "note: scheduled backups wait until you run ALTER SYSTEM TAKE OVER WAREHOUSE, or set \
-         backup_location with ADMIN SET FRONTEND CONFIG. Do neither on a copy for a test",
-    );
+         backup_location with ADMIN SET FRONTEND CONFIG. Do neither on a copy for a test"
+    } else {
+        "note: scheduled backups wait until you set backup_location with ADMIN SET FRONTEND \
+         CONFIG. Do not do that on a copy for a test"
+    });
     Ok(())
+}
+
+/// Returns whether a data directory has the module of a lake. In doubt it has one, because the
+/// advice for a lake keeps files from being lost.
+pub(super) fn has_lake(meta_dir: &Path) -> bool {
+    stored_modules(meta_dir).is_none_or(|modules| modules.iter().any(offers_lake))
 }
 
 /// Adds the exit code to an error of the `maintenance` module.

@@ -22,7 +22,8 @@ use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
 use super::client::{Client, Endpoints, execute};
-use super::recover::{print, refusal, tell};
+use super::edition::HAS_LAKE;
+use super::recover::{has_lake, print, refusal, tell};
 use super::{Exit, table};
 
 /// Time limit for taking a snapshot.
@@ -89,6 +90,7 @@ enum Verb {
         /// Let maintenance keep the files of Iceberg tables that the backup names for this time,
         /// such as 30d
         #[arg(long, value_name = "TIME", conflicts_with = "stale", value_parser = save::hold_time)]
+        #[arg(hide = !HAS_LAKE)]
         hold: Option<Duration>,
         #[command(flatten)]
         keys: Keys,
@@ -325,8 +327,9 @@ fn facts(Checked { manifest, bytes }: &Checked) -> Vec<(&'static str, String)> {
 
 fn restored(options: &RestoreOptions) -> Result<(), Exit> {
     let (manifest, begun) = restore(options).map_err(refusal)?;
-    tell(&begun)?;
-    if begun.kept.0 < manifest.last.index {
+    let has_lake = has_lake(&options.meta_dir);
+    tell(&begun, has_lake)?;
+    if has_lake && begun.kept.0 < manifest.last.index {
         table::print_error(&format!(
             "warning: maintenance keeps no files for LSN {}, only for the last LSN of a backup. If \
              the cluster has a warehouse, run `quorate lake check`",

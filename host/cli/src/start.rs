@@ -14,12 +14,18 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::daemon::Starter;
-use super::lake::worker::inside::{self, Inside};
+use super::edition::{self, CATALOG, FrontendWorker, HAS_LAKE};
 use super::settings::Source;
-use super::{Exit, allocator, exit, log, routes, table};
+use super::{Exit, allocator, exit, first_module, log, table};
 
-/// The catalog module, with which a new cluster starts.
-pub static CATALOG: &[u8] = include_bytes!(env!("QUORATE_CATALOG"));
+/// The variable for `--module`, as a service manager or a container sets it.
+pub const MODULE_VARIABLE: &str = "QUORATE_MODULE";
+/// The help of `--module`.
+pub const MODULE_HELP: &str = if HAS_LAKE {
+    "Component file of the first module of a new cluster (default: the catalog)"
+} else {
+    "Component file of the first module; needed only to found a new cluster"
+};
 
 #[derive(Args)]
 pub struct Arguments {
@@ -43,8 +49,7 @@ pub struct Arguments {
     #[arg(long, visible_alias = "host_type", value_name = "IP|FQDN", ignore_case = true)]
     #[arg(value_parser = ["IP", "FQDN"])]
     host_type: Option<String>,
-    /// Component file of the first module of a new cluster (default: the catalog)
-    #[arg(long)]
+    #[arg(long, env = MODULE_VARIABLE, value_name = "FILE", help = MODULE_HELP)]
     pub module: Option<PathBuf>,
     /// File whose first line becomes the password of root, if the old one was forgotten; needs a
     /// leader, and must be given for one start only
@@ -143,12 +148,14 @@ async fn serve(
     tokio::spawn(wait_for_stop(stops.clone(), arguments.stop_with_stdin));
     let reset_from = arguments.reset_root_password_from.as_deref();
     let root_password = root_password(&config, reset_from).map_err(Exit::usage)?;
+    let founds_lake =
+        arguments.module.is_none() && first_module::may_found(&config, arguments.joins());
     let (progress, waits) = watch::channel(String::new());
     let options = StartOptions {
         config: config.clone(),
         helpers: arguments.helper,
         join_token: arguments.join_token,
-        default_module: CATALOG.into(),
+        default_module: CATALOG.unwrap_or_default().into(),
         module: arguments.module,
         root_password,
         set_log_level: Some(set_log_level),
@@ -166,7 +173,6 @@ async fn serve(
         }
         () = starter.relay(waits) => return Ok(()),
     };
-    frontend.local().name_routes(routes::ICEBERG);
     if reset_from.is_some() {
         notes(
             "this start replaces the password of root in the whole cluster, as soon as a leader \
@@ -176,7 +182,7 @@ async fn serve(
     let identity = frontend.identity();
     let name = format!("frontend {} of cluster {}", identity.node, identity.cluster);
     tracing::info!("{name} serves clients");
-    let worker = Inside::start(&config, &frontend);
+    let worker = FrontendWorker::start(&config, &frontend, founds_lake);
     let report_to_starter = async {
         starter.enters(&format!("{name} has joined and waits for the cluster's state"));
         frontend.usable().await;
@@ -231,7 +237,10 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     let (config, mut warnings) = settings(arguments)?;
     let joins = arguments.joins();
     warnings.extend(quorate::server::check_files(&config, joins).map_err(Exit::usage)?);
-    warnings.extend(inside::check(&config).map_err(Exit::usage)?);
+    warnings.extend(edition::check_worker(&config).map_err(Exit::usage)?);
+    if first_module::may_found(&config, joins) {
+        first_module::check(arguments.module.as_deref())?;
+    }
     let limits = quorate::server::doctor::check_limits(&config);
     warnings.extend(limits.map_err(|reason| Exit::usage(anyhow!(reason)))?);
     // Without a folder, the log shows them on standard error. The parent of a daemon prints them.
@@ -244,6 +253,7 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
 /// Returns the configuration that results from the arguments, and warnings about it.
 pub fn settings(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
     let (mut settings, mut warnings) = arguments.source.read().map_err(Exit::usage)?;
+    warnings.extend(edition::unused_settings(&settings));
     if let Some(host_type) = &arguments.host_type {
         let (value, source_name) = (host_type.to_ascii_uppercase(), "--host_type".to_owned());
         settings.insert("host_type".to_owned(), Setting { value, source_name });

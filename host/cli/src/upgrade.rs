@@ -18,10 +18,17 @@ use quorate_sql::quote_string;
 
 use self::plan::{Catalog, Plan};
 use crate::client::{Client, Endpoints, execute};
+use crate::edition::{self, CATALOG, HAS_LAKE};
 use crate::module::plan::ActivationPlan;
 use crate::module::{self, TIMEOUT, check, migration};
-use crate::start::CATALOG;
 use crate::{Exit, lasting, table, waiting};
+
+/// The summary of the command.
+pub const ABOUT: &str = if HAS_LAKE {
+    "Finish an upgrade: raise the cluster version, and replace an earlier release's catalog"
+} else {
+    "Finish an upgrade: raise the cluster version"
+};
 
 /// Maximum time that frontends get to announce their levels.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -40,25 +47,31 @@ pub struct Arguments {
     #[arg(long, short)]
     yes: bool,
     /// Also replace an active module that did not come with a release
-    #[arg(long)]
+    #[arg(long, hide = !HAS_LAKE)]
     replace_catalog: bool,
     /// Confirm a breaking change with the token that the activation shows
-    #[arg(long, value_name = "TOKEN")]
+    #[arg(long, value_name = "TOKEN", hide = !HAS_LAKE)]
     breaking: Option<String>,
     /// Minisign signature of the catalog, for a cluster that demands signed modules
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", hide = !HAS_LAKE)]
     signature: Option<PathBuf>,
     /// Only write the program's catalog to a file, for example to sign it
     #[arg(long, value_name = "FILE", conflicts_with_all = ["plan", "replace_catalog", "signature"])]
+    #[arg(hide = !HAS_LAKE)]
     write_catalog: Option<PathBuf>,
     /// Time limit in seconds for the check of the catalog on a copy of the state
-    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 3600, hide = !HAS_LAKE)]
     check_timeout: u64,
 }
 
 pub async fn run(arguments: Arguments) -> Result<(), Exit> {
+    edition::refuse_lake_options(&[
+        ("--replace-catalog", arguments.replace_catalog),
+        ("--breaking", arguments.breaking.is_some()),
+        ("--signature", arguments.signature.is_some()),
+    ])?;
     if let Some(file) = &arguments.write_catalog {
-        std::fs::write(file, CATALOG)
+        std::fs::write(file, CATALOG.ok_or_else(|| edition::no_lake("--write-catalog"))?)
             .with_context(|| format!("cannot write {}", file.display()))?;
         return Ok(());
     }
@@ -83,7 +96,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
         raise_level(&mut client).await?;
     }
     match &plan.catalog {
-        Catalog::Present | Catalog::Kept(_) => {}
+        Catalog::Absent | Catalog::Present | Catalog::Kept(_) => {}
         Catalog::Migrating { is_stopped } => {
             if *is_stopped {
                 let module = quote_string(&plan.active.module);
@@ -140,8 +153,9 @@ async fn replace(
     signature: Option<String>,
     arguments: &Arguments,
 ) -> Result<(), Exit> {
+    let catalog = CATALOG.ok_or_else(|| edition::no_lake("a new catalog"))?;
     table::print_error(&format!("installing {to}"));
-    module::upload(client, CATALOG, signature).await?;
+    module::upload(client, catalog, signature).await?;
     let mut statement = format!("ACTIVATE MODULE {} FROM {}", quote_string(to), quote_string(from));
     if let Some(token) = &arguments.breaking {
         statement = format!("{statement} BREAKING {}", quote_string(token));

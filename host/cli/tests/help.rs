@@ -31,6 +31,7 @@ fn each_listed_command_has_a_summary_and_its_own_help() {
 }
 
 #[test]
+#[cfg(feature = "lake")]
 fn the_first_page_names_iceberg_and_begins_with_dev() {
     let text = help(&[]);
     assert!(text.lines().next().is_some_and(|title| title.contains("Iceberg")), "{text}");

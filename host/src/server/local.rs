@@ -4,14 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use quorate_wire::{Failure, Reply};
+use quorate_wire::{Description, Failure, Reply};
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::backend::interrupted;
 use crate::cluster::Cluster;
+use crate::cluster::changes::next_entry;
 use crate::session::trace::NamedRoute;
 use crate::session::{Consistency, Sessions};
+
+/// Minimum pause between two looks at the active modules.
+const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs statements in a frontend, and adds to its metrics. Works on any runtime. Drop all clones
 /// before the frontend stops.
@@ -64,6 +68,16 @@ impl Local {
     /// Returns whether the applied state has an active module.
     pub fn has_module(&self) -> bool {
         self.cluster.machine().view().active().is_some()
+    }
+
+    /// Waits until a module is active whose description `fits`.
+    #[doc(hidden)]
+    pub async fn until_active(&self, fits: fn(&Description) -> bool) {
+        let machine = self.cluster.machine();
+        let mut applied = machine.subscribe();
+        while !machine.view().active_modules().any(|active| fits(active.module.description())) {
+            next_entry(&mut applied, LOOK_INTERVAL).await;
+        }
     }
 
     /// Names routes at `rest_port` for metrics and logs. Only the first call counts.

@@ -5,6 +5,8 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::Path;
 
+use quorate_wire::Description;
+
 use super::root_password;
 use crate::config::reader::{self, Entry};
 use crate::config::secrets::shown_path;
@@ -122,6 +124,14 @@ pub(super) fn registered_address(meta_dir: &Path) -> Option<IpAddr> {
     };
     let address = in_state().or_else(|| stored(&meta_dir.join("members"), &node)?.parse().ok());
     address?.host.parse().ok()
+}
+
+/// Returns the descriptions of the modules in a data directory, or `None` if its state cannot be
+/// read. Takes no lock. A frontend that runs may have more modules.
+#[doc(hidden)]
+pub fn stored_modules(meta_dir: &Path) -> Option<Vec<Description>> {
+    let state = StateDirectories::peek(&meta_dir.join("state"))?;
+    StateSummary::read(state.view()).ok()?.descriptions().ok()
 }
 
 /// Returns a value of a text file in the data directory, without taking its lock.

@@ -2,6 +2,7 @@
 //! the services for clients last. Stops it in the reverse order.
 
 mod clients;
+mod first_module;
 mod probes;
 mod stop;
 
@@ -16,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::clients::serve_clients;
+use self::first_module::{builtin, first_module};
 use self::probes::Probes;
 use super::accounts::warn_of_open_access;
 use super::assemble::{Assembly, CheckFolders, Parts, Undecorated, assemble_with};
@@ -61,7 +63,7 @@ pub struct StartOptions {
     pub helpers: Vec<String>,
     /// The token with which the first start joins. Needed once `root` has a password.
     pub join_token: Option<String>,
-    /// The module with which a new cluster starts by default.
+    /// The module with which a new cluster starts by default. Empty if the program has none.
     pub default_module: Bytes,
     /// The file of another first module.
     pub module: Option<PathBuf>,
@@ -161,12 +163,12 @@ impl Frontend {
             members: directory.members()?,
             helpers,
             first_module,
-            builtin: Some(ModuleDigest::of(&options.default_module)),
+            builtin: builtin(&options).map(|file| ModuleDigest::of(&file)),
             set_log_level: options.set_log_level.clone(),
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),
         };
-        let assembled = assemble_with(parts, Some(options.default_module.clone())).await;
+        let assembled = assemble_with(parts, builtin(&options)).await;
         let assembly = assembled.map_err(|error| cause(error, &log, &state_failure))?;
 
         let stop_peers = CancellationToken::new();
@@ -470,14 +472,4 @@ fn registered(config: &Config) -> Registered {
 
 fn check_folders(directory: &DataDirectory) -> CheckFolders {
     CheckFolders { copies: directory.shadow(), modules: directory.modules() }
-}
-
-async fn first_module(options: &StartOptions) -> Result<Bytes, StartError> {
-    match &options.module {
-        None => Ok(options.default_module.clone()),
-        Some(path) => tokio::fs::read(path)
-            .await
-            .map(Bytes::from)
-            .map_err(|source| StartError::ModuleFile { path: path.clone(), source }),
-    }
 }

@@ -13,7 +13,7 @@ const RPC_PORT: u16 = 9020;
 const OTHER_PORTS: [(&str, &str); 4] = [
     (":9030", "MySQL clients"),
     (":8030", "HTTP clients"),
-    (":8181", "Iceberg clients"),
+    (":8181", "HTTP clients of modules"),
     (":9010", "other frontends"),
 ];
 /// Parts of the errors with which a call ends if the port speaks no gRPC.

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::Member;
 use super::lake::{Contents, NAME};
+use super::modules::Service;
 use crate::client::Connector;
 use crate::table::{cell, print, print_table};
 
@@ -15,12 +16,21 @@ use crate::table::{cell, print, print_table};
 const SHOWN: [&str; 7] =
     ["Role", "EditLogPort", "RpcPort", "QueryPort", "HttpPort", "Alive", "AppliedLsn"];
 
-pub(super) fn for_programs(dir: &Path, first: &Member, contents: Contents) -> io::Result<()> {
+/// The things that a cluster offers to its clients.
+pub(super) struct Offer {
+    pub contents: Contents,
+    pub services: Vec<Service>,
+}
+
+pub(super) fn for_programs(dir: &Path, first: &Member, offer: &Offer) -> io::Result<()> {
+    let service = offer.services.iter().find(|service| service.is_default);
     let [_, rpc, mysql, ..] = first.ports;
     let addresses = json!({
-        "iceberg": first.iceberg(),
+        // Programs of earlier releases find the port of any module under this name.
+        "iceberg": first.rest(),
+        "service": service.map(|service| &service.url),
         "console": first.console(),
-        "catalog": (contents != Contents::NoLake).then_some(NAME),
+        "catalog": (offer.contents != Contents::NoLake).then_some(NAME),
         "mysql_port": mysql,
         "rpc_port": rpc,
         "folder": std::path::absolute(dir)?.to_string_lossy(),
@@ -33,8 +43,9 @@ pub(super) fn for_people(
     members: &[Member],
     connector: &Connector,
     frontends: &Rows,
-    contents: Contents,
+    offer: &Offer,
 ) -> io::Result<()> {
+    let contents = offer.contents;
     let rows = frontends.rows.iter().map(|row| {
         let value = |name| cell(frontends, row, name).unwrap_or_default();
         let member = members.iter().find(|one| one.ports[0].to_string() == value("EditLogPort"));
@@ -49,8 +60,12 @@ pub(super) fn for_people(
     for member in members {
         print(&format!("  mariadb -h 127.0.0.1 -P {} -u root{ask}", member.ports[2]))?;
     }
+    for Service { name, url, .. } in &offer.services {
+        print(&format!("\nThe service {name} takes calls at {url}\n"))?;
+        print(&format!("  curl {url}/openapi.json  # describes them"))?;
+    }
     if contents != Contents::NoLake {
-        engines(&members[0].iceberg(), connector.has_secret())?;
+        engines(&members[0].rest(), connector.has_secret())?;
     }
     if contents == Contents::Sample {
         print(&format!(

@@ -4,11 +4,12 @@
 use std::path::Path;
 
 use anyhow::Context;
+use quorate_refusal::is_transient;
 use quorate_sql::quote_string;
 
-use super::{Arguments, Member, SETUP_TIMEOUT, sample};
+use super::{Arguments, Member, SETUP_TIMEOUT};
 use crate::client::{Client, Connector, execute, rows};
-use crate::lake::Rest;
+use crate::edition::{HAS_LAKE, create_sample};
 use crate::table;
 
 /// The name of the catalog and of its folder.
@@ -32,14 +33,19 @@ pub(super) async fn prepare(
     first: &Member,
     connector: &Connector,
 ) -> anyhow::Result<Contents> {
+    if !HAS_LAKE {
+        return Ok(Contents::NoLake);
+    }
     let mut client = first.connect(connector).await?;
     let wanted = arguments.retention.as_deref();
-    let is_needed =
-        arguments.sample || wanted.is_some() || (arguments.json && arguments.module.is_none());
+    let is_asked_for = arguments.sample || wanted.is_some();
+    let is_needed = is_asked_for || (arguments.json && arguments.module.is_none());
     let retention = format!("'history.retention' = {}", quote_string(wanted.unwrap_or(RETENTION)));
     let catalogs = match rows(&mut client, "SHOW CATALOGS", SETUP_TIMEOUT).await {
-        // Other modules have no catalogs.
-        Err(_) if !is_needed => return Ok(Contents::NoLake),
+        // Other modules have no catalogs, and their clusters start again without --module.
+        Err(error) if !is_needed || !(is_asked_for || is_transient(&error)) => {
+            return Ok(Contents::NoLake);
+        }
         catalogs => catalogs.context("cannot list the catalogs")?,
     };
     let mut names = catalogs.rows.iter().filter_map(|row| row.values.first());
@@ -63,8 +69,7 @@ pub(super) async fn prepare(
         return Ok(Contents::Lake);
     }
     let (url, access) = connector.http(&first.address(), first.ports[4])?;
-    let rest = Rest::connect(&url, NAME, &access).await?;
-    let has_sample = sample::create(&rest, &mut client).await;
+    let has_sample = create_sample(&url, &access, &mut client).await;
     let has_sample = has_sample.context("cannot finish the sample; try again, or omit --sample")?;
     Ok(if has_sample { Contents::Sample } else { Contents::Lake })
 }

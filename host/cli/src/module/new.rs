@@ -10,6 +10,7 @@ use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 
 use super::template::{JAVASCRIPT_RULE, MODULE, RULE, SDK, Template};
+use crate::edition::HAS_LAKE;
 use crate::{Exit, table};
 
 const NAME_BYTES_MAX: usize = 64;
@@ -34,10 +35,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     path: Option<PathBuf>,
     /// Create a commit rule for Iceberg tables instead of a module
-    #[arg(long)]
+    #[arg(long, hide = !HAS_LAKE)]
     rule: bool,
     /// Language of the rule (default: rust)
-    #[arg(long, requires = "rule")]
+    #[arg(long, requires = "rule", hide = !HAS_LAKE)]
     language: Option<Language>,
 }
 

@@ -13,6 +13,7 @@ use super::activate::{self, Activation, GateArguments, Remedy};
 use super::plan::ActivationPlan;
 use super::{TIMEOUT, bindings, check, compiling, migration, project, stamp};
 use crate::client::{Client, Endpoints, latest_rows, with_hint};
+use crate::edition::HAS_LAKE;
 use crate::{Exit, table};
 
 /// The subjects of a check's findings that the token of the activation approves.
@@ -45,7 +46,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT.as_secs())]
     timeout: u64,
     /// For a rule: move the bindings of its other versions to this one
-    #[arg(long)]
+    #[arg(long, hide = !HAS_LAKE)]
     move_bindings: bool,
 }
 

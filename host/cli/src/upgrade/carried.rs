@@ -9,6 +9,7 @@ pub const SCHEMA: u32 = 8;
 /// The schemas that the catalog migrates, step by step while clients work.
 pub const MIGRATES_FROM: Range<u32> = 1..SCHEMA;
 
+#[cfg(feature = "lake")]
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -22,7 +23,7 @@ mod tests {
         let test = std::env::current_exe().unwrap();
         let compiled = test.ancestors().nth(2).unwrap().join(COMPILED_FOLDER);
         let runtime = Runtime::new(RuntimeOptions { read_slots: 1 }).unwrap();
-        let module = runtime.with_artefact_directory(&compiled).load(crate::start::CATALOG);
+        let module = runtime.with_artefact_directory(&compiled).load(crate::lake::CATALOG);
         let own = module.unwrap().description().clone();
         assert_eq!((own.name.as_str(), own.schema), (NAME, SCHEMA));
         assert_eq!(format!("{}@{}", own.name, own.version), MODULE);

@@ -10,9 +10,9 @@ use quorate::types::{Level, ModuleDigest};
 
 use super::carried;
 use crate::client::{Client, latest_rows};
+use crate::edition::CATALOG;
 use crate::module::TIMEOUT;
 use crate::module::migration::PendingMigration;
-use crate::start::CATALOG;
 use crate::table;
 
 /// Lists the tables whose next append the program's catalog would refuse or change.
@@ -53,6 +53,8 @@ pub struct Active {
 
 /// The effect of the upgrade on the active module.
 pub enum Catalog {
+    /// It is no catalog, so it stays.
+    Absent,
     /// It is the program's catalog.
     Present,
     /// It is the program's catalog, whose migration has not ended.
@@ -69,9 +71,13 @@ impl Plan {
         let frontends = frontends(client).await?;
         let level = frontends.first().map_or(Level::FIRST, |frontend| frontend.level);
         let active = Active::read(client).await?;
-        let is_own = active.digest == ModuleDigest::of(CATALOG).to_string();
+        let is_own =
+            CATALOG.is_some_and(|file| active.digest == ModuleDigest::of(file).to_string());
         let is_newer = |release: &String| compare_release(release).is_some_and(|it| it.is_gt());
         let catalog = match (&active.release, &active.migration) {
+            // The module of a program that embeds the server has a release too.
+            _ if !active.is_catalog() && !replaces_any => Catalog::Absent,
+            _ if CATALOG.is_none() => Catalog::Kept("this build has no lake".to_owned()),
             // A frontend of an earlier release cannot tell where a module came from.
             _ if frontends.iter().any(|frontend| !frontend.is_upgraded()) => {
                 Catalog::Kept("not all frontends run this program".to_owned())
@@ -93,7 +99,8 @@ impl Plan {
 
     /// Returns whether the upgrade would change nothing.
     pub fn is_empty(&self) -> bool {
-        self.level >= Level::NEWEST && matches!(self.catalog, Catalog::Present | Catalog::Kept(_))
+        let stays = matches!(self.catalog, Catalog::Absent | Catalog::Present | Catalog::Kept(_));
+        self.level >= Level::NEWEST && stays
     }
 
     /// Returns why the upgrade cannot begin, and what to do.
@@ -172,6 +179,7 @@ impl Plan {
         }
         let module = &active.module;
         match &self.catalog {
+            Catalog::Absent => add("Module", format!("{module} stays")),
             Catalog::Present => add("Catalog", format!("{module} is active already")),
             Catalog::Migrating { .. } => add("Catalog", format!("{module} ends its migration")),
             Catalog::Kept(reason) => add("Catalog", format!("{module} stays: {reason}")),

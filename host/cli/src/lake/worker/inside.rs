@@ -18,14 +18,16 @@ use quorate_lake::statements::{Reading, Statements, refusal};
 use quorate_lake::worker::{
     Cluster, Event, Kind, LEASE, MEMORY_BYTES_MIN, Parts, Settings, Worker,
 };
+use quorate_wire::contract::offers_lake;
 use quorate_wire::{Body, Rows};
 use tokio::time::{sleep, timeout};
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
     RELEASE_TIMEOUT, STATEMENT_TIMEOUT, engines, log, metrics, other_owner, rules, webhooks, work,
 };
 use crate::lake::files::{Files, location};
+use crate::lake::routes;
 
 /// The name of the worker as a user.
 const USER: &str = "lake worker";
@@ -60,24 +62,25 @@ pub struct Inside {
 }
 
 impl Inside {
-    /// Starts the worker. If that fails, the frontend runs without it.
-    pub fn start(config: &Config, frontend: &Frontend) -> Self {
+    /// Starts the worker once an active module offers a lake. If this start `founds_lake`, the
+    /// worker gets ready meanwhile. If that fails, the frontend runs without it.
+    pub fn start(config: &Config, frontend: &Frontend, founds_lake: bool) -> Self {
         let inside = Self { stop: CancellationToken::new(), ended: CancellationToken::new() };
-        let (identity, stores) = (frontend.identity(), Stores::of_frontend(config));
-        let (local, files) = (frontend.local(), Files::of_worker(stores.clone()));
-        local.set_metrics(no_metrics().concat());
-        let own = Own { local, stores, files, owner: (identity.cluster, identity.generation) };
+        let (identity, local) = (frontend.identity(), frontend.local());
+        local.name_routes(routes::ICEBERG);
+
         let (config, stop) = (config.clone(), inside.stop.clone());
+        let owner = (identity.cluster, identity.generation);
         let ended = inside.ended.clone().drop_guard();
-        let thread = std::thread::Builder::new().name("lake-worker".to_owned()).spawn(move || {
-            if let Err(error) = run(own, &config, &stop) {
-                tracing::error!("the lake worker cannot start: {error:#}");
+        tokio::spawn(async move {
+            if founds_lake
+                || stop.run_until_cancelled(local.until_active(offers_lake)).await.is_some()
+            {
+                let stores = Stores::of_frontend(&config);
+                let files = Files::of_worker(stores.clone());
+                start_thread(Own { local, stores, files, owner }, config, stop, ended);
             }
-            drop(ended);
         });
-        if let Err(error) = thread {
-            tracing::error!("the lake worker cannot start: {error}");
-        }
         inside
     }
 
@@ -85,6 +88,20 @@ impl Inside {
     pub async fn stop(self) {
         self.stop.cancel();
         let _ = timeout(2 * RELEASE_TIMEOUT, self.ended.cancelled()).await;
+    }
+}
+
+/// Starts the thread of the worker, which drops `ended` at its end.
+fn start_thread(own: Own, config: Config, stop: CancellationToken, ended: DropGuard) {
+    own.local.set_metrics(no_metrics().concat());
+    let thread = std::thread::Builder::new().name("lake-worker".to_owned()).spawn(move || {
+        if let Err(error) = run(own, &config, &stop) {
+            tracing::error!("the lake worker cannot start: {error:#}");
+        }
+        drop(ended);
+    });
+    if let Err(error) = thread {
+        tracing::error!("the lake worker cannot start: {error}");
     }
 }
 

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use quorate_wire::Description;
+
 use crate::state_machine::changes::{self, Change};
 use crate::state_machine::mark::read_mark;
 use crate::state_machine::position::digest_at;
@@ -11,8 +13,8 @@ use crate::state_machine::requests::RequestsRow;
 use crate::state_machine::{OpenError, Quarantine, keys, rows};
 use crate::storage::StateMark;
 use crate::types::{
-    ClusterId, Frontend, Generation, LogId, Lsn, NodeId, Outcome, RequestId, StateDigest, View,
-    ViewError,
+    ClusterId, Frontend, Generation, LogId, Lsn, ModuleManifest, NodeId, Outcome, RequestId,
+    StateDigest, View, ViewError,
 };
 
 /// The identity and the position of a state.
@@ -41,6 +43,18 @@ impl StateSummary {
         let frontends = rows::map(&*view, keys::FRONTENDS, rows::node).map_err(failed)?;
         let quarantine = Quarantine::load(&*view).map_err(failed)?;
         Ok(Self { log_id, digest, cluster, frontends, quarantine, view })
+    }
+
+    /// Returns the descriptions of all modules that were ever installed.
+    ///
+    /// # Errors
+    /// Fails if the state cannot be read.
+    #[doc(hidden)]
+    pub fn descriptions(&self) -> Result<Vec<Description>, ViewError> {
+        let manifests: BTreeMap<_, ModuleManifest> =
+            rows::map(&*self.view, keys::MANIFESTS, rows::module)?;
+        let all = manifests.into_iter();
+        all.map(|(digest, it)| rows::unpack(&keys::manifest(digest), &it.description)).collect()
     }
 
     /// Returns the digest at an LSN, if it is still kept.

@@ -31,6 +31,15 @@ pub struct Inspection {
 }
 
 impl Runtime {
+    /// Checks the size and the first bytes of a module's file, without compiling it.
+    ///
+    /// # Errors
+    /// Fails if the file is too large, or is no component.
+    #[doc(hidden)]
+    pub fn check_form(bytes: &[u8]) -> Result<(), LoadError> {
+        check_preamble(bytes)
+    }
+
     /// Reads a component's imports and exports, even if the component could not be loaded as a
     /// module.
     ///

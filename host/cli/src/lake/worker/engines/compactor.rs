@@ -23,7 +23,7 @@ use tokio::process::{ChildStdin, ChildStdout, Command};
 
 use super::command::{end_with_worker, offer_to_oom_killer, tail};
 use crate::lake::files::Files;
-use crate::script::candidates;
+use crate::lake::script::candidates;
 
 const SCRIPT: &str = "quorate-compact";
 /// The version of the requests. A script of another release refuses one that it does not know.

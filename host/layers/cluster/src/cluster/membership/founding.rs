@@ -95,6 +95,10 @@ impl Founding {
     }
 
     async fn activate_module(&self) -> Result<(), Failure> {
+        if self.module.is_empty() {
+            let message = "there is none; start this frontend again with --module FILE";
+            return Err(Failure::of(errors::UNUSABLE_MODULE, message));
+        }
         let digest = ModuleDigest(Sha256::digest(&self.module).into());
         let installed = self.cluster.machine().view().modules();
         if installed.iter().all(|module| module.manifest.digest != digest) {
@@ -102,8 +106,8 @@ impl Founding {
             install::install(&self.cluster, &Caller::HOST, file, None, deadline).await?;
         }
         if self.cluster.machine().view().description(digest).is_some_and(|it| it.is_rule()) {
-            let message = "the file is a rule, not a module; start with the catalog, and install \
-                           the rule then";
+            let message = "the file is a rule, not a module; start with the module that the \
+                           rule is for, and install the rule then";
             return Err(Failure::of(errors::UNUSABLE_MODULE, message));
         }
         let order = ActivationRequest::new(digest, None);

@@ -14,9 +14,10 @@ use clap::{ArgGroup, Args};
 use quorate_refusal::is_error;
 use quorate_wire::errors;
 
-use super::client::{Connector, Endpoints, port};
-use super::login::{Credentials, PASSWORD, TOKEN};
-use super::{Exit, script};
+use super::script;
+use crate::Exit;
+use crate::client::{Connector, Endpoints, port};
+use crate::login::{Credentials, PASSWORD, TOKEN};
 
 const SCRIPT: &str = "quorate-diff";
 /// Time limit for the question about the console's port.

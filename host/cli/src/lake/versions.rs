@@ -10,9 +10,9 @@ use quorate::proto::client::{Consistency, ExecuteRequest, ExecuteResponse, execu
 use quorate_refusal::failure_in;
 use quorate_sql::{quote_ident, quote_string};
 
-use super::client::{Endpoints, latest_rows, result_set};
-use super::sql::{Format, send};
-use super::{Exit, exit, lasting, table};
+use crate::client::{Endpoints, latest_rows, result_set};
+use crate::sql::{Format, send};
+use crate::{Exit, exit, lasting, table};
 
 mod verdict;
 

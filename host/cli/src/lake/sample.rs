@@ -14,10 +14,11 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use shop::{DAY_MS, DAYS, Table};
 
-use super::SETUP_TIMEOUT;
-use super::lake::NAME;
+use super::rest::{Properties, Rest, is};
 use crate::client::{Client, execute};
-use crate::lake::rest::{Properties, Rest, is};
+use crate::dev::SETUP_TIMEOUT;
+use crate::dev::lake::NAME;
+use crate::login::Access;
 use crate::table::print_error;
 
 const DATABASE: &str = "shop";
@@ -28,8 +29,10 @@ const COMPLETE: &str = "complete";
 /// The catalog tag, and the number of loads of orders that it has.
 const TAG: (&str, i64) = ("last_week", DAYS - 7);
 
-/// Creates the missing parts of the sample. Returns false if the database is the user's own.
-pub async fn create(rest: &Rest, client: &mut Client) -> anyhow::Result<bool> {
+/// Creates the missing parts of the sample, through the port at `url`. Returns false if the
+/// database is the user's own.
+pub async fn create(url: &str, access: &Access, client: &mut Client) -> anyhow::Result<bool> {
+    let rest = &Rest::connect(url, NAME, access).await?;
     let now_ms = i64::try_from(UNIX_EPOCH.elapsed()?.as_millis())?;
     let namespace = vec![DATABASE.to_owned()];
     let mark = (MARK.to_owned(), (now_ms / DAY_MS - DAYS).to_string());

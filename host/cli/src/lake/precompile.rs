@@ -8,8 +8,8 @@ use anyhow::Context;
 use clap::Args;
 use quorate::wasm::{Runtime, RuntimeOptions, attach_artefacts};
 
-use super::Exit;
-use crate::start::CATALOG;
+use super::CATALOG;
+use crate::Exit;
 
 #[derive(Args)]
 pub struct Arguments {

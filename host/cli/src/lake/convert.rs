@@ -6,8 +6,8 @@ use anyhow::anyhow;
 use clap::Args;
 use quorate::format2::data::{ConvertOptions, Converted, Progress, convert};
 
-use super::start::CATALOG;
-use super::{Exit, exit, table};
+use super::CATALOG;
+use crate::{Exit, exit, table};
 
 #[derive(Args)]
 pub struct Arguments {
