@@ -4,7 +4,7 @@
 #
 # Engines on this machine use http://127.0.0.1:8181, the warehouse `lake` and the credential
 # `root:quorate`. They get the keys of MinIO from the catalog. These passwords are no secrets, so
-# the ports are open for this machine only.
+# the ports are open for this machine only. module.yaml runs your own module instead.
 name: quorate
 
 x-quorate: &quorate

@@ -34,6 +34,7 @@ INGRESS = {
     "publicConsoleUrl": "https://lake.test:8443",
     "ingress": {"enabled": True, "className": "a", "annotations": {"b": "c"}, "tlsSecret": "d"},
 }
+OWN_MODULE = {"module": {"existingConfigMap": "seats", "key": "seats.wasm"}}
 EVERYTHING = INGRESS | {
     "image": {"digest": "sha256:" + "0" * 64, "pullSecrets": ["registry"]},
     "replicas": 7,
@@ -151,13 +152,13 @@ class Chart(unittest.TestCase):
             self.install(**values)
 
     def test_the_chart_passes_the_linter_and_has_the_version_of_the_program(self):
-        for values in [{}, OWN_SECRETS, EVERYTHING]:
+        for values in [{}, OWN_SECRETS, OWN_MODULE, EVERYTHING]:
             self.helm("lint", "--strict", CHART, "-f-", given=values)
         chart = self.helm("show", "chart", CHART).splitlines()
         self.assertLessEqual({f"version: {VERSION}", f"appVersion: {VERSION}"}, set(chart))
 
     def test_the_restricted_level_admits_the_pods(self):
-        for values in [{}, OWN_SECRETS, EVERYTHING, {"repair": True}]:
+        for values in [{}, OWN_SECRETS, OWN_MODULE, EVERYTHING, {"repair": True}]:
             self.setUp()
             self.install(**values)
             self.create("Pod", self.pod(), "quorate-0")
@@ -208,6 +209,33 @@ class Chart(unittest.TestCase):
         # With --reuse-values, a release of an older chart has none of these values.
         self.install(**dict.fromkeys(INGRESS), webhooks=None)
         self.assertRaisesRegex(Refused, "NotFound", self.get, "ingress")
+
+    def first_module(self) -> str | None:
+        """Returns the path with which the pods would found the cluster."""
+        (container,) = self.template()["spec"]["containers"]
+        return {one["name"]: one.get("value") for one in container["env"]}.get("QUORATE_MODULE")
+
+    def test_the_pods_get_the_module_of_the_user_and_the_notes_name_no_lake(self) -> None:
+        notes = self.install(**OWN_MODULE, publicCatalogUrl="https://app.test/api/")
+        self.assertIn(":8181/modules/NAME", notes)
+        self.assertIn("https://app.test/api/modules/NAME", notes)
+        self.assertNotRegex(notes.lower(), "lake|catalog|iceberg|warehouse")
+
+        spec = self.template()["spec"]
+        (source,) = [one["configMap"] for one in spec["volumes"] if one["name"] == "module"]
+        (mount,) = [one for one in spec["containers"][0]["volumeMounts"] if one["name"] == "module"]
+        (item,) = source["items"]
+        self.assertEqual((source["name"], item["key"]), ("seats", "seats.wasm"))
+        self.assertEqual(self.first_module(), f"{mount['mountPath']}/{item['path']}")
+
+        self.install(module={"path": "/opt/seats.wasm"})
+        self.assertEqual(self.first_module(), "/opt/seats.wasm")
+        self.refuses("set either", module={"existingConfigMap": "a", "path": "/b"})
+        self.refuses("path", module={"path": "seats.wasm"})
+
+        # With --reuse-values, a release of an older chart lacks the value.
+        self.assertIn("Create a catalog", self.install(module=None))
+        self.assertIsNone(self.first_module())
 
     def test_generated_secrets_outlive_upgrades_and_the_release(self):
         self.install()
@@ -314,6 +342,19 @@ class Compose(unittest.TestCase):
         ports = [port for service in services.values() for port in service.get("ports", [])]
         self.assertEqual({port["host_ip"] for port in ports}, {"127.0.0.1"})
         self.assertEqual(services["quorate"]["image"], f"quorate:{VERSION}")
+
+    def test_the_file_for_a_module_mounts_it_and_names_no_lake(self) -> None:
+        file = ROOT / "deploy/compose/module.yaml"
+        config = ["docker-compose", "-f", file, "config", "--format=json"]
+        with self.assertRaisesRegex(Refused, "your component file"):
+            run("env", "-u", "QUORATE_MODULE", *config)
+
+        (service,) = json.loads(run("env", "QUORATE_MODULE=/a/b.wasm", *config))["services"].values()
+        sources = {volume["target"]: volume["source"] for volume in service["volumes"]}
+        self.assertEqual(sources[service["environment"]["QUORATE_MODULE"]], "/a/b.wasm")
+        self.assertEqual({port["host_ip"] for port in service["ports"]}, {"127.0.0.1"})
+        self.assertEqual(service["image"], f"quorate:{VERSION}")
+        self.assertNotRegex(file.read_text().lower(), "lake|catalog|iceberg|warehouse")
 
 
 if __name__ == "__main__":

@@ -18,6 +18,15 @@ initialMembers: 3
 # Role of the pods beyond those: follower (votes while it runs; 7 pods at most) or observer.
 joinAs: follower
 
+# Your own module, with which a new cluster starts: docs/extend/own-cluster.md. Without it, the cluster
+# starts with the module inside the image. Only the founding reads the file, so a change swaps nothing.
+module:
+  # A ConfigMap whose entry `key` is the component file, of at most 1 MiB.
+  existingConfigMap: ""
+  key: module.wasm
+  # Or the path of the file in the image, or in one of extraVolumes.
+  path: ""
+
 # The names of the pods are registered in the cluster, so these two cannot be changed later.
 fullnameOverride: ""
 clusterDomain: cluster.local
@@ -40,7 +49,8 @@ httpHosts: []
 
 # Networks of the proxies whose X-Forwarded-For counts, such as the pods of the Ingress controller.
 trustedProxies: []
-# The addresses that clients use through a proxy, such as https://lake.example.com/catalog.
+# The addresses that clients use through a proxy, such as https://lake.example.com/catalog. The first
+# one leads to the HTTP port of any module.
 publicCatalogUrl: ""
 publicConsoleUrl: ""
 # Leads each of these two addresses that is set to its port. Needs trustedProxies.

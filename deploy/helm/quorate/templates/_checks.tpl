@@ -44,6 +44,9 @@
   {{- fail (printf "pods keep the role in which they joined: scale to %d before you change joinAs" (int .Values.initialMembers)) -}}
 {{- end -}}
 
+{{- if and (.Values.module).existingConfigMap (.Values.module).path -}}
+  {{- fail "set either module.existingConfigMap or module.path" -}}
+{{- end -}}
 {{- if and .Values.storageKeys.values .Values.storageKeys.existingSecret -}}
   {{- fail "set either storageKeys.values or storageKeys.existingSecret" -}}
 {{- end -}}

@@ -45,6 +45,15 @@ labels:
 {{ .Values.rootPassword.existingSecret | default (printf "%s-root" (include "quorate.name" .)) }}
 {{- end -}}
 
+{{/* The path of the first module in a pod. Empty for the module inside the program. */}}
+{{- define "quorate.module" -}}
+{{- if (.Values.module).existingConfigMap -}}
+/etc/quorate/module/module.wasm
+{{- else -}}
+{{ (.Values.module).path | default "" }}
+{{- end -}}
+{{- end -}}
+
 {{/* A value as text. Helm reads numbers as floats, and would print large ones with an exponent. */}}
 {{- define "quorate.text" -}}
 {{ if kindIs "float64" . }}{{ int64 . }}{{ else }}{{ . }}{{ end }}

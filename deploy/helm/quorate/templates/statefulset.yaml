@@ -117,6 +117,10 @@ spec:
               value: $(POD_NAME).{{ include "quorate.domain" . }}
             - name: QUORATE_CONF
               value: /etc/quorate/conf/fe.conf
+            {{- with include "quorate.module" . }}
+            - name: QUORATE_MODULE
+              value: {{ quote . }}
+            {{- end }}
             {{- if .Values.tls.existingSecret }}
             # For commands that operators run in the pod.
             - name: QUORATE_ENDPOINTS
@@ -150,6 +154,9 @@ spec:
             - {name: conf, mountPath: /etc/quorate/conf, readOnly: true}
             - {name: secrets, mountPath: /etc/quorate/secrets, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if (.Values.module).existingConfigMap }}
+            - {name: module, mountPath: /etc/quorate/module, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -158,6 +165,14 @@ spec:
           configMap: {name: {{ $name }}}
         - name: tmp
           emptyDir: {}
+        {{- with (.Values.module).existingConfigMap }}
+        - name: module
+          configMap:
+            name: {{ quote . }}
+            items: [{key: {{ $.Values.module.key | default "module.wasm" | quote }}, path: module.wasm}]
+            # A pod with data starts without the file. One without data ends, and says what it lacks.
+            optional: true
+        {{- end }}
         - name: secrets
           projected:
             # 0440. The files belong to root, and the frontend reads them by its fsGroup.
