@@ -65,12 +65,12 @@ pub fn explain(endpoint: &str, reason: &str) -> String {
 
 /// Returns the text of an error that no frontend has sent, with advice if the port can be wrong.
 pub fn failure(status: &Status) -> String {
-    let text = status.message();
-    let is_other_service = status.code() == Code::Unimplemented && text.is_empty();
-    if !is_other_service && !NO_GRPC.iter().any(|part| text.contains(*part)) {
-        return text.to_owned();
+    let message = status.message();
+    let is_other_service = status.code() == Code::Unimplemented && message.is_empty();
+    if !is_other_service && !NO_GRPC.iter().any(|part| message.contains(*part)) {
+        return message.to_owned();
     }
-    let text = if is_other_service { "the call is unknown there" } else { text };
+    let text = if is_other_service { "the call is unknown there" } else { message };
     format!(
         "no answer of a frontend ({text}). If it runs, check that --endpoints names its rpc_port \
          (usually {RPC_PORT}) and not its MySQL or HTTP port, with {HTTPS} if it requires TLS"
