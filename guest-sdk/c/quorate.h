@@ -362,6 +362,16 @@ QR_CLOCK("paused-at") void qr_paused_at(qr_pause *pause);
 /* Tells the last step of the cluster's time backwards. */
 QR_CLOCK("last-reset") void qr_last_reset(qr_reset *reset);
 
+/* ---- space ----------------------------------------------------------------------------------- */
+
+#define QR_SPACE_REMOVAL 0
+#define QR_SPACE_REVOCATION 1
+
+/* Lets the command that `evaluate` returns run on a disk that is nearly full: see `wit/deps/space`.
+ * Only `evaluate` may call it. A module that does needs level 9. */
+__attribute__((import_module("quorate:space/space@0.6.0"), import_name("declare")))
+void qr_declare_space(uint32_t effect);
+
 /* ---- functions that a module defines --------------------------------------------------------- */
 
 /* The reason for a refusal: MySQL error number, SQLSTATE of five characters, message to clients. */

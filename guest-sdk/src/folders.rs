@@ -5,7 +5,7 @@ use crate::machine::Document;
 use crate::store::ReadStore;
 
 /// The beginning of the location of a survey, as the interface defines it.
-pub(crate) const SURVEY: &str = "survey:";
+pub(crate) const SURVEY: &str = quorate_wire::contract::prefix::SURVEY;
 
 /// Returns a location for [`Evaluation::Read`](crate::Evaluation::Read). The host then lists the
 /// folder at `url`, and [`is_empty`] has the result in the next call. The request never fails

@@ -107,6 +107,7 @@ pub mod rules;
 #[cfg(feature = "service")]
 #[doc(hidden)]
 pub mod service;
+pub mod space;
 pub mod store;
 mod table;
 mod table_relation;

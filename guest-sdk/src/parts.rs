@@ -6,6 +6,8 @@
 
 use std::ops::Range;
 
+use quorate_wire::contract::prefix;
+
 #[cfg(target_family = "wasm")]
 use crate::glue::bindings::quorate::parts::parts as host;
 use crate::store::ReadStore;
@@ -17,13 +19,13 @@ pub const PARTS_MAX: usize = 1 << 16;
 /// A prefix for the location of an optional read. The document with this prefix exists, and is
 /// empty, only if the store has answered that it lacks the one without it. A store that fails gives
 /// no such proof, and neither does a host before release 0.3.0.
-pub const MISSING: &str = "missing:";
+pub const MISSING: &str = prefix::MISSING;
 /// The prefix by which [`read_meanwhile`] names a location to the host.
-pub const MEANWHILE: &str = "meanwhile:";
+pub const MEANWHILE: &str = prefix::MEANWHILE;
 /// The prefix by which [`read_anew`] names a location to the host.
-pub const ANEW: &str = "anew:";
+pub const ANEW: &str = prefix::ANEW;
 /// The name by which [`write_if_possible`] tells the host.
-const IF_POSSIBLE: &str = "if-possible:";
+const IF_POSSIBLE: &str = prefix::IF_POSSIBLE;
 
 /// The way in which the host reads a document. The default is an ordinary read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

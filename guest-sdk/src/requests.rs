@@ -10,7 +10,7 @@ use crate::store::ReadStore;
 /// The maximum length of a follow-up statement, in bytes. A longer one traps.
 pub const FOLLOW_UP_BYTES_MAX: usize = 4 << 10;
 /// The prefix that makes a follow-up an [epilogue](end_with).
-pub(crate) const EPILOGUE: &str = "epilogue:";
+pub(crate) const EPILOGUE: &str = quorate_wire::contract::prefix::EPILOGUE;
 
 /// Names the statement that follows the one of this call of
 /// [`evaluate`](crate::Machine::evaluate). Traps in all other functions.

@@ -13,7 +13,9 @@ mod relation;
 mod statement;
 mod stored;
 
-pub use calls::{Argument, Call, Form, Invocation, Returned, Run, Service, http_failure};
+pub use calls::{
+    Argument, Call, Form, Invocation, Returned, Run, Service, declare_removal, http_failure,
+};
 pub use complete::CompleteStore;
 pub use conversion::Conversion;
 pub use data::{Data, Types, field};

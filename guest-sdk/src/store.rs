@@ -129,6 +129,11 @@ pub trait ReadStore {
     #[doc(hidden)]
     fn native_end_with(&self, _statement: &str) {}
 
+    /// Implements [`declare`](crate::space::declare) on a `testing::EvaluationStore`.
+    #[cfg(not(target_family = "wasm"))]
+    #[doc(hidden)]
+    fn native_declare_space(&self, _effect: crate::space::SpaceEffect) {}
+
     /// Stands for the host in the other functions of [`requests`](crate::requests).
     #[cfg(not(target_family = "wasm"))]
     #[doc(hidden)]

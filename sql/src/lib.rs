@@ -84,5 +84,7 @@ pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statem
 pub use quote::{quote_ident, quote_string};
 pub use redact::{is_catalog_property, is_secret_property, redacted};
 pub use script::{DUMP_WORDS, for_script, survives_dump};
+#[doc(hidden)]
+pub use split::called_name;
 pub use split::{begins_with_any, is_query, split};
 pub use token::{RESERVED, Token, TokenKind};

@@ -60,9 +60,26 @@ pub fn begins_with_any(text: &str, keywords: &[&str]) -> bool {
     Lexer::new(text).next().is_some_and(|token| token.is_ok_and(|token| token.is_any(keywords)))
 }
 
+/// Returns the name that follows `CALL`, if `text` begins with that word.
+#[doc(hidden)]
+pub fn called_name(text: &str) -> Option<String> {
+    let mut tokens = Lexer::new(text).map_while(Result::ok);
+    if !tokens.next()?.is_word("CALL") {
+        return None;
+    }
+    tokens.next().map(|name| name.value())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_name_of_a_call_is_found_without_reading_its_arguments() {
+        assert_eq!(called_name("/* first */ call `add`('cut off").as_deref(), Some("add"));
+        assert_eq!(called_name("CALLS add()"), None);
+        assert_eq!(called_name("CALL"), None);
+    }
 
     #[test]
     fn unterminated_text_cannot_be_split() {

@@ -77,6 +77,7 @@ pub fn generate() -> Result<()> {
             include quorate:rules/imports@0.2.2;
             include quorate:folders/imports@0.3.0;
             include quorate:clock/imports@0.4.0;
+            include quorate:space/imports@0.6.0;
         }";
 
     let mut resolve = Resolve::default();

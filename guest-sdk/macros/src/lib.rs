@@ -37,6 +37,8 @@ use syn::{Error, parse_macro_input};
 /// Clients send `CALL count('ann')`, or `POST /count` with `{"name": "ann"}`.
 ///
 /// - A function with `#[command]` runs on every frontend, and may take `&mut dyn WriteStore`.
+/// - `#[command(frees_space)]` marks a command that deletes rows. It still runs while a disk is
+///   nearly full, and the service then needs release 0.6.0.
 /// - A function with `#[query]` runs on the client's frontend, and may take `&dyn ReadStore`.
 /// - `#[table(a, b)]` shows a `Table` or `IndexedTable` to SELECT, with these names for the parts
 ///   of its key. The option `visible = function` hides rows.

@@ -24,6 +24,8 @@ const HOOKS: [&str; 3] = ["migrate", "run_job", "check"];
 struct Found {
     /// The calls by their names in lower case, as SQL compares them.
     calls: BTreeMap<String, Call>,
+    /// The names of the commands that free space.
+    removals: Vec<String>,
     hooks: BTreeMap<&'static str, Ident>,
     tables: Vec<Table>,
     store: Store,
@@ -77,6 +79,17 @@ fn check_unconditional(attributes: &[Attribute]) -> Result<()> {
     }
 }
 
+/// Reads the options of a function's attribute. Only `command` has one.
+fn frees_space(role: &str, attribute: &Attribute) -> Result<bool> {
+    if role != "command" || attribute.meta.require_path_only().is_ok() {
+        return attribute.meta.require_path_only().map(|_| false);
+    }
+    if attribute.parse_args::<Ident>().is_ok_and(|option| option == "frees_space") {
+        return Ok(true);
+    }
+    Err(Error::new_spanned(attribute, "write `#[command]` or `#[command(frees_space)]`"))
+}
+
 /// The options of the attribute.
 #[derive(Default)]
 struct Settings {
@@ -125,12 +138,15 @@ impl Found {
         if role == "convert" {
             return self.store.add_conversion(function, &attribute);
         }
-        attribute.meta.require_path_only()?;
+        let frees_space = frees_space(role, &attribute)?;
         let ident = &function.sig.ident;
         let other = if HOOKS.contains(&role) {
             self.hooks.insert(role, ident.clone())
         } else {
             let call = Call::new(function, role == "command")?;
+            if frees_space {
+                self.removals.push(call.name.clone());
+            }
             self.calls.insert(call.name.to_ascii_lowercase(), call).map(|other| other.ident)
         };
         match other {
@@ -222,6 +238,9 @@ impl Found {
         });
         let run_job = self.hook("run_job").into_iter();
         let has_jobs = self.hooks.contains_key("run_job");
+        let removals = &self.removals;
+        let declare_removal = (!removals.is_empty())
+            .then(|| quote!(__service::declare_removal(store, &evaluation, &[#(#removals),*]);));
         quote! {
             fn describe() -> __sdk::Description {
                 let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
@@ -244,7 +263,10 @@ impl Found {
                 request: __sdk::Request<'_>,
                 _: &[__sdk::Document],
             ) -> __Result<__sdk::Evaluation<Self::Command>> {
-                __SERVICE.evaluate(context, &__declarations().store(store), request)
+                let evaluation =
+                    __SERVICE.evaluate(context, &__declarations().store(store), request)?;
+                #declare_removal
+                ::core::result::Result::Ok(evaluation)
             }
 
             fn http_failure(failure: &__sdk::Failure) -> __sdk::HttpAnswer {

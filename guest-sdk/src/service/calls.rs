@@ -11,6 +11,7 @@ use super::json::{Json, Members, Mismatch, parse, shown};
 use super::relation::AnyRelation;
 use super::{StoredFields, statement};
 use crate::machine::{CheckPage, Context, Evaluation, RelationPage, Request, undecodable};
+use crate::space::{self, SpaceEffect};
 use crate::store::{ReadStore, WriteStore};
 
 /// The declarations of a `mod` with the attribute `service`.
@@ -69,8 +70,19 @@ pub struct Invocation {
     form: Form,
     arguments: Vec<u8>,
 }
-// A machine that is written by hand has low tags, so no replay takes its commands for these.
+// A machine that is written by hand has low tags, so no replay takes its commands for these. The
+// host reads the name of the call, in `api::call_of_command`.
 versioned!(struct Invocation { 200 = { call, form, arguments } });
+
+/// Declares a command as a removal if it makes one of these calls. The macro names this function
+/// only if there is such a call, so other services do not need its import.
+pub fn declare_removal(store: &dyn ReadStore, evaluation: &Evaluation<Invocation>, calls: &[&str]) {
+    if let Evaluation::Command(command) = evaluation
+        && calls.contains(&command.call.as_str())
+    {
+        space::declare(store, SpaceEffect::Removal);
+    }
+}
 
 /// The return type of a command or query.
 #[diagnostic::on_unimplemented(

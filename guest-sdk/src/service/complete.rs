@@ -127,6 +127,11 @@ impl<S: Deref<Target: ReadStore>> ReadStore for CompleteStore<'_, S> {
     }
 
     #[cfg(not(target_family = "wasm"))]
+    fn native_declare_space(&self, effect: crate::space::SpaceEffect) {
+        self.store.native_declare_space(effect);
+    }
+
+    #[cfg(not(target_family = "wasm"))]
     fn native_history(&self) -> &crate::testing::History {
         self.store.native_history()
     }

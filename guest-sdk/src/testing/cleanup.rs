@@ -1,6 +1,6 @@
 //! Collects the documents that `evaluate` wants deleted, and deletes them as the host does.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use quorate_wire::Codec;
@@ -12,6 +12,7 @@ use crate::documents::{DELETIONS_MAX, LOCATION_BYTES_MAX};
 use crate::machine::{Evaluation, Then, Writing};
 use crate::requests::{EPILOGUE, FOLLOW_UP_BYTES_MAX};
 use crate::rules::Verdict;
+use crate::space::SpaceEffect;
 use crate::store::{Page, ReadStore};
 
 /// The store for one call of `evaluate` without a [`Harness`](super::Harness). It accepts
@@ -22,6 +23,7 @@ pub struct EvaluationStore<'a> {
     store: &'a dyn ReadStore,
     named: RefCell<Vec<String>>,
     follow_up: RefCell<Option<String>>,
+    pub(super) space_effect: Cell<Option<SpaceEffect>>,
     history: History,
     round: Round<'a>,
 }
@@ -29,8 +31,8 @@ pub struct EvaluationStore<'a> {
 impl<'a> EvaluationStore<'a> {
     /// Creates a store that reads `store`.
     pub fn new(store: &'a dyn ReadStore) -> Self {
-        let (named, follow_up, history, round) = Default::default();
-        Self { store, named, follow_up, history, round }
+        let (named, follow_up, space_effect, history, round) = Default::default();
+        Self { store, named, follow_up, space_effect, history, round }
     }
 
     /// Sets the documents and the turn of the request.
@@ -115,6 +117,10 @@ impl ReadStore for EvaluationStore<'_> {
 
     fn native_end_with(&self, statement: &str) {
         self.native_continue_with(&format!("{EPILOGUE}{statement}"));
+    }
+
+    fn native_declare_space(&self, effect: SpaceEffect) {
+        self.space_effect.set(Some(effect));
     }
 
     fn native_history(&self) -> &History {

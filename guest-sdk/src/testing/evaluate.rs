@@ -9,6 +9,7 @@ use super::harness::{Harness, packed};
 use super::round::{Copied, Given};
 use crate::machine::{Context, Document, Evaluation, Machine, Request, Then};
 use crate::requests::EPILOGUE;
+use crate::space::SpaceEffect;
 use crate::turns::WAITING_MAX;
 
 /// The maximum number of times that one request can ask for documents.
@@ -34,6 +35,12 @@ impl<M: Machine> Harness<M> {
     pub fn evaluate(&self, request: Request<'_>) -> Result<Evaluation<M::Command>, Failure> {
         self.copied.take();
         self.in_turn(request, &mut None, &[]).0
+    }
+
+    /// Returns the effect on a full disk that the last evaluation has
+    /// [declared](crate::space::declare).
+    pub fn space_effect(&self) -> Option<SpaceEffect> {
+        self.space_effect.get()
     }
 
     /// Returns what the last request has copied, in all calls of `evaluate`.
@@ -150,6 +157,7 @@ impl<M: Machine> Harness<M> {
             let evaluated = M::evaluate(&self.session, &context, &store, request, &passed);
             let stays = |next: &String| evaluated.is_ok() || next.starts_with(EPILOGUE);
             self.follow_up.replace(store.follow_up().filter(stays));
+            self.space_effect.set(store.space_effect.get());
             let asked = store.asked();
             self.count(asked.copied, &passed, evaluated.as_ref().ok());
             if let Some(key) = asked.turn {

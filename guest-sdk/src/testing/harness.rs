@@ -56,6 +56,7 @@ pub struct Harness<M> {
     /// The generations of the cluster.
     pub history: History,
     pub(super) follow_up: RefCell<Option<String>>,
+    pub(super) space_effect: Cell<Option<crate::space::SpaceEffect>>,
     schema: u32,
     /// The schema of the rows that are not migrated yet, and the cursor of the next step.
     migrating: Option<(u32, Option<Vec<u8>>)>,
@@ -92,6 +93,7 @@ impl<M: Machine> Harness<M> {
             events: Vec::new(),
             history: History::default(),
             follow_up: RefCell::default(),
+            space_effect: Cell::default(),
             schema: description.schema,
             migrating: None,
             log: Log::new(),

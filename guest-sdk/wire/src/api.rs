@@ -243,6 +243,14 @@ impl Api {
     }
 }
 
+/// Returns the name of the call that a logged command of a service makes. Returns `None` for the
+/// commands of other modules, whose first byte is lower.
+#[doc(hidden)]
+pub fn call_of_command(command: &[u8]) -> Option<String> {
+    const SERVICE_COMMAND: u8 = 200;
+    Reader::new(command.strip_prefix(&[SERVICE_COMMAND])?).text().ok()
+}
+
 /// The users who may see a live event, among those who may use the module.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[doc(hidden)]

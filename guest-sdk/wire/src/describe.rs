@@ -26,7 +26,7 @@ pub struct Description {
     /// The relations that SELECT can read.
     pub relations: Vec<Relation>,
     /// The statements that the module understands, as information for people. The host looks only
-    /// for those by which it announces backups and take-overs, such as `HOLD BACKUP`.
+    /// for those by which it announces backups, take-overs and resets of the clock.
     pub statements: Vec<StatementKind>,
     /// The limits of each call. The host refuses a module whose limits exceed its own.
     pub limits: Limits,

@@ -92,7 +92,7 @@ impl Machine for WholeCatalog {
 
     fn describe() -> Description {
         Description {
-            name: "catalog".to_owned(),
+            name: quorate_guest::contract::CATALOG_MODULE.to_owned(),
             version: shared::edition::version().to_owned(),
             schema: SCHEMA,
             migrates_from: (FIRST_SCHEMA..SCHEMA).collect(),
@@ -111,13 +111,15 @@ impl Machine for WholeCatalog {
         request: Request<'_>,
         documents: &[Document],
     ) -> Result<Evaluation<AnyCommand>, Failure> {
-        layer::read(store, |store| {
+        let evaluation = layer::read(store, |store| {
             // A load reads each of its few rows once.
             let is_write = matches!(request, Request::Http(request) if request.method == "POST");
             let cached = is_write.then(|| Cached::small(store));
             let store = cached.as_ref().map_or(store, |cached| cached as &dyn ReadStore);
             route::requests::evaluate(&Scope { session, context, store, documents, namer }, request)
-        })
+        })?;
+        route::space::declare(store, request, &evaluation);
+        Ok(evaluation)
     }
 
     fn http_failure(failure: &Failure) -> HttpAnswer {

@@ -37,6 +37,7 @@ pub mod parsers;
 mod recycled;
 pub mod relations;
 pub mod requests;
+pub mod space;
 mod sql;
 mod times;
 mod views;

@@ -87,7 +87,7 @@ pub mod first {
     }
 
     /// Frees all seats of a show, in the background.
-    #[command]
+    #[command(frees_space)]
     fn clear(store: &mut dyn WriteStore, show: String) {
         store.put_job(&Job { key: show.into_bytes(), due_us: 0, payload: Vec::new() });
     }

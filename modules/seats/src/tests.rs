@@ -42,6 +42,24 @@ fn a_function_is_a_statement_and_a_route() {
 }
 
 #[test]
+fn only_a_marked_command_is_declared_to_free_space() {
+    let mut seats = Seats::new();
+    seats.call("clear", json!({"show": "aida"})).unwrap();
+    assert_eq!(seats.space_effect(), Some(space::SpaceEffect::Removal));
+    seats.text("CALL reserve('aida', 7, 'ann')").unwrap();
+    assert_eq!(seats.space_effect(), None);
+    seats.text("CALL CLEAR('aida')").unwrap();
+    assert_eq!(seats.space_effect(), Some(space::SpaceEffect::Removal));
+}
+
+#[test]
+fn the_host_reads_the_name_of_a_call_in_its_logged_command() {
+    let evaluation = Seats::new().evaluate(Request::Text("CALL CLEAR('aida')")).unwrap();
+    let Evaluation::Command(command) = evaluation else { panic!("{evaluation:?}") };
+    assert_eq!(api::call_of_command(&command.pack()).as_deref(), Some("clear"));
+}
+
+#[test]
 fn nested_values_survive_json_sql_and_the_store() {
     let part = json!({"genre": "Play", "cents": {}, "is_open": false, "note": "", "parts": []});
     let show = json!({

@@ -18,7 +18,7 @@ use super::sql::filter;
 use super::sql::page::Row;
 
 /// The database of the relation. The host's own relations are there too.
-pub const DATABASE: &str = "quorate";
+pub const DATABASE: &str = quorate_guest::contract::table::DATABASE;
 /// The name of the relation.
 pub const NAME: &str = "changes";
 /// The position of the column with the LSN.

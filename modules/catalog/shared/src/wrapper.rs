@@ -40,6 +40,11 @@ macro_rules! host_of {
         }
 
         #[cfg(not(target_family = "wasm"))]
+        fn native_declare_space(&self, effect: quorate_guest::space::SpaceEffect) {
+            self.$($field).+.native_declare_space(effect);
+        }
+
+        #[cfg(not(target_family = "wasm"))]
         fn native_history(&self) -> &quorate_guest::testing::History {
             self.$($field).+.native_history()
         }

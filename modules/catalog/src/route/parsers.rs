@@ -9,6 +9,7 @@ use catalog_iceberg::front::{branches, holds, merge, pairs, webhooks};
 use catalog_iceberg::state::holds::Care;
 use catalog_iceberg::state::restore::large::LargeStep;
 use catalog_iceberg::state::rules::refusals::Refused;
+use quorate_guest::contract::HostStatement;
 use quorate_guest::{Evaluation, Failure, Request, StatementKind, Then, Tokens, Writing};
 
 use super::any::{AnyCommand, Family};
@@ -37,7 +38,7 @@ const PARSERS: [Parser; 14] = [
     },
     Parser {
         keywords: &["HOLD", "RELEASE", "ALTER CATALOG"],
-        forms: || holds::statements::FORMS.map(StatementKind::writes).into(),
+        forms: || holds::statements::forms().map(|form| StatementKind::writes(&form)).into(),
         evaluate: |scope, text| of_family(holds::statements::evaluate(scope, text)?, care),
     },
     Parser { keywords: &["ALTER TABLE"], forms: Vec::new, evaluate: procedure },
@@ -104,8 +105,8 @@ const PARSERS: [Parser; 14] = [
         evaluate: restore,
     },
     Parser {
-        keywords: &["MEND TIMES"],
-        forms: || vec![StatementKind::writes(times::FORM)],
+        keywords: &[HostStatement::MEND_TIMES.words()],
+        forms: || vec![StatementKind::writes(&HostStatement::MEND_TIMES.with(".."))],
         evaluate: |scope, text| of_family(times::evaluate(scope, text)?, Family::Mending),
     },
     Parser {

@@ -2,6 +2,7 @@
 
 use catalog_iceberg::front::sql::{Lake, catalogs};
 use catalog_iceberg::front::{maintenance, restore, rules};
+use quorate_guest::contract::HostStatement;
 use quorate_guest::{Evaluation, Failure, Place, Reply, SessionChange, StatementKind};
 use quorate_sql::{
     AlterDatabase, CatalogStatement, CreateDatabase, CreateOf, CreateTableLike, DatabaseName,
@@ -332,7 +333,7 @@ pub fn statements() -> Vec<StatementKind> {
         "ERASE TABLE .. FROM HISTORY",
         "RESTORE .. TO ..",
         "RESUME RESTORE number",
-        "PAUSE MAINTENANCE",
+        HostStatement::PAUSE_MAINTENANCE.words(),
         "RESUME MAINTENANCE",
         "CLAIM TASK ..",
         "RENEW TASK ..",

@@ -13,6 +13,7 @@ use catalog_iceberg::state::maintenance::leases::check_worker;
 use catalog_iceberg::state::model::{Kind, Object, Warehouse};
 use catalog_iceberg::state::moments::undo::{decoded, id_in};
 use catalog_iceberg::state::overlay::PREFIX_BYTES;
+use quorate_guest::contract::HostStatement;
 use quorate_guest::requests::continue_with;
 use quorate_guest::{
     Codec, Context, Evaluation, Failure, Reply, Tokens, WriteStore, clock, codec, errors,
@@ -28,8 +29,6 @@ use crate::shared::sql::Scope;
 use crate::shared::times::Redating;
 use crate::starrocks;
 
-/// The form, for the description of the module.
-pub const FORM: &str = "MEND TIMES ..";
 /// The number of rows that the evaluation of a step finds.
 const STEP_ROWS: u32 = 500;
 /// The number that its command may find, after other commands. Each row may plan a job.
@@ -69,7 +68,7 @@ codec!(struct Left { tables, reason });
 /// Fails if the caller lacks `OPERATE`, or while deletion is paused.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Mending>>, Failure> {
     let tokens = &mut Tokens::new(text);
-    if !tokens.accept("MEND TIMES") {
+    if !tokens.accept(HostStatement::MEND_TIMES.words()) {
         return Ok(None);
     }
     let cursor = tokens.accept("FROM").then(|| tokens.string()).transpose()?;
@@ -126,7 +125,7 @@ fn step(scope: &Scope<'_>, low: Vec<u8>, mut left: Left) -> Evaluation<Mending> 
 
 fn follow_up(low: Vec<u8>, left: Left) -> String {
     let cursor: String = (low, left).pack().iter().map(|byte| format!("{byte:02x}")).collect();
-    format!("MEND TIMES FROM '{cursor}'")
+    HostStatement::MEND_TIMES.with(&format!("FROM '{cursor}'"))
 }
 
 fn parse_cursor(text: &str) -> Result<(Vec<u8>, Left), Failure> {

@@ -24,6 +24,7 @@ mod queries;
 mod races;
 mod recycle_bin;
 mod show;
+mod space;
 mod starrocks;
 mod tables;
 mod versions;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use quorate_guest::contract::PIN_LSN_COLUMN;
 use quorate_guest::{Codec, Context, Failure, Job, Reply, WriteStore};
 use quorate_sql::SystemPrivilege;
 
@@ -93,7 +94,7 @@ impl Change<'_> {
     fn hold_backup(&mut self, for_us: Option<u64>) -> Result<Reply, Refusal> {
         check_backups(&self.access())?;
         let (warehouses, at) = (self.warehouses(), self.stamp);
-        let columns = Columns::new(["Lsn"]).integers(&["Lsn"]).0;
+        let columns = Columns::new([PIN_LSN_COLUMN]).integers(&[PIN_LSN_COLUMN]).0;
         if warehouses.is_empty() {
             return Ok(Reply::rows(columns, Vec::new()));
         }

@@ -4,6 +4,7 @@
 //! `quorate lake clean` deletes the files that belong to none of the tables here. So a caller gets
 //! either all rows or an error, and never only the tables that it may see.
 
+use quorate_guest::contract;
 use quorate_guest::{
     ColumnType, Failure, ReadStore, Relation, RelationColumn, RelationName, RelationPage, Value,
     errors,
@@ -39,7 +40,7 @@ const PAGE_OWNERS: u32 = 50;
 /// The relation with the index of folders.
 const FOLDERS: &str = "warehouse_folders";
 /// The relation with one row for each catalog.
-const WAREHOUSES_NAME: &str = "warehouses";
+const WAREHOUSES_NAME: &str = contract::table::WAREHOUSES;
 
 /// Reads one page after a cursor.
 type ReadPage = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
@@ -80,7 +81,7 @@ const RELATIONS: [(&str, Columns, ReadPage); 4] = [
         WAREHOUSES_NAME,
         &[
             ("Name", ColumnType::Text),
-            ("Location", ColumnType::Text),
+            (contract::table::LOCATION_COLUMN, ColumnType::Text),
             ("CreateTime", ColumnType::Timestamp),
         ],
         warehouses,

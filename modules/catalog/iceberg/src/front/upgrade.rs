@@ -17,7 +17,7 @@ use crate::state::rules::{
 use crate::state::steering::{self, CHECKED};
 
 /// The name of the list. Its columns are the table, the effect and the reason.
-pub const NAME: &str = "upgrade_effects";
+pub const NAME: &str = quorate_guest::contract::table::UPGRADE_EFFECTS.1;
 
 /// The number of tables that are read for a page.
 const PAGE_TABLES: u32 = 256;

@@ -6,6 +6,7 @@
 //! the privilege `GRANT` those of all users and roles.
 
 use catalog_iceberg::front::search::Search;
+use quorate_guest::contract::table;
 use quorate_guest::store::prefix_end;
 use quorate_guest::{
     ColumnType, Constraint, Failure, Indexing, Operator, Relation, RelationColumn, RelationName,
@@ -22,7 +23,7 @@ use crate::shared::sql::page::Row;
 use crate::starrocks;
 
 /// The name of the relation.
-pub const NAME: &str = "object_grants";
+pub const NAME: &str = table::OBJECT_GRANTS;
 /// The position of the column with the number of the user or role.
 const GRANTEE_AT: u32 = 0;
 /// The number of grants that are read for a page.
@@ -30,14 +31,16 @@ const PAGE_GRANTS: u32 = 250;
 
 /// Returns the description for the host.
 pub fn describe() -> Relation {
+    let [grantee, catalog, database, object, kind, privilege, is_grantable] =
+        table::OBJECT_GRANT_COLUMNS;
     let columns = vec![
-        RelationColumn::constrainable("grantee", ColumnType::Int),
-        filter::column("catalog", ColumnType::Text),
-        filter::column("database_name", ColumnType::Text),
-        filter::column("object_name", ColumnType::Text),
-        RelationColumn::new("object_type", ColumnType::Text),
-        RelationColumn::new("privilege", ColumnType::Text),
-        RelationColumn::new("is_grantable", ColumnType::Text),
+        RelationColumn::constrainable(grantee, ColumnType::Int),
+        filter::column(catalog, ColumnType::Text),
+        filter::column(database, ColumnType::Text),
+        filter::column(object, ColumnType::Text),
+        RelationColumn::new(kind, ColumnType::Text),
+        RelationColumn::new(privilege, ColumnType::Text),
+        RelationColumn::new(is_grantable, ColumnType::Text),
     ];
     Relation { name: RelationName::new(DATABASE, NAME), columns }
 }

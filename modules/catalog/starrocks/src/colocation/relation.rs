@@ -13,7 +13,7 @@ use crate::shared::grants::{Access, INTERNAL, ObjectType, Securable};
 use crate::shared::sql::page::Row;
 
 /// The name of the relation.
-pub const NAME: &str = "colocation_groups";
+pub const NAME: &str = quorate_guest::contract::table::COLOCATION_GROUPS;
 /// The maximum number of members that a row lists. A page ends once it has read so many.
 const MEMBERS_MAX: usize = 1000;
 /// The maximum number of groups of a page.

@@ -1,6 +1,7 @@
 //! The statements that begin and end holds. The host sends those about backups, and
 //! `HOLD WAREHOUSE` before a take-over.
 
+use quorate_guest::contract::HostStatement;
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
 use quorate_sql::ObjectName;
@@ -17,16 +18,19 @@ use crate::state::holds::{BACKUPS, Care};
 use crate::state::keys::WAREHOUSES;
 use crate::state::maintenance::settings::time_us;
 
-/// The forms, for the description of the module.
-pub const FORMS: [&str; 5] = [
-    "HOLD BACKUP ..",
-    "RELEASE BACKUP number",
-    "RELEASE BACKUPS BEFORE number",
-    "HOLD WAREHOUSE url",
-    "RELEASE WAREHOUSE url",
-];
 /// The number of backups that one command releases.
 const RELEASED_MAX: usize = 16;
+
+/// Returns the forms, for the description of the module.
+pub fn forms() -> [String; 5] {
+    [
+        HostStatement::HOLD_BACKUP.with(".."),
+        HostStatement::RELEASE_BACKUP.with("number"),
+        HostStatement::RELEASE_BACKUPS_BEFORE.with("number"),
+        HostStatement::HOLD_WAREHOUSE.with("url"),
+        "RELEASE WAREHOUSE url".to_owned(),
+    ]
+}
 
 /// Evaluates a statement about holds. Returns `None` for any other.
 ///
@@ -91,7 +95,7 @@ fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Care, Failure> 
     let mut older = older.filter(|(_, backup)| backup.until_us.is_none()).map(|(lsn, _)| lsn);
     let lsns = older.by_ref().take(RELEASED_MAX).collect();
     if older.next().is_some() {
-        continue_with(scope.store, &format!("RELEASE BACKUPS BEFORE {end}"));
+        continue_with(scope.store, &HostStatement::RELEASE_BACKUPS_BEFORE.with(&end.to_string()));
     }
     Ok(Care::ReleaseBackups { lsns })
 }
