@@ -9,6 +9,8 @@ use quorate_sql::{ErrorKind, ParseError};
 use quorate_tests::files::sources;
 use quorate_wire::errors::{Entry, TABLE};
 
+#[path = "tidy/contract.rs"]
+mod contract;
 #[path = "tidy/layers.rs"]
 mod layers;
 #[path = "tidy/paths.rs"]

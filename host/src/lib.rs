@@ -24,6 +24,8 @@ pub use quorate_raft::raft;
 #[doc(inline)]
 pub use quorate_storage::storage;
 
+use quorate_base::contract;
+
 mod backend;
 pub mod format2;
 pub mod server;

@@ -6,6 +6,9 @@ use quorate_tests::builds::numbered;
 use quorate_tests::disk::Disk;
 use quorate_tests::files::files;
 use quorate_tests::{Cluster, Frontend, Mariadb, eventually, modules};
+use serde_json::json;
+
+use crate::applications::{seat, seats};
 
 const MIB: u64 = 1 << 20;
 /// Size of the disk. The log preallocates 70 MiB.
@@ -167,6 +170,41 @@ fn rights_and_state_can_be_taken_away_while_all_disks_are_full() {
         client.ok(&format!("DROP BRANCH b{at} ON CATALOG lake"));
     }
     assert_eq!(cluster.frontends[2].mariadb().ok("SHOW BRANCHES FROM lake").text, "");
+}
+
+#[test]
+fn a_service_deletes_rows_on_a_full_disk_with_the_command_that_it_declares() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, Some(modules::SEATS));
+    prepare(&mut frontend);
+    let disk = Disk::mount(&frontend.meta_dir(), DISK_BYTES);
+    frontend.start_and_wait();
+    let (client, sql) = (seats(&frontend), frontend.mariadb());
+    sql.ok("CALL fill('aida', 0, 150); CALL fill('tosca', 0, 150); ALTER SYSTEM CREATE IMAGE");
+    let ballast = frontend.meta_dir().join("ballast");
+    eventually("the reserved file exists", || ballast.exists().then_some(()));
+
+    // Removals run at full speed down to 7/8 of the low level.
+    disk.leave(LOW_BYTES - MIB);
+    eventually("the disk is full", || frontend.log().contains("writes are refused").then_some(()));
+    assert_eq!(client.call("reserve", &seat(999)).body["code"], 1021);
+    let cleared = client.with("Idempotency-Key", "k").call("clear", &json!({"show": "aida"}));
+    assert_eq!(cleared.status, 200, "{}", cleared.body);
+    sql.ok("CALL clear('tosca')");
+    eventually("the rows are gone", || {
+        (sql.ok("SELECT count(*) AS n FROM seats.seats").column("n") == ["0"]).then_some(())
+    });
+}
+
+#[test]
+fn a_module_that_declares_nothing_still_frees_space_by_its_first_word() {
+    let cluster = Cluster::start_with(1, Some(modules::LEASE));
+    let (frontend, client) = (&cluster.frontends[0], cluster.frontends[0].mariadb());
+    let token = client.ok("ACQUIRE door 'me' 600").column("token")[0].to_owned();
+    client.ok(&format!("ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '{}')", 1_u64 << 50));
+    eventually("the disk is full", || frontend.log().contains("writes are refused").then_some(()));
+    client.error("ACQUIRE window 'me' 600", "ERROR 1021");
+    client.ok(&format!("RELEASE door {token}"));
 }
 
 #[test]

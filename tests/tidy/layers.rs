@@ -27,23 +27,23 @@ const ICEBERG: &str = "modules/catalog/iceberg/src/";
 const ALL: [Layered; 7] = [
     of_crate(
         "host/layers/base/src/",
-        "log_line|log_target logging compile_cache faults types config security|outside proto \
-         incoming testing",
+        "log_line|log_target logging compile_cache|prometheus faults types config|contract \
+         security|outside proto incoming testing",
     ),
     of_crate(
         "host/layers/machine/src/",
-        "logging|compile_cache|faults|types|config|security|proto|documents wasm|storage \
+        "logging|compile_cache|faults|types|config|contract|security|proto|documents wasm|storage \
          state_machine maintenance|earlier_names",
     ),
     of_crate(
         "host/layers/clients/src/",
-        "logging|faults|types|config|security|outside|proto|incoming|query \
+        "logging|faults|types|config|contract|security|outside|proto|incoming|query \
          storage|documents|wasm|state_machine|maintenance|raft|cluster access session \
          mysql|grpc|http|rest",
     ),
     of_crate(
         "host/src/",
-        "compile_cache|faults|types|config|security|outside|proto|incoming|storage|documents \
+        "compile_cache|faults|types|config|contract|security|outside|proto|incoming|storage|documents \
          wasm|state_machine|maintenance|raft|cluster|query|access|session backend|mysql|grpc|http|rest \
          server format2",
     ),

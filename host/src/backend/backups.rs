@@ -12,13 +12,18 @@ use crate::documents::Stores;
 use crate::maintenance::backup::{TransferError, Transfers};
 use crate::wasm::lower_priority;
 
-/// The reason why a new generation takes no backups yet.
-pub(crate) const WAITING: &str = "this cluster was restored or recovered, and takes no scheduled \
-    backup until it is told that it is the real one: run ALTER SYSTEM TAKE OVER WAREHOUSE, or set \
-    backup_location with ADMIN SET FRONTEND CONFIG";
-
 /// The priority of the thread that makes a backup: 0 is the normal priority and 19 the lowest.
 const NICENESS: i32 = 10;
+
+/// Returns the reason why a new generation takes no backups yet. Only a cluster with external files
+/// has a location to take over.
+pub(crate) fn waiting_reason(has_folders: bool) -> String {
+    let take_over = if has_folders { "run ALTER SYSTEM TAKE OVER WAREHOUSE, or " } else { "" };
+    format!(
+        "this cluster was restored or recovered, and takes no scheduled backup until it is told \
+         that it is the real one: {take_over}set backup_location with ADMIN SET FRONTEND CONFIG"
+    )
+}
 
 /// Checks that this frontend can keep backups in a folder.
 pub(super) async fn check_location(config: &Config, url: &str) -> Result<(), String> {

@@ -5,11 +5,9 @@ use quorate_wire::{Failure, Reply};
 
 use super::cluster::refused;
 use super::{Services, offers};
+use crate::contract::ContractStatement;
 use crate::session::{Answer, FollowUp, StatementContext};
 use crate::types::timekeeping::ClockCommand;
-
-/// The statement with which a module mends the times in its rows and documents.
-const MEND: &str = "MEND TIMES";
 
 impl Services {
     pub(super) async fn run_clock(
@@ -28,9 +26,11 @@ impl Services {
         let command = if resets { ClockCommand::Reset } else { ClockCommand::Confirm };
         let lsn = self.cluster.run_clock(&context.caller, command, context.deadline).await?;
         // A repeated statement finishes the module's part, so that runs also if the time was right.
-        let mends = resets && offers(&self.cluster, MEND);
-        let follow_up =
-            mends.then(|| FollowUp { statement: MEND.to_owned(), is_after_command: true });
+        let mends = resets && offers(&self.cluster, ContractStatement::MendTimes);
+        let follow_up = mends.then(|| FollowUp {
+            statement: ContractStatement::MendTimes.to_string(),
+            is_after_command: true,
+        });
         Ok(Answer { follow_up, ..Answer::new(Reply::done(), lsn.0) })
     }
 }

@@ -5,18 +5,16 @@
 
 use std::time::Duration;
 
-use quorate_wire::{Failure, RelationName, Value};
+use quorate_wire::{Failure, Value};
 use tokio::time::{Instant, sleep};
 
 use super::blocking;
 use super::relations::Snapshot;
 use crate::cluster::{Cluster, Health};
-use crate::query::{HOST_DATABASE, Relations};
+use crate::contract::{ContractStatement, LOCATION_COLUMN, ModuleTable};
+use crate::query::Relations;
 use crate::session::StatementContext;
 
-/// The relation of a module that lists its folders, and the column with their URLs.
-const RELATION: &str = "warehouses";
-const COLUMN: &str = "Location";
 /// Pause between two checks.
 const INTERVAL: Duration = Duration::from_secs(10);
 /// Time limit for reading the relation.
@@ -43,14 +41,10 @@ pub async fn has_folders(cluster: &Cluster) -> bool {
     !folders(cluster).await.is_ok_and(|folders| folders.is_empty())
 }
 
-/// Returns whether the description of the active module lists a statement that begins with these
-/// words. By such statements, the host asks it to keep files in its folders.
-pub fn offers(cluster: &Cluster, words: &str) -> bool {
+/// Returns whether the default module asks the host for statements of this kind.
+pub fn offers(cluster: &Cluster, statement: ContractStatement<'_>) -> bool {
     let view = cluster.machine().view();
-    let Some(active) = view.active() else { return false };
-    let statements = &active.module.description().statements;
-    let mut rests = statements.iter().filter_map(|kind| kind.syntax.strip_prefix(words));
-    rests.any(|rest| rest.is_empty() || rest.starts_with(' '))
+    view.active().is_some_and(|active| statement.is_offered_by(active.module.description()))
 }
 
 /// Returns the URLs of the folders. A module without the relation has none.
@@ -62,10 +56,12 @@ pub(super) async fn folders(cluster: &Cluster) -> Result<Vec<String>, Failure> {
     let context = StatementContext::without_session(Instant::now() + READ_TIMEOUT);
     let state = Snapshot::of_module(view, None, &context, std::time::Instant::now() + READ_TIMEOUT);
     blocking(cluster, move || {
-        let Some(relation) = state.find(&RelationName::new(HOST_DATABASE, RELATION))? else {
+        let Some(relation) = state.find(&ModuleTable::Locations.name())? else {
             return Ok(Vec::new());
         };
-        let Some(column) = relation.columns.iter().position(|column| column.name == COLUMN) else {
+        let Some(column) =
+            relation.columns.iter().position(|column| column.name == LOCATION_COLUMN)
+        else {
             return Ok(Vec::new());
         };
         let (mut folders, mut cursor) = (Vec::new(), None);

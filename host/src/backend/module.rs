@@ -3,6 +3,7 @@
 //! answers after this frontend has applied it, or a second after the outcome is known.
 
 mod application;
+mod counted;
 mod decide;
 mod documents;
 mod failures;
@@ -17,21 +18,23 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate_sql::{begins_with_any, quote_string, redacted, tokens};
-use quorate_wire::{Codec, Failure, HttpRequest, Reply, errors};
+use quorate_sql::{begins_with_any, quote_string, redacted};
+use quorate_wire::{Codec, Failure, Reply, errors, method_and_path};
 use tokio::time::{Instant, timeout_at};
 
+use self::counted::CountedRequest;
 use self::documents::Written;
 use self::failures::rejected;
 use self::stages::{PendingCommand, StagedRequest};
 use self::turns::Progress;
 use super::Services;
 use crate::cluster::Cluster;
-use crate::raft::{ProposeError, Room};
+use crate::contract;
+use crate::raft::ProposeError;
 use crate::session::trace::TimedStage;
 use crate::session::{Answer, AuditEvent, AuditKind, Request, StatementContext, Step};
 use crate::state_machine::Active;
-use crate::types::{AnyAction, Caller, Lsn, Outcome, Rejection};
+use crate::types::{AnyAction, Caller, Lsn, Outcome, Rejection, Room};
 
 /// Maximum time by which an epilogue delays the answer to its request.
 const EPILOGUE_TIME: Duration = Duration::from_secs(3);
@@ -55,28 +58,14 @@ enum Ended {
     OutOfFuel(Failure),
 }
 
-/// Returns whether a request takes something away, in any module, and so works on a full disk.
-fn room(request: &Request) -> Room {
+/// Returns the effect of a request on a full disk, for a module that declares no such effects.
+fn undeclared_room(request: &Request) -> Room {
     match request {
-        Request::Http(it) if HttpRequest::unpack(it).is_ok_and(|it| it.method == "DELETE") => {
-            Room::Removes
-        }
-        Request::Text(text) if begins_with_any(text, &["REVOKE", "CANCEL", "RELEASE"]) => {
-            Room::Frees
-        }
-        Request::Text(text)
-            if begins_with_any(text, &["DROP", "ERASE"]) || alters_catalog(text) =>
-        {
-            Room::Removes
-        }
-        _ => Room::Takes,
+        Request::Text(text) => contract::undeclared_room_of_statement(text),
+        Request::Http(packed) => method_and_path(packed)
+            .map_or(Room::Takes, |(method, _)| contract::undeclared_room_of_method(method)),
+        Request::Bytes(_) => Room::Takes,
     }
-}
-
-/// The properties of a catalog decide how much history it keeps.
-fn alters_catalog(text: &str) -> bool {
-    begins_with_any(text, &["ALTER"])
-        && tokens(text).is_ok_and(|all| all.get(1).is_some_and(|it| it.is_word("CATALOG")))
 }
 
 /// Proposes the command of a request. An HTTP client can turn to another frontend, so it does not
@@ -84,11 +73,11 @@ fn alters_catalog(text: &str) -> bool {
 fn proposal(
     cluster: &Cluster,
     (context, request): (&StatementContext, &Request),
-    action: AnyAction,
+    (action, room): (AnyAction, Room),
     deadline: Instant,
 ) -> impl Future<Output = Proposed> + use<> {
     let (cluster, caller) = (cluster.clone(), context.caller.clone());
-    let (is_http, room) = (matches!(request, Request::Http(_)), room(request));
+    let is_http = matches!(request, Request::Http(_));
     async move {
         let node = cluster.node();
         let give_up = async { if is_http { node.until_cut_off().await } else { pending().await } };
@@ -115,7 +104,11 @@ impl Services {
     ) -> Result<Step, Failure> {
         let mut epilogue = None;
         let text = if let Request::Text(text) = &request { Some(text.clone()) } else { None };
+        let counted = CountedRequest::begin(self.cluster.machine(), &context, &request);
         let mut answer = self.run_stages(&context, request, &mut epilogue).await;
+        if let Some(counted) = counted {
+            counted.end(&answer);
+        }
         if let Some(text) = text {
             answer = answer.map_err(|failure| self.with_other_module(&context, &text, failure));
         }
@@ -250,7 +243,7 @@ impl Services {
         request: &Request,
         command: &PendingCommand,
     ) -> Result<Ended, Failure> {
-        let action = command.action();
+        let action = (command.action(), command.room);
         let proposed = proposal(&self.cluster, (context, request), action, context.deadline).await;
         self.conclude(context, request, proposed, &command.payload, &command.written).await
     }

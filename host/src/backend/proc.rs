@@ -28,6 +28,7 @@ use quorate_wire::{Column, Failure, Rows, Value, errors};
 use self::schema::{Overview, Schema};
 use super::relations::Snapshot;
 use super::{Services, blocking};
+use crate::contract::ContractStatement;
 use crate::session::{Answer, Request, StatementContext};
 
 /// Entries of the root that exist if the module has databases.
@@ -100,7 +101,9 @@ impl Services {
             Place::Root => return Ok(self.here(root(schema.is_some()))),
             Place::Catalogs => {
                 schema.ok_or_else(unknown)?;
-                return self.run_module(context, Request::Text("SHOW CATALOGS".to_owned())).await;
+                return self
+                    .run_module(context, Request::Text(ContractStatement::ListCatalogs.to_string()))
+                    .await;
             }
             Place::Overview(overview) => {
                 let schema = schema.ok_or_else(unknown)?;

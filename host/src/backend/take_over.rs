@@ -6,26 +6,18 @@
 use std::collections::BTreeSet;
 use std::sync::Weak;
 
-use quorate_sql::quote_string;
 use quorate_wire::{Failure, Reply, errors};
 use tokio::time::Instant;
 
 use super::backups::Record;
 use super::folders::folders;
 use super::{Services, offers};
+use crate::contract::{
+    ContractStatement, DELETION_IS_PAUSED, DELETION_STAYS_PAUSED, LOCATION_IS_PINNED,
+};
 use crate::documents::Location;
 use crate::session::{Answer, Consistency, StatementContext};
 use crate::types::{Caller, HostCommand};
-
-const HOLD: &str = "HOLD WAREHOUSE";
-/// The most that a module without [`HOLD`] can do.
-const PAUSE: &str = "PAUSE MAINTENANCE";
-
-const HELD: &str = "the previous owner may have made commits that this cluster lacks; run `quorate \
-                    lake check`. Their files stay until you register them, or run RELEASE WAREHOUSE";
-const PAUSED: &str = "maintenance is paused, because this module cannot protect the commits of the \
-                      previous owner. Keep writers out, run `quorate lake check`, register what it \
-                      names, and then run RESUME MAINTENANCE";
 
 impl Services {
     pub(super) async fn take_over(
@@ -37,18 +29,18 @@ impl Services {
         self.barrier.catch_up(deadline).await?;
         let is_own = self.documents.check_owner(&folder, deadline).await.is_ok();
         let (mut reply, mut remains) = (Reply::done(), "");
-        if !is_own && offers(&self.cluster, HOLD) {
+        if !is_own && offers(&self.cluster, ContractStatement::PinLocation(url)) {
             let listed = folders(&self.cluster).await;
             let listed =
                 listed.map_err(|failure| with_remark(failure, ". Nothing was taken over"))?;
             for url in covered(&folder, &listed) {
-                self.announce(&format!("{HOLD} {}", quote_string(&url)), deadline).await?;
+                self.announce(ContractStatement::PinLocation(&url), deadline).await?;
             }
-            reply = reply.with_warning(errors::OTHER.number, HELD);
-        } else if !is_own && offers(&self.cluster, PAUSE) {
-            self.announce(PAUSE, deadline).await?;
-            reply = reply.with_warning(errors::OTHER.number, PAUSED);
-            remains = ". Maintenance stays paused until RESUME MAINTENANCE";
+            reply = reply.with_warning(errors::OTHER.number, LOCATION_IS_PINNED);
+        } else if !is_own && offers(&self.cluster, ContractStatement::PauseDeletion) {
+            self.announce(ContractStatement::PauseDeletion, deadline).await?;
+            reply = reply.with_warning(errors::OTHER.number, DELETION_IS_PAUSED);
+            remains = DELETION_STAYS_PAUSED;
         }
         let taken = self.documents.take_over(url, deadline).await;
         taken.map_err(|failure| with_remark(failure, remains))?;
@@ -64,22 +56,27 @@ impl Services {
     }
 
     /// Sends a statement to the default module, as the host.
-    async fn announce(&self, sql: &str, deadline: Instant) -> Result<(), Failure> {
+    async fn announce(
+        &self,
+        statement: ContractStatement<'_>,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
+        let sql = statement.to_string();
         let stopping = || Failure::of(errors::SHUTTING_DOWN, "this frontend is shutting down");
         let sessions = self.sessions.get().and_then(Weak::upgrade).ok_or_else(stopping)?;
         let time = deadline.saturating_duration_since(Instant::now());
         let sent =
-            sessions.execute_local("take-over", sql, (Consistency::Linearizable, time)).await;
+            sessions.execute_local("take-over", &sql, (Consistency::Linearizable, time)).await;
         let remark = format!(". Nothing was taken over, because {sql} must succeed first");
         sent.map(drop).map_err(|failure| with_remark(failure, &remark))
     }
 }
 
-/// Returns a folder, and those of the listed warehouses for which its marker counts, too.
+/// Returns a folder, and those of the listed locations for which its marker counts, too.
 fn covered(folder: &Location, listed: &[String]) -> BTreeSet<String> {
     let listed = listed.iter().filter_map(|url| Location::parse(url).ok());
-    let inside = listed.filter(|warehouse| warehouse.is_in(folder));
-    inside.chain([folder.clone()]).map(|warehouse| warehouse.to_string()).collect()
+    let inside = listed.filter(|location| location.is_in(folder));
+    inside.chain([folder.clone()]).map(|location| location.to_string()).collect()
 }
 
 fn with_remark(mut failure: Failure, remark: &str) -> Failure {

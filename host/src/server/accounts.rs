@@ -86,7 +86,8 @@ impl AccountSource for AppliedAccounts {
 fn predates_limit(view: &MachineView) -> bool {
     let first = view.first_module().and_then(|digest| view.description(digest));
     view.active().is_some() && view.level() < Level::THIRD
-        || first.is_some_and(|first| first.name == "catalog" && first.schema <= 2)
+        || first
+            .is_some_and(|first| first.name == crate::contract::SHIPPED_MODULE && first.schema <= 2)
 }
 
 /// Warns once if `root` has no password. Waits for a leader before, because a frontend that has

@@ -12,7 +12,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::services::begin_saving;
 use super::tasks::Tasks;
-use crate::backend::backups::{Record, SETTING, WAITING, on_thread};
+use crate::backend::backups::{Record, SETTING, on_thread, waiting_reason};
+use crate::backend::has_folders;
 use crate::backend::overlay_settings;
 use crate::cluster::Cluster;
 use crate::documents::{Location, Stores};
@@ -63,7 +64,8 @@ impl Schedule {
             let Some((_, record)) = is_leader.then(|| self.due()).flatten() else { continue };
             if record.waits {
                 if !std::mem::replace(&mut has_warned, true) {
-                    tracing::warn!("{WAITING}");
+                    let reason = waiting_reason(has_folders(&self.cluster).await);
+                    tracing::warn!("{reason}");
                 }
                 continue;
             }

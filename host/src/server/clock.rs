@@ -258,10 +258,11 @@ pub(super) fn metrics(cluster: &Cluster) -> String {
             Duration::from_micros(pause.map_or(0, |pause| pause.left_us)),
         ),
     ];
-    let lines = |(name, help, value): (&str, &str, Duration)| {
-        format!("# HELP {name} {help}\n# TYPE {name} gauge\n{name} {}\n", value.as_secs())
-    };
-    gauges.map(lines).concat()
+    let mut text = quorate_base::prometheus::MetricsText::default();
+    for (name, help, value) in gauges {
+        text.gauge(name, help, value.as_secs());
+    }
+    text.finish()
 }
 
 #[cfg(test)]

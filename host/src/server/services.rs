@@ -1,6 +1,7 @@
 //! Implements the services that the servers for client protocols call.
 
 mod backup;
+mod call_metrics;
 mod live;
 mod subscribe;
 
@@ -94,6 +95,7 @@ impl FrontendServices for LocalServices {
     fn added_metrics(&self) -> String {
         super::clock::metrics(self.health.cluster())
             + &super::budget::metrics(&self.health)
+            + &call_metrics::metrics(&self.health.cluster().machine().call_figures())
             + &self.local.metrics.lock()
     }
 

@@ -28,6 +28,7 @@ mod outcome;
 mod pages;
 mod problem;
 mod raft_type;
+mod room;
 mod time;
 #[doc(hidden)]
 pub mod timekeeping;
@@ -73,6 +74,8 @@ pub use outcome::{Outcome, Rejection};
 pub use pages::Pages;
 pub use problem::{FrontendProblem, FrontendProblemKind};
 pub use raft_type::{RaftType, decode_entry, encode_entry};
+#[doc(hidden)]
+pub use room::Room;
 pub use time::{format_time, wall_clock_us};
 pub use view::{Pairs, Range, Scan, View, ViewError};
 pub use writes::{Writes, size_of_writes};

@@ -6,7 +6,7 @@
 
 #![warn(missing_docs)]
 
-use quorate_base::{config, incoming, logging, outside, proto, security, types};
+use quorate_base::{config, contract, incoming, logging, outside, proto, security, types};
 use quorate_cluster::cluster;
 use quorate_documents::documents;
 use quorate_machine::{state_machine, wasm};

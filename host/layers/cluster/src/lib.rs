@@ -6,7 +6,7 @@
 
 #![warn(missing_docs)]
 
-use quorate_base::{config, faults, incoming, logging, proto, security, types};
+use quorate_base::{config, contract, faults, incoming, logging, proto, security, types};
 use quorate_documents::documents;
 use quorate_machine::{state_machine, wasm};
 use quorate_raft::raft;

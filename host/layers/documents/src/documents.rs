@@ -55,7 +55,7 @@ pub use optional::READS_MAX;
 pub use store::{Claim, DocumentStore, Listed, StoreError, StoreErrorKind};
 pub use stores::Stores;
 #[doc(hidden)]
-pub use survey::{SURVEY, SURVEY_TIME};
+pub use survey::SURVEY_TIME;
 #[doc(hidden)]
 pub use tentative::Tentative;
 

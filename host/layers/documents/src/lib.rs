@@ -5,6 +5,6 @@
 
 #![warn(missing_docs)]
 
-use quorate_base::{config, logging, outside, types};
+use quorate_base::{config, contract, logging, outside, types};
 
 pub mod documents;

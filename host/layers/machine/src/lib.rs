@@ -6,7 +6,7 @@
 
 #![warn(missing_docs)]
 
-use quorate_base::{compile_cache, config, faults, logging, types};
+use quorate_base::{compile_cache, config, contract, faults, logging, types};
 use quorate_documents::documents;
 use quorate_storage::storage;
 

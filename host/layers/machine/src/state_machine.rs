@@ -26,6 +26,7 @@ mod accounts;
 mod activation_check;
 mod apply;
 mod breaking;
+mod call_counts;
 mod changes;
 mod command_indexes;
 mod compact;
@@ -74,6 +75,8 @@ pub use apply::{
 use arc_swap::ArcSwap;
 pub use breaking::{Noticed, noticed};
 use bytes::Bytes;
+#[doc(hidden)]
+pub use call_counts::{CallCounter, CallFigures, OTHER_CALL};
 #[doc(hidden)]
 pub use changes::RecordedEvent;
 pub use changes::{

@@ -68,8 +68,6 @@ pub use network::{
 pub use node::{MemberError, Node, NodeOptions, NodeStatus, StartError};
 #[doc(hidden)]
 pub use pace::Pace;
-#[doc(hidden)]
-pub use proposer::Room;
 pub use proposer::{Active, ProposeError, Proposer, Stamp};
 pub use read_index::{ReadError, ReadIndex};
 #[doc(hidden)]

@@ -8,17 +8,13 @@ use quorate_sql::{
     Account, AccountStatement, CREATE_BRANCH, DatabaseName, GrantObject, GrantTarget, Grantee,
     ObjectName, ObjectPrivilege, SystemPrivilege, quote_string,
 };
-use quorate_wire::{Constraint, Failure, Operator, RelationName, Value};
+use quorate_wire::{Constraint, Failure, Operator, Value};
 
-use crate::query::HOST_DATABASE;
+use crate::contract::{GRANT_COLUMNS, ModuleTable};
 use crate::state_machine::{ALL_USERS, Accounts, MachineView, system_privileges};
 use crate::types::{AccountName, Caller, Cancel, Granted, Rejection};
 
-/// The relation in which a module lists the privileges on its objects. Its columns are `grantee`
-/// (the number of a user or role), `catalog`, `database_name`, `object_name`, `object_type`,
-/// `privilege` and `is_grantable`. A name is NULL if the privilege holds for all.
-const OBJECT_GRANTS: &str = "object_grants";
-/// The number of rows of that relation after which a part ends at the next object. A part has at
+/// The number of rows of the module's grants after which a part ends at the next object. A part has at
 /// most twice as many rows.
 const PART_ROWS: usize = 100_000;
 
@@ -59,7 +55,7 @@ pub fn object_grants(
         let call = view.read_call(Caller::root(), deadline, cancel);
         call.ok_or_else(|| Rejection::NoModule.failure())
     };
-    let name = RelationName::new(HOST_DATABASE, OBJECT_GRANTS);
+    let name = ModuleTable::Grants.name();
     let relation = active.module.relation(new_call()?, &name);
     let Some(relation) = relation.map_err(|error| error.failure())? else {
         return Ok((grants, None));
@@ -67,16 +63,7 @@ pub fn object_grants(
     let position = |name: &str| {
         relation.columns.iter().position(|column| column.name.eq_ignore_ascii_case(name))
     };
-    let names = [
-        "grantee",
-        "catalog",
-        "database_name",
-        "object_name",
-        "object_type",
-        "privilege",
-        "is_grantable",
-    ];
-    let columns = names.map(position);
+    let columns = GRANT_COLUMNS.map(position);
     let constraint = |(at, value): (&Option<usize>, Option<&Value>)| {
         let column = at.filter(|at| relation.columns[*at].constrainable)? as u32;
         Some(Constraint { column, operator: Operator::Eq, value: value?.clone() })

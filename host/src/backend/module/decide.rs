@@ -13,23 +13,15 @@ use super::documents::{Reading, Written, within};
 use super::failures::{exceeded, lasting, passing};
 use crate::backend::choice::chosen;
 use crate::backend::evaluator::{Gauge, SHORT_PROCESSOR_TIME};
+use crate::contract::PrefixedCall;
 use crate::documents::Tentative;
 use crate::session::{Request, StatementContext};
 use crate::state_machine::{MachineView, Tried};
-use crate::types::{Caller, Cancel, Level, ModuleDigest};
+use crate::types::{Caller, Cancel, Level, ModuleDigest, Room};
 use crate::wasm::{Asked, ClientSession, Document, Evaluation, Given, ReadError, Then};
 
 /// Maximum number of times that the evaluation of one request can ask for documents.
 const ROUNDS_MAX: usize = 8;
-
-/// The prefix with which a module names a location to read during a tentative write.
-const MEANWHILE: &str = "meanwhile:";
-
-/// The name by which a module asks for its reply even if its documents cannot be written.
-const IF_POSSIBLE: &str = "if-possible:";
-
-/// The prefix with which a module names an epilogue in the place of a follow-up.
-const EPILOGUE: &str = "epilogue:";
 
 /// Maximum time that a request waits for the deletion of its tentative documents.
 const ABANDON_TIME: std::time::Duration = std::time::Duration::from_secs(2);
@@ -59,6 +51,8 @@ pub struct Decided {
     pub served: BTreeSet<usize>,
     /// The work to expect of a command, or 0 if there is no reason to take it for costly.
     pub work: u64,
+    /// The effect of a command on a full disk, if the module declares such effects.
+    pub room: Option<Room>,
 }
 
 /// The decision of a module about a request.
@@ -79,6 +73,7 @@ pub struct Evaluated {
     asked: Asked,
     reading: Reading,
     work: u64,
+    room: Option<Room>,
     /// The write of exactly the documents in the result, if an earlier call has begun it.
     begun: Option<Tentative>,
 }
@@ -87,7 +82,11 @@ impl Evaluated {
     /// Turns a tentative write into the read that goes with it, and returns its documents.
     fn take_tentative(&mut self) -> Option<Vec<(String, Bytes)>> {
         let Ok(Evaluation::Write(writing)) = &mut self.result else { return None };
-        let named = self.asked.readings.keys().filter_map(|name| name.strip_prefix(MEANWHILE));
+        let named = self
+            .asked
+            .readings
+            .keys()
+            .filter_map(|name| PrefixedCall::ReadMeanwhile.argument(name));
         let wanted: Vec<_> = named.map(str::to_owned).collect();
         if wanted.is_empty() || matches!(writing.then, Then::Command(_)) {
             return None;
@@ -107,8 +106,8 @@ impl Evaluated {
 
     /// Takes the statement that the module wants to get after the request.
     pub fn take_epilogue(&mut self) -> Option<String> {
-        let next = self.asked.follow_up.take_if(|next| next.starts_with(EPILOGUE))?;
-        next.strip_prefix(EPILOGUE).filter(|text| !text.is_empty()).map(str::to_owned)
+        let next = self.asked.follow_up.take_if(|next| PrefixedCall::Epilogue.is_made_by(next))?;
+        PrefixedCall::Epilogue.argument(&next).filter(|text| !text.is_empty()).map(str::to_owned)
     }
 
     /// Returns the key whose turn the request must wait for. The result does not count then.
@@ -207,7 +206,7 @@ impl Services {
         &self,
         context: &StatementContext,
         request: &Request,
-        Evaluated { view, digest, result, asked, reading, work, begun }: Evaluated,
+        Evaluated { view, digest, result, asked, reading, work, room, begun }: Evaluated,
     ) -> Result<Decided, Failure> {
         let lsn = view.lsn().0;
         let decision = match result {
@@ -221,7 +220,7 @@ impl Services {
                 // memory while the new ones are written.
                 drop((view, reading));
                 let may_fail = matches!(writing.then, Then::Reply(_))
-                    && asked.readings.contains_key(IF_POSSIBLE);
+                    && asked.readings.contains_key(PrefixedCall::WriteIfPossible.prefix());
                 let mut written = match Box::pin(self.write(context, &writing, begun)).await {
                     Err(failure) if may_fail => {
                         tracing::warn!(
@@ -261,7 +260,7 @@ impl Services {
         let follow_up = asked.follow_up.filter(|_| !matches!(request, Request::Http(_)));
         // Ordinary requests stay ordinary if one command serves many of them.
         let work = work / (1 + asked.served.len() as u64);
-        Ok(Decided { lsn, digest, decision, follow_up, served: asked.served, work })
+        Ok(Decided { lsn, digest, decision, follow_up, served: asked.served, work, room })
     }
 
     /// Calls the module with a view of the state, or with the newest one.
@@ -298,8 +297,13 @@ impl Services {
                 call
             };
             let given = Given { documents: reading.all.clone(), ..turn.clone() };
-            let (mut result, asked) =
-                active.module.evaluate_round(call(), &session, &request, &reading.passed, given);
+            let (mut result, asked, room) = active.module.evaluate_with_room(
+                call(),
+                &session,
+                &request,
+                &reading.passed,
+                given,
+            );
             let mut work = 0;
             if !active.is_beside
                 && let Some(gauge) = &gauge
@@ -313,7 +317,8 @@ impl Services {
                     result = Err(ReadError::Failure(exceeded(&request, rejection, &reason)));
                 }
             }
-            Ok(Evaluated { digest: active.digest, result, asked, view, reading, work, begun: None })
+            let digest = active.digest;
+            Ok(Evaluated { digest, result, asked, view, reading, work, room, begun: None })
         };
         if size + bytes(&reading.passed) <= SHORT_INPUT_BYTES_MAX
             && bytes(&reading.all) <= SHORT_DOCUMENT_BYTES_MAX

@@ -14,7 +14,8 @@ use tokio::time::Instant;
 use super::Services;
 use crate::backend::blocking;
 use crate::cluster::copies::COPY_TIME;
-use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY, SURVEY_TIME, Tentative};
+use crate::contract::PrefixedCall;
+use crate::documents::{DOCUMENT_BYTES_MAX, OPTIONAL_TIME, SURVEY_TIME, Tentative};
 use crate::documents::{READS_MAX, unknown_delegation};
 use crate::session::trace::TimedStage;
 use crate::session::{Request, StatementContext};
@@ -32,9 +33,6 @@ const OPTIONAL_BYTES_MAX: usize = 128 << 20;
 /// Maximum number of optional documents that one request reads at once if all of them could exceed
 /// these bytes, and of its surveys.
 const OPTIONAL_PARALLEL_MAX: usize = 16;
-
-/// The prefix with which a module names a document that must not come from memory.
-const ANEW: &str = "anew:";
 
 /// The advice for a request beyond these limits.
 const ADVICE: &str = "use fewer objects in one request";
@@ -103,7 +101,7 @@ impl Reading {
         if how.optional_bytes_max.is_none() {
             self.bytes += bytes;
             check_bytes("read", self.bytes)?;
-            if content.is_some() && !location.starts_with(SURVEY) {
+            if content.is_some() && !PrefixedCall::SurveyFolder.is_made_by(&location) {
                 self.needed.push(self.all.len());
             }
         } else if self.optional_bytes + bytes <= OPTIONAL_BYTES_MAX {
@@ -175,7 +173,8 @@ impl Services {
         let how = |location: &str| readings.get(location).copied().unwrap_or_default();
         let (mut needed, mut optional, mut folders) = (Vec::new(), Vec::new(), Vec::new());
         for location in &wanted {
-            match (how(location).optional_bytes_max, location.strip_prefix(SURVEY)) {
+            match (how(location).optional_bytes_max, PrefixedCall::SurveyFolder.argument(location))
+            {
                 (Some(bytes_max), _) => optional.push((location.clone(), bytes_max)),
                 (None, Some(folder)) => folders.push(folder.to_owned()),
                 (None, None) => needed.push(location.clone()),
@@ -183,7 +182,7 @@ impl Services {
         }
         check_count("read", count - reading.optional_count - optional.len(), DOCUMENTS_MAX)?;
         let is_known = optional.iter().all(|(at, _)| self.documents.knows_folder_of(at));
-        let anew = readings.keys().filter_map(|name| name.strip_prefix(ANEW));
+        let anew = readings.keys().filter_map(|name| PrefixedCall::ReadAnew.argument(name));
         self.documents.uncache(&anew.map(str::to_owned).collect::<Vec<_>>());
         let read = self.documents.read(&needed, context.deadline);
         let optional = self.read_optional(&optional, context.deadline);
@@ -211,7 +210,7 @@ impl Services {
             let how = how(&location);
             let from = match how.optional_bytes_max {
                 Some(_) => &mut optional,
-                None if location.starts_with(SURVEY) => &mut surveys,
+                None if PrefixedCall::SurveyFolder.is_made_by(&location) => &mut surveys,
                 None => &mut needed,
             };
             reading.add(location, from.next().flatten(), how)?;

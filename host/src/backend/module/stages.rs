@@ -26,12 +26,14 @@ use super::decide::{Decided, Decision, Evaluated};
 use super::documents::{self, Written};
 use super::failures::{passing, rejected};
 use super::turns::{OwnTurn, Progress, Waited};
-use super::{Ended, Services};
+use super::{Ended, Services, undeclared_room};
 use crate::cluster::modules::shares::Admitted;
 use crate::session::trace::TimedStage;
 use crate::session::{Answer, FollowUp, Request, StatementContext};
 use crate::state_machine::MachineView;
-use crate::types::{Action, AnyAction, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection};
+use crate::types::{
+    Action, AnyAction, IdempotencyKey, KeyedCommand, Lsn, ModuleDigest, Rejection, Room,
+};
 
 /// Maximum number of evaluations of one request. After the last evaluation, or at its deadline, it
 /// fails with a retryable error.
@@ -111,6 +113,7 @@ pub(super) struct PendingCommand {
     pub served: BTreeSet<usize>,
     /// The work to expect, or 0 if there is no reason to take it for costly.
     work: u64,
+    pub room: Room,
     /// True if a conflict leads to another evaluation.
     may_repeat: bool,
     pub key: Option<IdempotencyKey>,
@@ -304,7 +307,7 @@ impl<'a> StagedRequest<'a> {
     async fn decide(&mut self, mut evaluated: Evaluated, began: Instant) -> NextStage {
         *self.epilogue = evaluated.take_epilogue();
         let decided = self.services.decide(self.context, &self.request, evaluated).await;
-        let Decided { lsn, digest, decision, follow_up, served, work } = match decided {
+        let Decided { lsn, digest, decision, follow_up, served, work, room } = match decided {
             Ok(decided) => decided,
             Err(failure) => return self.go_alone_or_fail(failure),
         };
@@ -325,6 +328,7 @@ impl<'a> StagedRequest<'a> {
             written: written.unwrap_or_default(),
             served,
             work,
+            room: room.unwrap_or_else(|| undeclared_room(&self.request)),
             key: self.key.clone(),
         }))
     }

@@ -2,7 +2,7 @@
 
 use quorate_wire::{Rows, Value};
 
-use crate::backend::backups::{Record, WAITING};
+use crate::backend::backups::{Record, waiting_reason};
 use crate::backend::has_folders;
 use crate::cluster::Cluster;
 use crate::types::format_time;
@@ -17,7 +17,7 @@ pub(super) async fn rows(cluster: &Cluster) -> Rows {
     let (now, text) = (cluster.clock_us() / 1_000_000, |text: &str| Value::Text(text.to_owned()));
     let waiting = config.backups.folder().filter(|_| record.waits).map(|folder| {
         let mut row = vec![text(folder), Value::Null, Value::Null, Value::Null, Value::Null];
-        row.extend([text(WAITING), text("")]);
+        row.extend([text(&waiting_reason(needs_holds)), text("")]);
         row
     });
     let row = |location: String, time: i64, rest: [Value; 4]| {

@@ -4,9 +4,10 @@
 //! write it would refuse or change. Nothing is installed or logged. The module sees all objects, as
 //! it does in `CHECK MODULE`, which needs the same privilege.
 
-use quorate_wire::{ColumnType, Failure, Relation, RelationColumn, RelationName, errors};
+use quorate_wire::{ColumnType, Failure, Relation, RelationColumn, errors};
 
 use crate::backend::{Services, blocking};
+use crate::contract::ModuleTable;
 use crate::session::{Answer, StatementContext};
 use crate::state_machine::Active;
 use crate::types::Caller;
@@ -18,7 +19,7 @@ const ROWS_MAX: usize = 10_000;
 /// Returns the list that the host asks the module for.
 fn relation() -> Relation {
     let columns = COLUMNS.split(", ").map(|name| RelationColumn::new(name, ColumnType::Text));
-    Relation { name: RelationName::new("show", "upgrade_effects"), columns: columns.collect() }
+    Relation { name: ModuleTable::UpgradeEffects.name(), columns: columns.collect() }
 }
 
 impl Services {

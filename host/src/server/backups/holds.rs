@@ -5,21 +5,17 @@
 
 use std::time::Duration;
 
-use quorate_wire::{Body, Reply, Value};
+use quorate_wire::Reply;
 use tokio::time::Instant;
 
 use crate::backend::{has_folders, offers};
 use crate::cluster::Cluster;
+use crate::contract::{ContractStatement, pinned_lsn};
 use crate::maintenance::backup::{Backups, Saving};
 use crate::server::local::Local;
 use crate::session::{BackupHold, Consistency};
 use crate::types::Lsn;
 
-const HOLD: &str = "HOLD BACKUP";
-const RELEASE: &str = "RELEASE BACKUP";
-const RELEASE_BEFORE: &str = "RELEASE BACKUPS BEFORE";
-/// The column in which the module answers with the LSN of a hold.
-const COLUMN: &str = "Lsn";
 /// Time limit for one statement, and for applying its entry here.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -35,12 +31,12 @@ impl Holds {
     /// Holds the present moment, for a time or until it is released, and lets a backup that has
     /// just begun end exactly there. Without a hold, the backup stays as it is.
     pub async fn hold(&self, saving: &mut Saving, time: Option<Duration>) -> BackupHold {
-        if !offers(&self.cluster, HOLD) {
-            return self.lacking("the module has no HOLD BACKUP; run `quorate upgrade`").await;
+        let pin = ContractStatement::PinBackup(time);
+        if !offers(&self.cluster, pin) {
+            let reason = format!("the module has no {}; run `quorate upgrade`", pin.words());
+            return self.lacking(&reason).await;
         }
-        let time = time.map_or_else(String::new, |time| format!(" FOR '{}s'", time.as_secs()));
-        let answer = self.run(&format!("{HOLD}{time}")).await;
-        let lsn = match answer.and_then(|reply| lsn_of(&reply)) {
+        let lsn = match self.run(pin).await.and_then(|reply| pinned_lsn(&reply)) {
             Ok(Some(lsn)) => lsn,
             Ok(None) => return BackupHold::Needless,
             Err(reason) => return BackupHold::Missing(reason),
@@ -63,14 +59,14 @@ impl Holds {
     /// Ends the hold of a backup that surely has no file. If that fails, a later
     /// [`release_before`](Self::release_before) or the end of its time does it.
     pub async fn release(&self, lsn: u64) {
-        if let Err(reason) = self.send(RELEASE, lsn).await {
+        if let Err(reason) = self.send(ContractStatement::ReleaseBackup(lsn)).await {
             tracing::warn!("the pin of a backup that does not exist stays: {reason}");
         }
     }
 
     /// Ends the holds of all scheduled backups before an LSN.
     pub async fn release_before(&self, lsn: u64) -> Result<(), String> {
-        self.send(RELEASE_BEFORE, lsn).await
+        self.send(ContractStatement::ReleaseBackupsBefore(lsn)).await
     }
 
     async fn extend(&self, saving: &mut Saving, lsn: Lsn) -> Result<(), String> {
@@ -82,29 +78,16 @@ impl Holds {
         Ok(())
     }
 
-    async fn send(&self, words: &str, lsn: u64) -> Result<(), String> {
-        if offers(&self.cluster, words) {
-            self.run(&format!("{words} {lsn}")).await?;
+    async fn send(&self, statement: ContractStatement<'_>) -> Result<(), String> {
+        if offers(&self.cluster, statement) {
+            self.run(statement).await?;
         }
         Ok(())
     }
 
-    async fn run(&self, sql: &str) -> Result<Reply, String> {
-        let answer = self.local.execute("backup", sql, Consistency::Linearizable, TIMEOUT).await;
+    async fn run(&self, statement: ContractStatement<'_>) -> Result<Reply, String> {
+        let sql = statement.to_string();
+        let answer = self.local.execute("backup", &sql, Consistency::Linearizable, TIMEOUT).await;
         answer.map_err(|failure| format!("{sql} has failed: {}", failure.message))
     }
-}
-
-/// Returns the LSN of a hold, or `None` if the module has nothing to keep.
-fn lsn_of(reply: &Reply) -> Result<Option<u64>, String> {
-    let wrong = || format!("the answer to {HOLD} has no number in a column {COLUMN}");
-    let Body::Rows(rows) = &reply.body else { return Err(wrong()) };
-    let Some(row) = rows.rows.first() else { return Ok(None) };
-    let column = rows.columns.iter().position(|column| column.name == COLUMN);
-    let lsn = match column.and_then(|column| row.get(column)) {
-        Some(Value::UInt(lsn)) => Some(*lsn),
-        Some(Value::Int(lsn)) => u64::try_from(*lsn).ok(),
-        _ => None,
-    };
-    lsn.map(Some).ok_or_else(wrong)
 }

@@ -1,5 +1,7 @@
 //! The metrics of both budgets.
 
+use quorate_base::prometheus::MetricsText;
+
 use super::memory::used_bytes;
 use crate::cluster::Health;
 use crate::storage::space::DiskUse;
@@ -8,8 +10,7 @@ use crate::storage::space::DiskUse;
 pub(in crate::server) fn metrics(health: &Health) -> String {
     let config = health.cluster().config().get();
     let disk = health.disk_use();
-    let head = |name, help| format!("# HELP {name} {help}\n# TYPE {name} gauge\n");
-    let mut text = String::new();
+    let mut text = MetricsText::default();
     for (name, help, value) in [
         (
             "quorate_disk_budget_bytes",
@@ -28,11 +29,14 @@ pub(in crate::server) fn metrics(health: &Health) -> String {
         ),
         ("quorate_memory_used_bytes", "Memory that the kernel cannot take back.", used_bytes()),
     ] {
-        text.extend(value.map(|value| format!("{}{name} {value}\n", head(name, help))));
+        if let Some(value) = value {
+            text.gauge(name, help, value);
+        }
     }
     let name = "quorate_disk_used_bytes";
-    text += &head(name, "Size of a part of meta_dir.");
-    let parts = disk.into_iter().flat_map(DiskUse::parts);
-    text.extend(parts.map(|(part, bytes)| format!("{name}{{part=\"{part}\"}} {bytes}\n")));
-    text
+    text.metric(name, "gauge", "Size of a part of meta_dir.");
+    for (part, bytes) in disk.into_iter().flat_map(DiskUse::parts) {
+        text.value(name, &[("part", part)], bytes);
+    }
+    text.finish()
 }

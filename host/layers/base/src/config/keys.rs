@@ -133,7 +133,7 @@ pub const KEYS: &[Key] = &[
     start(Int, "rpc_port", "9020", "port for gRPC clients"),
     start(Int, "query_port", "9030", "port for MySQL clients"),
     start(Int, "http_port", "8030", "port for HTTP clients"),
-    start(Int, "rest_port", "", "port for HTTP clients of the module, such as Iceberg; empty: off"),
+    start(Int, "rest_port", "", "port for HTTP clients of the modules; empty: off"),
     start(Text, "election_profile", "", "fast, lan or wan; by default by measured round trips"),
     start(Text, "module_engine", "native", "how modules run: native, unoptimised or interpreter"),
     start(Flag, "development", "false", "whether quorate module dev may publish builds here"),

@@ -118,7 +118,7 @@ fn public_url(settings: &Settings, port: Port) -> Result<Option<Url>, ConfigErro
     };
     let url = Url::parse(&format!("{}/", value.text().trim_end_matches('/'))).ok().filter(is_plain);
     let url = url.ok_or_else(|| {
-        value.wrong("a URL such as https://lake.example.com/path, with letters, digits and -._~ in its path")
+        value.wrong("a URL such as https://quorate.example.com/path, with letters, digits and -._~ in its path")
     })?;
     match own.iter().find(|own| url.path().starts_with(**own)) {
         Some(own) => Err(value.wrong(&format!("outside of {own}, which the port answers itself"))),

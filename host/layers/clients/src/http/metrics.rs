@@ -11,12 +11,12 @@ mod backups;
 mod modules;
 
 use std::collections::BTreeMap;
-use std::fmt::{Display, Write};
 use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
+use quorate_base::prometheus::MetricsText as Text;
 
 use super::Services;
 use crate::security::TlsStatus;
@@ -53,7 +53,7 @@ pub(super) async fn metrics(State(services): Services) -> Response {
 pub(super) fn starting() -> Response {
     let mut text = Text::default();
     of_role(false, false, &mut text);
-    ([(CONTENT_TYPE, CONTENT)], text.0).into_response()
+    ([(CONTENT_TYPE, CONTENT)], text.finish()).into_response()
 }
 
 fn of_role(is_ready: bool, leads: bool, text: &mut Text) {
@@ -75,70 +75,8 @@ struct Facts {
     audit_dropped: u64,
 }
 
-/// A text in Prometheus' format.
-#[derive(Default)]
-struct Text(String);
-
-impl Text {
-    /// Writes the header of a metric.
-    fn metric(&mut self, name: &str, kind: &str, help: &str) {
-        // Writing to a string cannot fail.
-        let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
-    }
-
-    fn value(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
-        let labels: Vec<_> =
-            labels.iter().map(|(label, text)| format!("{label}=\"{}\"", escaped(text))).collect();
-        let labels = match labels.is_empty() {
-            true => String::new(),
-            false => format!("{{{}}}", labels.join(",")),
-        };
-        let _ = writeln!(self.0, "{name}{labels} {value}");
-    }
-
-    fn gauge(&mut self, name: &str, help: &str, value: impl Display) {
-        self.metric(name, "gauge", help);
-        self.value(name, &[], value);
-    }
-
-    fn counter(&mut self, name: &str, help: &str, value: impl Display) {
-        self.metric(name, "counter", help);
-        self.value(name, &[], value);
-    }
-
-    /// Writes the samples of a histogram. The last bucket has no bound.
-    fn histogram(
-        &mut self,
-        name: &str,
-        labels: &[(&str, &str)],
-        bounds_us: &[u64],
-        buckets: &[u64],
-        sum: Duration,
-    ) {
-        let bounds = bounds_us.iter().map(|micros| (*micros as f64 / MICROS).to_string());
-        let mut count = 0;
-        for (bound, found) in bounds.chain(["+Inf".to_owned()]).zip(buckets) {
-            count += found;
-            let labels = [labels, &[("le", bound.as_str())]].concat();
-            self.value(&format!("{name}_bucket"), &labels, count);
-        }
-        self.value(&format!("{name}_sum"), labels, sum.as_secs_f64());
-        self.value(&format!("{name}_count"), labels, count);
-    }
-
-    fn summary(&mut self, name: &str, help: &str, sum: impl Display, count: u64) {
-        self.metric(name, "summary", help);
-        self.value(&format!("{name}_sum"), &[], sum);
-        self.value(&format!("{name}_count"), &[], count);
-    }
-}
-
 fn millis(time: Duration) -> f64 {
     time.as_secs_f64() * 1000.0
-}
-
-fn escaped(text: &str) -> String {
-    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 
 impl Facts {
@@ -149,7 +87,7 @@ impl Facts {
         if let Some(report) = &self.frontend.report {
             of_all(report, &mut text);
         }
-        text.0
+        text.finish()
     }
 
     fn starrocks(&self, text: &mut Text) {
@@ -365,7 +303,7 @@ mod tests {
     fn a_label_cannot_break_out_of_its_quotes() {
         let mut text = Text::default();
         text.value("m", &[("l", "a\"b\\c\nd")], 1);
-        assert_eq!(text.0, "m{l=\"a\\\"b\\\\c\\nd\"} 1\n");
+        assert_eq!(text.finish(), "m{l=\"a\\\"b\\\\c\\nd\"} 1\n");
     }
 
     #[test]
@@ -376,13 +314,14 @@ mod tests {
         }
         let mut text = Text::default();
         of_stages(&[("queue", latency.counts())], &mut text);
+        let text = text.finish();
         for (bound, count) in [("0.00005", 0), ("0.0001", 1), ("0.0005", 2), ("1", 2), ("+Inf", 3)]
         {
             let sample = format!("_bucket{{stage=\"queue\",le=\"{bound}\"}} {count}\n");
-            assert!(text.0.contains(&sample), "{sample}{}", text.0);
+            assert!(text.contains(&sample), "{sample}{text}");
         }
-        assert!(text.0.contains("_sum{stage=\"queue\"} 2.00037\n"), "{}", text.0);
-        assert!(text.0.contains("_count{stage=\"queue\"} 3\n"), "{}", text.0);
+        assert!(text.contains("_sum{stage=\"queue\"} 2.00037\n"), "{text}");
+        assert!(text.contains("_count{stage=\"queue\"} 3\n"), "{text}");
     }
 
     #[test]
@@ -390,11 +329,12 @@ mod tests {
         let mut text = Text::default();
         let clock_offsets_us = vec![("10.0.0.1:9010".to_owned(), -1_500_000)];
         of_all(&HealthReport { alive: 2, dead: 1, lag_lsn_max: 7, clock_offsets_us }, &mut text);
-        for line in text.0.lines().filter(|line| !line.starts_with('#')) {
+        let text = text.finish();
+        for line in text.lines().filter(|line| !line.starts_with('#')) {
             let name = line.split(['{', ' ']).next().unwrap_or_default();
-            assert!(text.0.contains(&format!("# TYPE {name} gauge\n")), "{line}");
+            assert!(text.contains(&format!("# TYPE {name} gauge\n")), "{line}");
         }
-        assert!(text.0.contains("quorate_frontends{state=\"dead\"} 1\n"));
-        assert!(text.0.contains("{frontend=\"10.0.0.1:9010\"} -1.5\n"));
+        assert!(text.contains("quorate_frontends{state=\"dead\"} 1\n"));
+        assert!(text.contains("{frontend=\"10.0.0.1:9010\"} -1.5\n"));
     }
 }

@@ -10,6 +10,7 @@ use quorate_sql::{
 };
 use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Value, errors};
 
+use crate::contract::ContractStatement;
 use crate::query::{Held, Zone, size};
 use crate::session::diagnostics::shortened;
 use crate::session::running::{Effect, Running};
@@ -274,9 +275,9 @@ impl Session {
         };
         Ok(Parsed::Backend(match found {
             Some(HostStatement::Session(statement)) => match new_catalog(&statement) {
-                Some(name) => {
-                    Statement::Module(Request::Text(format!("SET CATALOG {}", quote_ident(name))))
-                }
+                Some(name) => Statement::Module(Request::Text(
+                    ContractStatement::SetCatalog(name).to_string(),
+                )),
                 None => return Ok(Parsed::Session(statement)),
             },
             Some(HostStatement::Cluster(statement)) => Statement::Cluster(statement),

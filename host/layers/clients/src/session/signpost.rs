@@ -41,7 +41,7 @@ pub(crate) async fn to_rest(
         Some(number) => format!("use {}", url(&*services, &headers, Port::Rest, number)),
         None => "need rest_port, which this frontend's configuration does not set".to_owned(),
     };
-    let message = format!("This is the console's port. REST clients, such as Iceberg's, {advice}");
+    let message = format!("This is the console's port. REST clients {advice}");
     let error = json!({"error": {"message": message, "type": "NotFoundException", "code": 404}});
     (StatusCode::NOT_FOUND, Json(error)).into_response()
 }

@@ -6,7 +6,7 @@ use quorate_wire::Failure;
 use tokio::time::Instant;
 
 use super::Cluster;
-use crate::raft::Room;
+use crate::types::Room;
 use crate::types::timekeeping::{AHEAD_US_MIN, ClockCommand, Pause};
 use crate::types::{AnyAction, Caller, FrontendProblem, FrontendProblemKind, Lsn, format_time};
 

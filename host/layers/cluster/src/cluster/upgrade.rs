@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::changes::next_entry;
 use crate::cluster::{Cluster, VERSION};
+use crate::contract::SHIPPED_MODULE;
 use crate::state_machine::{MachineView, ModuleState};
 use crate::types::{Caller, HostCommand, Level, Lsn, ModuleDigest};
 
@@ -25,7 +26,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(2);
 const UNMARKED_RELEASE: &str = "0.1.0";
 /// Names and versions of the modules with which that release founded clusters. Their digests depend
 /// on the machine that built the program.
-const UNMARKED: [(&str, &str); 2] = [("catalog", "1.0.0"), ("catalog", "1.0.1")];
+const UNMARKED: [(&str, &str); 2] = [(SHIPPED_MODULE, "1.0.0"), (SHIPPED_MODULE, "1.0.1")];
 
 /// The parts of this program that are not in force yet.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -389,10 +389,7 @@ pub(super) fn failed(location: &Location, error: &StoreError) -> Failure {
         StoreErrorKind::OutsideFolder | StoreErrorKind::Unsuitable => {
             (errors::INVALID_ARGUMENT, "")
         }
-        StoreErrorKind::TooLarge => (
-            errors::TOO_LARGE,
-            " (make it smaller: for an Iceberg table, expire old snapshots and remove unused schemas)",
-        ),
+        StoreErrorKind::TooLarge => (errors::TOO_LARGE, crate::contract::SHRINK_FILE),
         StoreErrorKind::Throttled => {
             (errors::STORAGE_UNREACHABLE, " (try again later, with fewer requests at once)")
         }

@@ -11,19 +11,19 @@ use quorate_wire::Failure;
 use tokio::time::Instant;
 
 use super::{DOCUMENT_BYTES_MAX, Documents, Location, limit};
+use crate::contract::PrefixedCall;
 
 /// Maximum number of documents that one request reads, with the optional ones.
 #[doc(hidden)]
 pub const READS_MAX: usize = 10_240;
 /// Maximum time for one portion of the optional documents of a request.
 pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
-/// The prefix with which a module asks whether a document is missing.
-const MISSING: &str = "missing:";
 
 impl Documents {
     /// Returns whether a location is in a marked folder that this frontend has used.
     pub fn knows_folder_of(&self, location: &str) -> bool {
-        let location = Location::parse(location.strip_prefix(MISSING).unwrap_or(location)).ok();
+        let location =
+            Location::parse(PrefixedCall::ProveMissing.argument(location).unwrap_or(location)).ok();
         location.is_some_and(|location| self.inner.folders.known(&location).is_some())
     }
 
@@ -43,7 +43,7 @@ impl Documents {
         bytes_max: usize,
         deadline: Instant,
     ) -> Option<Bytes> {
-        if let Some(location) = location.strip_prefix(MISSING) {
+        if let Some(location) = PrefixedCall::ProveMissing.argument(location) {
             return self.prove_missing(location, deadline).await;
         }
         let (inner, bytes_max) = (&*self.inner, bytes_max.min(DOCUMENT_BYTES_MAX));

@@ -16,9 +16,6 @@ use walkdir::WalkDir;
 use super::folders::{failed, unclaimed};
 use super::{Documents, Location, Scheme, StoreError, StoreErrorKind, Stores};
 
-/// The beginning of the location by which a module asks for a survey. The folder follows.
-#[doc(hidden)]
-pub const SURVEY: &str = "survey:";
 /// Maximum time for the surveys of one round of a request.
 #[doc(hidden)]
 pub const SURVEY_TIME: Duration = Duration::from_secs(5);

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use super::call_counts::CallCounts;
 use super::command_indexes::CommandIndexes;
 use super::keys;
 use super::rows;
@@ -71,6 +72,7 @@ pub struct Modules {
     ready: Arc<Mutex<Ready>>,
     pub traps: Traps,
     pub command_indexes: CommandIndexes,
+    pub call_counts: CallCounts,
     /// The work that the calls of modules have caused.
     pub work: Work,
 }
@@ -101,6 +103,7 @@ impl Modules {
             ready: Arc::default(),
             traps: Traps::default(),
             command_indexes: CommandIndexes::default(),
+            call_counts: CallCounts::default(),
             work: Work::default(),
         }
     }

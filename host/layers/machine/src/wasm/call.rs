@@ -56,6 +56,8 @@ pub(super) struct Named {
     pub splices: Splices,
     /// The key whose turn it has asked for, whether it has the turn or not.
     pub key: Option<Bytes>,
+    /// The effect on a full disk that it has declared for its command.
+    pub room: Option<crate::types::Room>,
 }
 
 /// A notification for subscribers of the change feed.

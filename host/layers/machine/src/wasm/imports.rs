@@ -13,6 +13,7 @@ pub(super) mod folders;
 pub(super) mod parts;
 pub(super) mod requests;
 pub(super) mod rules;
+pub(super) mod space;
 pub(super) mod turns;
 
 use bytes::Bytes;

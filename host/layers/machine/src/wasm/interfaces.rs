@@ -123,6 +123,12 @@ const INTERFACES: &[Interface] = &[
         functions: &["paused-at", "last-reset"],
         link: Some(imports::clock::link),
     },
+    Interface {
+        name: "quorate:space/space@0.6.0",
+        level: Level::NINTH,
+        functions: &["declare"],
+        link: Some(imports::space::link),
+    },
     // Tests have an optional export.
     #[cfg(test)]
     Interface { name: "quorate:test/idle@0.2.0", level: Level::SECOND, functions: &[], link: None },

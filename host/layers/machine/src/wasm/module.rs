@@ -16,6 +16,7 @@ use super::commit_rule::CommitRule;
 use super::dialect::Dialect;
 use super::engine::{MEMORY_BYTES_MAX, Target};
 use super::idle::Idle;
+use super::imports::space::SPACE;
 use super::interfaces::{self, Needs};
 use super::limiter::ReadLimiter;
 use super::module_log::{ModuleLog, Origin};
@@ -136,6 +137,8 @@ pub(super) struct Compiled {
     pub apply: Program,
     pub read: Program,
     pub limiter: Arc<ReadLimiter>,
+    /// True if the component imports the interface `space`.
+    pub declares_room: bool,
     /// Idle instances on the read engine.
     pub idle: Idle,
 }
@@ -294,8 +297,9 @@ impl Module {
         let description = Description::unpack(&packed)
             .map_err(|error| LoadError::Description(error.to_string()))?;
         super::description::check(&description).map_err(LoadError::Description)?;
+        let imports = structure::names(bytes).0;
         if let Some(api) = &api {
-            super::api::check(api, &structure::names(bytes).0).map_err(LoadError::Description)?;
+            super::api::check(api, &imports).map_err(LoadError::Description)?;
             needs = std::cmp::max_by_key(Needs::of_api(api), needs, |needs| needs.level);
         }
 
@@ -317,7 +321,9 @@ impl Module {
 
         let name = full_name(&description);
         let (idle, limiter) = (Idle::new(&limiter.idle, &name), Arc::clone(limiter));
-        let code = Code::Component(Box::new(Compiled { apply, read, limiter, idle }));
+        let declares_room = imports.iter().any(|name| name.starts_with(SPACE));
+        let compiled = Compiled { apply, read, limiter, declares_room, idle };
+        let code = Code::Component(Box::new(compiled));
         Ok(Self { digest, description, api, packed: packed.into(), needs, name, code })
     }
 }

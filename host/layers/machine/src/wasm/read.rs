@@ -27,7 +27,7 @@ use super::native;
 use super::overlay::Overlay;
 use super::program::{Answer, CallEnd, RunningInstance, thread_time};
 use super::round::{Asked, Given};
-use crate::types::{Cancel, View};
+use crate::types::{Cancel, Room, View};
 
 /// The maximum memory of an idle instance. An instance whose memory has grown beyond it is dropped.
 pub(super) const IDLE_BYTES_MAX: usize = 16 << 20;
@@ -116,9 +116,26 @@ impl Module {
         documents: &[Document],
         given: Given,
     ) -> (Result<Evaluation, ReadError>, Asked) {
+        let (result, asked, _) = self.evaluate_with_room(call, session, request, documents, given);
+        (result, asked)
+    }
+
+    /// Works as [`evaluate_round`](Self::evaluate_round), and also returns the effect of the
+    /// command on a full disk. That is `None` if the module never declares any.
+    #[doc(hidden)]
+    pub fn evaluate_with_room(
+        &self,
+        call: ReadCall,
+        session: &ClientSession,
+        request: &Request,
+        documents: &[Document],
+        given: Given,
+    ) -> (Result<Evaluation, ReadError>, Asked, Option<Room>) {
         crate::logging::cost("evaluation");
         if let Code::Native(module) = &self.code {
-            return native::evaluate(module, call, session, request, documents, given);
+            let (result, asked) =
+                native::evaluate(module, call, session, request, documents, given);
+            return (result, asked, None);
         }
         let documents: Vec<_> = documents.iter().map(abi::Document::from).collect();
         let kind = || format!("evaluate {}", kind(request));
@@ -128,12 +145,16 @@ impl Module {
             exports.evaluate(live, (session, request, &documents[..]), given).map(Ok)
         });
         match ran {
-            Ok((Ok(evaluated), Named { deletions, asked, splices, .. })) => {
+            Ok((Ok(evaluated), Named { deletions, asked, splices, room, .. })) => {
                 let evaluation = Evaluation::of((evaluated, deletions), request);
-                (evaluation.and_then(|evaluation| splices.fill(evaluation)), asked)
+                let declares_room = self.compiled().is_ok_and(|compiled| compiled.declares_room);
+                let room = declares_room.then(|| room.unwrap_or(Room::Takes));
+                (evaluation.and_then(|evaluation| splices.fill(evaluation)), asked, room)
             }
-            Ok((Err(refusal), named)) => (Err(ReadError::Failure(refusal.into())), named.asked),
-            Err(error) => (Err(error), Asked::default()),
+            Ok((Err(refusal), named)) => {
+                (Err(ReadError::Failure(refusal.into())), named.asked, None)
+            }
+            Err(error) => (Err(error), Asked::default(), None),
         }
     }
 

@@ -10,3 +10,4 @@ mod mutation;
 mod read;
 mod rounds;
 mod rules;
+mod space;

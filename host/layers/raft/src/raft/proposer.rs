@@ -35,7 +35,7 @@ use super::leadership::Leadership;
 use super::stages::WriteStages;
 use crate::types::{
     Action, AnyAction, AnyCommand, Backoff, BatchHeader, Caller, ENTRY_BYTES_MAX, Lsn, Outcome,
-    Rejection, RequestId,
+    Rejection, RequestId, Room,
 };
 
 /// Creates the header of the next entry: the time and fresh entropy. Simulations supply their own.
@@ -48,17 +48,6 @@ const RETRY_PAUSE: Backoff = Backoff::new(Duration::from_millis(2), Duration::fr
 /// Time for which a command is repeated while the leader refuses it because of a nearly full disk.
 /// Such a leader transfers leadership, and the next one may accept the command.
 const NO_SPACE_PATIENCE: Duration = Duration::from_secs(2);
-
-/// The effect of a module's command on a disk that is nearly full.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[doc(hidden)]
-pub enum Room {
-    Takes,
-    /// The command takes a right, a task or a pin away.
-    Frees,
-    /// The command takes state away, which needs room at first.
-    Removes,
-}
 
 /// Proposes commands, and waits for their outcomes. Clones share one queue and are cheap.
 #[derive(Clone)]
@@ -98,7 +87,7 @@ impl Proposer {
 
     /// Sets whether module commands are refused because this frontend's disk is nearly full. This
     /// affects the commands of its clients and, if it leads, forwarded commands too. Commands of
-    /// the host are still accepted, and those for `DROP` and `REVOKE`, because they may free space.
+    /// the host are still accepted, and those that a module declares to free space.
     pub fn set_full(&self, is_full: bool) {
         self.shared.queue.set_full(is_full);
     }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use quorate_wire::{Failure, RelationName, Rows, Value};
+use quorate_wire::{Failure, Rows, Value};
 
 use super::{Schema, bytes, rows};
-use crate::query::HOST_DATABASE;
+use crate::contract::ModuleTable;
 
 const STATISTIC: &str = "DbId, DbName, TableNum, PartitionNum, IndexNum, TabletNum, ReplicaNum, \
                          UnhealthyTabletNum, InconsistentTabletNum, CloningTabletNum, \
@@ -100,7 +100,7 @@ impl Schema {
 
     fn groups(&self) -> Result<Rows, Failure> {
         let mut found = Vec::new();
-        self.each_of(&RelationName::new(HOST_DATABASE, "colocation_groups"), &[], |group| {
+        self.each_of(&ModuleTable::ColocationGroups.name(), &[], |group| {
             let value = |column: &str| group.text(&column.to_ascii_uppercase()).into();
             let row: Vec<Value> = GROUPS.split(", ").map(value).collect();
             self.keep(found.len(), bytes(&row))?;

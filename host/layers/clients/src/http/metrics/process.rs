@@ -39,7 +39,7 @@ pub(super) fn measure(meta_dir: &Path) -> String {
             bytes(disk.f_blocks),
         );
     }
-    text.0
+    text.finish()
 }
 
 /// Values from the file `stat` of a process.

@@ -348,10 +348,10 @@ impl Transfers {
         let allowed = self.runtime.block_on(self.stores.check_folder(&folder));
         allowed.map_err(|error| unsuitable(&error))?;
         let claimed = self.runtime.block_on(self.stores.claimed_around(&folder));
-        if let Some(warehouse) = claimed.map_err(|error| cannot("access", &folder, error))? {
+        if let Some(location) = claimed.map_err(|error| cannot("access", &folder, error))? {
             return Err(unsuitable(&format!(
-                "it is in the warehouse {warehouse}, where engines can read them and a cleanup can \
-                 delete them; choose another location"
+                "it is in {location}, where a module keeps its files, so that its clients can read \
+                 them and a cleanup can delete them; choose another location"
             )));
         }
         let place = Place::from(folder.clone());

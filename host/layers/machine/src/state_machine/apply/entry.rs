@@ -349,6 +349,7 @@ impl Run<'_> {
         }
         let bytes = work::bytes_of(payload, &self.overlay, &outcome, &effects);
         let (fuel, has_trapped) = (fuel - run.fuel_left(), matches!(outcome, Outcome::Rejected(_)));
+        self.machine.shared.modules.call_counts.note_command(&active.module, payload, fuel);
         let (modules, users) = (&self.machine.shared.modules.work, self.machine.user_work());
         match active.place() {
             Some(name) => modules.note(name, WorkKind::Command, fuel, bytes, has_trapped),

@@ -3,7 +3,7 @@
 use wasmtime::component::{LinkerInstance, WasmStr};
 
 use super::{Cx, parts};
-use crate::documents::SURVEY;
+use crate::contract::PrefixedCall;
 use crate::wasm::call::Call;
 use crate::wasm::call_error::ImportError;
 
@@ -15,5 +15,5 @@ fn survey(cx: Cx<'_>, (folder,): (WasmStr,)) -> wasmtime::Result<(String,)> {
     if cx.data().named.is_none() {
         return Err(ImportError::Breach("only `evaluate` can survey a folder").into());
     }
-    Ok((format!("{SURVEY}{}", parts::text(&cx, &folder)?),))
+    Ok((format!("{}{}", PrefixedCall::SurveyFolder.prefix(), parts::text(&cx, &folder)?),))
 }

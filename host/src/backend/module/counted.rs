@@ -1,0 +1,56 @@
+//! Counts a request for the metrics of its call.
+
+use std::sync::Arc;
+
+use quorate_wire::api::Call;
+use quorate_wire::{Api, Body, Failure, method_and_path};
+use tokio::time::Instant;
+
+use crate::session::{Request, StatementContext, Step};
+use crate::state_machine::{CallCounter, Machine, OTHER_CALL};
+
+/// A request that runs. It is counted when it is dropped, so a request whose client has left or
+/// whose time is up counts too, as an error.
+pub struct CountedRequest {
+    counter: Arc<CallCounter>,
+    began: Instant,
+    has_failed: bool,
+}
+
+impl CountedRequest {
+    /// Returns `None` if the session's module is not active: a client chooses that name freely.
+    pub fn begin(machine: &Machine, context: &StatementContext, request: &Request) -> Option<Self> {
+        let view = machine.view();
+        let active = view.module(context.module.as_deref())?;
+        let call = active.module.api().and_then(|api| called(api, request));
+        let counter = machine.call_counter(active.name(), call.map_or(OTHER_CALL, |it| &it.name));
+        Some(Self { counter, began: Instant::now(), has_failed: true })
+    }
+
+    /// Counts the request with its answer.
+    pub fn end(mut self, answer: &Result<Step, Failure>) {
+        self.has_failed = match answer.as_ref().map(|step| &step.answer.reply.body) {
+            Ok(Body::Http(answer)) => answer.status >= 400,
+            Ok(_) => false,
+            Err(_) => true,
+        };
+    }
+}
+
+impl Drop for CountedRequest {
+    fn drop(&mut self) {
+        self.counter.note_request(self.began.elapsed(), self.has_failed);
+    }
+}
+
+/// Returns the call of a service that a request names. Only SQL ignores the case of the name.
+fn called<'a>(api: &'a Api, request: &Request) -> Option<&'a Call> {
+    match request {
+        Request::Text(text) => {
+            let name = quorate_sql::called_name(text)?;
+            api.calls.iter().find(|call| call.name.eq_ignore_ascii_case(&name))
+        }
+        Request::Http(packed) => api.call(method_and_path(packed)?.1.strip_prefix('/')?),
+        Request::Bytes(_) => None,
+    }
+}
