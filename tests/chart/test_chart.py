@@ -349,7 +349,8 @@ class Compose(unittest.TestCase):
         with self.assertRaisesRegex(Refused, "your component file"):
             run("env", "-u", "QUORATE_MODULE", *config)
 
-        (service,) = json.loads(run("env", "QUORATE_MODULE=/a/b.wasm", *config))["services"].values()
+        rendered = json.loads(run("env", "QUORATE_MODULE=/a/b.wasm", *config))
+        (service,) = rendered["services"].values()
         sources = {volume["target"]: volume["source"] for volume in service["volumes"]}
         self.assertEqual(sources[service["environment"]["QUORATE_MODULE"]], "/a/b.wasm")
         self.assertEqual({port["host_ip"] for port in service["ports"]}, {"127.0.0.1"})

@@ -18,8 +18,8 @@ initialMembers: 3
 # Role of the pods beyond those: follower (votes while it runs; 7 pods at most) or observer.
 joinAs: follower
 
-# Your own module, with which a new cluster starts: docs/extend/own-cluster.md. Without it, the cluster
-# starts with the module inside the image. Only the founding reads the file, so a change swaps nothing.
+# Your own module, with which a new cluster starts instead of the one inside the program:
+# docs/extend/own-cluster.md. Only the founding reads the file, so a change swaps nothing.
 module:
   # A ConfigMap whose entry `key` is the component file, of at most 1 MiB.
   existingConfigMap: ""
@@ -49,8 +49,8 @@ httpHosts: []
 
 # Networks of the proxies whose X-Forwarded-For counts, such as the pods of the Ingress controller.
 trustedProxies: []
-# The addresses that clients use through a proxy, such as https://lake.example.com/catalog. The first
-# one leads to the HTTP port of any module.
+# The addresses that clients use through a proxy, such as https://lake.example.com/catalog.
+# The first one leads to the HTTP port of any module.
 publicCatalogUrl: ""
 publicConsoleUrl: ""
 # Leads each of these two addresses that is set to its port. Needs trustedProxies.
