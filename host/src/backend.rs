@@ -49,8 +49,8 @@ use crate::documents::{Charge, Documents, EngineKeys};
 use crate::maintenance::shadow::Shadows;
 use crate::query::{Held, Memory, Scope};
 use crate::raft::ExecutionMode;
-use crate::session::{Answer, Backend, Request, Sessions, Statement, StatementContext, keep_with};
 use crate::session::{ActiveModule, Application, Step};
+use crate::session::{Answer, Backend, Request, Sessions, Statement, StatementContext, keep_with};
 use crate::types::Caller;
 use crate::wasm::lower_priority;
 

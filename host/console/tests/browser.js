@@ -151,6 +151,36 @@ export class Tab {
     return this.page.locator("pre").innerText();
   }
 
+  /** Returns the entries of the main menu. */
+  menu() {
+    return this.page
+      .getByRole("navigation", { name: "Pages" })
+      .getByRole("link")
+      .allTextContents()
+      .then((labels) => labels.map((label) => label.trim()));
+  }
+
+  /**
+   * Types the arguments of a service's call, makes it, and waits for a text in its answer.
+   * @param {Record<string, string>} values
+   * @param {string | RegExp} answer
+   */
+  async call(values, answer) {
+    for (const [name, value] of Object.entries(values)) await this.type(name, value);
+    await this.card("Arguments").getByRole("button").click();
+    await this.sees(answer, this.card("Answer"));
+  }
+
+  /**
+   * Waits until a figure of a module's calls has a value.
+   * @param {string} label
+   * @param {string | RegExp} value
+   */
+  async showsFigure(label, value) {
+    const figure = this.card("Figures").locator(`dt:text-is("${label}") + dd`);
+    await figure.getByText(value, { exact: true }).waitFor();
+  }
+
   /** @param {string} script */
   async run(script) {
     await this.go("sql");
@@ -170,7 +200,8 @@ export class Tab {
   }
 
   /**
-   * Takes pictures in both themes and at both widths, and checks that nothing sticks out.
+   * Takes a picture at each width, one in each theme, and checks that nothing sticks out. With
+   * QUORATE_WRITE_DOCS, each width gets both themes.
    * @param {string} name
    */
   async shoot(name) {
@@ -178,6 +209,8 @@ export class Tab {
     for (const screen of /** @type {const} */ (["narrow", "wide"])) {
       await this.page.setViewportSize(SCREENS[screen]);
       for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
+        const isUsual = (screen === "narrow") === (colorScheme === "dark");
+        if (!isUsual && !process.env.QUORATE_WRITE_DOCS) continue;
         await this.page.emulateMedia({ colorScheme });
         await this.settle();
         const path = join(setting("PICTURES"), `${name}-${screen}-${colorScheme}.png`);

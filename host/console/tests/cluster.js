@@ -19,6 +19,8 @@ import { promisify } from "node:util";
 export const PATIENCE_MS = Number(process.env.QUORATE_PATIENCE_MS ?? 300_000);
 /** Five ports for each frontend, and one for the provider. */
 const PORTS = 16;
+/** The ports for all clusters. The default lies below those that the system gives to clients. */
+const PORT_RANGE = process.env.QUORATE_PORTS ?? "20000-32000";
 
 /** @param {string} name */
 export function setting(name) {
@@ -26,6 +28,12 @@ export function setting(name) {
   if (!value) throw new Error(`QUORATE_${name} is not set: run the tests with make test-console`);
   return value;
 }
+
+/**
+ * Returns the path of a module that `make test-console` has built.
+ * @param {string} id such as `seats@1.0.0`
+ */
+export const moduleFile = (id) => join(setting("MODULES"), `${id.replace("@", "-")}.wasm`);
 
 /**
  * Repeats a check until it throws no error, and returns its result.
@@ -54,10 +62,20 @@ export async function python(...words) {
   return (await promisify(execFile)(program, ["-B", ...words], { env })).stdout.trim();
 }
 
-/** Returns the first one of enough free ports, below those that the system gives to clients. */
+/**
+ * Returns the first one of enough free ports. The port after them stays taken until this process
+ * ends, so that a test file that runs at the same time chooses others.
+ */
 function freePorts() {
+  const [lowest, highest] = PORT_RANGE.split("-").map(Number);
   return eventually(async () => {
-    const first = randomInt(20_000, 32_000);
+    const first = lowest + (PORTS + 1) * randomInt(Math.floor((highest - lowest) / (PORTS + 1)));
+    await once(
+      createServer()
+        .listen(first + PORTS, "127.0.0.1")
+        .unref(),
+      "listening",
+    );
     for (let port = first; port < first + PORTS; port++) {
       const server = createServer().listen(port, "127.0.0.1");
       await once(server, "listening");
@@ -123,6 +141,36 @@ export class Cluster {
     const [, url] = printed.match(/Open the console: (\S+)/) ?? [];
     const { frontends } = await (await fetch(`${url}api/v1/console`)).json();
     this.urls = frontends.map((/** @type {string} */ address) => `http://${address}/`);
+  }
+
+  /**
+   * Starts one frontend that has no `rest_port`.
+   * @param {string} module the file of its first module
+   */
+  async startWithoutRest(module) {
+    this.port = await freePorts();
+    const ports = ["edit_log", "rpc", "query", "http"].map(
+      (name, at) => `${name}_port = ${this.port + at}`,
+    );
+    const folders = [`meta_dir = ${join(this.folder, "meta")}`, `sys_log_dir = ${this.folder}`];
+    const conf = [...ports, ...folders, "development = true"];
+    this.run(setting("PROGRAM"), ["start", "--module", module], conf);
+    this.urls = [`http://127.0.0.1:${this.port + 3}/`];
+    await eventually(() => this.sql("SHOW MODULES", "SHOW DATABASES"));
+  }
+
+  /**
+   * Installs a module, and activates it once all frontends can run it.
+   * @param {string} id its name and version
+   * @param {string} [place] `BESIDE`, or nothing for the place of the default module
+   * @param {string} [file]
+   */
+  async activate(id, place = "", file = moduleFile(id)) {
+    await this.sql(`INSTALL MODULE FROM '${file}'`);
+    const statement = `ACTIVATE MODULE '${id}' ${place}`;
+    const plan = await this.sql(`EXPLAIN ${statement}`);
+    const token = plan.find(([property]) => property === "Token")?.[1];
+    await eventually(() => this.sql(token ? `${statement} BREAKING '${token}'` : statement));
   }
 
   /** Starts the identity provider, and returns its issuer. */

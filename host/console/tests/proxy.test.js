@@ -113,6 +113,25 @@ test("a person logs in by password, and the lines of the console connect both en
   await tab.page.context().close();
 });
 
+test("a user of a service beside the catalog makes a call, and sees its row", async () => {
+  await cluster.activate("seats@1.0.0", "BESIDE");
+  await cluster.sql(
+    "CREATE USER clerk IDENTIFIED BY 'c'",
+    "GRANT USE MODULE ON MODULE seats TO clerk",
+  );
+  const tab = await Tab.open(browser, `${site()}/quorate/`);
+  await tab.go("module", "seats", "calls", "reserve");
+  await tab.logIn("clerk", "c");
+  await tab.call({ show: "aida", seat: "7", guest: "ann" }, '"guest": "ann"');
+  await tab.sees("Calls that the answering frontend got", tab.card("Figures"));
+  await tab.showsFigure("Calls", "1");
+  assert.deepEqual((await tab.menu()).slice(0, 2), ["Lake", "Changes"]);
+  await tab.go("module", "seats", "tables", "seats", "seats");
+  await tab.sees("ann", tab.row("aida"));
+  tab.assertQuiet();
+  await tab.page.context().close();
+});
+
 test("the identity provider sends a person back to the console's path", async () => {
   const tab = await Tab.open(browser, `${site()}/quorate/`);
   await tab.go("sql");

@@ -144,8 +144,8 @@ test("a waiting upgrade and a full disk are problems with a cure, the worst firs
   });
   assert.equal(disk.what, "[fd00::1]:9010: disk nearly full: writes are refused");
   assert.match(disk.cure, /^Free some space/);
-  assert.equal(upgrade.what, "An upgrade waits: cluster version 5 waits");
-  assert.match(upgrade.cure, /quorate upgrade/);
+  assert.equal(upgrade.what, "Upgrade: cluster version 5 waits; run `quorate upgrade`");
+  assert.match(upgrade.cure, /Save a backup/);
   assert.deepEqual(others, []);
 });
 

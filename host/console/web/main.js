@@ -3,23 +3,22 @@
 import { setClock } from "./core/format.js";
 import { useLoad } from "./core/load.js";
 import { logOut, start } from "./core/login.js";
+import { useOffer } from "./core/offer.js";
 import { samples, watch } from "./core/pulse.js";
 import { learnRights } from "./core/rights.js";
 import { link, route } from "./core/route.js";
 import { about, frontend, rows, session } from "./core/server.js";
 import { strings } from "./core/sql.js";
+import { watchTraffic } from "./core/traffic.js";
 import { html, render, useEffect, useRef, useShared } from "./core/view.js";
 import { changePassword } from "./pages/access/actions.js";
 import { Access } from "./pages/access.js";
-import { Branches } from "./pages/branches.js";
-import { Changes } from "./pages/changes.js";
 import { Cluster } from "./pages/cluster.js";
 import { Editor } from "./pages/editor.js";
-import { Lake } from "./pages/lake.js";
 import { Login } from "./pages/login.js";
-import { Maintenance } from "./pages/maintenance.js";
+import { moduleLink } from "./pages/module/names.js";
+import { Module } from "./pages/module.js";
 import { Modules } from "./pages/modules.js";
-import { Rules } from "./pages/rules.js";
 import { Overlays } from "./parts/ask.js";
 import { anchor, button, empty, failure, head, notice } from "./parts/basics.js";
 import { icon } from "./parts/icons.js";
@@ -28,25 +27,25 @@ import { switchTheme } from "./parts/theme.js";
 /** Pause between two attempts to start, and two readings of clock and grants, in milliseconds. */
 const [START_PAUSE_MS, CLOCK_PAUSE_MS] = [2000, 60_000];
 
-/** @typedef {{path: string[], query: URLSearchParams, user: string}} Place */
+/** @import { Offer } from "./core/offer.js" */
+/** @typedef {{path: string[], query: URLSearchParams, user: string, offer: Offer}} Place */
+/** @typedef {[import("./parts/icons.js").Icon, string, (place: Place) => unknown]} MenuPage */
 
-/** @type {[import("./parts/icons.js").Icon, string, (place: Place) => unknown][]} */
-const PAGES = [
-  ["lake", "Lake", Lake],
-  ["changes", "Changes", Changes],
-  ["branches", "Branches", Branches],
-  ["rules", "Rules", Rules],
-  ["cluster", "Cluster", Cluster],
-  ["maintenance", "Maintenance", Maintenance],
+/**
+ * The pages of every cluster. The console opens on the first page of its menu.
+ * @type {MenuPage[]}
+ */
+const HOST_PAGES = [
   ["modules", "Modules", Modules],
+  ["cluster", "Cluster", Cluster],
   ["access", "Access", Access],
   ["sql", "SQL", Editor],
 ];
 
 function Missing() {
   const words = [
-    "The address may be from another release. ",
-    anchor("Go to the page Lake", "#/lake"),
+    "The address may be from another release, or for a module that is not active. ",
+    anchor("Go to the first page", "#/"),
   ];
   return html`<div class="page">${head({ title: "There is no such page" })}${empty(words)}</div>`;
 }
@@ -67,12 +66,13 @@ function Connection() {
   </a>`;
 }
 
-/** @param {{user: string}} props */
-function Banners({ user }) {
+/** @param {{user: string, problem?: string}} props */
+function Banners({ user, problem }) {
   const { address, answers } = useShared(frontend);
   const setPassword = button("Set a password", () => changePassword("root", "%", true), "small");
   const isStale = !useHasLeader() && answers;
   return html`<div class="banners">
+    ${problem && notice("info", problem)}
     ${isStale && notice("warn", "This frontend knows no leader. What you see may be out of date.")}
     ${!answers && notice("bad", `The frontend ${address} does not answer. The console keeps trying.`)}
     ${
@@ -83,9 +83,30 @@ function Banners({ user }) {
   </div>`;
 }
 
+/**
+ * Returns the links of the menu. The active modules stand below the page Modules.
+ * @param {MenuPage[]} pages
+ * @param {Offer} offer
+ * @param {string} page the first part of the address
+ * @param {string} [part] its second part
+ */
+function menuLinks(pages, offer, page, part) {
+  const current = (/** @type {boolean} */ holds) => (holds ? "page" : undefined);
+  const modules = offer.modules.map(
+    (module) => html`<a class="inner-page" href=${moduleLink(module)}
+      aria-current=${current(page === "module" && part === module.name)}>${module.name}</a>`,
+  );
+  return pages.map(([id, label]) => [
+    html`<a href=${link([id])} aria-current=${current(id === page)}>${icon(id)}<span>${label}</span></a>`,
+    id === "modules" && modules,
+  ]);
+}
+
 function Shell() {
   const { path, query } = useShared(route);
-  const [name = "lake", ...rest] = path;
+  const offer = useOffer();
+  const pages = offer?.lake?.menu(HOST_PAGES) ?? HOST_PAGES;
+  const [name = pages[0][0], ...rest] = path;
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   const me = useLoad(
     "me",
@@ -105,18 +126,15 @@ function Shell() {
   known.current = me.data ?? known.current;
   const [user, isSettled] = [known.current, me.data !== undefined || Boolean(me.error)];
   useEffect(() => (isSettled ? watch() : undefined), [isSettled]);
+  const hasCalls = isSettled && Boolean(offer?.modules.length);
+  useEffect(() => (hasCalls ? watchTraffic() : undefined), [hasCalls]);
   useEffect(() => main.current?.scrollTo(0, 0), [name, rest[0]]);
-  const Page = PAGES.find(([id]) => id === name)?.[2] ?? Missing;
-  const links = PAGES.map(
-    ([id, label]) => html`<a href=${link([id])} aria-current=${id === name ? "page" : undefined}>
-      ${icon(id)}<span>${label}</span>
-    </a>`,
-  );
+  const Page = name === "module" ? Module : (pages.find(([id]) => id === name)?.[2] ?? Missing);
   return html`<div class="shell">
     <button type="button" class="skip" onClick=${() => main.current?.focus()}>Skip to content</button>
     <aside>
-      <a class="brand" href="#/lake"><img src="console/icon.svg" alt="" />Quorate</a>
-      <nav aria-label="Pages">${links}</nav>
+      <a class="brand" href="#/"><img src="console/icon.svg" alt="" />Quorate</a>
+      <nav aria-label="Pages">${offer && menuLinks(pages, offer, name, rest[0])}</nav>
       <${Connection} />
       <div class="account">
         <a href=${link(["access", "you"])} title=${user}>${user}</a>
@@ -127,8 +145,8 @@ function Shell() {
       </div>
     </aside>
     <main ref=${main} tabindex="-1">
-      <${Banners} user=${user} />
-      ${isSettled && html`<${Page} path=${rest} query=${query} user=${user} />`}
+      <${Banners} user=${user} problem=${offer?.problem} />
+      ${isSettled && offer && html`<${Page} path=${rest} query=${query} user=${user} offer=${offer} />`}
     </main>
   </div>`;
 }

@@ -8,6 +8,8 @@ use anyhow::Result;
 
 /// The folder of the files that browsers get.
 const CONSOLE_FOLDER: &str = "../../console/web";
+/// The list of the files that a build without the feature `lake` leaves out.
+const LAKE_FILES: &str = include_str!("../../console/lake-files.txt");
 
 fn main() -> Result<()> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
@@ -17,7 +19,16 @@ fn main() -> Result<()> {
         println!("cargo:rerun-if-changed={CONSOLE_FOLDER}");
     }
     fs::write(out.join("console.rs"), format!("&[\n{}]", console_files("")?))?;
+    fs::write(out.join("console_left_out.rs"), format!("&{:?}", left_out()))?;
     Ok(())
+}
+
+/// Returns the beginnings of the names of the files that this build does not serve.
+fn left_out() -> Vec<&'static str> {
+    if cfg!(feature = "lake") {
+        return Vec::new();
+    }
+    LAKE_FILES.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).collect()
 }
 
 /// Returns the items of `FILES` in `src/http/console/files.rs`, for the files whose names begin
@@ -31,7 +42,7 @@ fn console_files(folder: &str) -> Result<String> {
         let name = format!("{folder}{}", path.file_name().unwrap_or_default().to_string_lossy());
         if path.is_dir() {
             items += &console_files(&format!("{name}/"))?;
-        } else if !name.ends_with(".d.ts") {
+        } else if !name.ends_with(".d.ts") && !left_out().iter().any(|it| name.starts_with(it)) {
             let path =
                 format!("concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/{CONSOLE_FOLDER}/{name}\")");
             writeln!(items, "({name:?}, include_bytes!({path})),")?;

@@ -4,10 +4,14 @@ import { recall, remember, Shared } from "./view.js";
 
 /** Time in which another frontend must answer, in milliseconds. */
 const PROBE_MS = 2000;
+/** Time after its last answer for which another frontend needs no new check, in milliseconds. */
+const CHECKED_MS = 10_000;
 /** The errors for a missing privilege, and for a position that a restore has removed. */
 const [DENIED, POSITION_GONE] = [5203, 1789];
 /** The error for a table or system table that does not exist. */
 const UNKNOWN_TABLE = 5502;
+/** The error for a database, a catalog or a point in time that does not exist. */
+const UNKNOWN_DATABASE = 1049;
 /** The errors for a column that does not exist, and for what the catalog does not do. */
 const [UNKNOWN_COLUMN, UNSUPPORTED] = [1054, 1235];
 /** The statuses by which a proxy says that it got no answer from the frontend. */
@@ -68,6 +72,10 @@ export const isDenied = (error) => error instanceof Refusal && error.code === DE
 export const isUnknownTable = (error) => error instanceof Refusal && error.code === UNKNOWN_TABLE;
 
 /** @param {unknown} error */
+export const isUnknownDatabase = (error) =>
+  error instanceof Refusal && error.code === UNKNOWN_DATABASE;
+
+/** @param {unknown} error */
 export const isUnsupported = (error) => error instanceof Refusal && error.code === UNSUPPORTED;
 
 /** @param {unknown} error */
@@ -82,26 +90,56 @@ function url(address, path) {
   return `${base}api/v1/${path}`;
 }
 
+/**
+ * Returns the addresses of all frontends, or none behind a proxy, where they may mean other machines
+ * to the browser.
+ */
+export const siblings = () =>
+  about.value?.frontends.includes(location.host) ? about.value.frontends : [];
+
+/**
+ * Checks that an address is that of a frontend of this cluster. It gets no token before that.
+ * @param {string} address
+ */
+async function probe(address) {
+  const signal = AbortSignal.timeout(PROBE_MS);
+  const answer = await fetch(url(address, "console"), { credentials: "omit", signal });
+  /** @type {About} */
+  const { cluster, rest_port, rest_tls, catalog_url } = await answer.json();
+  if (cluster !== about.value?.cluster) throw new Error("another cluster");
+  return { address, forEngines: { rest_port, rest_tls, catalog_url } };
+}
+
+/** Returns a function that reads a path of another frontend, and leaves the page where it is. */
+export function siblingReader() {
+  /** @type {Map<string, number>} the time of the last answer of each frontend that was checked */
+  const checked = new Map();
+  /** @type {(address: string, path: string, signal: AbortSignal) => Promise<string>} */
+  return async (address, path, signal) => {
+    // After a failure or a pause, another program may have the address.
+    const isKnown = performance.now() - (checked.get(address) ?? -Infinity) < CHECKED_MS;
+    checked.delete(address);
+    if (!isKnown) await probe(address);
+
+    const token = session.value?.token;
+    const headers = new Headers(token ? { Authorization: `Bearer ${token}` } : {});
+    const answer = await fetch(url(address, path), { headers, credentials: "omit", signal });
+    if (!answer.ok) throw new Error(`HTTP ${answer.status}`);
+    checked.set(address, performance.now());
+    return answer.text();
+  };
+}
+
 /** @type {Promise<void> | null} */
 let search = null;
 
 /**
- * Looks for a frontend that answers. It gets no token before it has named the same cluster.
+ * Looks for a frontend that answers.
  * @param {string} lost
  */
 async function replace(lost) {
   if (frontend.value.address !== lost) return;
-  const probe = async (/** @type {string} */ address) => {
-    const signal = AbortSignal.timeout(PROBE_MS);
-    const answer = await fetch(url(address, "console"), { credentials: "omit", signal });
-    /** @type {About} */
-    const { cluster, rest_port, rest_tls, catalog_url } = await answer.json();
-    if (cluster !== about.value?.cluster) throw new Error("another cluster");
-    return { address, forEngines: { rest_port, rest_tls, catalog_url } };
-  };
-  // Behind a proxy, the addresses of frontends may mean other machines to the browser.
-  const all = about.value?.frontends.includes(location.host) ? about.value.frontends : [];
-  const others = all.filter((address) => address !== lost);
+  const others = siblings().filter((address) => address !== lost);
   search ??= Promise.any(others.map(probe))
     .then(({ address, forEngines }) => {
       if (about.value) about.set({ ...about.value, ...forEngines });
@@ -116,7 +154,8 @@ async function replace(lost) {
 
 /**
  * @typedef {object} Call
- * @property {object | Blob} [body] makes the call a POST
+ * @property {object | Blob | string} [body] makes the call a POST. A string is JSON already
+ * @property {string} [idempotencyKey]
  * @property {string} [authorization] replaces the token of the session
  * @property {boolean} [repeatable] false if the call may change something
  * @property {AbortSignal} [signal]
@@ -136,7 +175,9 @@ export async function callForBytes(path, options = {}) {
   if (authorization) headers.set("Authorization", authorization);
   const isFile = body instanceof Blob;
   if (body) headers.set("Content-Type", isFile ? "application/wasm" : "application/json");
-  const sent = body && { method: "POST", body: isFile ? body : JSON.stringify(body) };
+  if (options.idempotencyKey) headers.set("Idempotency-Key", options.idempotencyKey);
+  const isEncoded = isFile || typeof body === "string";
+  const sent = body ? { method: "POST", body: isEncoded ? body : JSON.stringify(body) } : {};
   let status = 0;
   let bytes = new Uint8Array();
   try {
@@ -202,12 +243,20 @@ export async function run(statement, { settings = [], ...options } = {}) {
   const body = { statement, settings, position: position || undefined };
   try {
     const result = await call("console/statement", { body, ...options });
-    if (lsnOf(result.position) > lsnOf(position)) position = result.position;
+    notePosition(result.position);
     return result;
   } catch (error) {
     if (error instanceof Refusal && error.code === POSITION_GONE) position = "";
     throw error;
   }
+}
+
+/**
+ * Makes each later statement see the position of an answer.
+ * @param {string | null} seen
+ */
+export function notePosition(seen) {
+  if (seen && lsnOf(seen) > lsnOf(position)) position = seen;
 }
 
 /** @param {string | null} text a position such as `1:4711` */

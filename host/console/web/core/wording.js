@@ -1,5 +1,5 @@
-// The one place where the console reads the words of a message: those of earlier releases, and
-// those without a code of their own. It looks only where no user's name or path can stand.
+// The one place where the console reads words that were written for people: those of earlier
+// releases, which a page meets during an upgrade. It looks only where no user's name or path can stand.
 
 /** The beginnings of the parts of `ErrMsg` before 0.3.0, with their kinds. */
 const BEGINNINGS = Object.entries({
@@ -27,15 +27,26 @@ export function kindsIn(message) {
 }
 
 /**
- * Returns whether a point in time is not kept. A dropped catalog has the same error number.
- * @param {Error} refusal
+ * Returns the properties for programs that the plan of a frontend before 0.6.0 lacks.
+ * @param {Record<string, string | undefined>} plan
  */
-export const lacksMoment = (refusal) =>
-  ["Point in time ", "Moment "].some((it) => refusal.message.startsWith(it));
+export function codesInPlan({ From, Verdict }) {
+  const VerdictCode = Verdict === "it would be activated" ? "ACTIVATES" : "REFUSED";
+  return { VerdictCode, FromModule: From?.split(",")[0] ?? "" };
+}
 
 /**
- * Returns the message about a missing privilege with its GRANT, but without the advice on roles.
- * @param {string} message
+ * Returns whether a frontend before 0.6.0 lists an activation as refused.
+ * @param {string} outcome
  */
-export const neededIn = (message) =>
-  message.replace(/ Please ask the admin.*?(?= An admin can run: |$)/s, "");
+export const isRefusal = (outcome) =>
+  !["activated", "deactivated", "migration resumed"].includes(outcome);
+
+/**
+ * Returns the kind and the reason in the column `Rules` of a catalog before 0.5.0.
+ * @param {string} rules
+ */
+export function verdictIn(rules) {
+  const [kind, ...reason] = rules.split(": ");
+  return { kind, reason: reason.join(": ") };
+}

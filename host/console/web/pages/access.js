@@ -30,6 +30,7 @@ import {
   remove,
 } from "./access/actions.js";
 
+/** @import { Offer } from "../core/offer.js" */
 /** @import { Row } from "../core/server.js" */
 
 /** @param {string[]} roles */
@@ -44,15 +45,15 @@ function userText(identity) {
   return host === "%" ? user : `${user}@${host}`;
 }
 
-/** @param {{user: string}} props */
-function Users({ user }) {
+/** @param {{user: string, offer: Offer}} props */
+function Users({ user, offer }) {
   const state = useLoad("users", (signal) =>
     Promise.all([
       rows("SHOW ALL AUTHENTICATION", signal),
       rows("SELECT * FROM sys.role_edges", signal),
     ]),
   );
-  if (isDenied(state.error)) return html`<${You} user=${user} />`;
+  if (isDenied(state.error)) return html`<${You} user=${user} offer=${offer} />`;
   const list = loaded(state, ([all, edges]) =>
     grid(all, [
       [
@@ -165,13 +166,16 @@ function Tokens({ user }) {
       "There is no token.",
     ),
   );
-  const note = "Programs and engines log in with a token instead of a password.";
+  const note = "Programs log in with a token instead of a password.";
   const actions = button("New token", () => createToken(user), "small");
   return card({ title: "Tokens", note, actions }, list);
 }
 
-/** @param {{grantee?: string}} props `grantee` is quoted. Without it, the grants are the user's own */
-function Grants({ grantee }) {
+/**
+ * @param {{grantee?: string, offer: Offer}} props `grantee` is quoted. Without it, the grants are
+ * the user's own
+ */
+function Grants({ grantee, offer }) {
   const isGroup = grantee?.startsWith("EXTERNAL");
   const revoke = (/** @type {Row} */ { Grants, Catalog }) => {
     const settings = Catalog ? [`SET CATALOG ${name(Catalog)}`] : [];
@@ -190,12 +194,14 @@ function Grants({ grantee }) {
   const state = useRows(
     grantee ? `SHOW GRANTS FOR ${grantee.replace(/^USER /, "")}` : "SHOW GRANTS",
   );
+  /** @type {import("../parts/grid.js").Column<Row>[]} */
+  const place = offer.hasCatalog ? [["Catalog", (row) => muted(row.Catalog)]] : [];
   const list = loaded(state, (all) =>
     grid(
       all.filter((row) => row.Grants),
       [
         ["Grant", describe, "wide"],
-        ["Catalog", (row) => muted(row.Catalog)],
+        ...place,
         ["", (row) => grantee && button("Revoke", () => revoke(row), "small danger"), "actions"],
       ],
       "Nothing is granted.",
@@ -203,20 +209,20 @@ function Grants({ grantee }) {
   );
   const actions = grantee && [
     button("Grant a role", () => grantRole(grantee), "small"),
-    !isGroup && button("Grant a privilege", () => grantPrivilege(grantee), "small"),
+    !isGroup && button("Grant a privilege", () => grantPrivilege(grantee, offer), "small"),
   ];
   return card({ title: grantee ? "Grants" : "Your grants", actions }, list);
 }
 
-/** @param {{user: string}} props */
-function You({ user }) {
+/** @param {{user: string, offer: Offer}} props */
+function You({ user, offer }) {
   const [row] = useRows("SELECT CURRENT_USER() AS account, CURRENT_ROLE() AS roles").data ?? [];
   const isLocal = row && !user.includes(":");
   const change = () => changePassword(user, strings(row.account)[1], true);
   const actions = isLocal && button("Change password", change, "small");
   return [
     card({ title: `You are ${user}`, note: row && `Active roles: ${row.roles}`, actions }),
-    html`<${Grants} />`,
+    html`<${Grants} offer=${offer} />`,
   ];
 }
 
@@ -224,8 +230,9 @@ function You({ user }) {
  * The view of one user, role or group.
  * @param {string[]} path
  * @param {string} user the name of the one who is logged in
+ * @param {Offer} offer
  */
-function grantee([kind, one, host = "%"], user) {
+function grantee([kind, one, host = "%"], user, offer) {
   const isUser = kind === "users";
   const keyword = isUser ? "USER" : kind === "roles" ? "ROLE" : "EXTERNAL GROUP";
   const quoted = `${keyword} ${isUser ? account(one, host) : text(one)}`;
@@ -248,11 +255,11 @@ function grantee([kind, one, host = "%"], user) {
       ],
       actions,
     }),
-    html`<${Grants} grantee=${quoted} />`,
+    html`<${Grants} grantee=${quoted} offer=${offer} />`,
   ];
 }
 
-/** @type {[string, (props: {user: string}) => unknown][]} */
+/** @type {[string, (props: {user: string, offer: Offer}) => unknown][]} */
 const SECTIONS = [
   ["Users", Users],
   ["Roles", Roles],
@@ -262,9 +269,9 @@ const SECTIONS = [
 ];
 
 /** @param {import("../main.js").Place} place */
-export function Access({ path, user }) {
+export function Access({ path, user, offer }) {
   if (path.length > 1 && ["users", "roles", "groups"].includes(path[0])) {
-    return html`<div class="page">${grantee(path, user)}</div>`;
+    return html`<div class="page">${grantee(path, user, offer)}</div>`;
   }
   const [chosen, Section] =
     SECTIONS.find(([label]) => label.toLowerCase() === path[0]) ?? SECTIONS[0];
@@ -272,6 +279,6 @@ export function Access({ path, user }) {
   return html`<div class="page">
     ${head({ title: "Access" })}
     ${tabs(SECTIONS.map(([label]) => ({ label, href: href(label), isCurrent: label === chosen })))}
-    <${Section} user=${user} />
+    <${Section} user=${user} offer=${offer} />
   </div>`;
 }

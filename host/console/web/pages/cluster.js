@@ -130,12 +130,15 @@ function Elections({ all }) {
   return card({ title: "Elections", note: "Each election begins a new term." }, timeline(events));
 }
 
-/** @param {Row[]} settings */
-function schedule(settings) {
+/**
+ * @param {Row[]} settings
+ * @param {boolean} hasCatalog
+ */
+function schedule(settings, hasCatalog) {
   const value = (/** @type {string} */ key) => settings.find((row) => row.Key === key)?.Value;
   ask({
     title: "Schedule backups",
-    text: "A backup has the whole state of the cluster, but not the files of the tables.",
+    text: `A backup has the whole state of the cluster${hasCatalog ? ", but not the files of the tables" : ""}.`,
     verb: "Save",
     fields: [
       {
@@ -170,8 +173,8 @@ function schedule(settings) {
   });
 }
 
-/** @param {{state: import("../core/load.js").Loaded<Row[]>}} props */
-function Backups({ state }) {
+/** @param {{state: import("../core/load.js").Loaded<Row[]>, hasCatalog: boolean}} props */
+function Backups({ state, hasCatalog }) {
   const settings = useRows("ADMIN SHOW FRONTEND CONFIG LIKE 'backup%'").data;
   const list = loaded(state, (all) =>
     grid(
@@ -181,7 +184,7 @@ function Backups({ state }) {
           "Age",
           (row) => html`<time title="${row.Time} UTC">${duration(Number(row.AgeSeconds))}</time>`,
         ],
-        ["Catalog version", (row) => mono(row.Position)],
+        [hasCatalog ? "Catalog version" : "Position", (row) => mono(row.Position)],
         ["Size", (row) => bytes(row.Bytes), "number"],
         [
           "File",
@@ -198,19 +201,21 @@ function Backups({ state }) {
     {
       title: "Backups",
       note,
-      actions: settings && button("Schedule", () => schedule(settings), "small"),
+      actions: settings && button("Schedule", () => schedule(settings, hasCatalog), "small"),
     },
     list,
   );
 }
 
-export function Cluster() {
+/** @param {import("../main.js").Place} place */
+export function Cluster({ offer: { hasCatalog } }) {
   const state = useLoad("frontends", (signal) => read("SHOW FRONTENDS", signal), LIVE_MS);
   const backups = useRows("SHOW PROC '/backups'", 5 * LIVE_MS);
   const metrics = useShared(samples).at(-1)?.values ?? new Map();
   const all = state.data ? objects(state.data) : [];
   const status = (/** @type {import("../core/server.js").Result} */ { warnings }) => {
-    const found = problems({ frontends: all, warnings, backups: backups.data ?? [], metrics });
+    const seen = { frontends: all, warnings, backups: backups.data ?? [], metrics, hasCatalog };
+    const found = problems(seen);
     const leader = all.find((row) => row.Role === "LEADER");
     const alive = all.filter((row) => row.Alive === "true");
     const shown = found.map(({ tone, what, cure }) =>
@@ -232,6 +237,6 @@ export function Cluster() {
     ${head({ title: "Cluster" })}
     ${loaded(state, status)}
     <${Writes} />
-    ${beside(html`<${Elections} all=${all} />`, !isDenied(backups.error) && html`<${Backups} state=${backups} />`)}
+    ${beside(html`<${Elections} all=${all} />`, !isDenied(backups.error) && html`<${Backups} state=${backups} hasCatalog=${hasCatalog} />`)}
   </div>`;
 }

@@ -4,7 +4,7 @@ import { counted, csv } from "../core/format.js";
 import { edits } from "../core/load.js";
 import { setQuery } from "../core/route.js";
 import { isUnsupported, Refusal, reason, run, session } from "../core/server.js";
-import { destroys, hasSecret, isSetting, name, selectedFrom, statements } from "../core/sql.js";
+import { destroys, hasSecret, isSetting, name, statements } from "../core/sql.js";
 import {
   html,
   onText,
@@ -20,23 +20,21 @@ import { ask, warnings } from "../parts/ask.js";
 import { button, card, empty, head, notice } from "../parts/basics.js";
 import { coloured } from "../parts/code.js";
 import { resultGrid } from "../parts/grid.js";
-import { catalogs, INTERNAL, lakeLink } from "./lake/names.js";
 
 /** The number of scripts in the history, and the length of the longest one that is kept. */
 const [HISTORY_MAX, SCRIPT_CHARS_MAX] = [50, 20_000];
 /** The number of last statements of a script whose results are shown. */
 const RESULTS_MAX = 10;
-/** Time for which the first statement waits for the choice of a catalog, in milliseconds. */
+/** Time for which the first statement waits for the first settings, in milliseconds. */
 const BEGIN_MS = 10_000;
-const EXAMPLES = [
-  "SHOW CATALOGS",
-  "SELECT * FROM quorate.changes LIMIT 20",
-  "SELECT * FROM quorate.table_health LIMIT 20",
-  "SHOW GRANTS",
-];
+/** The examples for every cluster. */
+const HOST_EXAMPLES = ["SHOW MODULES", "SHOW FRONTENDS", "SHOW GRANTS"];
+const HOST_NOTE = "Statements for the modules and the cluster.";
 
+/** @import { Offer } from "../core/offer.js" */
 /** @import { Result } from "../core/server.js" */
-/** @typedef {{statement: string, ms: number, result?: Result, error?: unknown, table?: string[]}} Outcome */
+/** @import { View } from "../core/view.js" */
+/** @typedef {{statement: string, ms: number, result?: Result, error?: unknown, ways?: View}} Outcome */
 
 // These outlast a visit of another page.
 const draft = new Shared("");
@@ -48,31 +46,27 @@ const running = new Shared(/** @type {AbortController | null} */ (null));
 let owner = "";
 session.watch(() => session.value || running.value?.abort());
 
-/** Ends when the editor knows the catalog in which it begins. */
+/** Ends when the editor knows the settings with which it begins. */
 let beginning = Promise.resolve();
+/** The pages for the catalog, if the settings were made while it was active. */
+let settingsLake = /** @type {Offer["lake"]} */ (undefined);
 
-/** Begins in the user's only catalog, so that a short name means one of its tables. */
-async function begin() {
-  const [user, signal] = [owner, AbortSignal.timeout(BEGIN_MS)];
-  const [only, ...others] = await catalogs(signal);
-  if (!only || others.length > 0 || only.Catalog === INTERNAL) return;
-  const statement = `SET CATALOG ${name(only.Catalog)}`;
-  await run(statement, { signal, repeatable: true });
-  if (user === owner) settings.set([statement]);
+/** @param {Offer["lake"]} lake */
+async function begin(lake) {
+  const user = owner;
+  const first = await lake?.editor.firstSettings(AbortSignal.timeout(BEGIN_MS));
+  if (first && user === owner && lake === settingsLake) settings.set(first);
 }
 
 /**
- * Returns the full name of the Iceberg table that a query reads, if it reads one.
- * @param {string} statement
- * @param {AbortSignal} signal
+ * Returns statements that the active modules and the host answer.
+ * @param {Offer} offer
  */
-async function tableIn(statement, signal) {
-  const parts = selectedFrom(statement);
-  if (parts.length === 0 || parts.length > 3 || parts.at(-1)?.includes("$")) return undefined;
-  const { rows } = await run("SELECT CATALOG(), DATABASE()", { settings: settings.value, signal });
-  const names = [...rows[0].slice(0, 3 - parts.length).map((one) => one ?? ""), ...parts];
-  const isRelation = ["", "information_schema", "quorate", "sys"].includes(names[1]);
-  return names[0] === INTERNAL || isRelation ? undefined : names;
+function examples({ lake, modules }) {
+  const ofModules = modules.flatMap(({ tables }) =>
+    tables.slice(0, 1).map(({ path }) => `SELECT * FROM ${name(...path)} LIMIT 20`),
+  );
+  return [...(lake?.editor.EXAMPLES ?? []), ...ofModules, ...HOST_EXAMPLES];
 }
 
 /**
@@ -96,7 +90,8 @@ async function runAll(all) {
         : error;
     }
     if (isUnsupported(outcome.error)) {
-      outcome.table = await tableIn(statement, stop.signal).catch(() => undefined);
+      const ways = settingsLake?.editor.waysToRows(statement, settings.value, stop.signal);
+      outcome.ways = await ways?.catch(() => undefined);
     }
     outcome.ms += performance.now();
     outcomes.set([...outcomes.value, outcome].slice(-RESULTS_MAX));
@@ -116,16 +111,10 @@ function download({ columns, rows }) {
 }
 
 /** @param {Outcome} outcome */
-function shown({ statement, ms, result, error, table }) {
+function shown({ statement, ms, result, error, ways }) {
   const note = html`<span class="statement">${hasSecret(statement) ? statement.split(/['"]/)[0] : statement}</span>`;
   if (!result) {
     const title = error instanceof Refusal ? `Error ${error.code}` : "Error";
-    const ways =
-      table &&
-      html`<div class="inner actions">
-        <a class="button primary" href=${lakeLink(...table, "rows")}>Show the first rows</a>
-        <a class="button" href=${lakeLink(...table, "connect")}>Connect a query engine</a>
-      </div>`;
     return card({ title, note }, notice("bad", reason(error)), ways);
   }
   const hasRows = result.columns.length > 0;
@@ -135,11 +124,13 @@ function shown({ statement, ms, result, error, table }) {
 }
 
 /** @param {import("../main.js").Place} place */
-export function Editor({ query, user }) {
-  if (owner !== user) {
-    [owner, draft.value, outcomes.value, settings.value] = [user, "", [], []];
-    // After a failure the editor begins in default_catalog, as each other client does.
-    beginning = begin().catch(() => {});
+export function Editor({ query, user, offer }) {
+  // Each statement would fail after a setting that only the module before understood.
+  if (owner !== user || settingsLake !== offer.lake) {
+    if (owner !== user) [draft.value, outcomes.value] = ["", []];
+    [owner, settingsLake, settings.value] = [user, offer.lake, []];
+    // After a failure the editor begins without settings, as each other client does.
+    beginning = begin(offer.lake).catch(() => {});
   }
   const [text, stop, inForce] = [useShared(draft), useShared(running), useShared(settings)];
   const [history, setHistory] = useState(
@@ -192,14 +183,14 @@ export function Editor({ query, user }) {
   const reset = button("Reset", () => settings.set([]), "small");
   const results = useShared(outcomes);
   return html`<div class="page">
-    ${head({ title: "SQL", note: "Statements for the catalog and the cluster. Engines read the rows of tables." })}
+    ${head({ title: "SQL", note: offer.lake?.editor.NOTE ?? HOST_NOTE })}
     <div class="workbench">
       <div>
         <div class="card editor" key="editor">
           <div class="text">
             <pre aria-hidden="true">${coloured(text)}${"\n"}</pre>
             <textarea ref=${area} value=${text} onInput=${onText((typed) => draft.set(typed))}
-              onKeyDown=${press} aria-label="Statements" placeholder="SHOW CATALOGS"
+              onKeyDown=${press} aria-label="Statements" placeholder=${examples(offer)[0]}
               spellcheck=${false} autocapitalize="none" autocomplete="off" />
           </div>
           <footer>
@@ -215,7 +206,7 @@ export function Editor({ query, user }) {
           { title: "History", actions: history.length > 0 && button("Clear", clear, "small") },
           history.length > 0 ? list(history) : empty("This browser keeps what you run."),
         )}
-        ${card({ title: "Examples" }, list(EXAMPLES))}
+        ${card({ title: "Examples" }, list(examples(offer)))}
       </div>
     </div>
   </div>`;

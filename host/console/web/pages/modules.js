@@ -1,4 +1,4 @@
-// The page Modules: what is installed and active, the activations so far, and the logs.
+// The page Modules: what is active and installed, the activations so far, and the logs.
 
 import { bytes, count } from "../core/format.js";
 import { LIVE_MS, useRows } from "../core/load.js";
@@ -7,6 +7,7 @@ import { link } from "../core/route.js";
 import { call, isDenied, objects, read } from "../core/server.js";
 import { text } from "../core/sql.js";
 import { html } from "../core/view.js";
+import { codesInPlan, isRefusal } from "../core/wording.js";
 import { ask, report, warnings } from "../parts/ask.js";
 import {
   badge,
@@ -22,6 +23,7 @@ import {
   timeline,
 } from "../parts/basics.js";
 import { grid } from "../parts/grid.js";
+import { ActiveModules } from "./modules/active.js";
 import { Logs } from "./modules/logs.js";
 
 /** The size of the largest module that a cluster takes. */
@@ -38,6 +40,10 @@ const TONES = {
   NOTICE: "warn",
 };
 
+/** The properties of a plan that its dialog does not list: most are for programs. */
+const UNLISTED = `Verdict VerdictCode Token Digest Gate FromModule ToName Voters MissingVoter
+  RefusingFrontend`.split(/\s+/);
+
 /** @param {Row} row */
 const idOf = (row) => `${row.Name}@${row.Version}`;
 
@@ -52,9 +58,10 @@ function listed(result) {
   );
 }
 
-function upload() {
+/** @param {boolean} hasCatalog only the catalog runs commit rules */
+function upload(hasCatalog) {
   ask({
-    title: "Upload a module or a rule",
+    title: hasCatalog ? "Upload a module or a rule" : "Upload a module",
     text: "The file goes to all frontends, and each checks that it can run it. Nothing is activated.",
     verb: "Upload",
     fields: [
@@ -88,6 +95,12 @@ function check(row) {
   );
 }
 
+/** @param {Result} plan */
+function propertiesIn(plan) {
+  const all = Object.fromEntries(objects(plan).map((row) => [row.Property, row.Value]));
+  return all.VerdictCode ? all : { ...all, ...codesInPlan(all) };
+}
+
 /**
  * Returns the plan of an activation or a rollback, and the statement that holds only for this plan.
  * @param {string} statement
@@ -95,26 +108,20 @@ function check(row) {
  */
 async function plan(statement, signal) {
   const result = await read(`EXPLAIN ${statement}`, signal);
-  const value = (/** @type {string} */ key) =>
-    objects(result).find((row) => row.Property === key)?.Value;
-  const [token, verdict] = [value("Token"), value("Verdict") ?? ""];
-  // The plan names a module with its schema.
-  const from = value("From")?.split(",")[0];
+  const first = propertiesIn(result);
   const isActivation = statement.startsWith("ACTIVATE");
+  const token = first.Token;
   const explained = isActivation && token ? `${statement} BREAKING ${text(token)}` : statement;
   // Without its token, each breaking change would be refused.
   const final =
-    explained === statement
-      ? verdict
-      : objects(await read(`EXPLAIN ${explained}`, signal)).at(-1)?.Value;
-  const allows = final === "it would be activated";
-  const rows = result.rows.filter(
-    ([key]) => !["Verdict", "Token", "Digest", "Gate"].includes(key ?? ""),
-  );
-  const source = from?.includes("@") ? ` FROM ${text(from)}` : isActivation ? " FROM NONE" : "";
+    explained === statement ? first : propertiesIn(await read(`EXPLAIN ${explained}`, signal));
+  const allows = final.VerdictCode === "ACTIVATES";
+  const rows = result.rows.filter(([key]) => !UNLISTED.includes(key ?? ""));
+  const from = first.FromModule;
+  const source = from ? ` FROM ${text(from)}` : isActivation ? " FROM NONE" : "";
   const view = [
     listed({ ...result, rows }),
-    !allows && notice("bad", final),
+    !allows && notice("bad", final.Verdict),
     allows &&
       token &&
       notice("warn", "This breaks clients that use what the plan lists as breaking."),
@@ -223,8 +230,7 @@ function activations(history, modules) {
     const isActive = modules.some(
       (one) => idOf(one) === row.To && one.ActiveSinceLsn === row.Lsn && one.Kind,
     );
-    // Any other outcome is the message of a refusal.
-    const isRefused = !["activated", "deactivated", "migration resumed"].includes(row.Outcome);
+    const isRefused = row.OutcomeCode ? row.OutcomeCode === "REFUSED" : isRefusal(row.Outcome);
     const parts = [
       row.Time,
       row.User && `by ${row.User}`,
@@ -240,13 +246,18 @@ function activations(history, modules) {
   return timeline(events.reverse());
 }
 
-function Versions() {
+/** @param {{offer: import("../core/offer.js").Offer}} props */
+function Overview({ offer }) {
   const [modules, history] = [
     useRows("SHOW MODULES", LIVE_MS),
     useRows("SHOW MODULE HISTORY", LIVE_MS),
   ];
+  // A user of a module needs no list of versions.
+  const isUser = isDenied(modules.error) && offer.modules.length > 0;
+  const showsActive = offer.modules.length > 0 || !(offer.hasCatalog || offer.problem);
   return [
-    card({ title: "Installed" }, loaded(modules, installed)),
+    showsActive && html`<${ActiveModules} modules=${offer.modules} />`,
+    !isUser && card({ title: "Installed" }, loaded(modules, installed)),
     !isDenied(history.error) &&
       card(
         { title: "Time line" },
@@ -256,16 +267,18 @@ function Versions() {
 }
 
 /** @param {import("../main.js").Place} place */
-export function Modules({ path, query }) {
+export function Modules({ path, query, offer }) {
   const isLogs = path[0] === "logs";
-  const note =
-    "The code that executes statements and evaluates commit rules. It can be replaced while clients work.";
+  const work = offer.hasCatalog
+    ? "executes statements and evaluates commit rules"
+    : "keeps the state and answers clients";
+  const note = `The code that ${work}. It can be replaced while clients work.`;
   return html`<div class="page">
-    ${head({ title: "Modules", note, actions: may("PLUGIN") && button("Upload", upload, "primary") })}
+    ${head({ title: "Modules", note, actions: may("PLUGIN") && button("Upload", () => upload(offer.hasCatalog), "primary") })}
     ${tabs([
-      { label: "Versions", href: link(["modules"]), isCurrent: !isLogs },
+      { label: "Overview", href: link(["modules"]), isCurrent: !isLogs },
       { label: "Logs", href: link(["modules", "logs"]), isCurrent: isLogs },
     ])}
-    <${isLogs ? Logs : Versions} query=${query} />
+    <${isLogs ? Logs : Overview} query=${query} offer=${offer} />
   </div>`;
 }

@@ -3,7 +3,6 @@
 import { relative } from "../core/format.js";
 import { isDenied, reason } from "../core/server.js";
 import { html, useEffect } from "../core/view.js";
-import { neededIn } from "../core/wording.js";
 import { icon } from "./icons.js";
 
 /** @import { View } from "../core/view.js" */
@@ -94,9 +93,8 @@ export const empty = (text) => html`<p class="empty">${text}</p>`;
 /** @param {unknown} error */
 export function failure(error) {
   if (!isDenied(error)) return notice("bad", reason(error));
-  const needed = neededIn(reason(error));
   return html`<div class="empty denied">
-    ${icon("lock")}<strong>Your privileges do not include this</strong>${needed}
+    ${icon("lock")}<strong>Your privileges do not include this</strong>${reason(error)}
   </div>`;
 }
 

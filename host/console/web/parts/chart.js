@@ -15,6 +15,7 @@ const DAY = new Intl.DateTimeFormat("en-US", { month: "short", day: "numeric", t
  * @property {{name: string, values: (number | null)[]}[]} series
  * @property {(value: number) => string} format
  * @property {boolean} [steps] true if a value holds until the next one
+ * @property {boolean} [hasDots] true if a single series has gaps, so that a lone value shows
  * @property {number} [colour] the number of the first colour
  */
 
@@ -35,7 +36,7 @@ function tick(time, span) {
  * @param {(at: number | null) => void} point
  * @returns {import("uplot").Options}
  */
-function options(place, { series, steps, colour = 0 }, point) {
+function options(place, { series, steps, hasDots, colour = 0 }, point) {
   const style = getComputedStyle(place);
   const paint = (/** @type {string} */ name) => style.getPropertyValue(name).trim();
   const axis = {
@@ -47,7 +48,7 @@ function options(place, { series, steps, colour = 0 }, point) {
     const stroke = paint(`--series-${colour + at}`);
     const fill = series.length === 1 ? `${stroke}1c` : undefined;
     const paths = steps ? uPlot.paths.stepped?.({ align: 1 }) : uPlot.paths.linear?.();
-    const points = { show: series.length > 1, size: 4, fill: stroke };
+    const points = { show: hasDots || series.length > 1, size: 4, fill: stroke };
     return { stroke, fill, paths, points, width: 1.75, spanGaps: true };
   });
   return {

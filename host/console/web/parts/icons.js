@@ -23,6 +23,8 @@ const PATHS = {
   view: `M2 12c5-9 15-9 20 0c-5 9-15 9-20 0${ring(12, 12, 2.5)}`,
   column: "M9 4h6a1 1 0 0 1 1 1v14a1 1 0 0 1-1 1H9a1 1 0 0 1-1-1V5a1 1 0 0 1 1-1M8 9h8",
   branch: BRANCH,
+  activity: "M3 12h4l3-7l4 14l3-7h4",
+  command: "M13 3L5 13.5h6L10 21l9-11h-6.5z",
   next: "M9 6l6 6l-6 6",
   search: `${ring(11, 11, 6.5)}M16 16l4.5 4.5`,
   copy: "M10 9h9a1 1 0 0 1 1 1v9a1 1 0 0 1-1 1h-9a1 1 0 0 1-1-1v-9a1 1 0 0 1 1-1M5 15H4V5a1 1 0 0 1 1-1h10v1",

@@ -72,9 +72,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use answer::Transaction;
+pub(crate) use application::HostRoute;
 #[doc(hidden)]
 pub use application::{ActiveModule, Application};
-pub(crate) use application::HostRoute;
 pub use audit::{Audit, AuditEvent, AuditFormat, AuditKind};
 pub use backend::{Answer, Backend, Consistency, Request, Statement, StatementContext};
 pub use backups::{BackupHold, BackupStatus, SAVE};

@@ -23,21 +23,19 @@ const BUNDLES = ["READER", "WRITER"];
 const BUNDLES_HINT =
   "A reader reads all tables and views, also later ones. A writer also creates, changes and drops them.";
 const ON_VIEWS = ["SELECT", "ALTER", "DROP", "ALL"];
-const ON_SYSTEM = [
-  "OPERATE",
-  "PLUGIN",
-  "FILE",
-  "SECURITY",
-  "REPOSITORY",
-  "CREATE EXTERNAL CATALOG",
-  "USE MODULE",
-];
+const ON_SYSTEM = ["OPERATE", "PLUGIN", "FILE", "SECURITY", "REPOSITORY", "USE MODULE"];
 
 /**
  * The kinds of objects: their words in GRANT, the number of parts of their names, their privileges.
  * @type {Record<string, [string, number, string[]]>}
  */
-const OBJECTS = {
+const HOST_OBJECTS = {
+  "A module": ["MODULE", 0, ["USE MODULE"]],
+  "The cluster": ["SYSTEM", 0, ON_SYSTEM],
+};
+
+/** @type {typeof HOST_OBJECTS} the same while the catalog is active */
+const CATALOG_OBJECTS = {
   "A table": ["TABLE", 3, ON_TABLES],
   "All tables of a database": ["ALL TABLES IN DATABASE", 2, ON_TABLES],
   "Everything in a database": ["DATABASE", 2, BUNDLES],
@@ -51,7 +49,8 @@ const OBJECTS = {
     ["CREATE TABLE", "CREATE VIEW", "CREATE MATERIALIZED VIEW", "ALTER", "DROP", "ALL"],
   ],
   "A catalog": ["CATALOG", 1, ["USAGE", "CREATE DATABASE", "ALTER", "DROP", "ALL"]],
-  "The cluster": ["SYSTEM", 0, ON_SYSTEM],
+  ...HOST_OBJECTS,
+  "The cluster": ["SYSTEM", 0, [...ON_SYSTEM, "CREATE EXTERNAL CATALOG"]],
 };
 
 /**
@@ -234,24 +233,41 @@ export async function grantRole(grantee) {
   });
 }
 
-/** @param {string} grantee quoted, with its keyword */
-export function grantPrivilege(grantee) {
+/**
+ * @param {string} grantee quoted, with its keyword
+ * @param {import("../../core/offer.js").Offer} offer
+ */
+export function grantPrivilege(grantee, { hasCatalog, modules }) {
+  const kinds = hasCatalog ? CATALOG_OBJECTS : HOST_OBJECTS;
+  /** @type {Field} */
+  const module = {
+    key: "module",
+    label: "Module",
+    suggestions: modules.map((one) => one.name),
+    shown: ({ on }) => on === "A module",
+  };
   /** @type {Field[]} */
   const parts = ["Catalog", "Database", "Name"].map((label, at) => {
-    return { key: label, label, shown: ({ on }) => at < OBJECTS[on][1] };
+    return { key: label, label, shown: ({ on }) => at < kinds[on][1] };
   });
   /** @type {Field[]} */
-  const privileges = Object.entries(OBJECTS).map(([key, [, , choices]]) => {
+  const privileges = Object.entries(kinds).map(([key, [, , choices]]) => {
     const hint = choices === BUNDLES ? BUNDLES_HINT : undefined;
     return { key, label: "Privileges", choices, hint, shown: ({ on }) => on === key };
   });
   ask({
     title: "Grant a privilege",
     verb: "Grant",
-    fields: [{ key: "on", label: "On", choices: Object.keys(OBJECTS) }, ...parts, ...privileges],
+    fields: [
+      { key: "on", label: "On", choices: Object.keys(kinds) },
+      module,
+      ...parts,
+      ...privileges,
+    ],
     statement: (values) => {
-      const [words, length] = OBJECTS[values.on];
-      const names = parts.slice(0, length).map(({ key }) => values[key]);
+      const [words, length] = kinds[values.on];
+      const named = module.shown?.(values) ? [module] : parts.slice(0, length);
+      const names = named.map(({ key }) => values[key]);
       return `GRANT ${values[values.on]} ON ${`${words} ${name(...names)}`.trim()} TO ${grantee}`;
     },
     done: "The privilege was granted",

@@ -4,15 +4,14 @@ import { count, difference } from "../../core/format.js";
 import { useLoad, useRows } from "../../core/load.js";
 import { may, TO_RESTORE } from "../../core/rights.js";
 import { link } from "../../core/route.js";
-import { positionOf, Refusal, rows } from "../../core/server.js";
+import { isUnknownDatabase, positionOf, reason, rows } from "../../core/server.js";
 import { name, text } from "../../core/sql.js";
 import { html } from "../../core/view.js";
-import { lacksMoment } from "../../core/wording.js";
 import { anchor, button, card, empty, facts, head, loaded, muted } from "../../parts/basics.js";
 import { definition } from "../lake/definition.js";
-import { atMoment, databases, INTERNAL, lakeLink } from "../lake/names.js";
+import { atMoment, databases, INTERNAL, icebergCatalogs, lakeLink } from "../lake/names.js";
 import { actionBadge, useTags } from "./feed.js";
-import { actionOf, details, pointOf } from "./reading.js";
+import { actionOf, catalogOf, details, pointOf } from "./reading.js";
 import { restore } from "./restore.js";
 
 /** @import { Row } from "../../core/server.js" */
@@ -76,12 +75,22 @@ function Difference({ change }) {
       asOf(change.Object, isDatabase, lsn, signal),
     ]);
   });
+  // A point in time that is not kept has the same error as a catalog that was dropped.
+  const isUnknown = isUnknownDatabase(state.error);
+  const present = useLoad(`${isUnknown}`, async (signal) =>
+    isUnknown ? await icebergCatalogs(signal) : [],
+  );
   const title = "Difference";
-  if (state.error instanceof Refusal && lacksMoment(state.error)) {
+  if (isUnknown && !present.data && !present.error)
+    return card(
+      { title },
+      loaded({}, () => null),
+    );
+  if (present.data?.includes(catalogOf(change))) {
     const advice = anchor("Keep the history", link(["changes", "tags"]));
     return card(
       { title },
-      empty([`${state.error.message}. `, advice, " to compare later changes."]),
+      empty([`${reason(state.error)}. `, advice, " to compare later changes."]),
     );
   }
   const [before, after] = state.data ?? [];

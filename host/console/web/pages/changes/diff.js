@@ -4,7 +4,6 @@ import { count, counted } from "../../core/format.js";
 import { useLoad } from "../../core/load.js";
 import { Refusal, reason } from "../../core/server.js";
 import { html, useState } from "../../core/view.js";
-import { neededIn } from "../../core/wording.js";
 import { metadataDiff, viewDiff } from "../../iceberg/diff-metadata.js";
 import { badge, button, card, empty, loaded, mono, muted, notice } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
@@ -33,7 +32,7 @@ export function Definitions({ sides }) {
 }
 
 /** @param {unknown} error */
-const clause = (error) => neededIn(reason(error)).replace(/\.$/, "");
+const clause = (error) => reason(error).replace(/\.$/, "");
 
 /** @param {RowDiff} found */
 function problemOf({ problem, added, mayBeEmptied }) {
@@ -122,10 +121,9 @@ function Content({ states, pair, scope }) {
  */
 function notLoaded(kind, error) {
   if (error instanceof Refusal && error.code === FORBIDDEN) {
-    const needed = neededIn(error.message);
     return notice("info", [
       html`<b>You may not read this ${kind}, so it has no diff.</b> `,
-      needed,
+      error.message,
     ]);
   }
   return notice("bad", `The ${kind} is not compared: ${clause(error)}.`);

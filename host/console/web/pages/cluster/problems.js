@@ -74,9 +74,10 @@ function ofFrontend(row) {
 
 /**
  * Returns the problems, the worst first.
- * @param {{frontends: Row[], warnings: string[], backups: Row[], metrics: Map<string, number>}} seen
+ * @param {{frontends: Row[], warnings: string[], backups: Row[], metrics: Map<string, number>,
+ *   hasCatalog?: boolean}} seen
  */
-export function problems({ frontends, warnings, backups, metrics }) {
+export function problems({ frontends, warnings, backups, metrics, hasCatalog }) {
   const metric = (/** @type {string} */ name) => metrics.get(`quorate_${name}`) ?? 0;
   const seconds = Date.now() / 1000;
   const [interval, saved] = [
@@ -105,20 +106,22 @@ export function problems({ frontends, warnings, backups, metrics }) {
     [
       upgrade,
       "info",
-      `An upgrade waits: ${upgrade?.split("; ")[0]}`,
-      "Save a backup, and run “quorate upgrade” when you trust the new program. It shows its plan first.",
+      `Upgrade: ${upgrade}`,
+      "Save a backup first, and wait until you trust the new program. The command shows its plan before it acts.",
     ],
     [
       backups[0]?.Error && !backups[0].Time,
       "warn",
       "Scheduled backups wait, because this cluster was restored or recovered",
-      "If it is the real one, take over its warehouses, or set backup_location with a statement.",
+      `If it is the real one, ${hasCatalog ? "take over its warehouses, or " : ""}set backup_location with a statement.`,
     ],
     [
       unheld,
       "warn",
       `The last backup is at risk: ${unheld}`,
-      "Until backups pin their files, give each catalog a history.retention that is as long as they are kept.",
+      hasCatalog
+        ? "Until backups pin their files, give each catalog a history.retention that is as long as they are kept."
+        : "",
     ],
     [
       backups[0]?.Time && backups[0].Error,

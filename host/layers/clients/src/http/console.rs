@@ -9,18 +9,23 @@
 //! | `GET /api/v1/console` | the facts that a page needs before its login |
 //! | `POST /api/v1/console/login` | a token for the user and password in `Authorization` |
 //! | `POST /api/v1/console/statement` | the result of a statement |
-//! | `GET /api/v1/console/table` | the module's answer to Iceberg's request for a table |
-//! | `GET /api/v1/console/file` | a range of a file of a table, if the module allows it |
-//! | `POST /api/v1/console/store` | the result of a test of the access to a folder |
+//! | `GET /api/v1/console/modules` | the active modules that the user may use |
+//! | `GET /api/v1/console/description` | the tables, calls and statements of one of them |
+//! | `POST /api/v1/console/call` | the answer of a service to a call |
 //! | `POST /api/v1/console/module` | the installation of the body as a module |
 //! | `GET /api/v1/console/metrics` | the same as `/metrics` |
 //! | `/api/v1/providers/..` | the steps of a login at an identity provider |
+//!
+//! [`lake`] has the routes that only the pages for the catalog need.
 
 mod calls;
+mod description;
 mod files;
 mod guard;
+mod lake;
+mod modules;
 mod provider;
-mod storage;
+mod service_call;
 
 use std::sync::Arc;
 
@@ -32,7 +37,6 @@ use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
 use guard::Siblings;
 use serde_json::{Value, json};
-use tokio::sync::Semaphore;
 
 use super::{Services, metrics, refusal};
 use crate::config::{Port, TlsMode};
@@ -40,14 +44,14 @@ use crate::session::FrontendServices;
 
 /// Returns the routes of the console. They do their own check of access.
 pub(super) fn routes(services: &Arc<dyn FrontendServices>) -> Router<Arc<dyn FrontendServices>> {
-    let reads = Extension(Arc::new(Semaphore::new(storage::READS_MAX)));
     let of_users = Router::new()
         .route("/api/v1/console/statement", post(calls::statement))
-        .route("/api/v1/console/table", get(calls::table))
-        .route("/api/v1/console/file", get(storage::file).layer(reads))
-        .route("/api/v1/console/store", post(storage::test))
+        .route("/api/v1/console/modules", get(modules::list))
+        .route("/api/v1/console/description", get(modules::describe))
+        .route("/api/v1/console/call", post(service_call::call))
         .route("/api/v1/console/module", post(calls::install))
         .route("/api/v1/console/metrics", get(metrics::metrics))
+        .merge(lake::routes())
         .layer(middleware::from_fn_with_state(Arc::clone(services), calls::identify));
     Router::new()
         .route("/", get(page))

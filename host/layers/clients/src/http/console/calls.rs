@@ -14,9 +14,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use quorate_sql::SystemPrivilege;
-use quorate_wire::{
-    Body as Content, ColumnType, Failure, HttpRequest, Reply, Value, errors, percent_encode,
-};
+use quorate_wire::{Body as Content, ColumnType, Failure, Reply, Value, errors};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value as JsonValue, json};
@@ -27,8 +25,8 @@ use crate::http::Services;
 use crate::query::Held;
 use crate::session::credentials::{Credentials, Peer, authenticate};
 use crate::session::{
-    Consistency, FrontendServices, HttpReply, MODULE_BYTES_MAX, PACKET_BYTES_MAX, Session,
-    Sessions, keep_with, require, shortened,
+    Consistency, FrontendServices, MODULE_BYTES_MAX, PACKET_BYTES_MAX, Session, Sessions,
+    keep_with, require, shortened,
 };
 use crate::types::LogPosition;
 
@@ -117,7 +115,11 @@ pub(super) fn parsed<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
     serde_json::from_slice(body).map_err(|why| invalid(format!("the request is malformed: {why}")))
 }
 
-fn open(sessions: &Arc<Sessions>, peer: &Peer, login: Authenticated) -> Result<Session, Failure> {
+pub(super) fn open(
+    sessions: &Arc<Sessions>,
+    peer: &Peer,
+    login: Authenticated,
+) -> Result<Session, Failure> {
     let mut session = sessions.open(peer.address)?;
     session.admit(login);
     Ok(session)
@@ -244,55 +246,6 @@ fn typed(value: Value, column_type: ColumnType) -> JsonValue {
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-#[derive(Deserialize)]
-pub(super) struct Table {
-    catalog: String,
-    /// The names of the namespace, joined as in Iceberg's protocol.
-    namespace: String,
-    table: String,
-    /// With `view`, the name is that of a view.
-    kind: Option<String>,
-}
-
-impl Table {
-    /// Sends a user's request to the module, for the path of the table that `rest` continues.
-    pub(super) async fn get(
-        &self,
-        (sessions, peer, login): (&Arc<Sessions>, &Peer, Authenticated),
-        rest: &str,
-        query: String,
-    ) -> Result<HttpReply, Failure> {
-        let [catalog, namespace, table] = [&self.catalog, &self.namespace, &self.table]
-            .map(|name| percent_encode(name.as_bytes()));
-        let kind = if self.kind.as_deref() == Some("view") { "views" } else { "tables" };
-        let path = format!("/v1/{catalog}/namespaces/{namespace}/{kind}/{table}{rest}");
-        let request =
-            HttpRequest { method: "GET".to_owned(), path, query, ..HttpRequest::default() };
-        Ok(open(sessions, peer, login)?.execute_http(&request).await)
-    }
-}
-
-#[derive(Deserialize)]
-pub(super) struct History {
-    /// With `all`, the table also has the snapshots that no branch or tag names.
-    snapshots: Option<String>,
-}
-
-/// Loads a table as an engine does, because SQL does not show its earlier schemas. The request has
-/// no headers, so the answer has no keys of the storage.
-pub(super) async fn table(
-    State(services): Services,
-    ConnectInfo(peer): ConnectInfo<Peer>,
-    Extension(login): Extension<Authenticated>,
-    Query(asked): Query<Table>,
-    Query(history): Query<History>,
-) -> Response {
-    let snapshots = if history.snapshots.as_deref() == Some("all") { "all" } else { "refs" };
-    let sessions = services.sessions();
-    let loaded = asked.get((sessions, &peer, login), "", format!("snapshots={snapshots}")).await;
-    answer(sessions, loaded.map(|reply| reply.body.concat()))
 }
 
 #[derive(Deserialize)]

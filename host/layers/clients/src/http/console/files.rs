@@ -49,10 +49,14 @@ mod source {
     use super::Cow;
 
     const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../console/web");
+    /// The beginnings of the names of the files that the program would not contain.
+    const LEFT_OUT: &[&str] = include!(concat!(env!("OUT_DIR"), "/console_left_out.rs"));
 
     pub fn names() -> impl Iterator<Item = String> {
         let entries = walkdir::WalkDir::new(FOLDER).sort_by_file_name().into_iter().flatten();
-        entries.filter_map(|it| Some(it.path().strip_prefix(FOLDER).ok()?.to_str()?.to_owned()))
+        entries
+            .filter_map(|it| Some(it.path().strip_prefix(FOLDER).ok()?.to_str()?.to_owned()))
+            .filter(|name| !LEFT_OUT.iter().any(|beginning| name.starts_with(beginning)))
     }
 
     pub fn content(name: &str) -> Option<Cow<'static, [u8]>> {
@@ -74,5 +78,13 @@ mod tests {
         for name in ["../tests/console.test.js", "core/../index.html", "/etc/hosts.txt", "core"] {
             assert!(find(name).is_none(), "{name}");
         }
+    }
+
+    #[test]
+    fn only_a_build_with_the_feature_has_the_pages_and_readers_of_the_catalog() {
+        for name in ["lake-console.js", "iceberg/avro.js", "vendor/hyparquet/read.js"] {
+            assert_eq!(find(name).is_some(), cfg!(feature = "lake"), "{name}");
+        }
+        assert!(find("pages/module.js").is_some());
     }
 }

@@ -33,7 +33,7 @@ const HEADERS: [(HeaderName, &str); 6] = [
     (X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (REFERRER_POLICY, "same-origin"),
     (VARY, "Origin"),
-    (ACCESS_CONTROL_ALLOW_HEADERS, "Authorization, Content-Type"),
+    (ACCESS_CONTROL_ALLOW_HEADERS, "Authorization, Content-Type, Idempotency-Key"),
     (ACCESS_CONTROL_MAX_AGE, "600"),
 ];
 /// The media types of requests with a body. No form can have them.

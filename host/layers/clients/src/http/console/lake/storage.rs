@@ -18,9 +18,10 @@ use serde::Deserialize;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
-use super::calls::{Table, answer, failed, invalid, parsed, receive};
+use super::tables::Table;
 use crate::access::Authenticated;
 use crate::http::Services;
+use crate::http::console::calls::{answer, failed, invalid, parsed, receive};
 use crate::query::Held;
 use crate::session::credentials::Peer;
 use crate::session::{FrontendServices, HttpReply, keep_with, require, shortened};

@@ -1,0 +1,103 @@
+// Learns what the active modules offer, and follows their swaps.
+
+import { edits, LIVE_MS, repeat } from "./load.js";
+import { call, reason } from "./server.js";
+import { useEffect, useShared, useState } from "./view.js";
+
+/**
+ * The form of a value in JSON.
+ * @typedef {{kind: "nothing"} | {kind: "bool"} | {kind: "text"}
+ *   | {kind: "integer", min: string, max: string} | {kind: "named", name: string}
+ *   | {kind: "optional", inner: Shape} | {kind: "list", inner: Shape} | {kind: "map", inner: Shape}} Shape
+ *
+ * @typedef {{name: string, doc: string, shape: Shape}} Member an argument, or a field of a struct
+ *
+ * @typedef {object} NamedType
+ * @property {string} name
+ * @property {string} doc
+ * @property {Member[]} [fields] of a struct
+ * @property {string[]} [choices] of an enum without fields
+ * @property {{name: string, fields: Member[]}[]} [variants] of an enum with fields
+ *
+ * @typedef {object} ServiceCall
+ * @property {string} name
+ * @property {string} doc
+ * @property {boolean} is_command
+ * @property {Member[]} arguments
+ * @property {Shape} result
+ *
+ * @typedef {object} ModuleTable
+ * @property {string[]} path the parts of its name in SQL
+ * @property {{name: string, is_integer: boolean, is_constrainable: boolean}[]} columns
+ * @property {number} key_columns 0 if the module does not name its key
+ * @property {Shape | null} row
+ *
+ * @typedef {object} Description
+ * @property {string} name
+ * @property {string} version
+ * @property {boolean} is_beside
+ * @property {string} doc
+ * @property {boolean} has_idempotency_keys
+ * @property {ModuleTable[]} tables
+ * @property {ServiceCall[]} calls
+ * @property {NamedType[]} types
+ * @property {{syntax: string, writes: boolean}[]} statements
+ *
+ * @typedef {Description & {digest: string}} ActiveModule
+ *
+ * @typedef {object} Offer
+ * @property {ActiveModule[]} modules those that the user may use, without the catalog
+ * @property {boolean} hasCatalog
+ * @property {typeof import("../lake-console.js")} [lake] the pages for an active catalog
+ * @property {string} [problem] the reason why pages are missing
+ */
+
+const LEFT_OUT = "The Iceberg catalog is active, but this build of Quorate has no pages for it.";
+const NOT_LOADED = "The pages for the Iceberg catalog could not be loaded. Load this page again.";
+
+/**
+ * @param {Offer | undefined} last its descriptions are used again
+ * @param {AbortSignal} signal
+ * @returns {Promise<Offer>}
+ */
+async function load(last, signal) {
+  const listing = await call("console/modules", { signal });
+  const describe = async (/** @type {{name: string, digest: string}} */ { name, digest }) => {
+    const path = `console/description?${new URLSearchParams({ module: name })}`;
+    const known = last?.modules.find((module) => module.digest === digest);
+    return known ?? { ...(await call(path, { signal })), digest };
+  };
+  const modules = await Promise.all(listing.modules.map(describe));
+
+  if (!listing.has_catalog) return { modules, hasCatalog: false };
+  if (last?.lake) return { modules, hasCatalog: true, lake: last.lake };
+  if (!listing.has_catalog_pages) return { modules, hasCatalog: true, problem: LEFT_OUT };
+
+  // These files come from the frontend that served the page, which may be lost by now.
+  const lake = await import("../lake-console.js").catch(() => undefined);
+  return { modules, hasCatalog: true, lake, problem: lake ? undefined : NOT_LOADED };
+}
+
+/** @param {Offer} offer */
+const fingerprint = ({ modules, hasCatalog, problem }) =>
+  JSON.stringify([modules.map((module) => module.digest), hasCatalog, problem]);
+
+/** Returns the offer once the frontend has answered or failed. It changes only with its content. */
+export function useOffer() {
+  const [offer, setOffer] = useState(/** @type {Offer | undefined} */ (undefined));
+  const edit = useShared(edits);
+  useEffect(() => {
+    let last = offer;
+    return repeat(async (signal) => {
+      // A lost frontend must not take the menu away, so an error counts only at the beginning.
+      const next = await load(last, signal).catch((error) => {
+        const problem = `The active modules are unknown. ${reason(error)}`;
+        return last ?? { modules: [], hasCatalog: false, problem };
+      });
+      if (signal.aborted || (last && fingerprint(last) === fingerprint(next))) return;
+      last = next;
+      setOffer(next);
+    }, LIVE_MS);
+  }, [edit]);
+  return offer;
+}

@@ -1,0 +1,154 @@
+// The rows of a module's table, page by page.
+//
+// The query has no order and no count, because either can read the whole table. The rows come in
+// the order in which the module stores them, and the frontend stops reading after the page.
+
+import { count } from "../../core/format.js";
+import { LIVE_MS, useLoad, useSettled } from "../../core/load.js";
+import { run } from "../../core/server.js";
+import { name, text } from "../../core/sql.js";
+import { html, onText, useState } from "../../core/view.js";
+import { badge, card, empty, failure, loaded, mono, muted } from "../../parts/basics.js";
+import { grid, resultGrid } from "../../parts/grid.js";
+import { choiceOf, editorLink } from "./names.js";
+import { definitionOf, typeName } from "./values.js";
+
+const PAGE_ROWS = 50;
+/** The number of pages. Each reads the rows of those before it, so a filter must lead further. */
+const PAGES_MAX = 100;
+/** The pause between two loads. It is above `LIVE_MS`, so it grows if a filter is slow. */
+const REFRESH_MS = 1.5 * LIVE_MS;
+/** The comparisons for a number. A key serves no range of texts. */
+const OPERATORS = ["=", ">=", "<="];
+
+/** @import { Description, ModuleTable } from "../../core/offer.js" */
+/** @typedef {{operator: string, value: string}} Filter */
+
+/**
+ * Returns the query for a table, without its limit.
+ * @param {ModuleTable} table
+ * @param {Map<string, Filter>} filters by the names of their columns
+ */
+export function queryOf(table, filters) {
+  const conditions = table.columns.flatMap((column) => {
+    const { operator = "=", value = "" } = filters.get(column.name) ?? {};
+    if (value === "") return [];
+    if (!column.is_integer) return [`${name(column.name)} = ${text(value)}`];
+    if (!/^-?\d+$/.test(value.trim())) throw new Error(`Enter a whole number for ${column.name}.`);
+    return [`${name(column.name)} ${operator} ${value.trim()}`];
+  });
+  const where = conditions.length > 0 ? ` WHERE ${conditions.join(" AND ")}` : "";
+  return `SELECT * FROM ${name(...table.path)}${where}`;
+}
+
+/**
+ * @param {ModuleTable["columns"][number]} column
+ * @param {Filter} filter
+ * @param {(filter: Filter) => void} change
+ */
+function filterField(column, filter, change) {
+  const operators = html`<select aria-label=${`Comparison for ${column.name}`} value=${filter.operator}
+    onInput=${onText((operator) => change({ ...filter, operator }))}>
+    ${OPERATORS.map((one) => html`<option value=${one}>${one}</option>`)}
+  </select>`;
+  return html`<div class="filter" key=${column.name}>
+    <span>${column.name}</span>${column.is_integer ? operators : html`<span>=</span>`}
+    <input type="search" aria-label=${`Filter by ${column.name}`} placeholder="any" spellcheck=${false}
+      value=${filter.value} onInput=${onText((value) => change({ ...filter, value }))} />
+  </div>`;
+}
+
+/**
+ * @param {number} page
+ * @param {number} found the number of rows of the query, which asks for one more than a page has
+ * @param {(page: number) => void} turn
+ */
+function pager(page, found, turn) {
+  const [first, hasMore] = [page * PAGE_ROWS, found > PAGE_ROWS];
+  const isLast = page + 1 === PAGES_MAX;
+  const range = `Rows ${count(first + 1)} to ${count(first + Math.min(found, PAGE_ROWS))}`;
+  return html`<div class="more">
+    <button type="button" class="small" disabled=${page === 0} onClick=${() => turn(page - 1)}>Previous</button>
+    ${found > 0 && muted(hasMore && isLast ? `${range}. Use a filter to see later rows.` : range)}
+    <button type="button" class="small" disabled=${!hasMore || isLast} onClick=${() => turn(page + 1)}>Next</button>
+  </div>`;
+}
+
+/** @param {{module: Description, table: ModuleTable}} props */
+export function TableRows({ module, table }) {
+  const [filters, setFilters] = useState(/** @type {Map<string, Filter>} */ (new Map()));
+  const [turned, setTurned] = useState({ query: "", page: 0 });
+  const settled = useSettled(filters);
+  let [query, problem] = ["", /** @type {unknown} */ (undefined)];
+  try {
+    query = queryOf(table, settled);
+  } catch (error) {
+    problem = error;
+  }
+
+  // Another filter begins on the first page.
+  const page = turned.query === query ? turned.page : 0;
+  const limited = (/** @type {number} */ rows) =>
+    `${query} LIMIT ${rows}${page > 0 ? ` OFFSET ${page * PAGE_ROWS}` : ""}`;
+  const state = useLoad(
+    limited(PAGE_ROWS + 1),
+    async (signal) => {
+      const options = { settings: choiceOf(module), repeatable: true, signal };
+      return query ? run(limited(PAGE_ROWS + 1), options) : undefined;
+    },
+    REFRESH_MS,
+  );
+
+  const fields = table.columns
+    .filter((column) => column.is_constrainable)
+    .map((column) =>
+      filterField(column, filters.get(column.name) ?? { operator: "=", value: "" }, (filter) =>
+        setFilters((old) => new Map(old).set(column.name, filter)),
+      ),
+    );
+  const isFiltered = [...settled.values()].some((filter) => filter.value !== "");
+  const none = isFiltered ? "No row fits." : "The table has no row that you may see.";
+  const rows = loaded(state, (result) => [
+    result?.rows.length
+      ? resultGrid({ ...result, rows: result.rows.slice(0, PAGE_ROWS) })
+      : empty(page > 0 ? "There are no more rows." : none),
+    result &&
+      (result.rows.length > 0 || page > 0) &&
+      pager(page, result.rows.length, (next) => setTurned({ query, page: next })),
+  ]);
+  const actions =
+    query &&
+    html`<a class="button small" href=${editorLink(module, limited(PAGE_ROWS))}>Open in SQL</a>`;
+  return card(
+    { title: "Rows", actions },
+    fields.length > 0 && html`<div class="filters">${fields}</div>`,
+    problem ? failure(problem) : rows,
+  );
+}
+
+/**
+ * Describes the columns of a service's table, as far as its row is a struct.
+ * @param {Description} module
+ * @param {ModuleTable} table
+ */
+export function columnsCard(module, table) {
+  const fields = definitionOf(table.row, module.types)?.fields ?? [];
+  const lines = table.columns.map((column, at) => {
+    const field = fields.find(({ name }) => name === column.name);
+    return { ...column, field, isKey: at < table.key_columns };
+  });
+  const role = (/** @type {typeof lines[0]} */ { isKey, is_constrainable }) =>
+    isKey ? badge("key", "info") : is_constrainable && badge("index");
+  return (
+    table.row &&
+    card(
+      { title: "Columns" },
+      grid(lines, [
+        ["Column", (line) => html`<b>${line.name}</b>`],
+        ["Lookup", role],
+        ["Type", ({ field }) => field && mono(typeName(field.shape))],
+        ["Comment", ({ field }) => muted(field?.doc), "wide"],
+      ]),
+    )
+  );
+}
