@@ -129,11 +129,20 @@ fn the_commands_of_an_operator_work_and_name_no_lake() {
     }
     expect(frontend.module(&["logs"]), 0, &[]);
 
+    // Only a user who asks for the lake hears of it.
+    for command in [&["branch", "list"][..], &["lake", "check", "lake"]] {
+        let (code, reason) =
+            if is_host_only() { (2, "has no lake") } else { (1, "needs the Iceberg catalog") };
+        quorate(frontend, command).expect(code, &[reason]);
+    }
+
     let shown = frontend.mariadb().ok("SHOW MODULES");
     let facts = ["IsService", "MigratesFrom", "MigrationState"].map(|name| shown.column(name));
     assert_eq!(facts, [["true"], ["[]"], ["NULL"]]);
     assert_eq!(frontend.mariadb().ok("SHOW FRONTENDS").column("Confirmation"), ["CONFIRMED"; 3]);
-    assert_no_lake(&frontend.get("/metrics"));
+    // Alerts of earlier releases name this series, which is about any module of a release.
+    let released = r#"quorate_upgrade_waiting{part="catalog"} 0"#;
+    assert_no_lake(&frontend.get("/metrics").replace(released, ""));
     cluster.frontends.iter().for_each(|frontend| assert_no_lake(&frontend.log()));
 }
 

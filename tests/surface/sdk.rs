@@ -31,7 +31,11 @@ fn of_crate(name: &str, lib: &Path, parse: Parse) -> Lines {
     let sources = lib.parent().expect("a file is in a folder");
     let mut modules = Modules::default();
     modules.load(&[name.to_owned()], parse(lib).items, sources, parse);
-    for (name, folder) in source::internal_crates(&sources.join("..")) {
+    // An internal crate lies below the library, or beside it if several libraries depend on it.
+    let manifest = std::fs::read_to_string(sources.join("../Cargo.toml")).unwrap_or_default();
+    let mut beside = source::internal_crates(&sources.join("../.."));
+    beside.retain(|(name, _)| manifest.contains(&format!("\n{}.", name.replace('_', "-"))));
+    for (name, folder) in source::internal_crates(&sources.join("..")).into_iter().chain(beside) {
         let sources = folder.join("src");
         modules.load(&[name], parse(&sources.join("lib.rs")).items, &sources, parse);
     }

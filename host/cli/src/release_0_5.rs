@@ -15,7 +15,7 @@ pub fn plan_facts(plan: &Rows) -> PlanFacts {
         list.split_terminator(", ").map(str::to_owned).collect()
     };
     let module = |name: &str| Some(property(plan, name)?.rsplit_once(", schema ")?.0.to_owned());
-    let refuser = |refusal: String| Some(refusal.split_once(": ")?.0.to_owned());
+    let refuser = |cell: String| Some(cell.split_once(": ")?.0.to_owned());
     let missing_voters = names("MissingVoters");
     PlanFacts {
         from_module: module("From"),

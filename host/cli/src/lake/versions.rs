@@ -93,7 +93,10 @@ impl Target {
             // The exit code must be that of the statement, also if the output is closed.
             _ = table::print(&table::inert_json(&error.to_string()));
         }
-        let response = response?;
+        let response = match response {
+            Ok(response) => response,
+            Err(error) => return Err(super::explain_refusal(&mut client, error).await.into()),
+        };
         // A script can parse the output of every command in the same way.
         if self.json && matches!(response.body, Some(Body::Affected(_)) | None) {
             table::print("[]").map_err(anyhow::Error::from)?;
