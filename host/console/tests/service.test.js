@@ -113,6 +113,7 @@ test("a call shows its result or its error, its row, and the figures of all fron
   await tab.sees("ann", tab.row("aida"));
   await tab.sees("Rows 1 to 4");
   await tab.sees("The name of the guest.", tab.card("Columns"));
+  await tab.sees("u32", tab.card("Columns"));
 });
 
 test("rows come in pages, and a filter on the key leads to any of them", async () => {

@@ -26,10 +26,15 @@ import { useEffect, useShared, useState } from "./view.js";
  * @property {Member[]} arguments
  * @property {Shape} result
  *
+ * @typedef {object} TableColumn
+ * @property {string} name
+ * @property {boolean} is_integer
+ * @property {boolean} is_constrainable
+ * @property {string | null} key_type its type in Rust, if it is a part of a service's key
+ *
  * @typedef {object} ModuleTable
  * @property {string[]} path the parts of its name in SQL
- * @property {{name: string, is_integer: boolean, is_constrainable: boolean}[]} columns
- * @property {number} key_columns 0 if the module does not name its key
+ * @property {TableColumn[]} columns
  * @property {Shape | null} row
  *
  * @typedef {object} Description

@@ -5,6 +5,7 @@ import { html } from "../core/view.js";
 import { anchor, badge, empty, head } from "../parts/basics.js";
 import { icon } from "../parts/icons.js";
 import { CallForm, kindBadge, typesCard } from "./module/call.js";
+import { docText } from "./module/docs.js";
 import { CallCharts, CallFigures } from "./module/figures.js";
 import { callLink, moduleLink, tableLink, tableTitle } from "./module/names.js";
 import { overview } from "./module/overview.js";
@@ -13,13 +14,6 @@ import { definitionOf } from "./module/values.js";
 
 /** @import { Description } from "../core/offer.js" */
 /** @import { View } from "../core/view.js" */
-
-/**
- * Shows a doc comment as text, with its paragraphs. A line break within one is that of the source.
- * @param {string} [doc]
- */
-const docText = (doc) =>
-  doc && html`<span class="doc">${doc.replace(/(?<=\S)\n(?=[\p{L}`])/gu, " ")}</span>`;
 
 /**
  * @param {Description} module

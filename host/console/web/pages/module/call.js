@@ -5,6 +5,7 @@ import { reason } from "../../core/server.js";
 import { html, onText, useState } from "../../core/view.js";
 import { badge, button, card, empty, facts, mono, muted, notice } from "../../parts/basics.js";
 import { code } from "../../parts/code.js";
+import { docText } from "./docs.js";
 import { isRepeatable, newRequest, send } from "./send.js";
 import {
   choicesOf,
@@ -93,7 +94,7 @@ function ArgumentField({ argument, id, entry, problem, types, change }) {
   return html`<div class="field argument ${entry.presence === GIVEN ? "" : "unused"}">
     <label for=${id}>${argument.name}</label><small>${typeName(outer)}</small>
     <div>${control}${outer.kind === "optional" && presence}</div>
-    ${argument.doc && html`<p class="muted">${argument.doc}</p>`}
+    ${argument.doc && html`<p class="muted">${docText(argument.doc)}</p>`}
     ${problem && html`<p class="problem" id="${id}-problem" role="alert">${problem}</p>`}
   </div>`;
 }
@@ -187,13 +188,13 @@ export function typesCard(module, call) {
     /** @type {Parameters<typeof facts>[0]} */
     const lines = [];
     for (const field of fields ?? []) {
-      lines.push([field.name, [mono(typeName(field.shape)), " ", muted(field.doc)]]);
+      lines.push([field.name, [mono(typeName(field.shape)), " ", muted(docText(field.doc))]]);
     }
     for (const variant of variants ?? []) {
       lines.push([`type: "${variant.name}"`, mono(memberList(variant.fields))]);
     }
     if (choices) lines.push(["one of", mono(choices.join(", "))]);
-    return html`<div class="part"><h3>${name} ${muted(doc)}</h3>${facts(lines)}</div>`;
+    return html`<div class="part"><h3>${name} ${muted(docText(doc))}</h3>${facts(lines)}</div>`;
   });
   return parts.length > 0 && card({ title: "Types" }, parts);
 }

@@ -3,22 +3,16 @@
 import { OTHER_CALLS, sumOf } from "../../core/call-counts.js";
 import { traffic } from "../../core/traffic.js";
 import { html, useShared } from "../../core/view.js";
-import { anchor, badge, card, muted } from "../../parts/basics.js";
-import { coloured } from "../../parts/code.js";
+import { anchor, badge, card, mono, muted } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
 import { kindBadge } from "./call.js";
+import { summaryOf } from "./docs.js";
 import { CallCharts, CallFigures, FIGURES } from "./figures.js";
 import { callLink, editorLink, tableLink, tableTitle } from "./names.js";
 import { definitionOf } from "./values.js";
 
-/** @import { Description, ServiceCall } from "../../core/offer.js" */
+/** @import { Description, ModuleTable, ServiceCall } from "../../core/offer.js" */
 /** @import { Column } from "../../parts/grid.js" */
-
-/**
- * Returns the first paragraph of a doc comment.
- * @param {string} [doc]
- */
-export const summaryOf = (doc = "") => doc.split(/\n\s*\n/)[0];
 
 /** @param {{module: Description}} props */
 function Calls({ module }) {
@@ -50,7 +44,7 @@ function statements(module) {
     grid(
       module.statements,
       [
-        ["Statement", ({ syntax }) => html`<code>${coloured(syntax)}</code>`, "wide"],
+        ["Statement", ({ syntax }) => mono(syntax), "wide"],
         ["Kind", ({ writes }) => (writes ? badge("writes", "info") : badge("reads"))],
         ["", ({ syntax }) => open(syntax), "actions"],
       ],
@@ -61,14 +55,16 @@ function statements(module) {
 
 /** @param {Description} module */
 function tables(module) {
+  const title = (/** @type {ModuleTable} */ table) =>
+    html`${anchor(tableTitle(module, table), tableLink(module, table))}
+      <div class="muted">${summaryOf(definitionOf(table.row, module.types)?.doc)}</div>`;
   return card(
     { title: "Tables" },
     grid(
       module.tables,
       [
-        ["Table", (table) => anchor(tableTitle(module, table), tableLink(module, table)), "name"],
-        ["Columns", ({ columns }) => columns.map((column) => column.name).join(", "), "badges"],
-        ["Row", ({ row }) => muted(summaryOf(definitionOf(row, module.types)?.doc)), "wide"],
+        ["Table", title, "badges"],
+        ["Columns", ({ columns }) => columns.map((column) => column.name).join(", "), "wide"],
       ],
       "The module shows no table to SQL.",
     ),

@@ -10,6 +10,7 @@ import { name, text } from "../../core/sql.js";
 import { html, onText, useState } from "../../core/view.js";
 import { badge, card, empty, failure, loaded, mono, muted } from "../../parts/basics.js";
 import { grid, resultGrid } from "../../parts/grid.js";
+import { docText } from "./docs.js";
 import { choiceOf, editorLink } from "./names.js";
 import { definitionOf, typeName } from "./values.js";
 
@@ -21,7 +22,7 @@ const REFRESH_MS = 1.5 * LIVE_MS;
 /** The comparisons for a number. A key serves no range of texts. */
 const OPERATORS = ["=", ">=", "<="];
 
-/** @import { Description, ModuleTable } from "../../core/offer.js" */
+/** @import { Description, ModuleTable, TableColumn } from "../../core/offer.js" */
 /** @typedef {{operator: string, value: string}} Filter */
 
 /**
@@ -29,7 +30,7 @@ const OPERATORS = ["=", ">=", "<="];
  * @param {ModuleTable} table
  * @param {Map<string, Filter>} filters by the names of their columns
  */
-export function queryOf(table, filters) {
+function queryOf(table, filters) {
   const conditions = table.columns.flatMap((column) => {
     const { operator = "=", value = "" } = filters.get(column.name) ?? {};
     if (value === "") return [];
@@ -42,7 +43,7 @@ export function queryOf(table, filters) {
 }
 
 /**
- * @param {ModuleTable["columns"][number]} column
+ * @param {TableColumn} column
  * @param {Filter} filter
  * @param {(filter: Filter) => void} change
  */
@@ -133,12 +134,12 @@ export function TableRows({ module, table }) {
  */
 export function columnsCard(module, table) {
   const fields = definitionOf(table.row, module.types)?.fields ?? [];
-  const lines = table.columns.map((column, at) => {
+  const lines = table.columns.map((column) => {
     const field = fields.find(({ name }) => name === column.name);
-    return { ...column, field, isKey: at < table.key_columns };
+    return { ...column, doc: field?.doc, type: field ? typeName(field.shape) : column.key_type };
   });
-  const role = (/** @type {typeof lines[0]} */ { isKey, is_constrainable }) =>
-    isKey ? badge("key", "info") : is_constrainable && badge("index");
+  const role = (/** @type {TableColumn} */ { key_type, is_constrainable }) =>
+    key_type ? badge("key", "info") : is_constrainable && badge("index");
   return (
     table.row &&
     card(
@@ -146,8 +147,8 @@ export function columnsCard(module, table) {
       grid(lines, [
         ["Column", (line) => html`<b>${line.name}</b>`],
         ["Lookup", role],
-        ["Type", ({ field }) => field && mono(typeName(field.shape))],
-        ["Comment", ({ field }) => muted(field?.doc), "wide"],
+        ["Type", ({ type }) => type && mono(type)],
+        ["Comment", ({ doc }) => muted(docText(doc)), "wide"],
       ]),
     )
   );

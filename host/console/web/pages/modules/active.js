@@ -6,9 +6,9 @@ import { traffic } from "../../core/traffic.js";
 import { html, useShared } from "../../core/view.js";
 import { anchor, badge, card, muted } from "../../parts/basics.js";
 import { grid } from "../../parts/grid.js";
+import { summaryOf } from "../module/docs.js";
 import { FIGURES, sourceOf } from "../module/figures.js";
 import { moduleLink } from "../module/names.js";
-import { summaryOf } from "../module/overview.js";
 
 /** @import { Description } from "../../core/offer.js" */
 

@@ -29,18 +29,18 @@ pub(super) fn of_module(module: &ActiveModule) -> Value {
 fn table(Relation { name, columns }: &Relation, api: &Api) -> Value {
     let stored = api.tables.iter().find(|table| table.name == name.name);
     let path: Vec<_> = name.catalog.iter().chain([&name.schema, &name.name]).collect();
-    let column = |column: &RelationColumn| {
+    let column = |(at, column): (usize, &RelationColumn)| {
         json!({
             "name": column.name,
             "is_integer": matches!(column.column_type, ColumnType::Int | ColumnType::UInt),
             "is_constrainable": column.constrainable,
+            "key_type": stored.and_then(|table| table.key.get(at)),
         })
     };
 
     json!({
         "path": path,
-        "columns": columns.iter().map(column).collect::<Value>(),
-        "key_columns": stored.map_or(0, |table| table.key.len()),
+        "columns": columns.iter().enumerate().map(column).collect::<Value>(),
         "row": stored.map(|table| shape(&table.row)),
     })
 }
