@@ -93,6 +93,9 @@ build:            ## the program, with the catalog, and with the crash points th
 	@mkdir -p $(target)/debug/compiled-modules
 	@xtask/libraries.sh offer $(target)
 
+# The first build of the tests is cheaper if it is not incremental: see xtask/rustc.sh.
+compile-tests: export NOT_INCREMENTAL ?= $(if $(wildcard $(target)/debug/deps/it-*),,tests)
+
 # One call of Cargo builds the program and the tests, so that no processor waits for the program.
 compile-tests:    ## the same, and all tests in Rust with their modules and clients
 	@xtask/libraries.sh take $(target)
@@ -165,15 +168,23 @@ ifneq ($(call wanted,defects),)
 	@$(call run_tests,defects)
 endif
 
-test-console: build  ## the console in Chromium, on three frontends and behind nginx; pictures go to target/console
+# CI cannot afford these files of host/console/tests.
+costly_console_files = $(patsubst %,host/console/tests/%.test.js,diff diff-rows large rows travel)
+stale_console_files = $(filter-out $(wildcard $(costly_console_files)),$(costly_console_files))
+console_files = $(or $(files),$(filter-out $(if $(ONLY),$(costly_console_files)),$(wildcard host/console/tests/*.test.js)))
+
+test-console: build  ## the console in Chromium; pictures go to target/console; ONLY=ci
+	$(call parts,ci)
+	$(if $(stale_console_files),$(error $(stale_console_files) is gone: correct costly_console_files in the Makefile))
 	@$(modules) catalog needs-owner faulty-rule seats kv
 	@xtask/setup.sh console chromium
 	@clients=$$(xtask/setup.sh lake) && provider=$$(xtask/setup.sh provider) && node=$$(xtask/setup.sh node) && \
-		nginx=$$(xtask/setup.sh nginx) && spark=$$(xtask/setup.sh spark) && QUORATE_NGINX=$$nginx SPARK_FOLDER=$$spark \
+		nginx=$$(xtask/setup.sh nginx) && spark=$(if $(filter %/rows.test.js,$(console_files)),$$(xtask/setup.sh spark)) && \
+		QUORATE_NGINX=$$nginx SPARK_FOLDER=$$spark \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
 		"$$node" --test --test-concurrency=1 --test-reporter=spec $${CONSOLE_TEST:+"--test-name-pattern=$$CONSOLE_TEST"} \
-		$(or $(files),host/console/tests/*.test.js)
+		$(console_files)
 
 test-wheel: $(if $(PROGRAM),,build)  ## the wheel in a new environment, with the README and the guides; ONLY=ci or ONLY=dagster
 	$(call parts,ci dagster)

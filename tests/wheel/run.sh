@@ -16,7 +16,9 @@ clients=$("$root/xtask/setup.sh" lake)
 QUORATE_DBT=$("$root/xtask/setup.sh" lake-tools)/bin/dbt
 QUORATE_NODE=$("$root/xtask/setup.sh" console chromium node)
 echo 'making the wheel'
-QUORATE_WHEEL=$("$root/xtask/wheel.sh" --draft "$program" "$work")
+# The wheel gets the machine code that the tests have beside the program, instead of compiling it again.
+QUORATE_WHEEL=$(QUORATE_COMPILED_MODULES=${program%/*}/compiled-modules "$root/xtask/wheel.sh" \
+    --draft "$program" "$work")
 export QUORATE_DBT QUORATE_NODE QUORATE_WHEEL QUORATE_CACHE=${clients%/*}
 
 "$python" -m venv environment
@@ -31,4 +33,4 @@ mkdir home
 unset PYTHONPATH
 export HOME=$work/home PATH=$work/environment/bin:$PATH
 python -m quorate.install_extensions
-python -B -m pytest -p no:cacheprovider --durations 10 "$root/tests/wheel" "${@:2}"
+python -B -m pytest -p no:cacheprovider --strict-markers --durations 10 "$root/tests/wheel" "${@:2}"

@@ -56,6 +56,7 @@ def assert_wrong(branch, revenues):
     assert (diff["marts.by_region"].rows_before, diff["marts.by_region"].rows_after) == (2, 0)
 
 
+@pytest.mark.costly
 def test_the_script_refuses_a_wrong_build_and_publishes_a_good_one(reader, quorate_lake):
     lake, before = quorate_lake, metadata_files(quorate_lake)
     wrong, good = SCRIPT.split("Main is unchanged.")
@@ -67,6 +68,7 @@ def test_the_script_refuses_a_wrong_build_and_publishes_a_good_one(reader, quora
     assert metadata_files(lake)["marts", "by_region"] != before["marts", "by_region"]
 
 
+@pytest.mark.costly
 def test_the_page_on_dbt_builds_a_model_in_main(quorate_sample, tmp_path):
     reader = Reader(tmp_path, ending=None)
     reader.join(quorate_sample.uri, f"127.0.0.1:{quorate_sample.rpc_port}")

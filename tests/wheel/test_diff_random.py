@@ -27,6 +27,7 @@ def check(history, diff, copy):
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.costly
 def test_the_diff_has_the_rows_of_except_all(lake, db, seed):
     history, is_branch = begin(lake, db, seed)
     options = {

@@ -6,6 +6,7 @@ import subprocess
 from datetime import UTC, datetime
 from pathlib import Path
 
+import pytest
 from waiting import SECONDS_MAX, wait_until
 
 PRINT_ROWS = Path(__file__).resolve().parents[2] / "host/console/tests/print-rows.js"
@@ -30,6 +31,7 @@ def test_chromium_shows_the_rows_that_duckdb_reads(quorate_sample):
     assert rows_in_chromium(quorate_sample, "products") == [list(map(str, row)) for row in products]
 
 
+@pytest.mark.costly
 def test_deleted_rows_come_back_and_their_small_files_are_compacted(quorate_sample):
     lake = quorate_sample
     whole, before = orders(lake), datetime.now(UTC).isoformat()

@@ -54,6 +54,7 @@ def test_the_example_of_the_readme_needs_only_the_wheel(newcomer):
     newcomer.follow(section("../README.md", "The lake"))
 
 
+@pytest.mark.costly
 def test_pip_installs_a_wheel_that_serves_the_sample(newcomer):
     reader = newcomer
     wheel, packages = Path(os.environ["QUORATE_WHEEL"]), reader.folder / "target/package"
@@ -67,6 +68,7 @@ def first_task(guide):
     return (ROOT / f"docs/{guide}.md").read_text("utf-8").split("\n## ")[1]
 
 
+@pytest.mark.costly
 def test_the_guides_work_in_the_order_of_the_manual_on_one_cluster(reader):
     _, _, *tasks, _ = (ROOT / "docs/start/quickstart.md").read_text("utf-8").split("\n## ")
     contents = (ROOT / "docs/README.md").read_text("utf-8")
@@ -78,6 +80,7 @@ def test_the_guides_work_in_the_order_of_the_manual_on_one_cluster(reader):
 
 
 @pytest.mark.parametrize("guide", GUIDES)
+@pytest.mark.costly
 def test_the_first_task_of_a_guide_works_on_the_sample(reader, guide):
     reader.start(START)
     reader.follow(first_task(guide))
