@@ -183,7 +183,7 @@ test-console: build  ## the console in Chromium; pictures go to target/console; 
 		QUORATE_NGINX=$$nginx SPARK_FOLDER=$$spark \
 		QUORATE_PROGRAM=$(abspath $(quorate)) QUORATE_CLIENTS=$$clients QUORATE_PROVIDER=$$provider \
 		QUORATE_MODULES=$(abspath $(target))/modules QUORATE_PICTURES=$(abspath $(target))/console \
-		"$$node" --test --test-concurrency=1 --test-reporter=spec $${CONSOLE_TEST:+"--test-name-pattern=$$CONSOLE_TEST"} \
+		"$$node" --test --test-concurrency=2 --test-reporter=spec $${CONSOLE_TEST:+"--test-name-pattern=$$CONSOLE_TEST"} \
 		$(console_files)
 
 test-wheel: $(if $(PROGRAM),,build)  ## the wheel in a new environment, with the README and the guides; ONLY=ci or ONLY=dagster
