@@ -47,3 +47,22 @@ test("Rules lists each built-in rule with all its objects", async () => {
   assert.equal(await tab.page.getByText("The properties below are those of").count(), 0);
   await tab.shoot("all-rules");
 });
+
+test("a change from before the kept history gives advice, but not if its catalog is gone", async () => {
+  await cluster.sql(
+    `CREATE EXTERNAL CATALOG plain PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.warehouse' = 'file://${cluster.folder}/plain')`,
+    "CREATE DATABASE plain.first",
+    "CREATE DATABASE plain.second",
+  );
+  await tab.go("changes");
+  await tab.row("plain.first").getByRole("link").click();
+  await tab.sees("Keep the history", tab.card("Difference"));
+  await cluster.sql(
+    "DROP DATABASE plain.first",
+    "DROP DATABASE plain.second",
+    "DROP CATALOG plain",
+  );
+  await tab.page.reload();
+  await tab.card("Difference").getByRole("alert").waitFor();
+  assert.equal(await tab.page.getByText("Keep the history").count(), 0);
+});

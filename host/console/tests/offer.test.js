@@ -49,6 +49,15 @@ test("a service that is activated beside it enters the menu, and takes calls", a
   await tab.call({ show: "aida", seat: "7", guest: "ann" }, '"guest": "ann"');
 });
 
+test("a command whose answers all get lost says so, and is sent again with its key", async () => {
+  await tab.page.route("**/call?*", (route) => route.fetch().then(() => route.abort()));
+  await tab.call({ seat: "8" }, "The command may have taken effect");
+  await tab.page.unrouteAll({ behavior: "wait" });
+  await tab.press("Send again");
+  await tab.sees('"guest": "ann"', tab.card("Answer"));
+  tab.assertQuiet(/Failed to load resource: net::ERR_/);
+});
+
 test("the pages of the lake come and go with the catalog", async () => {
   await cluster.activate("catalog@2.0.0");
   const first = ["Lake", "Changes", "Branches", "Rules", "Cluster", "Maintenance"];
