@@ -230,6 +230,8 @@ fn a_development_cluster_prints_the_url_of_its_service() {
     let answer = Ended::of(Command::new("curl").args(["--fail", &format!("{url}/openapi.json")]));
     answer.expect(0, &["/reserve"]);
     drop(cluster);
+    let audit = fs::read_to_string(dir.path().join("fe1/fe.audit.log"));
+    assert_no_lake(&audit.expect("the frontend has an audit log"));
 
     // A wrong file does not cost the data, and the cluster starts again without any file.
     expect(Ended::of(&mut dev(&["--reset", "--module", "/nowhere/m.wasm"])), 2, &["m.wasm"]);

@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use anyhow::Context;
-use quorate_refusal::is_transient;
 use quorate_sql::quote_string;
+use quorate_wire::contract::CATALOG_MODULE;
 
 use super::{Arguments, Member, SETUP_TIMEOUT};
 use crate::client::{Client, Connector, execute, rows};
@@ -39,13 +39,15 @@ pub(super) async fn prepare(
     let mut client = first.connect(connector).await?;
     let wanted = arguments.retention.as_deref();
     let is_asked_for = arguments.sample || wanted.is_some();
+    if !is_asked_for && !has_catalog_as_default(&mut client).await? {
+        return Ok(Contents::NoLake);
+    }
+
     let is_needed = is_asked_for || (arguments.json && arguments.module.is_none());
     let retention = format!("'history.retention' = {}", quote_string(wanted.unwrap_or(RETENTION)));
     let catalogs = match rows(&mut client, "SHOW CATALOGS", SETUP_TIMEOUT).await {
-        // Other modules have no catalogs, and their clusters start again without --module.
-        Err(error) if !is_needed || !(is_asked_for || is_transient(&error)) => {
-            return Ok(Contents::NoLake);
-        }
+        // Somebody's own module may have that name too.
+        Err(_) if !is_needed => return Ok(Contents::NoLake),
         catalogs => catalogs.context("cannot list the catalogs")?,
     };
     let mut names = catalogs.rows.iter().filter_map(|row| row.values.first());
@@ -72,6 +74,15 @@ pub(super) async fn prepare(
     let has_sample = create_sample(&url, &access, &mut client).await;
     let has_sample = has_sample.context("cannot finish the sample; try again, or omit --sample")?;
     Ok(if has_sample { Contents::Sample } else { Contents::Lake })
+}
+
+/// Asks the host. Another module would count a statement about catalogs as a failed call.
+async fn has_catalog_as_default(client: &mut Client) -> anyhow::Result<bool> {
+    let modules = rows(client, "SHOW MODULES", SETUP_TIMEOUT).await?;
+    Ok(modules.rows.iter().any(|row| {
+        let has = |column, value| table::cell(&modules, row, column).as_deref() == Some(value);
+        has("Name", CATALOG_MODULE) && has("Kind", "default")
+    }))
 }
 
 /// Creates the catalog, with a folder in `dir`. One statement does so, because a start can be

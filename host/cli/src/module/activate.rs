@@ -127,14 +127,17 @@ impl Activation<'_> {
         if !show.plan {
             return self.run(client).await;
         }
-        let plan = self.print_plan(client).await?;
+        let plan = self.plan(client).await?;
+        table::print_rows(&plan.rows)?;
         self.hints(&plan).for_each(|hint| table::print_error(&format!("hint: {hint}")));
         Ok(())
     }
 
     /// Prints the plan, carries it out, and follows the migration.
     pub async fn run(&self, client: &mut Client) -> Result<(), Exit> {
-        let plan = self.print_plan(client).await?;
+        let mut plan = self.plan(client).await?;
+        plan.omit_reason();
+        table::print_rows(&plan.rows)?;
 
         // With FROM, the cluster refuses if another module has become active since the plan.
         let from = plan.facts.from_module.as_deref().map_or_else(|| "NONE".into(), quote_string);
@@ -159,11 +162,9 @@ impl Activation<'_> {
         migration::watch(client, plan.beside()).await
     }
 
-    async fn print_plan(&self, client: &mut Client) -> anyhow::Result<ActivationPlan> {
+    async fn plan(&self, client: &mut Client) -> anyhow::Result<ActivationPlan> {
         let statement = format!("{}{}", self.head, self.clauses());
-        let plan = ActivationPlan::of(client, &statement, TIMEOUT).await?;
-        table::print_rows(&plan.rows)?;
-        Ok(plan)
+        ActivationPlan::of(client, &statement, TIMEOUT).await
     }
 
     /// Returns the clauses that follow `FROM`, each after a space.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate::proto::client::Rows;
+use quorate::proto::client::{Rows, value};
 
 use crate::client::{Client, rows};
 use crate::{release_0_5, table};
@@ -16,6 +16,8 @@ pub struct ActivationPlan {
     pub facts: PlanFacts,
     /// The rows for people.
     pub rows: Rows,
+    /// True if the frontend has said by a code that it would refuse.
+    is_refused: bool,
 }
 
 /// The modules and the frontends of a plan.
@@ -52,11 +54,24 @@ impl ActivationPlan {
             None => release_0_5::plan_facts(&answer),
         };
 
+        let is_refused = table::property(&answer, "VerdictCode").as_deref() == Some("REFUSED");
         answer.rows.retain(|row| {
             let property = row.values.first().map(table::text).unwrap_or_default();
             !FOR_PROGRAMS.contains(&property.as_str())
         });
-        Ok(Self { facts, rows: answer })
+        Ok(Self { facts, rows: answer, is_refused })
+    }
+
+    /// Leaves the reason out of a refusing verdict. For a command whose error will give it.
+    pub fn omit_reason(&mut self) {
+        for row in &mut self.rows.rows {
+            if let [property, verdict] = &mut row.values[..]
+                && self.is_refused
+                && table::text(property) == "Verdict"
+            {
+                verdict.value = Some(value::Value::Text("it would be refused".to_owned()));
+            }
+        }
     }
 
     /// Returns the token that approves the breaking changes, if there are any.
