@@ -96,8 +96,8 @@ fn a_location_that_is_wrong_or_unsafe_is_refused() {
     for (location, why) in [
         ("backups".to_owned(), "the URL of a location"),
         ("file:///a/../b".to_owned(), "'..'"),
-        (url(warehouse.join("saved")), "in the warehouse"),
-        (url(dir.path().join("link/saved")), "in the warehouse"),
+        (url(warehouse.join("saved")), "where a module keeps its files"),
+        (url(dir.path().join("link/saved")), "where a module keeps its files"),
         (url(frontend.meta_dir().join("saved")), "meta_dir"),
         (url(dir.path().join("unmounted/saved")), "cannot create it"),
     ] {

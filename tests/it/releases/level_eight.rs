@@ -12,7 +12,11 @@ use super::{FIRST, Release, password};
 
 #[test]
 fn versions_protected_main_proven_compactions_and_layouts_outlast_the_release() {
-    let release = verify_and_upgrade("0.5.0/data.tar.xz");
+    let protected = [
+        "refused: gated.shop.orders: commit rule rule.merge-only=on",
+        "refused: gated.shop.stock: commit rule rule.merge-only=on",
+    ];
+    let release = verify_and_upgrade("0.5.0/data.tar.xz", &protected);
     assert_main_is_protected(&release);
     assert_the_job_merges_its_version(&release);
     assert_undos_and_compactions(&release);

@@ -16,7 +16,7 @@ pub(super) fn rows(release: &Release, catalog: &str) -> Vec<String> {
 
 #[test]
 fn the_data_directory_replays_to_its_digests_and_its_open_branch_is_merged() {
-    let release = verify_and_upgrade("0.3.0/data.tar.xz");
+    let release = verify_and_upgrade("0.3.0/data.tar.xz", &["no table loses a property"]);
     assert_eq!(release.sql("root", "SELECT Name FROM quorate.branches"), ["dev"]);
     assert_lake_and_merge(release);
 }
@@ -45,17 +45,17 @@ fn the_plan_of_an_upgrade_names_the_tables_whose_next_append_is_refused_or_chang
     analyst.error("SHOW PROC '/upgrade'", "PLUGIN");
 }
 
-/// Replays the log of an archive, and starts its frontend with today's level and catalog.
-pub(super) fn verify_and_upgrade(archive: &str) -> Release {
+/// Replays the log of an archive, and starts its frontend with today's level and catalog. The plan
+/// of the upgrade must have the texts `next_appends`.
+pub(super) fn verify_and_upgrade(archive: &str, next_appends: &[&str]) -> Release {
     let mut release = Release::with_archive(&FIRST, archive);
     release.quorate(&["verify", "--meta-dir", &release.meta_dir()]).expect(0, &[]);
     release.frontend.start_and_wait();
     // A later release must also migrate the rows in the layer of the branch.
     let catalog = "SELECT Version FROM quorate.modules WHERE Name = 'catalog' AND State = 'ACTIVE'";
     if release.sql("root", catalog) != [VERSION] {
-        release
-            .quorate(&["upgrade", "--yes"])
-            .expect(0, &["no table loses a property", "cannot be lowered"]);
+        let printed = [next_appends, &["cannot be lowered"]].concat();
+        release.quorate(&["upgrade", "--yes"]).expect(0, &printed);
     }
     release
 }
