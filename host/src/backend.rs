@@ -176,10 +176,10 @@ impl Backend for Services {
             Statement::Module(Request::Text(text)) => {
                 match browse::Question::of(&text, context.database.as_deref()) {
                     Some(question) => step(false, self.browse(context, text, question)),
-                    None => self.run_step(context, Request::Text(text)).boxed(),
+                    None => self.run_counted(context, Request::Text(text)).boxed(),
                 }
             }
-            Statement::Module(request) => self.run_step(context, request).boxed(),
+            Statement::Module(request) => self.run_counted(context, request).boxed(),
             Statement::Select(scope, sql) => step(changes, self.run_select(context, scope, sql)),
             Statement::Cluster(statement) => step(changes, self.run_cluster(context, statement)),
             Statement::Lifecycle(statement) => {

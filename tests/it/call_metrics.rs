@@ -14,6 +14,7 @@ fn each_call_has_its_requests_errors_and_fuel_and_no_client_can_add_a_series() {
     assert_eq!(statuses, [200, 200, 409]);
     sql.ok("call RESERVE('aida', 3, 'bob')");
     assert_eq!(client.call("taken", &json!({"show": "aida"})).body, json!([1, 2, 3]));
+    sql.ok("SHOW DATABASES; SHOW TABLES FROM seats");
     for number in 0..5 {
         assert_eq!(client.call(&format!("made_up_{number}"), &json!({})).status, 404);
     }
@@ -27,7 +28,7 @@ fn each_call_has_its_requests_errors_and_fuel_and_no_client_can_add_a_series() {
         assert_eq!(called.metric(&series("call_duration_seconds_count", call)), Some(requests));
         assert_eq!(other.metric(&series("calls_total", call)), None);
     }
-    assert!(called.metric(&series("call_errors_total", "(other)")) >= Some(5.0));
+    assert_eq!(called.metric(&series("call_errors_total", "(other)")), Some(5.0));
     assert!(!called.get("/metrics").contains("made_up"));
 
     // Both frontends apply the four commands, with the same fuel. A query has none.

@@ -22,7 +22,6 @@ use quorate_sql::{begins_with_any, quote_string, redacted};
 use quorate_wire::{Codec, Failure, Reply, errors, method_and_path};
 use tokio::time::{Instant, timeout_at};
 
-use self::counted::CountedRequest;
 use self::documents::Written;
 use self::failures::rejected;
 use self::stages::{PendingCommand, StagedRequest};
@@ -104,11 +103,7 @@ impl Services {
     ) -> Result<Step, Failure> {
         let mut epilogue = None;
         let text = if let Request::Text(text) = &request { Some(text.clone()) } else { None };
-        let counted = CountedRequest::begin(self.cluster.machine(), &context, &request);
         let mut answer = self.run_stages(&context, request, &mut epilogue).await;
-        if let Some(counted) = counted {
-            counted.end(&answer);
-        }
         if let Some(text) = text {
             answer = answer.map_err(|failure| self.with_other_module(&context, &text, failure));
         }

@@ -6,12 +6,30 @@ use quorate_wire::api::Call;
 use quorate_wire::{Api, Body, Failure, method_and_path};
 use tokio::time::Instant;
 
+use super::Services;
 use crate::session::{Request, StatementContext, Step};
 use crate::state_machine::{CallCounter, Machine, OTHER_CALL};
 
+impl Services {
+    /// Executes a client's request, and counts it. The host's own questions to a module, such as
+    /// whether it knows `SHOW DATABASES`, fail by design and must not look like its errors.
+    pub(in crate::backend) async fn run_counted(
+        &self,
+        context: StatementContext,
+        request: Request,
+    ) -> Result<Step, Failure> {
+        let counted = CountedRequest::begin(self.cluster.machine(), &context, &request);
+        let answer = self.run_step(context, request).await;
+        if let Some(counted) = counted {
+            counted.end(&answer);
+        }
+        answer
+    }
+}
+
 /// A request that runs. It is counted when it is dropped, so a request whose client has left or
 /// whose time is up counts too, as an error.
-pub struct CountedRequest {
+struct CountedRequest {
     counter: Arc<CallCounter>,
     began: Instant,
     has_failed: bool,
@@ -19,7 +37,7 @@ pub struct CountedRequest {
 
 impl CountedRequest {
     /// Returns `None` if the session's module is not active: a client chooses that name freely.
-    pub fn begin(machine: &Machine, context: &StatementContext, request: &Request) -> Option<Self> {
+    fn begin(machine: &Machine, context: &StatementContext, request: &Request) -> Option<Self> {
         let view = machine.view();
         let active = view.module(context.module.as_deref())?;
         let call = active.module.api().and_then(|api| called(api, request));
@@ -28,7 +46,7 @@ impl CountedRequest {
     }
 
     /// Counts the request with its answer.
-    pub fn end(mut self, answer: &Result<Step, Failure>) {
+    fn end(mut self, answer: &Result<Step, Failure>) {
         self.has_failed = match answer.as_ref().map(|step| &step.answer.reply.body) {
             Ok(Body::Http(answer)) => answer.status >= 400,
             Ok(_) => false,
