@@ -29,8 +29,10 @@ const ABOUT_THE_LAKE: [&str; 9] = [
     "host/src/backend/proc/queries.rs",
 ];
 
-/// Released names, and the ways to the files above. Any file may use them.
-const FIXED_NAMES: [&str; 13] = [
+/// Released names, the ways to the files above, and a hash function. Any file may use them.
+const FIXED_NAMES: [&str; 15] = [
+    "blake3",
+    ", lake};",
     "TAKE OVER WAREHOUSE",
     "TakeOverWarehouse",
     "LakeWorkerConfig",

@@ -84,16 +84,16 @@ pub const LOCATION_IS_PINNED: &str = "the previous owner may have made commits t
     WAREHOUSE";
 /// The warning after a take-over with [`ContractStatement::PauseDeletion`].
 pub const DELETION_IS_PAUSED: &str = "maintenance is paused, because this module cannot protect \
-    the commits of the previous owner. Keep writers out, run `quorate lake check`, register what it \
-    names, and then run RESUME MAINTENANCE";
+    the commits of the previous owner. Keep writers out, run `quorate lake check`, register what \
+    it names, and then run RESUME MAINTENANCE";
 /// The remark on a take-over that fails after [`ContractStatement::PauseDeletion`].
 pub const DELETION_STAYS_PAUSED: &str = ". Maintenance stays paused until RESUME MAINTENANCE";
 /// The advice for an external file that is too large.
 pub const SHRINK_FILE: &str =
     " (make it smaller: for an Iceberg table, expire old snapshots and remove unused schemas)";
 
-/// Reads the answer to [`ContractStatement::PinBackup`]: the LSN of the pin, or `None` if the module
-/// has nothing to keep.
+/// Reads the answer to [`ContractStatement::PinBackup`]: the LSN of the pin, or `None` if the
+/// module has nothing to keep.
 ///
 /// # Errors
 /// Says what the answer lacks.

@@ -14,8 +14,8 @@ use crate::contract::{GRANT_COLUMNS, ModuleTable};
 use crate::state_machine::{ALL_USERS, Accounts, MachineView, system_privileges};
 use crate::types::{AccountName, Caller, Cancel, Granted, Rejection};
 
-/// The number of rows of the module's grants after which a part ends at the next object. A part has at
-/// most twice as many rows.
+/// The number of rows of the module's grants after which a part ends at the next object. A part
+/// has at most twice as many rows.
 const PART_ROWS: usize = 100_000;
 
 /// An object of the module, or all of a type in a place.

@@ -64,10 +64,10 @@ fn a_module_of_a_later_release_is_refused_with_that_release() {
             "release 0.7.0 of Quorate, for quorate:feeds/watch@0.7.0",
         ),
         (importing("quorate:machine/store@1.0.0"), "release 1.0.0 of"),
-        (importing("quorate:documents/cleanup@0.4.4"), "release 0.4.4 of"),
+        (importing("quorate:documents/cleanup@0.6.4"), "release 0.6.4 of"),
         (
             importing("quorate:machine/store@0.1.1"),
-            "a release after 0.4.0 of Quorate, for quorate:machine/store@0.1.1#watch",
+            "a release after 0.6.0 of Quorate, for quorate:machine/store@0.1.1#watch",
         ),
         (exporting("quorate:hooks/idle@0.10.0"), "release 0.10.0 of"),
         (changed(&newer_machine), "quorate:machine/machine@0.1.1#idle"),
