@@ -231,7 +231,8 @@ fn a_development_cluster_prints_the_url_of_its_service() {
     answer.expect(0, &["/reserve"]);
     drop(cluster);
     let audit = fs::read_to_string(dir.path().join("fe1/fe.audit.log"));
-    assert_no_lake(&audit.expect("the frontend has an audit log"));
+    let audit = audit.expect("the frontend has an audit log");
+    assert!(audit.contains("SHOW MODULES") && !audit.contains("SHOW CATALOGS"), "{audit}");
 
     // A wrong file does not cost the data, and the cluster starts again without any file.
     expect(Ended::of(&mut dev(&["--reset", "--module", "/nowhere/m.wasm"])), 2, &["m.wasm"]);
