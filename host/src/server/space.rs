@@ -4,6 +4,7 @@
 //! | free space | action |
 //! |---|---|
 //! | below the low watermark | refuse commands of modules; a leader transfers leadership |
+//! | too small for the merges with which the state is behind | the same |
 //! | below a quarter of it | release the reserved file, so votes and membership can be stored |
 //! | above the low watermark | accept writes again |
 //! | above it by the size of the reserved file | write the reserved file again |
@@ -128,6 +129,15 @@ impl DiskSpace for Disk {
     }
 }
 
+/// Returns the free space below which writes are refused.
+///
+/// If a merge fills the disk, RocksDB begins no other one without room for all of its input. Then
+/// even deleted rows would never free their space. So writes stop while the merge still fits, with
+/// a quarter of the low watermark to spare for the log.
+fn needed_bytes(low_bytes: u64, backlog_bytes: u64) -> u64 {
+    low_bytes.max(backlog_bytes.saturating_add(low_bytes / 4))
+}
+
 /// Refuses writes while the disk is nearly full, and transfers leadership away if this frontend
 /// leads. Before that, the log and the compiled modules give way. Returns after `stop` is cancelled
 /// and a running check of the disk has ended.
@@ -148,15 +158,17 @@ pub(super) async fn watch_space(
         let machine = cluster.machine().clone();
         let look = move || {
             machine.leave_free(low_bytes.saturating_add(low_bytes / CODE_MARGIN_PART));
-            looked_at.look(low_bytes)
+            (looked_at.look(low_bytes), machine.backlog_room_bytes())
         };
-        if let Ok(Some(room)) = cluster.blocking(look).await {
-            let margin_bytes = room.free_bytes.saturating_sub(low_bytes);
+        if let Ok((Some(room), backlog_bytes)) = cluster.blocking(look).await {
+            let needed_bytes = needed_bytes(low_bytes, backlog_bytes);
+            let margin_bytes = room.free_bytes.saturating_sub(needed_bytes);
             is_tight.send_replace(margin_bytes < low_bytes / TIGHT_MARGIN_PART);
-            if room.free_bytes / AMPLE > low_bytes {
+            if room.free_bytes / AMPLE > needed_bytes {
                 pause = AMPLE_LOOK_INTERVAL;
             }
-            let is_full = room.level >= SpaceLevel::Low;
+            let lacks_room_to_merge = backlog_bytes > 0 && room.free_bytes < needed_bytes;
+            let is_full = room.level >= SpaceLevel::Low || lacks_room_to_merge;
             let has_changed = is_full != proposer.is_full();
             if has_changed || measured.is_none_or(|at| at.elapsed() >= USAGE_INTERVAL) {
                 let disk = Arc::clone(&disk);
@@ -165,7 +177,13 @@ pub(super) async fn watch_space(
             }
             if has_changed {
                 let used = health.disk_use().map(|used| format!("; {used}")).unwrap_or_default();
-                let change = if is_full { "refused" } else { "accepted again" };
+                let change = if room.level >= SpaceLevel::Low {
+                    "refused"
+                } else if lacks_room_to_merge {
+                    "refused until the compaction of the state has caught up"
+                } else {
+                    "accepted again"
+                };
                 tracing::warn!(
                     "{} bytes of disk space free: writes are {change}{used}",
                     room.free_bytes

@@ -14,6 +14,12 @@ impl Machine {
         self.shared.state.compact(from)
     }
 
+    /// Returns the free disk space that the state's backlog of flushes and merges needs. May block.
+    #[doc(hidden)]
+    pub fn backlog_room_bytes(&self) -> u64 {
+        self.shared.state.backlog_room_bytes()
+    }
+
     /// Replaces the published view, which keeps all changes that were forgotten after the last
     /// entry. If another entry is being applied, that entry brings a new view.
     fn renew_view(&self) {

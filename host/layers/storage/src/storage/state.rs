@@ -64,6 +64,13 @@ pub trait StateStore: Send + Sync + 'static {
         None
     }
 
+    /// Returns the free disk space that the store needs to work off a backlog of flushes and
+    /// merges. Returns 0 if it keeps up with the writes. May block.
+    #[doc(hidden)]
+    fn backlog_room_bytes(&self) -> u64 {
+        0
+    }
+
     /// Writes a durable copy of the current state to the new directory `dir`. The same kind of
     /// store can open it. The copy shares files with the store where possible, so both should be on
     /// one disk.

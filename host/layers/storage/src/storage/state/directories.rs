@@ -196,6 +196,10 @@ impl StateStore for StateDirectories {
         self.current.load_full().state.compact(from)
     }
 
+    fn backlog_room_bytes(&self) -> u64 {
+        self.current.load_full().state.backlog_room_bytes()
+    }
+
     fn checkpoint(&self, dir: &Path) -> Result<(), StateError> {
         self.with_current(|state| state.checkpoint(dir))
     }

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, DB, DBCompressionType, Options, ReadOptions,
-    WriteBatch,
+    WriteBatch, properties,
 };
 use tokio::sync::watch;
 
@@ -51,6 +51,9 @@ const SLICE_BYTES: u64 = 3 * FILE_BYTES;
 /// Size of the files of the next level that one table file may span, and that its merge rewrites.
 /// A disk that refuses writes must still have room for one such merge in each level.
 const MERGE_BYTES_MAX: u64 = 4 * FILE_BYTES;
+/// Size of the write buffers and of level 0 together, up to which RocksDB keeps up with the writes:
+/// one full buffer, and files that are too few for a merge.
+const USUAL_BACKLOG_BYTES: u64 = STATE_BUFFER_BYTES as u64 + BASE_LEVEL_BYTES;
 /// Maximum number of table files that are open at the same time.
 const OPEN_FILES_MAX: i32 = 512;
 /// Estimate of the bytes that a record takes up in a RocksDB batch beside its key and value.
@@ -257,6 +260,21 @@ impl StateStore for RocksState {
         to
     }
 
+    fn backlog_room_bytes(&self) -> u64 {
+        let buffers = self.db().property_int_value(properties::CUR_SIZE_ALL_MEM_TABLES);
+        let buffered_bytes = buffers.ok().flatten().unwrap_or_default();
+        let files = self.db().live_files().unwrap_or_default();
+        let new_bytes: u64 =
+            files.iter().filter(|file| file.level == 0).map(|file| file.size as u64).sum();
+        if buffered_bytes + new_bytes <= USUAL_BACKLOG_BYTES {
+            return 0;
+        }
+
+        // The buffers become files of level 0. One merge then writes all files of that level and
+        // of the next one again, before it deletes any.
+        buffered_bytes + (buffered_bytes + new_bytes + BASE_LEVEL_BYTES)
+    }
+
     fn checkpoint(&self, dir: &Path) -> Result<(), StateError> {
         Checkpoint::new(self.db())
             .and_then(|checkpoint| checkpoint.create_checkpoint(dir))
@@ -365,4 +383,31 @@ fn rocks_options(chosen: RocksStateOptions) -> Options {
     options.set_max_compaction_bytes(MERGE_BYTES_MAX);
     options.set_max_open_files(OPEN_FILES_MAX);
     options
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn files_that_wait_for_a_merge_need_their_size_again_until_they_are_merged() {
+        let folder = tempfile::tempdir().unwrap();
+        let state = RocksState::open(folder.path(), RocksStateOptions::default()).unwrap();
+        // So it is if the thread for merges is busy, or gets no processor.
+        let stalled = [("disable_auto_compactions", "true"), ("compression", "kNoCompression")];
+        state.db().set_options(&stalled).unwrap();
+        let value = Bytes::from(vec![7; 1 << 20]);
+        let write_file = || {
+            let rows = (0..40u8).map(|key| (Bytes::from(vec![key]), Some(value.clone())));
+            state.commit(rows.collect()).unwrap();
+            state.flush().unwrap();
+            state.backlog_room_bytes() >> 20
+        };
+        assert_eq!([write_file(), write_file()], [0, 0]);
+        assert_eq!(write_file(), 120 + (BASE_LEVEL_BYTES >> 20));
+
+        state.db().compact_range(None::<&[u8]>, None::<&[u8]>);
+        assert_eq!(state.backlog_room_bytes(), 0);
+    }
 }
