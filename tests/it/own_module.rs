@@ -215,6 +215,28 @@ fn a_first_start_checks_its_module_before_it_writes_and_a_restart_needs_none() {
 }
 
 #[test]
+fn an_initial_member_that_has_lost_its_disk_joins_again_without_the_file() {
+    let dir = crate::folder();
+    let new = |at| Frontend::new(&dir.path().join(format!("fe{at}")), None, Some(modules::SEATS));
+    let mut members = [0, 1, 2].map(new);
+    let list = members.each_ref().map(Frontend::address).join(",");
+    for member in &mut members {
+        member.configure("initial_members", &list);
+        member.start();
+    }
+    members.iter_mut().for_each(Frontend::wait_ready);
+    reserve(&members[0], 1);
+    assert_eq!(taken(&members[2]), json!([1]));
+
+    let emptied = &mut members[2];
+    emptied.stop();
+    fs::remove_dir_all(emptied.meta_dir()).expect("the frontend has had data");
+    emptied.forget_module();
+    emptied.start_and_wait();
+    assert_eq!(taken(emptied), json!([1]));
+}
+
+#[test]
 fn a_development_cluster_prints_the_url_of_its_service() {
     let (dir, base_port) = (crate::folder(), free_dev_ports());
     let dev = |more: &[&str]| {

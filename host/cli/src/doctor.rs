@@ -171,7 +171,8 @@ fn files_of_options(arguments: &start::Arguments, config: &Config) -> Vec<Findin
     };
     let mut found = Vec::new();
     if first_module::may_found(config, arguments.joins())
-        && let Err(Exit { error, .. }) = first_module::check(arguments.module.as_deref())
+        && let Err(Exit { error, .. }) =
+            first_module::check_start(config, arguments.module.as_deref())
     {
         found.push(Verdict::Failed.of("files", format!("--module: {error:#}")));
     } else if let Some(file) = arguments.module.as_deref()

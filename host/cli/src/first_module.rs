@@ -22,6 +22,17 @@ pub fn may_found(config: &Config, joins: bool) -> bool {
     !joins && !has_data(&config.meta_dir) && (is_initial || !members.is_set())
 }
 
+/// Checks the module of a start that [may found](may_found) a cluster, and returns a warning.
+pub fn check_start(config: &Config, file: Option<&Path>) -> Result<Option<String>, Exit> {
+    // An initial member that has lost its disk starts in the same way, and then needs no module.
+    if config.members.is_set() && file.is_none() && CATALOG.is_none() {
+        let warning = "this build contains no module: if the initial members have no cluster yet, \
+                       start each of them with --module FILE";
+        return Ok(Some(warning.to_owned()));
+    }
+    check(file).map(|()| None)
+}
+
 /// Checks that a new cluster has a module: this file, or else the program's catalog. Does not
 /// compile the file, which can take minutes.
 pub fn check(file: Option<&Path>) -> Result<(), Exit> {

@@ -239,7 +239,7 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
     warnings.extend(quorate::server::check_files(&config, joins).map_err(Exit::usage)?);
     warnings.extend(edition::check_worker(&config).map_err(Exit::usage)?);
     if first_module::may_found(&config, joins) {
-        first_module::check(arguments.module.as_deref())?;
+        warnings.extend(first_module::check_start(&config, arguments.module.as_deref())?);
     }
     let limits = quorate::server::doctor::check_limits(&config);
     warnings.extend(limits.map_err(|reason| Exit::usage(anyhow!(reason)))?);

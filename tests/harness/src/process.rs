@@ -188,6 +188,11 @@ impl Frontend {
         client.login(user, password)
     }
 
+    /// Lets the next starts name no first module.
+    pub fn forget_module(&mut self) {
+        self.module = None;
+    }
+
     /// Runs `quorate module` with this frontend as its endpoint.
     ///
     /// # Panics

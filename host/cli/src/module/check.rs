@@ -58,6 +58,11 @@ pub async fn check_at(
     let limit = limit.map_or_else(String::new, |limit| format!(" LIMIT {limit}"));
     let statement = format!("CHECK MODULE {}{beside}{limit}", quorate_sql::quote_string(module));
     let found = latest_rows(client, &statement, timeout).await.map_err(|error| {
+        // The new version may be the one whose commands can make room.
+        if is_error(&error, errors::DISK_FULL) {
+            let hint = format!("to go without the check: quorate module activate {module}");
+            return with_hint(&error, &hint);
+        }
         if !is_error(&error, errors::TIMEOUT) {
             return error;
         }

@@ -31,13 +31,21 @@ pub struct Inspection {
 }
 
 impl Runtime {
-    /// Checks the size and the first bytes of a module's file, without compiling it.
+    /// Makes the checks of a module's file that need no compilation.
     ///
     /// # Errors
-    /// Fails if the file is too large, or is no component.
+    /// Fails if the file is too large, is no component, or has an import of another host, such as
+    /// WASI.
     #[doc(hidden)]
     pub fn check_form(bytes: &[u8]) -> Result<(), LoadError> {
-        check_preamble(bytes)
+        check_preamble(bytes)?;
+        let imports = structure::names(bytes).0.into_iter();
+        let foreign = imports.filter(|name| !name.starts_with(interfaces::NAMESPACE));
+        let foreign: Vec<_> = foreign.map(str::to_owned).collect();
+        if !foreign.is_empty() {
+            return Err(LoadError::Forbidden(foreign));
+        }
+        structure::check(bytes)
     }
 
     /// Reads a component's imports and exports, even if the component could not be loaded as a
@@ -93,6 +101,14 @@ mod tests {
         let imports =
             [import("wasi:clocks/wall-clock@0.2.0"), import("quorate:machine/store@0.1.0#steal")];
         assert_eq!((&found.imports[..], found.interface), (&imports[..], None));
+    }
+
+    #[test]
+    fn an_import_of_wasi_is_found_without_a_compilation() {
+        let wasi = "wasi:clocks/wall-clock@0.2.0";
+        let bytes = wat::parse_str(format!("(component (import \"{wasi}\" (instance)))")).unwrap();
+        assert_eq!(Runtime::check_form(&bytes), Err(LoadError::Forbidden(vec![wasi.to_owned()])));
+        assert_eq!(Runtime::check_form(&guest()), Ok(()));
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub(super) const MACHINE: &str = "quorate:machine/machine@0.1.0";
 pub(super) const JUDGING: &str = "quorate:rule/judging@0.2.2";
 pub(super) const PANICS: &str = "quorate:rule/panics@0.2.2";
 /// The beginning of the names of all interfaces of Quorate.
-const NAMESPACE: &str = "quorate:";
+pub(super) const NAMESPACE: &str = "quorate:";
 /// The first level and release that accept an import with another, compatible version.
 const RANGES_SINCE: (Level, &str) = (Level::SECOND, "0.2.0");
 
