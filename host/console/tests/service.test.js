@@ -159,6 +159,27 @@ test("structs, options and wide integers arrive whole, and hostile text stays te
   assert.equal(await tab.page.locator("main img").count(), 0);
 });
 
+test("a full disk is told at once, and a command that frees space still runs", async () => {
+  const setLimit = (/** @type {number} */ bytes) =>
+    cluster.sql(`ADMIN SET FRONTEND CONFIG ('min_free_disk_bytes' = '${bytes}')`);
+  const allAnswer = (/** @type {number | undefined} */ code) =>
+    eventually(async () => {
+      for (const index of [0, 1, 2])
+        assert.equal((await callAt(index, "notify", { text: "any room?" }))?.code, code);
+    });
+  await setLimit(2 ** 50);
+  await allAnswer(1021);
+
+  await openCall("reserve");
+  await tab.call({ show: "aida", seat: "99", guest: "ann" }, "nearly full");
+  assert.doesNotMatch(await tab.card("Answer").innerText(), /attempts/);
+  await openCall("clear");
+  await tab.call({ show: "carmen" }, "Status 200");
+
+  await setLimit(2 ** 20);
+  await allAnswer(undefined);
+});
+
 test("a user sees and calls a module only with USE MODULE, and the audit log has it", async () => {
   await cluster.sql("CREATE USER clerk IDENTIFIED BY 'c'");
   const clerk = await Tab.open(browser, cluster.urls[1]);

@@ -8,6 +8,8 @@ const [ATTEMPTS_MAX, PAUSE_MS] = [8, 1000];
 const ATTEMPT_MS = 20_000;
 /** The error for a call that has crashed. With any other status 500, the outcome is unknown. */
 const MODULE_ABORTED = 1815;
+/** The error for a disk that is nearly full. It lasts until somebody makes room. */
+const DISK_FULL = 1021;
 const [OK, FORBIDDEN, FAILED, UNAVAILABLE] = [200, 403, 500, 503];
 
 /** @import { Description, ServiceCall } from "../../core/offer.js" */
@@ -103,7 +105,8 @@ export async function send(request, wasLost) {
   for (let attempts = 1; ; attempts++) {
     const { isLost = false, isBusy, isJudged, ...answer } = await attempt(request);
     mayHaveRun ||= isLost;
-    const goesOn = isBusy || (isLost && isRepeatable(request));
+    const mayPass = isBusy && answer.failure?.code !== DISK_FULL;
+    const goesOn = mayPass || (isLost && isRepeatable(request));
     if (!goesOn || attempts === ATTEMPTS_MAX) {
       const isInDoubt = request.isCommand && mayHaveRun && !isJudged;
       return { ...answer, attempts, ms: performance.now() - began, isInDoubt };
