@@ -306,8 +306,9 @@ impl Proof {
         self.cluster.wait_whole();
         drop(pause);
         let reason = log.lines().last().unwrap_or_default();
-        // Release 0.1.0 calls a level an engine epoch.
-        let names = ["engine epoch", "level"].map(|word| format!("{word} {}", Level::NEWEST));
+        // Release 0.1.0 calls a level an engine epoch, and 0.5.0 calls it a cluster version.
+        let words = ["engine epoch", "level", "cluster version is"];
+        let names = words.map(|word| format!("{word} {}", Level::NEWEST));
         let holds =
             code.is_some_and(|code| code != 0) && names.iter().any(|it| reason.contains(it));
         self.check("the old program on upgraded data", holds, reason);
