@@ -8,7 +8,7 @@ const [ATTEMPTS_MAX, PAUSE_MS] = [8, 1000];
 const ATTEMPT_MS = 20_000;
 /** The error for a call that has crashed. With any other status 500, the outcome is unknown. */
 const MODULE_ABORTED = 1815;
-/** The error for a disk that is nearly full. It lasts until somebody makes room. */
+/** The error for a disk that is nearly full. It can last until somebody makes room. */
 const DISK_FULL = 1021;
 const [OK, FORBIDDEN, FAILED, UNAVAILABLE] = [200, 403, 500, 503];
 
