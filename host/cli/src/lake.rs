@@ -87,7 +87,7 @@ fn progress(bar: &ProgressBar) -> impl FnMut(Progress) + Send + use<> {
 }
 
 /// Explains the refusal of a statement about the lake, if the cluster runs only other modules.
-/// Those know nothing of the statement, and find fault with its syntax.
+/// Such modules do not know the statement, and find fault with its syntax.
 async fn explain_refusal(client: &mut Client, error: anyhow::Error) -> anyhow::Error {
     if !is_error(&error, errors::SYNTAX) {
         return error;
