@@ -8,6 +8,7 @@
 //! Lines of the program's log name targets in `quorate::server`, because operators select them by
 //! these names in `sys_log_level`.
 
+mod abort;
 mod accounts;
 mod aliases;
 pub(crate) mod backups;
@@ -37,12 +38,13 @@ pub(crate) use configuration::overlay_settings;
 pub(crate) use folders::{has_folders, offers, watch_folders};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
-use quorate_sql::ClockStatement;
+use quorate_sql::{AbortStatement, ClockStatement};
 use quorate_wire::{Column, Description, Failure, HttpAnswer, Reply, errors};
 pub(crate) use show::open_access;
 use tokio::task::JoinError;
 
 use crate::access::Providers;
+use crate::cluster::aborts::Aborts;
 use crate::cluster::copies::Copies;
 use crate::cluster::{Cluster, Health, Operations};
 use crate::documents::{Charge, Documents, EngineKeys};
@@ -82,6 +84,8 @@ pub struct Services {
     sessions: Arc<OnceLock<Weak<Sessions>>>,
     /// The file of the module inside the program, if it has one.
     builtin: Option<Bytes>,
+    /// Gets past poisoned commands; none without the log.
+    aborts: Option<Aborts>,
 }
 
 impl Services {
@@ -121,11 +125,16 @@ impl Services {
             providers,
             sessions: Arc::default(),
             builtin: None,
+            aborts: None,
         })
     }
 
     pub(crate) fn with_builtin(self, builtin: Option<Bytes>) -> Self {
         Self { builtin, ..self }
+    }
+
+    pub(crate) fn with_aborts(self, aborts: Aborts) -> Self {
+        Self { aborts: Some(aborts), ..self }
     }
 
     /// Returns the place for the sessions whose statements `SHOW PROC` lists.
@@ -205,6 +214,14 @@ impl Backend for Services {
         statement: ClockStatement,
     ) -> BoxFuture<'_, Result<Answer, Failure>> {
         self.run_clock(context, statement).boxed()
+    }
+
+    fn execute_abort(
+        &self,
+        context: StatementContext,
+        statement: AbortStatement,
+    ) -> BoxFuture<'_, Result<Answer, Failure>> {
+        self.run_abort(context, statement).boxed()
     }
 
     fn describe(

@@ -78,6 +78,8 @@ pub use error::{ErrorKind, ParseError};
 pub use lexer::tokens;
 pub use like::{LikePattern, like_match};
 #[doc(hidden)]
+pub use parser::{AbortStatement, ModuleRemedy, abort_statement};
+#[doc(hidden)]
 pub use parser::{CREATE_BRANCH, branch_grant};
 pub use parser::{ClockStatement, clock_statement, place_grants, unset_properties};
 pub use parser::{catalog_statement, catalog_statement_in, data_type, host_statement};

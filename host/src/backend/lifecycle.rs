@@ -15,7 +15,7 @@ use quorate_sql::{ModuleStatement, ModuleVersion, RollbackModule};
 use quorate_wire::{Body, Column, Failure, Reply, Rows, errors};
 use rustix::fs::OFlags;
 
-use self::order::Order;
+pub(super) use self::order::Order;
 use super::{Services, blocking, permission};
 use crate::cluster::modules::install::{MODULE_BYTES_MAX, install, renew};
 use crate::maintenance::shadow::{ENTRIES_DEFAULT, ENTRIES_MAX, ShadowError, ShadowOptions};

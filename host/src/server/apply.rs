@@ -35,8 +35,8 @@ impl Apply for DurableApplier {
         let applied = self.applier.apply_run(entries, &durable);
         // A stopped log or a failed commit is permanent. Any other fault may be temporary.
         let retryable = log.check().is_ok() && !self.applier.is_broken();
-        let replies =
-            applied.map_err(|fault| ApplyError { retryable, message: fault.to_string() })?;
+        let message = |fault| with_way_out(&self.machine, entries, &fault);
+        let replies = applied.map_err(|fault| ApplyError { retryable, message: message(fault) })?;
         self.machine.count_rejected(entries, &replies);
         if let Some(last) = entries[..replies.len()].last() {
             self.log.set_applied(Lsn(last.log_id.index));
@@ -67,6 +67,15 @@ impl Apply for DurableApplier {
         self.log.set_applied(self.machine.applied().lsn);
         Ok(())
     }
+}
+
+/// Returns the words for a fault. If a command has caused it, they name that command and its module,
+/// and say how to get past it.
+fn with_way_out(machine: &Machine, entries: &[Entry], fault: &Fault) -> String {
+    let command = machine.blocked().map(|blocked| blocked.command);
+    let Some((command, entry)) = command.zip(entries.first()) else { return fault.to_string() };
+    let culprit = machine.view().culprit(entry, command.index);
+    format!("{fault}. It is blocked at {}. {}", culprit.description, culprit.way_out(command))
 }
 
 /// Converts an error of the log. It is permanent, because a log that failed once accepts no more

@@ -18,6 +18,7 @@ use super::tasks::{TaskParts, Tasks};
 use super::{Services, SetLogLevel, StartError, engine};
 use crate::access::Logins;
 use crate::backend::overlay_settings;
+use crate::cluster::aborts::{self, Aborts};
 use crate::cluster::copies::Copies;
 use crate::cluster::health::commits::CommitTimeline;
 use crate::cluster::health::report::LatestReport;
@@ -34,7 +35,7 @@ use crate::maintenance::shadow::Shadows;
 use crate::query::Memory;
 use crate::raft::{Apply, Metered, Node, NodeOptions};
 use crate::session::{Audit, Backend, Sessions, Settings};
-use crate::state_machine::Machine;
+use crate::state_machine::{Applier, CrashMarker, LoadError, Machine, OpenError};
 use crate::storage::{Identity, Log, Snapshots, StateStore};
 use crate::types::{ConnectionId, Frontend, ModuleDigest, NodeId};
 use crate::wasm::Runtime;
@@ -128,6 +129,7 @@ pub struct Assembly {
     pub tasks: Tasks,
     operations: Operations,
     copies: Copies,
+    aborts: Aborts,
     /// Addresses to ask in addition to those in the registry.
     helpers: Vec<String>,
 }
@@ -151,6 +153,7 @@ impl Assembly {
         let peers = peers.add_service(self.cluster.node().probe_service());
         let peers = peers.add_service(self.cluster.node().vote_service());
         let peers = peers.add_service(room::service(self.cluster.clone()));
+        let peers = peers.add_service(aborts::service(self.aborts.clone()));
         peers.add_service(service::service(self.operations.clone(), self.kill()))
     }
 
@@ -161,6 +164,7 @@ impl Assembly {
         let peers = peers.add_service(access.guard(self.cluster.node().vote_service()));
         let peers = peers.add_service(access.identify(self.copies.service()));
         let peers = peers.add_service(access.identify(room::service(self.cluster.clone())));
+        let peers = peers.add_service(access.identify(aborts::service(self.aborts.clone())));
         peers.add_service(access.identify(service::service(self.operations.clone(), self.kill())))
     }
 
@@ -176,7 +180,7 @@ impl Assembly {
 /// # Errors
 /// A state that cannot be used, or a Raft node that does not start.
 pub async fn assemble(parts: Parts) -> Result<Assembly, StartError> {
-    assemble_with(parts, None).await
+    assemble_with(parts, None, None).await
 }
 
 /// Returns the addresses of the other members, as long as the registry has no frontend.
@@ -186,21 +190,34 @@ fn unregistered(cluster: &Cluster, members: &[(NodeId, String)]) -> Vec<String> 
     others.map(|(_, address)| address.clone()).collect()
 }
 
-/// Works as [`assemble`], for a program that has the file of a module in it.
-pub(super) async fn assemble_with(
-    parts: Parts,
-    builtin: Option<Bytes>,
-) -> Result<Assembly, StartError> {
-    let Parts { identity, frontend, environment, log, snapshots, runtime, decorator, .. } = parts;
-    let (machine, applier) = Machine::open(parts.state, runtime.clone())?;
+/// Opens a state that this frontend may use.
+fn open_machine(
+    parts: &Parts,
+    crash_marker: Option<&Arc<CrashMarker>>,
+) -> Result<(Machine, Applier), StartError> {
+    let (machine, applier) = Machine::open(Arc::clone(&parts.state), parts.runtime.clone())?;
     if let Some(reason) = machine.quarantine() {
         return Err(StartError::Quarantine(reason));
     }
-    overlay_settings(&environment.config, &machine.view());
-    let config = environment.config.get();
+    machine.close_gate(crash_marker).map_err(|error| OpenError::from(LoadError::from(error)))?;
+
+    let config = &parts.environment.config;
+    overlay_settings(config, &machine.view());
     // The registry may have changed the kind since this frontend joined.
-    let registered = machine.view().frontend(identity.node).map(|frontend| frontend.kind);
-    engine::check(&config, registered.unwrap_or(identity.kind))?;
+    let registered = machine.view().frontend(parts.identity.node).map(|frontend| frontend.kind);
+    engine::check(&config.get(), registered.unwrap_or(parts.identity.kind))?;
+    Ok((machine, applier))
+}
+
+/// Works as [`assemble`], for a program that has the file of a module in it, and a data directory.
+pub(super) async fn assemble_with(
+    parts: Parts,
+    builtin: Option<Bytes>,
+    crash_marker: Option<&Arc<CrashMarker>>,
+) -> Result<Assembly, StartError> {
+    let (machine, applier) = open_machine(&parts, crash_marker)?;
+    let Parts { identity, frontend, environment, log, snapshots, runtime, decorator, .. } = parts;
+    let config = environment.config.get();
 
     // Call this before the Raft node starts, because the entries that it applies may set barriers.
     machine.keep_digest_barriers();
@@ -236,6 +253,7 @@ pub(super) async fn assemble_with(
     let health =
         Health::new(cluster.clone(), Arc::clone(&timeline), Arc::clone(&record), documents.clone());
     let operations = Operations::new(health.clone());
+    let aborts = Aborts::new(health.clone(), log.clone());
     let memory = Memory::of_frontend(config.client_mem_limit);
     runtime.meter_reads(memory.meters());
     let accounts = Arc::new(AppliedAccounts::new(cluster.clone()));
@@ -249,7 +267,7 @@ pub(super) async fn assemble_with(
         Arc::clone(logins.providers()),
     )?;
     let (own_sessions, copies) = (services.sessions(), services.copies.clone());
-    let backend = decorator.backend(services.with_builtin(builtin));
+    let backend = decorator.backend(services.with_builtin(builtin).with_aborts(aborts.clone()));
     let settings = Settings {
         sessions_max: config.qe_max_connection,
         trusted: config.trusted.clone(),
@@ -283,5 +301,16 @@ pub(super) async fn assemble_with(
         report: latest,
         expelled: removed,
     });
-    Ok(Assembly { cluster, health, report, expelled, sessions, tasks, operations, copies, helpers })
+    Ok(Assembly {
+        cluster,
+        health,
+        report,
+        expelled,
+        sessions,
+        tasks,
+        operations,
+        copies,
+        aborts,
+        helpers,
+    })
 }

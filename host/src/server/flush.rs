@@ -12,7 +12,8 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use crate::cluster::Cluster;
-use crate::maintenance::catch_up;
+use crate::maintenance::catch_up_marked;
+use crate::state_machine::CrashMarker;
 use crate::storage::{Log, StateDirectories};
 use crate::wasm::Runtime;
 
@@ -26,8 +27,14 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(1);
 /// Applies the entries after the last flush that the log knows to be committed. The Raft node only
 /// learns from a leader that they are. Without one, this frontend would serve a state that is older
 /// than what its clients have seen, with old passwords. Blocks.
-pub(super) fn recover_state(log: &Log, state: &Arc<StateDirectories>, runtime: &Runtime) {
-    let caught_up = catch_up(log, Arc::clone(state) as _, runtime.clone(), CATCH_UP_TIME);
+pub(super) fn recover_state(
+    log: &Log,
+    state: &Arc<StateDirectories>,
+    runtime: &Runtime,
+    crash_marker: Option<&Arc<CrashMarker>>,
+) {
+    let (state, runtime) = (Arc::clone(state) as _, runtime.clone());
+    let caught_up = catch_up_marked(log, state, runtime, CATCH_UP_TIME, crash_marker);
     if let Err(error) = caught_up {
         // The Raft node tries it again, and publishes the reason if it fails too.
         tracing::warn!("cannot apply the committed entries of the log yet: {error}");

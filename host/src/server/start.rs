@@ -29,6 +29,7 @@ use super::handover::hand_over;
 use super::identity::Arrival;
 use super::listeners::Listeners;
 use super::local::Local;
+use super::poison::{open_crash_marker, watch_hangs};
 use super::readiness::Readiness;
 use super::root_password::RootPassword;
 use super::services::{LiveEvents, LocalServices, Subscriptions};
@@ -147,7 +148,8 @@ impl Frontend {
         let snapshots = open_snapshots(&directory, &log, &state)?;
         let runtime = engine::runtime(config, &directory.modules())?;
         probes.step("recovering the state");
-        recover_state(&log, &state, &runtime);
+        let crash_marker = open_crash_marker(&directory, &log);
+        recover_state(&log, &state, &runtime, crash_marker.as_ref());
         let parts = Parts {
             identity,
             frontend: registered,
@@ -168,7 +170,7 @@ impl Frontend {
             audit: options.audit.clone(),
             decorator: Arc::new(Undecorated),
         };
-        let assembled = assemble_with(parts, builtin(&options)).await;
+        let assembled = assemble_with(parts, builtin(&options), crash_marker.as_ref()).await;
         let assembly = assembled.map_err(|error| cause(error, &log, &state_failure))?;
 
         let stop_peers = CancellationToken::new();
@@ -196,6 +198,7 @@ impl Frontend {
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
         add_tasks(&mut tasks, &cluster, access, watching, protected, &sessions);
+        tasks.add_loop("hangs", watch_hangs(health.clone(), log.clone()));
         probes.open(services, &mut tasks);
         Ok(Self {
             directory,
@@ -293,6 +296,7 @@ impl Frontend {
         let (log, audit) = (self.log, self.audit);
         let machine = self.cluster.machine().clone();
         let close = move || {
+            machine.allow_retry();
             // The next start then has no entry to apply again.
             if let Err(error) = machine.flush() {
                 tracing::warn!("cannot flush the state: {error}");

@@ -26,6 +26,7 @@ use super::snapshots::SnapshotKeeper;
 use super::space::{DiskSpace, watch_space};
 use super::tuning::Tuning;
 use crate::backend::watch_folders;
+use crate::cluster::aborts::{Aborts, Amender};
 use crate::cluster::health::agreement::check_digests;
 use crate::cluster::health::commits::{CommitTimeline, watch_commits};
 use crate::cluster::health::digest_barriers::confirm_digest_barriers;
@@ -101,6 +102,7 @@ impl Tasks {
         tasks.add_loop("health-report", report_health(health.clone(), parts.report));
         tasks.add_loop("digests", check_digests(health.clone()));
         tasks.add_loop("digest-barriers", confirm_digest_barriers(health.clone()));
+        tasks.add_loop("aborts", Amender::new(Aborts::new(health.clone(), log.clone())).run());
         tasks.add_loop("modules", ModuleCheck::new(cluster.clone()).run());
         tasks.add_loop("release", announce_release(cluster.clone(), parts.builtin));
         tasks.add_loop("waiting", log_waiting(cluster.clone()));

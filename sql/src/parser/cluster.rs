@@ -82,7 +82,7 @@ impl Parser<'_> {
         }
         Err(self.expected(
             "ADD, DROP, MODIFY FRONTEND, TRANSFER LEADER, TAKE OVER WAREHOUSE, CREATE IMAGE, SET \
-             LEVEL, CONFIRM CLOCK or RESET CLOCK",
+             LEVEL, ABORT COMMAND, CONFIRM CLOCK or RESET CLOCK",
         ))
     }
 

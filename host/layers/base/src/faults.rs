@@ -26,6 +26,12 @@ pub const CLOCK_OFFSET_FILE: &str = "QUORATE_CLOCK_OFFSET_FILE";
 /// The environment variable that replaces the id of the machine.
 pub const MACHINE_ID: &str = "QUORATE_MACHINE_ID";
 
+/// The environment variable that poisons the commands of modules whose payload contains a text:
+/// `stall:TEXT` makes them fail as a fault of the engine does, `end:TEXT` ends the process, and
+/// `hang:TEXT` never returns.
+#[doc(hidden)]
+pub const POISON: &str = "QUORATE_POISON";
+
 /// All crash points, grouped by operation.
 pub const CRASH_POINTS: [&str; 37] = [
     // Entries and the vote are written to the log.
@@ -175,6 +181,12 @@ pub enum Repair {
     /// Bytes that arrive count as a sign of life.
     #[doc(hidden)]
     Receipts,
+    /// A frontend that has promised to wait for an abort does not apply the entry.
+    #[doc(hidden)]
+    HeldEntries,
+    /// An abort is refused while a frontend that may have answered clients does not wait.
+    #[doc(hidden)]
+    FormerLeadersWait,
 }
 
 /// Takes a repair out of all frontends on this thread, or none.
@@ -191,6 +203,42 @@ pub fn lacks(repair: Repair) -> bool {
 thread_local! {
     static DEFECT: Cell<Option<Defect>> = const { Cell::new(None) };
     static LACKING: Cell<Option<Repair>> = const { Cell::new(None) };
+    static POISONED_LSN: Cell<Option<u64>> = const { Cell::new(None) };
+}
+
+/// Lets the commands of modules in one entry fail on this thread, or none.
+#[doc(hidden)]
+pub fn poison_entry(lsn: Option<u64>) {
+    POISONED_LSN.set(lsn);
+}
+
+/// Acts as a defect of the engine would, if [`poison_entry`] or [`POISON`] names this command.
+///
+/// # Errors
+/// The reason of the fault.
+#[doc(hidden)]
+pub fn meet_poison(lsn: u64, payload: &[u8]) -> Result<(), String> {
+    static SETTING: OnceLock<Option<String>> = OnceLock::new();
+    const REASON: &str = "a simulated defect of the engine";
+    if !ENABLED {
+        return Ok(());
+    }
+    if POISONED_LSN.get() == Some(lsn) {
+        return Err(REASON.to_owned());
+    }
+
+    let setting = SETTING.get_or_init(|| variable(POISON)).as_deref();
+    let Some((effect, text)) = setting.and_then(|it| it.split_once(':')) else { return Ok(()) };
+    if !payload.windows(text.len()).any(|part| part == text.as_bytes()) {
+        return Ok(());
+    }
+    match effect {
+        "end" => std::process::abort(),
+        "hang" => loop {
+            std::thread::park();
+        },
+        _ => Err(REASON.to_owned()),
+    }
 }
 
 /// Gives all frontends on this thread a defect, or none. A simulated cluster runs on one thread.

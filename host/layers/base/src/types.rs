@@ -4,6 +4,8 @@
 //! which the macros of [`quorate_wire`] define below the type. Formats that may be extended begin
 //! with a version byte.
 
+#[doc(hidden)]
+pub mod abort;
 mod account;
 mod address;
 mod any_command;

@@ -22,6 +22,7 @@
 //! | [`report_health`](health::report::report_health) | leader: asks all frontends for their status, for monitoring |
 //! | [`check_digests`](health::agreement::check_digests) | compares state digests; quarantines a state that is outvoted |
 //! | [`confirm_digest_barriers`](health::digest_barriers::confirm_digest_barriers) | compares state digests at digest barriers |
+//! | `aborts::Amender` | amends the log by committed aborts; fetches a snapshot for a state that cannot go on |
 //! | [`ModuleCheck`](modules::install::ModuleCheck) | loads installed modules and acknowledges them in the log |
 //! | [`announce_release`](upgrade::announce_release) | registers the levels and the module of this program |
 //! | [`log_waiting`](upgrade::log_waiting) | logs that a level or the module of this program waits |
@@ -38,6 +39,8 @@
 //! `membership::admission` checks a frontend that wants to join. Frontends ask each other for their
 //! status and never write it to the log, so an idle cluster writes nothing.
 
+#[doc(hidden)]
+pub mod aborts;
 #[doc(hidden)]
 pub mod changes;
 mod connections;

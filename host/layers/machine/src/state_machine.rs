@@ -31,7 +31,10 @@ mod changes;
 mod command_indexes;
 mod compact;
 mod compare;
+mod crash_marker;
+mod culprit;
 mod digest_barriers;
+mod gate;
 mod idempotency;
 mod jobs;
 mod keys;
@@ -86,8 +89,14 @@ pub use changes::{
 #[doc(hidden)]
 pub use command_indexes::AnsweredCommand;
 pub use compare::{Compared, DIFFERENCES_MAX, Difference, compare};
+#[doc(hidden)]
+pub use crash_marker::CrashMarker;
+#[doc(hidden)]
+pub use culprit::Culprit;
 use digest_barriers::DigestBarriers;
 pub use digest_barriers::{ConfirmError, DigestBarrier, Unconfirmed};
+#[doc(hidden)]
+pub use gate::Blocked;
 #[doc(hidden)]
 pub use idempotency::KeptAnswer;
 pub use jobs::Job;
@@ -146,6 +155,7 @@ struct Shared {
     published: ArcSwap<Published>,
     applied: watch::Sender<Lsn>,
     digest_barriers: DigestBarriers,
+    gate: Arc<gate::Gate>,
     /// The number of rejected commands since the start of the process, by
     /// [defect](Rejection::DEFECTS). This is only for monitoring.
     rejected: watch::Sender<BTreeMap<Rejection, u64>>,
@@ -230,6 +240,7 @@ impl Machine {
             quarantine: watch::Sender::new(quarantine(&*published.view).map_err(LoadError::from)?),
             published: ArcSwap::from_pointee(published),
             digest_barriers: DigestBarriers::new(),
+            gate: Arc::default(),
             rejected: watch::Sender::default(),
         };
         let machine = Self { shared: Arc::new(shared) };

@@ -193,6 +193,17 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(Err(Failure::of(unsupported, "this backend keeps no time"))))
     }
 
+    /// Executes `ALTER SYSTEM ABORT COMMAND`, which is no [`Statement`].
+    #[doc(hidden)]
+    fn execute_abort(
+        &self,
+        _context: StatementContext,
+        _statement: quorate_sql::AbortStatement,
+    ) -> BoxFuture<'_, Result<Answer, Failure>> {
+        let unsupported = quorate_wire::errors::UNSUPPORTED;
+        Box::pin(std::future::ready(Err(Failure::of(unsupported, "this backend has no log"))))
+    }
+
     /// Returns the columns of a query's result without running the query.
     fn describe(
         &self,

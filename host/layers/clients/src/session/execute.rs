@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use quorate_sql::limits::TEXT_BYTES_MAX;
 use quorate_sql::{
-    Account, AccountStatement, Assignment, ClockStatement, ClusterStatement, HostStatement,
-    ModuleStatement, ParseError, RoleChoice, Scope, SessionStatement, SetValue, clock_statement,
-    host_statement, is_query, quote_ident, redacted, tokens,
+    AbortStatement, Account, AccountStatement, Assignment, ClockStatement, ClusterStatement,
+    HostStatement, ModuleStatement, ParseError, RoleChoice, Scope, SessionStatement, SetValue,
+    abort_statement, clock_statement, host_statement, is_query, quote_ident, redacted, tokens,
 };
 use quorate_wire::{Body, BodyPart, ColumnType, DEFAULT_CATALOG, Failure, Reply, Value, errors};
 
@@ -22,6 +22,7 @@ use crate::session::{
 /// A parsed statement.
 enum Parsed {
     Clock(ClockStatement),
+    Abort(AbortStatement),
     /// The session answers the statement itself.
     Session(SessionStatement),
     /// `SET ROLE`.
@@ -161,6 +162,7 @@ impl Session {
                 self.execute_as(&user, &running).await
             }
             Ok(Parsed::Clock(statement)) => self.execute_clock(statement, &shown).await,
+            Ok(Parsed::Abort(statement)) => self.execute_abort(statement, &shown).await,
             Ok(Parsed::Backend(statement)) => {
                 is_query = matches!(statement, Statement::Select(..));
                 let closes =
@@ -269,6 +271,9 @@ impl Session {
             // A module may have a grammar of its own for savepoints.
             Err(_) if begins_like_a_savepoint(sql) => None,
             Err(error) => {
+                if let Some(parsed) = abort_statement(sql) {
+                    return parsed.map(Parsed::Abort).map_err(syntax);
+                }
                 return clock_statement(sql).map(Parsed::Clock).ok_or_else(|| syntax(error));
             }
             Ok(found) => found,
@@ -334,6 +339,21 @@ impl Session {
             );
             failure
         })
+    }
+
+    /// Lets the backend abort a committed command.
+    async fn execute_abort(
+        &mut self,
+        statement: AbortStatement,
+        sql: &str,
+    ) -> Result<Reply, Failure> {
+        let running = self.begin(sql, false);
+        let backend = self.sessions.backend();
+        let answer = backend.execute_abort(self.context(&running), statement);
+        let Answer { reply, lsn, .. } = running.wait(Effect::Possible, answer).await?;
+        drop(running);
+        self.take_over(lsn, &[]);
+        Ok(reply)
     }
 
     /// Lets the backend execute a statement. `SHOW PROCESSLIST` shows it as `sql`.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use crate::maintenance::error::MaintenanceError;
 use crate::maintenance::thread::run_on_apply_thread;
-use crate::state_machine::{Machine, read_mark};
+use crate::state_machine::{CrashMarker, Machine, read_mark};
 use crate::storage::{Log, StateStore};
 use crate::wasm::Runtime;
 
@@ -31,6 +31,18 @@ pub fn catch_up(
     runtime: Runtime,
     time: Duration,
 ) -> Result<(), MaintenanceError> {
+    catch_up_marked(log, state, runtime, time, None)
+}
+
+/// Works as [`catch_up`], and stops before an entry that has ended earlier processes.
+#[doc(hidden)]
+pub fn catch_up_marked(
+    log: &Log,
+    state: Arc<dyn StateStore>,
+    runtime: Runtime,
+    time: Duration,
+    marker: Option<&Arc<CrashMarker>>,
+) -> Result<(), MaintenanceError> {
     let began = Instant::now();
     let applied = read_mark(&*state.view())?.last;
     let continues = log.positions().purged <= applied;
@@ -39,6 +51,7 @@ pub fn catch_up(
     let may_recover = runtime.compiles_aside();
     run_on_apply_thread(|| {
         let (machine, mut applier) = Machine::open(state, runtime)?;
+        machine.close_gate(marker)?;
         let mut next = applied.map_or(0, |id| id.index + 1);
         let mut entries_max = usize::MAX;
         while next <= committed.index && machine.quarantine().is_none() {

@@ -6,6 +6,7 @@
 //! tables in memory, and the next attempt starts from the stored state. The length of a run has no
 //! effect on the state, so a run ends when it holds too much memory ([`RUN_BYTES_MAX`]).
 
+mod abort;
 mod accounts;
 mod activation;
 mod clock;
@@ -52,11 +53,13 @@ pub use shadow::{ComparedOutcome, Migrated, Shadow, ShadowEnd, ShouldContinue, W
 
 use super::changes::Recorder;
 use super::digest_barriers::DigestBarrier;
+use super::gate::RunGate;
 use super::position::Position;
 use super::registry::{Registry, Wait};
 use super::requests::Requests;
 use super::{Machine, Published, keys};
 use crate::storage::state::StateStore;
+use crate::types::abort::Abort;
 use crate::types::{BatchReply, Entry, LogId, Lsn};
 use crate::wasm::{EntryRun, Fault, Gaps, Overlay, Tracer};
 
@@ -107,6 +110,9 @@ struct Run<'a> {
     /// Records the calls of module functions, if an observer needs them.
     tracer: Option<Tracer>,
     guests: &'a mut Guests,
+    gate: RunGate,
+    /// The aborts with which the entry that is being applied was amended.
+    aborts: Vec<Abort>,
 }
 
 impl Applier {
@@ -225,17 +231,23 @@ impl Applier {
             digest_barriers: None,
             tracer: observer.tracer(),
             guests: &mut self.guests,
+            gate: self.machine.shared.gate.begin_run(),
+            aborts: Vec::new(),
             // The recorder is the last, because it adds rows at the end of an entry.
             observers: [observer, &mut crash_points, &mut recorder],
         };
         let mut replies = Vec::with_capacity(entries.len());
         for entry in entries {
-            replies.push(run.entry(entry)?);
+            let reply = run.entry(entry);
+            if reply.is_err() {
+                run.gate.note_fault(self.machine.shared.modules.is_compiling());
+            }
+            replies.push(reply?);
             if run.overlay.written_bytes() + run.answered_bytes > RUN_BYTES_MAX {
                 break;
             }
         }
-        let Run { mut overlay, registry, requests, position, digest_barriers, .. } = run;
+        let Run { mut overlay, registry, requests, position, digest_barriers, gate, .. } = run;
         if position != published.position
             && let Some(last) = &position.log_id
         {
@@ -244,6 +256,7 @@ impl Applier {
             let newest = entries[..replies.len()].last().map(|entry| &entry.log_id);
             assert_eq!(newest, Some(last), "not the last entry");
             durable(last)?;
+            let _committing = self.machine.shared.gate.begin_commit(gate)?;
             let (slot, digest) = position.ring_row();
             assert_eq!(overlay.get(&slot), Ok(Some(digest)), "the digest ring is behind");
             overlay.put(keys::POSITION, position.pack().into());

@@ -50,6 +50,14 @@ impl Job {
         let id = JobId { due_us, since: lsn, key: self.id.key };
         Self { id, failures: self.failures.saturating_add(1), error: Some(error), ..self }
     }
+
+    /// Works as [`failed`](Self::failed), with the longest pause: the operator needs time to
+    /// replace the module.
+    pub(super) fn aborted(self, error: String, lsn: Lsn, now_us: u64) -> Self {
+        let mut job = self.failed(error, lsn, now_us);
+        job.id.due_us = now_us.saturating_add(RETRY_PAUSE_MAX_US);
+        job
+    }
 }
 
 /// Applies the job changes that a call of a module requested at `lsn`.

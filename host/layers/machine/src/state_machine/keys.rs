@@ -49,6 +49,8 @@
 //! | `0c 00`                                 | LSN from which the change feed has no gaps     |
 //! | `0c 01 lsn:8 part:4`                    | the changes of an entry, for the change feed   |
 //! | `0c 02`                                 | the quarantine mark                            |
+//! | `0c 03`                                 | the promise not to apply an entry              |
+//! | `0d lsn:8 number:4`                     | the abort of a command                         |
 //! | `0e node:8`                             | the token with which a frontend may join       |
 //! | `0f length name 00 user:8 key`          | the answer for an idempotency key of a module  |
 //! | `0f length name 01 user:8 lsn:8 index:4`| that key, among those of its user by age       |
@@ -110,6 +112,8 @@ pub const CONNECTION_LIMITS: &[u8] = &[0x0b, 7];
 pub const CHANGES_BEGIN: Bytes = Bytes::from_static(&[0x0c, 0]);
 pub const CHANGES: &[u8] = &[0x0c, 1];
 pub const QUARANTINE: Bytes = Bytes::from_static(&[0x0c, 2]);
+pub const HOLD: Bytes = Bytes::from_static(&[0x0c, 3]);
+const ABORTS: &[u8] = &[0x0d];
 pub const JOIN_TOKENS: &[u8] = &[0x0e];
 const IDEMPOTENCY: &[u8] = &[0x0f];
 const PLACES: &[u8] = &[0x03, 6];
@@ -213,6 +217,10 @@ pub fn requests(client: u64, lsn: Lsn) -> Bytes {
 
 pub fn digest(slot: u32) -> Bytes {
     join(DIGESTS, &[&slot.to_be_bytes()])
+}
+
+pub fn abort(lsn: Lsn, earlier_aborts: u32) -> Bytes {
+    join(ABORTS, &[&lsn.0.to_be_bytes(), &earlier_aborts.to_be_bytes()])
 }
 
 pub fn recovery(lsn: Lsn) -> Bytes {
@@ -334,6 +342,7 @@ pub fn name(key: &[u8]) -> String {
         [0x0b, 5, ..] => "security integration",
         [0x0b, 6, ..] => "external group",
         [0x0b, 7, ..] => "limit on connections",
+        [0x0d, ..] => "abort of a command",
         [0x0e, ..] => "join token of a frontend",
         [0x0f, ..] => "idempotency key",
         _ => "",

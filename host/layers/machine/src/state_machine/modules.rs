@@ -227,6 +227,11 @@ impl Modules {
         self.ready.lock().modules.retain(|(own, _), _| *own >= since);
     }
 
+    /// Returns whether a module is being compiled for the thread that applies the log.
+    pub fn is_compiling(&self) -> bool {
+        self.ready.lock().compiling.values().any(Option::is_none)
+    }
+
     /// Returns whether a module is in memory.
     pub fn is_ready(&self, level: Level, digest: ModuleDigest) -> bool {
         self.ready.lock().modules.contains_key(&(Runtime::rules_since(level), digest))

@@ -1,6 +1,7 @@
 //! Tests of the state machine with real modules, on a state in memory and one on disk.
 #![allow(clippy::unwrap_used)]
 
+mod aborts;
 mod accounts;
 mod activation;
 mod beside;

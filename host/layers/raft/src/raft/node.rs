@@ -3,6 +3,7 @@
 mod member;
 mod reach;
 mod snapshot;
+mod stalled;
 mod start;
 mod status;
 mod timers;
@@ -153,6 +154,7 @@ pub struct Node {
     dial: Arc<dyn Dial>,
     stop: CancellationToken,
     tasks: TaskTracker,
+    may_lead_stalled: tokio::sync::watch::Sender<bool>,
 }
 
 impl Node {

@@ -19,6 +19,7 @@ mod follower;
 mod leader;
 mod unanswered;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -79,6 +80,8 @@ pub(super) struct Findings {
     starved: Option<(Instant, follower::Progress)>,
     /// The last LSN that the leader has applied.
     leader_lsn: u64,
+    /// On a leader, the last LSN that each voter has applied, if it has answered its last probe.
+    voter_lsns: BTreeMap<NodeId, u64>,
 }
 
 /// The state of a leader that answers and is not stuck.
@@ -107,8 +110,15 @@ enum Cause {
 impl Findings {
     pub fn new() -> Self {
         let now = Instant::now();
-        let (cause, starved) = (None, None);
-        Self { served: now, was_served: false, following: now, cause, starved, leader_lsn: 0 }
+        Self {
+            served: now,
+            was_served: false,
+            following: now,
+            cause: None,
+            starved: None,
+            leader_lsn: 0,
+            voter_lsns: BTreeMap::new(),
+        }
     }
 
     fn note(&mut self, result: Result<Service, Cause>) {

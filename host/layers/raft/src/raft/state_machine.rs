@@ -12,7 +12,7 @@
 //!
 //! After a retryable fault, the loop applies the entry again, after pauses that grow, and publishes
 //! the reason as [`Stall`]. Meanwhile the frontend votes, but does not stand for election, and a
-//! leader transfers leadership. After any other fault the loop ends, and [`Node`](super::Node)
+//! leader transfers leadership to a voter that has got further. After any other fault the loop ends, and [`Node`](super::Node)
 //! stops consensus on this frontend.
 //!
 //! A snapshot is installed between two runs, once all earlier changes of the log are durable
@@ -70,6 +70,34 @@ pub(super) struct ApplyStatus {
     /// The reason why applying is stalled. Closes when the loop has ended. If a fault has ended it,
     /// the reason stays.
     pub stall: watch::Receiver<Stall>,
+    /// Weak, because the loop ends when openraft drops its sender.
+    installs: mpsc::WeakSender<Install>,
+    barrier: LogBarrier,
+}
+
+impl ApplyStatus {
+    /// Replaces the state by a snapshot of entries that the log has committed, and that are not
+    /// applied. openraft ignores such a snapshot, because it takes those entries for applied.
+    pub async fn skip_to(&self, snapshot: Handle) -> io::Result<()> {
+        let installs = self.installs.upgrade().ok_or_else(applying_ended)?;
+        install(&self.barrier, &installs, snapshot).await
+    }
+}
+
+/// Returns when a snapshot is durable in place of the state.
+async fn install(
+    barrier: &LogBarrier,
+    installs: &mpsc::Sender<Install>,
+    snapshot: Handle,
+) -> io::Result<()> {
+    barrier().await.map_err(io::Error::other)?;
+    let (done, installed) = oneshot::channel();
+    installs.send(Install { snapshot, done }).await.map_err(|_| applying_ended())?;
+    Ok(installed.await.map_err(|_| applying_ended())??)
+}
+
+fn applying_ended() -> io::Error {
+    io::Error::other("cannot install a snapshot: applying has ended")
 }
 
 /// The proposers that wait for the outcomes of entries, by index of the entry. Only a leader has
@@ -110,6 +138,8 @@ impl StateMachine {
             committed: announced.clone(),
             applied: last.subscribe(),
             stall: stall.subscribe(),
+            installs: installs.downgrade(),
+            barrier: Arc::clone(&barrier),
         };
         let waiting = Waiting::default();
         let applying = ApplyLoop {
@@ -180,11 +210,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         meta: &SnapshotMeta<LeaderId, NodeId, Peer>,
         snapshot: Handle,
     ) -> io::Result<()> {
-        (self.barrier)().await.map_err(io::Error::other)?;
-        let (done, installed) = oneshot::channel();
-        let ended = || io::Error::other("cannot install a snapshot: applying has ended");
-        self.installs.send(Install { snapshot, done }).await.map_err(|_| ended())?;
-        installed.await.map_err(|_| ended())??;
+        install(&self.barrier, &self.installs, snapshot).await?;
         self.applied = (meta.last_log_id, meta.last_membership.clone());
         Ok(())
     }
@@ -325,6 +351,12 @@ impl ApplyLoop {
 
     async fn install(&mut self, Install { snapshot, done }: Install) -> Result<(), ApplyError> {
         let last = snapshot.manifest().last;
+        // The stall has ended, or another snapshot has come, since this one was asked for.
+        if last.index < self.next {
+            let _ = done.send(Ok(()));
+            return Ok(());
+        }
+
         let install = move |snapshots: &dyn Snapshots| snapshots.install(&*snapshot);
         let installed = blocking(&self.snapshots, install).await;
         let failure = installed.as_ref().err().map(permanent);

@@ -9,6 +9,7 @@
 //! fence       last durable log entry and vote; shows whether the log has lost data. Created before
 //!             `identity`, which is refused if both log and fence are gone
 //! host, disputed, resting, obsolete   notes for the next start (`notes.rs`); may be absent
+//! applying    the command that was running when a process ended, so that a start can avoid it
 //! former-<n>/ the data of an earlier identity, kept for inspection
 //! ballast     reserved space, released when the disk is almost full; may be absent
 //! log/        the log database

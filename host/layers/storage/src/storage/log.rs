@@ -319,6 +319,16 @@ impl Log {
         self.ask_and_wait(State::barrier).await
     }
 
+    /// Stores a committed entry again, with [an abort](crate::types::abort) added. This is the only
+    /// way in which a payload changes. Durable on return.
+    ///
+    /// # Errors
+    /// When the log ends before the entry, or stops.
+    #[doc(hidden)]
+    pub async fn amend(&self, entry: Entry) -> Result<(), LogError> {
+        self.ask_and_wait(|state, completion| state.amend(entry, completion)).await
+    }
+
     /// Reads the entries of a range in order, and leaves out indexes that the log does not hold.
     /// Stops at the latest after the entry that reaches `bytes_max`, and possibly earlier: the
     /// caller must continue after the last returned entry. Only with `usize::MAX`, the result is

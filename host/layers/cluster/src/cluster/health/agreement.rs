@@ -115,6 +115,14 @@ impl Health {
             }
             Verdict::Split => ("and no digest has a majority among the voters".to_owned(), None),
         };
+        // A snapshot has replaced the wrong state while the others were asked.
+        let view = self.cluster().machine().view();
+        if let Some((_, agreed)) = majority
+            && view.lsn() > lsn
+            && view.digest_at(lsn) == Ok(Some(agreed))
+        {
+            return Compared::Undecided;
+        }
         self.quarantine(lsn, &format!("its digest is {mine}, {differs}"), majority).await;
         Compared::Quarantined
     }

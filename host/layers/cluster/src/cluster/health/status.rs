@@ -146,6 +146,7 @@ impl Health {
         };
         let quarantine = cluster.machine().quarantine();
         let stalled = raft.stopped.clone().or(quarantine).or_else(|| raft.stalled.clone());
+        let stalled = stalled.or_else(|| cluster.machine().hang());
         let contact =
             cluster.node().leader_problem().map(|problem| match cluster.awaited_votes() {
                 Some(advice) => format!("{problem}. {advice}"),

@@ -9,6 +9,7 @@ use quorate_wire::{Codec, DecodeError};
 use super::host::{Host, outcome};
 use super::observer::CommandResult;
 use super::{Run, jobs};
+use crate::faults::meet_poison;
 use crate::state_machine::command_indexes::AnsweredCommand;
 use crate::state_machine::digest_barriers::DigestBarrier;
 use crate::state_machine::idempotency::{KeptAnswers, is_final};
@@ -20,6 +21,7 @@ use crate::state_machine::registry::{SCHEDULED_INDEX, Wait};
 use crate::state_machine::requests::Admission;
 use crate::state_machine::traps::TrapSite;
 use crate::state_machine::work::{self, WorkKind};
+use crate::types::abort::{Abort, CommandPosition};
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
     Action, AnyAction, AnyCommand, BatchHeader, BatchReply, Caller, Entry, EntryPayload,
@@ -52,6 +54,11 @@ impl Ended {
     fn unrun(outcome: Outcome) -> Self {
         Self { outcome, author: Author::Host, events: Vec::new() }
     }
+
+    /// Returns the end of a command that an operator has aborted.
+    fn aborted() -> Self {
+        Self::unrun(Outcome::Rejected(Rejection::Aborted))
+    }
 }
 
 impl Run<'_> {
@@ -65,7 +72,12 @@ impl Run<'_> {
         if lsn > next {
             return Err(Fault(format!("entry {lsn} was handed to apply, but {next} comes next")));
         }
-        let batch = unpack(entry)?;
+        let mut batch = unpack(entry)?;
+        self.aborts.clear();
+        if let Some((_, commands)) = &mut batch {
+            self.aborts = Abort::split_off(lsn, commands);
+            self.gate.begin_entry(lsn, &self.aborts)?;
+        }
         self.time_before_us = self.position.clock_us;
         if let Some((header, _)) = &batch {
             self.position.clock_us = self.position.clock_us.max(header.time_us);
@@ -119,18 +131,43 @@ impl Run<'_> {
         trail: &mut DigestInput,
     ) -> Result<Vec<(Lsn, Outcome)>, Fault> {
         let (lsn, mut guest) = (Lsn(log_id.index), Guest::default());
+        self.record_aborts();
         for command in self.due(lsn) {
+            self.gate.begin_command(CommandPosition { lsn, index: SCHEDULED_INDEX });
             let context = self.context(header, lsn, SCHEDULED_INDEX, Caller::HOST);
             self.dispatch(log_id.leader_id.node_id, context, Action::Host(command), &mut guest)?;
+            self.gate.end_command();
         }
         let mut outcomes = Vec::with_capacity(commands.len());
         for (index, packed) in (0u32..).zip(commands) {
             let (at, ended) = self.command(log_id, header, index, packed, &mut guest)?;
             trail.command(at, &ended.outcome, ended.author, &ended.events);
             outcomes.push((at, ended.outcome));
+            self.replace_aborted(log_id, header, index, &mut guest)?;
+            self.gate.end_command();
         }
         self.guests.last = guest.default;
         Ok(outcomes)
+    }
+
+    /// Runs the rollback or the deactivation that an operator has put in place of a command.
+    fn replace_aborted(
+        &mut self,
+        log_id: LogId,
+        header: &BatchHeader,
+        index: u32,
+        guest: &mut Guest,
+    ) -> Result<(), Fault> {
+        let abort = self.abort_of(index).cloned();
+        if let Some(Abort { command, operator, replacement: Some(replacement), .. }) = abort
+            && let Ok(operator) = self.registry.accounts.admit(&operator)
+        {
+            // The history of the module has the outcome, which no client waits for.
+            self.aborts.retain(|abort| abort.command != command);
+            let context = self.context(header, command.lsn, index, operator);
+            self.dispatch(log_id.leader_id.node_id, context, Action::Host(replacement), guest)?;
+        }
+        Ok(())
     }
 
     /// Runs a command, unless it ran before. Returns the LSN at which it ran.
@@ -144,6 +181,9 @@ impl Run<'_> {
     ) -> Result<(Lsn, Ended), Fault> {
         let lsn = Lsn(log_id.index);
         let rejected = |rejection| Ok((lsn, Ended::unrun(Outcome::Rejected(rejection))));
+        if let Some(abort) = Abort::of_packed(packed) {
+            return Ok((lsn, Ended::unrun(self.confirm_abort(&abort)?)));
+        }
         let command = match AnyCommand::unpack_shared(packed) {
             Ok(command) => command,
             // A newer frontend may be able to run this command. If this one rejected it, their
@@ -157,6 +197,7 @@ impl Run<'_> {
             Admission::Repeated(at, outcome) => return Ok((at, Ended::unrun(outcome))),
             Admission::Stale => return rejected(Rejection::Stale),
         }
+        self.gate.begin_command(CommandPosition { lsn, index });
         let ended = match self.registry.accounts.admit(&caller) {
             Ok(caller) => {
                 let context = self.context(header, lsn, index, caller);
@@ -164,6 +205,7 @@ impl Run<'_> {
                 match action {
                     AnyAction::Plain(action) => self.dispatch(leader, context, action, guest)?,
                     AnyAction::Keyed(command) => self.keyed(leader, &context, &command, guest)?,
+                    _ if self.abort_of(index).is_some() => Ended::aborted(),
                     AnyAction::Clock(command) => self.clock(leader, &context, command, header)?,
                 }
             }
@@ -187,8 +229,14 @@ impl Run<'_> {
             observer.begin_command(&context, &action, &self.registry);
         }
         self.overlay.savepoint();
+        let is_aborted = self.abort_of(index).is_some();
         let ended = match action {
+            Action::Module { .. } if is_aborted => Ended::aborted(),
             Action::Module { digest, payload } => self.module(context, digest, &payload, guest)?,
+            Action::Host(command) if is_aborted => {
+                self.as_host(leader, &context).give_up(command)?;
+                Ended::aborted()
+            }
             Action::Host(command) => {
                 // This command may activate another module.
                 *guest = Guest::default();
@@ -325,6 +373,7 @@ impl Run<'_> {
         if let Err(refusal) = check_active(&self.registry.accounts, &context.caller, active) {
             return Ok(Ended::unrun(Outcome::Refused(refusal)));
         }
+        meet_poison(context.lsn.0, payload).map_err(Fault)?;
         let context = EntryContext { schema: active.schema, ..context };
         let begin = || command_run(&active.module, active.place(), self.tracer.clone());
         let run = if active.is_beside {

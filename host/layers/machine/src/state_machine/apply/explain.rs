@@ -17,6 +17,7 @@ use crate::state_machine::changes::{
     CommandDescription, describe_clock, describe_command, describe_membership,
 };
 use crate::state_machine::registry::{Registry, SCHEDULED_INDEX};
+use crate::types::abort::Abort;
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
     Action, AnyAction, AnyCommand, Entry, EntryPayload, HostCommand, LogId, Lsn, ModuleDigest,
@@ -182,7 +183,12 @@ impl Explainer {
                 });
                 (name, Some(details), None)
             }
-            None => ("malformed", None, None),
+            None => match Abort::of_packed(packed) {
+                Some(Abort { command, operator, .. }) => {
+                    ("abort", Some(format!("{command}, by {}", operator.name)), None)
+                }
+                None => ("malformed", None, None),
+            },
         };
         let (request, caller) = command.map(|c| (c.request, c.caller)).unzip();
         ExplainedCommand {

@@ -74,6 +74,14 @@ impl Host<'_> {
         Ok(1)
     }
 
+    /// Stops the migration that began at `since`, if step `step` is its next one.
+    pub fn stop_migration(&mut self, since: Lsn, step: u64, reason: &str) {
+        let migration = self.place().migration.clone();
+        if let Some(migration) = migration.filter(|it| (it.since, it.steps) == (since, step)) {
+            self.keep(Some(Migration { stopped: Some(reason.to_owned()), ..migration }));
+        }
+    }
+
     /// Runs step `step` of the migration that began at `since`, if it is the next one.
     pub fn migrate_step(&mut self, since: Lsn, step: u64) -> Result<Outcome, Fault> {
         outcome(self.step(since, step))

@@ -36,6 +36,7 @@ use crate::state_machine::privileges::check_module;
 use crate::state_machine::registry::{Installed, Migration, Registry, Wait};
 use crate::state_machine::rows;
 use crate::storage::state::{StateError, StateStore};
+use crate::types::abort::Abort;
 use crate::types::{
     Action, AnyAction, AnyCommand, BatchReply, Caller, Cancel, ClusterId, Entry, EntryPayload,
     Generation, HostCommand, Lsn, ModuleDigest, ModuleManifest, NodeId, Outcome, PlaceCommand,
@@ -277,15 +278,18 @@ impl Shadow {
         let mut all = Vec::new();
         for (entry, reply) in entries.iter().zip(replies) {
             let EntryPayload::Normal(batch) = &entry.payload else { continue };
-            let Ok((header, commands)) = batch.unpack() else { continue };
+            let Ok((header, mut commands)) = batch.unpack() else { continue };
             let lsn = Lsn(entry.log_id.index);
+            let aborts = Abort::split_off(lsn, &mut commands);
             self.position.clock_us = self.position.clock_us.max(header.time_us);
             let (mut guest, mut seen) = (None, BTreeSet::new());
             for (index, (packed, (at, active))) in
                 (0u32..).zip(commands.iter().zip(reply.outcomes.iter()))
             {
                 let Ok(command) = AnyCommand::unpack(packed) else { continue };
-                if *at != lsn || !seen.insert(command.request) || never_ran(active) {
+                // An aborted command may end the frontend that checks the next version too.
+                let is_aborted = aborts.iter().any(|abort| abort.command.index == index);
+                if *at != lsn || !seen.insert(command.request) || never_ran(active) || is_aborted {
                     continue;
                 }
                 let Some(caller) = self.registry.accounts.current(&command.caller) else {

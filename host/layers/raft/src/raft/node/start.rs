@@ -84,9 +84,8 @@ impl Node {
         let queue = Arc::new(Queue::awaiting(clock.awaited()));
         let proposer = Proposer::new(options.client, queue.clone(), leadership.clone());
         let (reads, asking) = Reads::new(quorum.clone(), leadership.clone());
-        let applied = applying.applied.clone();
         let receiver =
-            Receiver::new(raft.clone(), applied, snapshots.clone(), (cluster, generation));
+            Receiver::new(raft.clone(), applying.clone(), snapshots.clone(), (cluster, generation));
         let follower =
             Follower::new(raft.clone(), peers.clone(), majority.clone(), lease.paces.clone());
         let distance = Distance::new(&follower);
@@ -139,6 +138,7 @@ impl Node {
             dial,
             stop,
             tasks: TaskTracker::new(),
+            may_lead_stalled: tokio::sync::watch::Sender::new(false),
         };
         node.run_tasks(publish, options.active, asking.run().boxed());
         Ok(node)
@@ -160,6 +160,8 @@ impl Node {
             fence,
             lease: lease.clone(),
             is_eligible,
+            may_lead_stalled: self.may_lead_stalled.subscribe(),
+            probes: self.probes.clone(),
         };
         let timers = Timers {
             raft: raft.clone(),

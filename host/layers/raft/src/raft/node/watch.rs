@@ -1,6 +1,7 @@
 //! Watches openraft and the apply loop, and publishes leader and membership to the rest of the
 //! frontend. While this frontend cannot apply entries or is not admitted (see `raft/fence.rs`), it
-//! does not stand for election. A leader that cannot apply entries transfers leadership.
+//! does not stand for election. A leader that cannot apply entries transfers leadership to a voter
+//! that has applied more. If all voters stall at one entry, the leader stays.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -16,6 +17,7 @@ use crate::raft::fence::{Admission, Fence};
 use crate::raft::leadership::{Leader, Leadership};
 use crate::raft::lease::Lease;
 use crate::raft::network::Peers;
+use crate::raft::probe::Probes;
 use crate::raft::state_machine::Stall;
 use crate::types::{LogId, NodeId};
 
@@ -33,6 +35,8 @@ pub(super) struct Watch {
     pub lease: Arc<Lease>,
     /// True while this frontend may stand for election.
     pub is_eligible: watch::Sender<bool>,
+    pub may_lead_stalled: watch::Receiver<bool>,
+    pub probes: Arc<Probes>,
 }
 
 impl Watch {
@@ -63,7 +67,8 @@ impl Watch {
                 reported = addresses;
             }
             let is_admitted = *admission.borrow_and_update() == Admission::Admitted;
-            self.is_eligible.send_replace(is_admitted && now.stalled.is_none());
+            let may_lead = *self.may_lead_stalled.borrow_and_update() || now.stalled.is_none();
+            self.is_eligible.send_replace(is_admitted && may_lead);
             self.log_leader(&now, &mut last_leader);
             leads_since = now.is_leader.then(|| leads_since.unwrap_or_else(Instant::now));
             if leads_since.is_some_and(|since| since.elapsed() >= HAND_OVER_INTERVAL) {
@@ -82,6 +87,7 @@ impl Watch {
                 // Closes when applying has ended.
                 changed = self.stall.changed() => alive = changed.is_ok(),
                 Ok(()) = admission.changed() => {}
+                Ok(()) = self.may_lead_stalled.changed() => {}
             }
         }
         let reason = self.end().await;
@@ -129,7 +135,7 @@ impl Watch {
     async fn hand_over(&self, now: &Leadership) {
         if now.stalled.is_some()
             && now.is_leader
-            && let Some(to) = successor(&self.raft)
+            && let Some(to) = successor_among(&self.raft, |voter| self.probes.is_ahead(voter))
         {
             crate::logging::warn!(%to, "transferring leadership: this frontend cannot apply entries");
             self.raft.trigger().transfer_leader(to).await.ok();
@@ -139,14 +145,18 @@ impl Watch {
 
 /// Returns the voter that has most of this leader's log. `None` if there is no other voter or this
 /// frontend does not lead. Of voters with equal logs, returns the one with the next higher id, and
-/// after the highest id the one with the lowest. So if several voters cannot apply entries,
-/// leadership reaches every voter in turn.
+/// after the highest id the one with the lowest.
 pub(super) fn successor(raft: &Raft) -> Option<NodeId> {
+    successor_among(raft, |_| true)
+}
+
+/// Works as [`successor`], for the voters that `is_able` accepts.
+fn successor_among(raft: &Raft, is_able: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     let metrics = raft.metrics().borrow_watched().clone();
     let voters = metrics.membership_config.voter_ids();
     let matched = metrics.replication?;
     let candidates = voters
-        .filter(|voter| voter != raft.node_id())
+        .filter(|voter| voter != raft.node_id() && is_able(*voter))
         .filter_map(|voter| Some((matched.get(&voter).copied()??, voter)));
     next_of(*raft.node_id(), candidates)
 }

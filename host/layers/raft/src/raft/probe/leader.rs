@@ -43,10 +43,12 @@ impl Probes {
         let (mut waiting, mut answers) = (None, BTreeMap::new());
         let began = Instant::now();
         self.findings.lock().starved = None;
+        self.findings.lock().voter_lsns.clear();
         loop {
             tokio::select! {
                 biased;
                 Some((voter, answer)) = under_way.next() => {
+                    self.note_applied(voter, Option::as_ref(&answer));
                     if let Some(answer) = answer {
                         let complains = self.complains(voter, term, answer);
                         answers.insert(voter, (Instant::now(), complains));
@@ -66,6 +68,20 @@ impl Probes {
                 }
             }
         }
+    }
+
+    fn note_applied(&self, voter: NodeId, answer: Option<&Answer>) {
+        let voter_lsns = &mut self.findings.lock().voter_lsns;
+        match answer.and_then(|answer| answer.reply.as_ref()) {
+            Some(reply) => voter_lsns.insert(voter, reply.applied_lsn),
+            None => voter_lsns.remove(&voter),
+        };
+    }
+
+    /// Returns whether a voter has applied more entries than this leader.
+    pub(in crate::raft) fn is_ahead(&self, voter: NodeId) -> bool {
+        let theirs = self.findings.lock().voter_lsns.get(&voter).copied();
+        theirs > Some(self.applied_lsn())
     }
 
     /// Returns whether no entry of this term is committed yet.

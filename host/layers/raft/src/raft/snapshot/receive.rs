@@ -6,7 +6,7 @@
 //! so that a deposed leader cannot cancel the transfer of its successor.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::TryStreamExt;
@@ -14,7 +14,7 @@ use futures_util::stream::BoxStream;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -24,6 +24,7 @@ use super::{IDLE_TIMEOUT, blocking, described};
 use crate::proto::peer::snapshot_part::Part;
 use crate::proto::peer::snapshot_reply::Reply;
 use crate::proto::peer::{SnapshotChunk, SnapshotHeld, SnapshotPart, SnapshotReply};
+use crate::raft::state_machine::ApplyStatus;
 use crate::raft::terms::TermLimit;
 use crate::raft::{Raft, wire};
 use crate::storage::SnapshotError;
@@ -40,9 +41,11 @@ const REPLIES_QUEUED_MAX: usize = 2;
 /// Receives snapshots, one at a time.
 pub(in crate::raft) struct Receiver {
     raft: Raft,
-    /// The last applied entry. openraft's metrics have the last committed one instead, which may
-    /// not be durable.
-    applied: watch::Receiver<Option<LogId>>,
+    /// Has the last applied entry. openraft's metrics have the last committed one instead, which
+    /// may not be durable.
+    applying: ApplyStatus,
+    /// True while this frontend wants a snapshot in place of entries that it cannot apply.
+    pub wants_to_skip: AtomicBool,
     snapshots: Arc<dyn Snapshots>,
     identity: (ClusterId, Generation),
     /// Cancels the running transfer.
@@ -65,12 +68,13 @@ type Replies = ReceiverStream<Result<SnapshotReply, Status>>;
 impl Receiver {
     pub fn new(
         raft: Raft,
-        applied: watch::Receiver<Option<LogId>>,
+        applying: ApplyStatus,
         snapshots: Arc<dyn Snapshots>,
         identity: (ClusterId, Generation),
     ) -> Self {
         let (current, bytes, progress) = (Mutex::default(), AtomicU64::new(0), Mutex::default());
-        Self { raft, applied, snapshots, identity, current, bytes, progress }
+        let wants_to_skip = AtomicBool::new(false);
+        Self { raft, applying, wants_to_skip, snapshots, identity, current, bytes, progress }
     }
 
     /// Returns the number of bytes received since start.
@@ -168,20 +172,30 @@ impl Receiver {
         if let Some(answer) = self.answer(&vote, &manifest)? {
             return Ok(answer);
         }
-        self.remove_conflicts(vote, manifest.last).await?;
-        let installed = self.raft.install_full_snapshot(vote, described(received)).await;
-        let installed = installed.map_err(|error| Status::unavailable(error.to_string()))?;
-        if installed.vote != vote {
-            return Ok(installed.vote);
+        if self.skips_to(manifest.last) {
+            let skipped = self.applying.skip_to(received).await;
+            skipped.map_err(|error| Status::unavailable(error.to_string()))?;
+        } else {
+            self.remove_conflicts(vote, manifest.last).await?;
+            let installed = self.raft.install_full_snapshot(vote, described(received)).await;
+            let installed = installed.map_err(|error| Status::unavailable(error.to_string()))?;
+            if installed.vote != vote {
+                return Ok(installed.vote);
+            }
         }
         // openraft replies at once if an earlier transfer has begun to install the same snapshot.
-        let mut applied = self.applied.clone();
+        let mut applied = self.applying.applied.clone();
         let is_installed = applied.wait_for(|applied| *applied >= Some(manifest.last));
         if !matches!(timeout(IDLE_TIMEOUT, is_installed).await, Ok(Ok(_))) {
             return Err(Status::unavailable("the snapshot was not installed in time"));
         }
         crate::logging::info!(snapshot = manifest.name(), "installed a snapshot");
-        Ok(installed.vote)
+        Ok(vote)
+    }
+
+    /// Returns whether a snapshot that ends with `last` replaces only the state, and not the log.
+    fn skips_to(&self, last: LogId) -> bool {
+        self.wants_to_skip.load(Ordering::Relaxed) && *self.applying.committed.borrow() > last.index
     }
 
     /// If the log has another entry at the index of `last`, removes that entry and all later ones.
@@ -219,8 +233,11 @@ impl Receiver {
         if known > *vote {
             return Ok(Some(known));
         }
-        if *self.applied.borrow() >= Some(manifest.last) {
+        if *self.applying.applied.borrow() >= Some(manifest.last) {
             return Ok(Some(*vote));
+        }
+        if self.skips_to(manifest.last) {
+            return Ok(None);
         }
         match self.raft.metrics().borrow_watched().local_committed {
             // openraft counts the entries as committed when it begins to install the snapshot.

@@ -199,6 +199,20 @@ async fn leadership_reaches_the_only_frontend_that_can_apply() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_leader_stays_while_no_frontend_can_apply() {
+    let cluster = Cluster::start(3, Profile::Lan).await;
+    cluster.agreed().await;
+    let leader = &cluster.members[cluster.leader()];
+    let term = leader.node.status().term;
+    cluster.members.iter().for_each(|member| member.ledger.fail(Some(away())));
+
+    // A leader looks for a successor five times a second.
+    assert!(timeout(Duration::from_secs(2), leader.write("kept")).await.is_err());
+    assert_eq!((leader.is_leader(), leader.node.status().term), (true, term));
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_that_cannot_apply_still_completes_a_majority_after_many_commits() {
     // openraft's channel to the state machine has room for 1,024 advances of the commit position.
     const COMMITS: usize = 1100;

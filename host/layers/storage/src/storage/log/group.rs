@@ -23,6 +23,8 @@ pub(super) type Completion = Box<dyn FnOnce(Result<(), LogError>) + Send>;
 pub(super) enum Operation {
     /// Appends entries after the last one.
     Append(Vec<Entry>),
+    /// Stores an entry again, with another payload.
+    Amend(Entry),
     /// Replaces the vote.
     SaveVote(Vote),
     /// Marks the vote as granted by a majority. See `State::confirms`.
@@ -40,7 +42,7 @@ pub(super) enum Operation {
 impl Operation {
     /// Returns whether a caller waits until the operation is durable.
     fn syncs(&self) -> bool {
-        matches!(self, Self::Append(_) | Self::SaveVote(_) | Self::Barrier)
+        matches!(self, Self::Append(_) | Self::Amend(_) | Self::SaveVote(_) | Self::Barrier)
     }
 
     /// Returns whether the writer must write the operation at once. A commit position, a
@@ -128,6 +130,10 @@ impl Group {
                     index: entry.log_id.index,
                     record: seal_entry(entry),
                 }));
+            }
+            Operation::Amend(entry) => {
+                let (index, record) = (entry.log_id.index, seal_entry(&entry));
+                self.changes.push(Change::Put { index, record });
             }
             Operation::SaveVote(vote) | Operation::ConfirmVote(vote) => {
                 self.durable.vote = Some(vote);

@@ -199,6 +199,22 @@ impl State {
         Ok(())
     }
 
+    /// Replaces the payload of a committed entry, unless the entry is purged.
+    pub fn amend(&mut self, entry: Entry, completion: Completion) -> Result<(), LogError> {
+        self.check()?;
+        let index = entry.log_id.index;
+        if self.last.is_none_or(|last| last.index < index) {
+            return Err(LogError::NoSuchEntry(entry.log_id));
+        }
+        if index < self.first {
+            return self.barrier(completion);
+        }
+
+        self.tail.replace(&entry);
+        self.ask(Operation::Amend(entry), 0, Some(completion));
+        Ok(())
+    }
+
     pub fn save_vote(&mut self, vote: Vote, completion: Completion) -> Result<(), LogError> {
         self.check()?;
         self.vote = Some(vote);

@@ -73,6 +73,16 @@ impl Tail {
         self.entries.get(usize::try_from(offset).ok()?)
     }
 
+    /// Replaces the entry with the same log id, if that is in memory.
+    pub fn replace(&mut self, entry: &Entry) {
+        let same = self.entries.iter_mut().find(|cached| cached.entry.log_id == entry.log_id);
+        if let Some(cached) = same {
+            let bytes = entry_size(entry);
+            self.bytes = self.bytes - cached.bytes + bytes;
+            (cached.entry, cached.bytes) = (entry.clone(), bytes);
+        }
+    }
+
     /// Drops the entries from `next` on; `next` becomes the index of the next entry.
     pub fn truncate(&mut self, next: u64) {
         while self.entries.back().is_some_and(|last| last.entry.log_id.index >= next) {
