@@ -1,6 +1,7 @@
 //! Tests that run the built programs: frontends, mostly as a cluster with the `mariadb` client, and
 //! the simulation.
 
+mod aborts;
 mod access;
 mod accounts;
 mod alerts;

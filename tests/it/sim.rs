@@ -146,6 +146,11 @@ fn slow_disks_and_links_cause_no_needless_election_and_no_second_snapshot() {
 }
 
 #[test]
+fn an_abort_costs_only_its_command_whatever_happens_meanwhile() {
+    reach(Scenario::Poison);
+}
+
+#[test]
 fn all_invariants_hold_over_many_seeds() {
     // These seeds change modules, roles and addresses more often than most others.
     let tally = batch(Variant::default(), 2).run((140_517..).take(70), |_| false);

@@ -371,10 +371,15 @@ fn prepare(world: &mut World, address: &str) {
 
 /// Runs a statement in a new session.
 pub(super) fn execute(running: &Running, sql: String) -> ResultReceiver {
+    execute_within(ASK_TIMEOUT_S, running, sql)
+}
+
+/// Works as [`execute`], with another time limit.
+pub(super) fn execute_within(timeout_s: u64, running: &Running, sql: String) -> ResultReceiver {
     let (done, receiver) = oneshot::channel();
     let Some(connection) = running.connect() else { return receiver };
     running.handle().spawn(async move {
-        let limit = format!("SET query_timeout = {ASK_TIMEOUT_S}");
+        let limit = format!("SET query_timeout = {timeout_s}");
         connection.ask(Request::Text(limit)).await;
         if let Some((result, _)) = connection.ask(Request::Text(sql)).await {
             let _ = done.send(result.map(drop));

@@ -31,6 +31,7 @@ pub(super) struct Context {
     pub warehouse_fault_rate: AtomicU64,
     /// Probability that the process ends at the installation of a snapshot, in millionths.
     pub install_crash_rate: AtomicU64,
+    pub poison: Mutex<super::poison::Poison>,
     now_ms: AtomicU64,
     /// Time by which all wall clocks are ahead of the simulated time, in milliseconds.
     skipped_ms: AtomicU64,
@@ -50,6 +51,7 @@ impl Context {
             documents: MemoryDocuments::default(),
             warehouse_fault_rate: AtomicU64::new(0),
             install_crash_rate: AtomicU64::new(0),
+            poison: Mutex::default(),
             now_ms: AtomicU64::new(0),
             skipped_ms: AtomicU64::new(BEGINNING_MS),
             moment: AtomicU64::new(0),

@@ -113,6 +113,14 @@ impl Backend for Watching {
         self.inner.execute_clock(context, statement)
     }
 
+    fn execute_abort(
+        &self,
+        context: StatementContext,
+        statement: quorate_sql::AbortStatement,
+    ) -> BoxFuture<'_, Result<Answer, Failure>> {
+        self.inner.execute_abort(context, statement)
+    }
+
     fn describe(
         &self,
         context: StatementContext,

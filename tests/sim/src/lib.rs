@@ -56,6 +56,7 @@ mod observer;
 mod old_copy;
 mod oracle;
 mod plan;
+mod poison;
 mod promptness;
 mod queries;
 pub mod release;

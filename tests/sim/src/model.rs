@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use kv::{Request, Response};
 use quorate::documents::MemoryDocuments;
+use quorate::types::abort::Abort;
 use quorate::types::{Action, Batch, Command, Lsn, Outcome, RequestId};
 use quorate_wire::{Codec, Reply};
 
@@ -46,6 +47,8 @@ pub(super) enum Expected {
     Applied(Lsn, Bytes),
     /// Rejected at this LSN: the command was made by a module that is not active any more.
     Changed(Lsn),
+    /// Rejected at this LSN: an operator has aborted it.
+    Aborted(Lsn),
     /// Rejected: the client has declared that it does not need the outcome of this request.
     Stale,
     /// Not predicted, because the command is not a write of the module.
@@ -70,7 +73,12 @@ impl Model {
         voters: &Electorate,
         attempt: impl Fn() -> Option<Outcome>,
     ) -> Result<Vec<Expected>, String> {
-        let Ok((header, commands)) = batch.unpack() else { return Ok(Vec::new()) };
+        let Ok((header, mut commands)) = batch.unpack() else { return Ok(Vec::new()) };
+        for Abort { command, .. } in Abort::split_off(lsn, &mut commands) {
+            if let Ok(aborted) = Command::unpack(&commands[command.index as usize]) {
+                self.ran.insert(aborted.request, Expected::Aborted(lsn));
+            }
+        }
         self.tables.moments.time_us = self.tables.moments.time_us.max(header.time_us);
         self.ledger.begin(lsn, voters, attempt)?;
         let mut expected = Vec::new();

@@ -88,6 +88,10 @@ pub enum Mutation {
     LateHeartbeats,
     /// Only complete messages count as signs of life.
     NoReceipts,
+    /// A frontend applies an entry although it has promised to wait for an abort.
+    IgnoredHold,
+    /// An abort is decided without a former leader, which may have answered clients.
+    UnaskedLeader,
 }
 
 impl Mutation {
@@ -108,6 +112,8 @@ impl Mutation {
             Self::UnconfirmedRead => Some(Repair::ConfirmedReads),
             Self::LateHeartbeats => Some(Repair::PromptHeartbeats),
             Self::NoReceipts => Some(Repair::Receipts),
+            Self::IgnoredHold => Some(Repair::HeldEntries),
+            Self::UnaskedLeader => Some(Repair::FormerLeadersWait),
             _ => None,
         }
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use quorate::faults::poison_entry;
 use quorate::raft::{Apply, ApplyError, LogBarrier};
 use quorate::server::assemble::Decorator;
 use quorate::server::{DurableApplier, Services};
@@ -68,6 +69,7 @@ impl Apply for WatchedApply {
     }
 
     fn apply(&mut self, entries: &[Entry]) -> Result<Vec<BatchReply>, ApplyError> {
+        poison_entry(self.context.poison.lock().lsn_for(self.host));
         let replies = if self.context.has(Mutation::ApplyBeforeDurable) {
             let applied = self.inner.applier.apply(entries, &|_| Ok(()));
             applied.map_err(|fault| ApplyError { retryable: false, message: fault.to_string() })?
@@ -79,7 +81,9 @@ impl Apply for WatchedApply {
                 applied => applied?,
             }
         };
-        self.oracle.lock().applied(self.host, entries, &replies, &self.machine);
+        if !self.context.poison.lock().strays(self.host, &entries[..replies.len()]) {
+            self.oracle.lock().applied(self.host, entries, &replies, &self.machine);
+        }
         Ok(replies)
     }
 
@@ -100,6 +104,7 @@ impl Apply for WatchedApply {
 
     fn reload(&mut self) -> Result<(), ApplyError> {
         self.inner.reload()?;
+        self.context.poison.lock().note_snapshot(self.host);
         self.oracle.lock().started(self.host, &self.machine, self.snapshots.last());
         Ok(())
     }

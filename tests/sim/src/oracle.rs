@@ -2,7 +2,7 @@
 //!
 //! | invariant | checked at |
 //! |---|---|
-//! | log matching: one payload per log id | each record that is written to a log |
+//! | log matching: one payload per log id, apart from committed aborts | each record that is written to a log |
 //! | one payload per LSN; a committed entry is durable on a majority | the first application of an LSN |
 //! | the state is not ahead of the durable log of its frontend | each application, each start |
 //! | each frontend applies each LSN once and in order | each applied entry |
@@ -17,6 +17,7 @@
 //! Majorities are counted by the membership in the log of the frontend that is checked. A joint
 //! membership needs a majority of its old and of its new voters.
 
+mod aborts;
 mod disk;
 mod majority;
 mod members;
@@ -25,6 +26,7 @@ mod modules;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use aborts::is_same_entry;
 use bytes::Bytes;
 use disk::Disk;
 use members::Members;
@@ -200,8 +202,12 @@ impl Oracle {
                 continue;
             };
             let key = (*index, entry.log_id.leader_id);
-            let known = self.records.entry(key).or_insert_with(|| record.clone());
-            if known != record {
+            let known = self.records.entry(key).or_insert_with(|| record.clone()).clone();
+            let is_amended = || {
+                is_same_entry(*index, Some(record.clone()), &known)
+                    && self.are_aborts_committed(&entry)
+            };
+            if known != record && !is_amended() {
                 self.context.violate(format!(
                     "log matching: host {host} has another entry under log id {}",
                     entry.log_id
@@ -297,7 +303,7 @@ impl Oracle {
                 Some(_) => {}
             }
             let own = &self.disk(host).log;
-            if own.seen(index).is_some() && own.synced(index).as_ref() != Some(&record) {
+            if own.seen(index).is_some() && !is_same_entry(index, own.synced(index), &record) {
                 self.context.violate(format!(
                     "state ahead of log: host {host} has applied LSN {index}, which is not durable \
                      in its log"
@@ -350,6 +356,7 @@ impl Oracle {
                     lsn == at && wanted == got
                 }
                 (Expected::Changed(lsn), Outcome::Rejected(Rejection::ModuleChanged)) => lsn == at,
+                (Expected::Aborted(lsn), Outcome::Rejected(Rejection::Aborted)) => lsn == at,
                 _ => false,
             };
             if !agrees {
@@ -437,7 +444,7 @@ impl Oracle {
         for (index, committed) in &self.committed {
             if committed.by < leader
                 && log.purged() < Some(*index)
-                && log.seen(*index).as_ref() != Some(&committed.record)
+                && !is_same_entry(*index, log.seen(*index), &committed.record)
             {
                 self.context.violate(format!(
                     "leader completeness: host {host} leads as {leader} without LSN {index}"

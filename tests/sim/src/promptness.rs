@@ -33,7 +33,7 @@ pub(super) const EVENTS: [&str; 3] =
 impl World {
     /// Returns false after a violation.
     pub(super) fn is_timely(&mut self) -> bool {
-        self.is_prompt() && self.bears_slowness()
+        self.is_prompt() && self.bears_slowness() && self.survives_poison()
     }
 
     fn is_prompt(&mut self) -> bool {

@@ -48,6 +48,8 @@ pub enum Scenario {
     Promptness,
     /// Disks slow down and links get narrow. All writes are answered, without a needless election.
     Slowness,
+    /// No frontend can apply an entry, and the operator aborts its commands.
+    Poison,
 }
 
 impl Scenario {
@@ -68,6 +70,7 @@ impl Scenario {
             Self::Availability => &super::availability::EVENTS,
             Self::Promptness => &super::promptness::EVENTS,
             Self::Slowness => &super::slowness::EVENTS,
+            Self::Poison => &super::poison::EVENTS,
             Self::Beside => &super::beside::EVENTS,
             Self::ScaleDown => &super::shrinking::EVENTS,
             Self::Branches => &super::branches::EVENTS,
@@ -153,10 +156,10 @@ impl Scenario {
                 ..plan
             },
             // The faults leave the operator time to add observers.
-            Self::Promptness | Self::Slowness if plan.has_changes() => {
+            Self::Promptness | Self::Slowness | Self::Poison if plan.has_changes() => {
                 Plan { observers: 2, turns: false, ..changes(plan) }
             }
-            Self::Availability | Self::Promptness | Self::Slowness => {
+            Self::Availability | Self::Promptness | Self::Slowness | Self::Poison => {
                 Plan { chaos_ms: plan.chaos_ms / 4, ..plan }
             }
             Self::Moves => Plan { moves: true, ..changes(plan) },

@@ -91,7 +91,8 @@ impl Host {
         let Some(why) = why else { return context.count("stalls that ended") };
         context.count("stalls");
         context.say(&format!("a frontend cannot apply entries: {why}"));
-        if !why.contains("simulated") && !self.is_too_old(why) && !self.diverged {
+        let is_expected = self.diverged || context.poison.lock().lsn.is_some();
+        if !why.contains("simulated") && !self.is_too_old(why) && !is_expected {
             context.violate(format!("a frontend stalls at an entry that it can run: {why}"));
         }
     }

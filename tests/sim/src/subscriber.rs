@@ -36,6 +36,9 @@ pub(super) fn read_on(world: &mut World) {
     }
     let turn =
         usize::try_from(now / LOOK_MS).expect("the number of looks fits") % world.hosts.len();
+    if world.hosts[turn].diverged {
+        return;
+    }
     let Some(running) = world.running(turn) else { return };
     let view = running.cluster.machine().view();
     let subscriber = &mut world.subscriber;

@@ -8,6 +8,8 @@ use quorate::storage::log::SimLogDevice;
 use quorate::storage::snapshots::{MemorySnapshots, Snapshots};
 use quorate::types::NodeId;
 
+use super::aborts::is_same_entry;
+
 /// A disk that a host has, or had before it got a new one.
 pub(super) struct Disk {
     pub node: Option<NodeId>,
@@ -25,8 +27,8 @@ impl Disk {
 
     /// Returns whether the disk has or had a durable record.
     pub fn kept(&self, index: u64, record: &Bytes) -> bool {
-        self.log.synced(index).as_ref() == Some(record)
-            || self.forgotten.get(&index) == Some(record)
+        is_same_entry(index, self.log.synced(index), record)
+            || is_same_entry(index, self.forgotten.get(&index).cloned(), record)
     }
 
     /// Returns whether the log was purged up to `index` or further.
