@@ -103,6 +103,7 @@ compile-tests:    ## the same, and all tests in Rust with their modules and clie
 	@xtask/setup.sh promtool >/dev/null
 	$(call say,compiling the program and the tests)
 	@xtask/setup.sh lake-tools azurite provider >/dev/null & cargo nextest run --locked --workspace --no-run && wait $$!
+	@cargo build --locked --quiet -p quorate-smith --features generate --target-dir $(target)/smith
 	@xtask/libraries.sh offer $(target)
 	$(call say,compiling the modules to machine code)
 	@$(target)/debug/proof precompile
@@ -266,7 +267,7 @@ endif
 sim: setup        ## whole clusters in one process: 300 seeds; SEED=n traces one; MINUTES=n goes on for so long
 	$(proof) sim $(if $(SEED),--seed $(SEED),$(if $(MINUTES),--minutes $(MINUTES) --from $(or $(FROM),10000)) $(args))
 
-fuzz:             ## the parsers of SQL, metadata, Avro and MySQL packets with cargo-fuzz: TIME=seconds each
+fuzz:             ## the sandbox, and the parsers of SQL, metadata, Avro and MySQL: TIME=seconds each; args=sandbox SEED=first
 	@xtask/fuzz.sh $(or $(TIME),600) $(args)
 
 prove:            ## name=PROOF: real clusters under faults and load; without a name, lists the proofs

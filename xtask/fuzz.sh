@@ -1,14 +1,28 @@
 #!/usr/bin/env bash
 # Runs targets of tests/fuzz with cargo-fuzz, each for some seconds. Inputs that were found stay in
-# the target folder, and the next run begins with them.
+# the target folder, and the next run begins with them. The target `sandbox` runs generated modules
+# instead, from the seed in SEED on. Without SEED, the clock gives the first seed.
 #
-# Usage: xtask/fuzz.sh SECONDS [sql|metadata|avro|mysql]...
+# Usage: xtask/fuzz.sh SECONDS [sandbox|sql|metadata|avro|mysql]...
 set -euo pipefail
 
 cd "$(dirname "$0")/.."
 seconds=${1:?usage: xtask/fuzz.sh SECONDS [TARGET]...}
 shift
-[ "$#" != 0 ] || set -- sql metadata avro mysql
+[ "$#" != 0 ] || set -- sandbox sql metadata avro mysql
+
+parsers=()
+for target in "$@"; do
+    if [ "$target" = sandbox ]; then
+        QUORATE_FUZZ_SECONDS=$seconds QUORATE_FUZZ_SEED=${SEED:-$(date +%s)000} \
+            cargo test --locked -p quorate-machine --features fault-injection --lib -- \
+            --nocapture wasm::tests::generated::
+    else
+        parsers+=("$target")
+    fi
+done
+[ "${#parsers[@]}" != 0 ] || exit 0
+
 folder=$(realpath -m "${CARGO_TARGET_DIR:-target}/fuzz")
 command -v cargo-fuzz >/dev/null || cargo install --locked --debug cargo-fuzz
 
@@ -28,7 +42,7 @@ if [ ! -d "$folder/inputs" ]; then
 fi
 
 # The parsers have no unsafe code, so they need no sanitizer, and the stable compiler suffices.
-for target in "$@"; do
+for target in "${parsers[@]}"; do
     cargo fuzz run --fuzz-dir tests/fuzz --target-dir "$folder" --dev --sanitizer none \
         --features link "$target" "$folder/inputs/$target" -- -max_total_time="$seconds" \
         -timeout=10 -max_len=16384 -artifact_prefix="$folder/$target-" -print_final_stats=1

@@ -422,8 +422,7 @@ impl Machine {
     /// # Errors
     /// Fails if the module cannot be used.
     pub fn inspect_module(&self, component: &[u8]) -> Result<Arc<Module>, crate::wasm::LoadError> {
-        let published = self.shared.published.load_full();
-        self.shared.modules.inspect(published.registry.level, component, published.priority())
+        self.inspect_to_install(component)
     }
 
     /// Removes the changes of all entries up to `upto` from the change feed, except those of the

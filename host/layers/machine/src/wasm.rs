@@ -40,6 +40,8 @@ mod engine;
 mod entry;
 mod evaluation;
 mod exports;
+mod features;
+mod frames;
 mod history;
 mod idle;
 mod imports;
@@ -58,6 +60,7 @@ mod read;
 mod round;
 mod structure;
 mod tracer;
+mod traps;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -150,20 +153,23 @@ impl Engines {
         log: &ModuleLog,
     ) -> Result<BTreeMap<Level, Arc<Self>>, Fault> {
         let slots = options.read_slots.max(1);
-        let host = |purpose, level| {
-            let target = Target::new(purpose, codegen, level);
-            let host =
-                target.and_then(|it| Host::new(it, PriceList::of(level).prices, log.clone()));
-            host.map_err(|error| Fault(format!("cannot create the module engine: {error:#}")))
-        };
-        let read = Arc::new(host(Purpose::Read(slots), levels.oldest)?);
+        let failed = |error| Fault(format!("cannot create the module engine: {error:#}"));
+        let host = |target, level| Host::new(target, PriceList::of(level).prices, log.clone());
+        let read = Target::new(Purpose::Read(slots), codegen, levels.oldest);
+        let read = Arc::new(read.and_then(|it| host(it, levels.oldest)).map_err(failed)?);
         let limiter = ReadLimiter::new(slots, read.target.engine.clone())
             .map_err(|error| Fault(format!("cannot start the deadline thread: {error}")))?;
         let limiter = Arc::new(limiter);
-        let mut all = BTreeMap::new();
+        let mut all = BTreeMap::<Level, Arc<Self>>::new();
         for level in levels.each().map(Runtime::rules_since).collect::<BTreeSet<_>>() {
-            let apply = host(Purpose::Apply, level)?;
-            let rule = Target::new(Purpose::Rule(slots), codegen, level)
+            let earlier = all.get(&PriceList::of(level).engines_of);
+            let target = |purpose, earlier: Option<&Target>| match earlier {
+                Some(earlier) => Ok(earlier.shared_with(purpose, level)),
+                None => Target::new(purpose, codegen, level),
+            };
+            let apply = target(Purpose::Apply, earlier.map(|it| &it.apply.target));
+            let apply = apply.and_then(|it| host(it, level)).map_err(failed)?;
+            let rule = target(Purpose::Rule(slots), earlier.map(|it| &it.rule))
                 .map_err(|error| Fault(format!("cannot create the engine of rules: {error:#}")))?;
             let engines =
                 Self { apply, rule, read: Arc::clone(&read), limiter: Arc::clone(&limiter) };
@@ -344,14 +350,17 @@ impl Runtime {
         self.compiler.is_some()
     }
 
-    /// Checks and compiles a component for the newest level. This takes seconds for a large
-    /// one, on all cores, so it must not run on the thread that applies the log.
+    /// Checks a component as an installation does, and compiles it for the newest level. This takes
+    /// seconds for a large one, on all cores, so the thread that applies the log must not call it.
     ///
     /// # Errors
     /// Returns the reason if the component cannot run here, or a fault if this frontend could not
     /// find out.
     pub fn load(&self, bytes: &[u8]) -> Result<Arc<Module>, LoadError> {
-        self.load_in(self.levels.newest, bytes, CompilePriority::Normal)
+        self.check_features(bytes)?;
+        let module = self.load_in(self.levels.newest, bytes, CompilePriority::Normal)?;
+        module.check_frames()?;
+        Ok(module)
     }
 
     /// Returns the latest traces and traps of the modules that this runtime has loaded.
@@ -385,7 +394,8 @@ impl Runtime {
         )))
     }
 
-    /// Loads a module like [`load`](Self::load), for a certain level.
+    /// Loads a module for a certain level. It lacks the checks of [`load`](Self::load) that an
+    /// earlier release did not make, because an installed file must load for good.
     ///
     /// # Errors
     /// As [`load`](Self::load). Returns a fault if this program does not know the level.

@@ -17,6 +17,31 @@ impl Machine {
             && !self.shared.modules.is_ready(self.view().level(), manifest.digest)
     }
 
+    /// Loads a file for its installation. A new file gets the checks that only an installation
+    /// makes. One that an earlier release has installed can be installed again, so that publishing
+    /// an unchanged module still works.
+    pub(super) fn inspect_to_install(&self, component: &[u8]) -> Result<Arc<Module>, LoadError> {
+        let (modules, published) = (&self.shared.modules, self.shared.published.load_full());
+        let load = |level| modules.inspect(level, component, published.priority());
+        let known = published.registry.installed(ModuleDigest::of(component));
+        if known.is_ok() {
+            return load(published.registry.level);
+        }
+
+        self.runtime().check_features(component)?;
+        let module = load(published.registry.level)?;
+        // The cluster will reach the newest level, whose code may be another.
+        let newest = modules.levels().newest;
+        let is_same =
+            Runtime::rules_since(newest) == Runtime::rules_since(published.registry.level);
+        if is_same {
+            module.check_frames()?
+        } else {
+            load(newest)?.check_frames()?
+        }
+        Ok(module)
+    }
+
     /// Loads a module that is not installed, as it would run at the newest level. Blocks.
     ///
     /// # Errors

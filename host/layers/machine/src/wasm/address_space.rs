@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use rustix::process::{Resource, getrlimit};
 
-use super::{Fault, Runtime, RuntimeOptions, engine};
+use super::prices::PriceList;
+use super::{Fault, RuntimeOptions, engine};
 use crate::types::Levels;
 
 /// The address space for all else: code, stacks, tables and the heap.
@@ -14,7 +15,8 @@ impl RuntimeOptions {
     /// Returns the address space in bytes that a program with such a runtime needs, in whole GiB.
     #[doc(hidden)]
     pub fn address_space(self) -> u64 {
-        let engines: BTreeSet<_> = Levels::KNOWN.each().map(Runtime::rules_since).collect();
+        let engines: BTreeSet<_> =
+            Levels::KNOWN.each().map(|level| PriceList::of(level).engines_of).collect();
         let reserved = engine::address_space(self.read_slots.max(1), engines.len() as u64);
         (reserved + OTHER_BYTES).next_multiple_of(1 << 30)
     }

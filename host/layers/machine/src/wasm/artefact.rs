@@ -6,9 +6,11 @@
 //! again. The directory may be emptied at any time. Unused artefacts are removed, and a
 //! [`limit`] bounds the others.
 //!
-//! A large module has a second file with its single [`functions`], for its next version.
+//! A large module has a second file with its single [`functions`], for its next version. A few
+//! modules have a further artefact for level 9: see [`build`].
 
 mod attached;
+mod build;
 mod functions;
 pub(super) mod limit;
 
@@ -20,19 +22,23 @@ use std::{env, fs, io};
 
 use bytes::Bytes;
 use wasmtime::Engine;
-use wasmtime::component::Component;
 
+use self::build::{Build, compile};
+pub(super) use self::build::{Findings, MachineCode};
 use self::functions::CompiledFunctions;
 use self::limit::Cache;
 use super::attempts::Attempt;
-use super::call_error::Fault;
-use super::depth;
 use super::engine::Target;
 use super::module::LoadError;
 use crate::compile_cache::{self, CompileLock};
 use crate::types::ModuleDigest;
 
 const MAGIC: [u8; 8] = *b"QRMODULE";
+/// The version of what the host adds to a compilation: the counter, the charges and the findings.
+/// It is part of each file's name, so raise it with each change of these.
+const ADDITIONS_VERSION: u8 = 1;
+/// The part of a file's name that marks a strict build.
+const STRICT: &str = "strict";
 /// The extension of a file that is still being written.
 const PARTIAL: &str = "partial";
 const HEAD_BYTES: usize = MAGIC.len() + blake3::OUT_LEN;
@@ -44,9 +50,7 @@ const LARGE_MODULE_BYTES: usize = 256 << 10;
 /// The maximum number of a directory's files whose functions one compilation holds in memory.
 const FUNCTION_FILES_MAX: usize = 3;
 
-/// Loads the compiled component from the program's own file, or from its file in the cache. If
-/// neither is usable, compiles the component and writes the file. Without a cache, it writes
-/// nothing.
+/// Returns the machine code that a target runs.
 ///
 /// # Errors
 /// Fails if the component is not valid, or if its compilation has ended the process several times.
@@ -55,22 +59,55 @@ pub(super) fn component(
     digest: ModuleDigest,
     bytes: &[u8],
     cache: Option<&Cache<'_>>,
-) -> Result<Component, LoadError> {
-    let engine = &target.engine;
-    let Some(cache @ &Cache { directory, .. }) = cache else {
-        let name = path(engine, digest, Path::new(""));
+) -> Result<MachineCode, LoadError> {
+    let stored = |name: Naming| stored(&target.engine, name, digest, cache);
+    let compiled = |build| compiled(target, build, digest, bytes, cache);
+    if !target.stack.is_strict {
+        return stored(path).map_or_else(|| compiled(Build::Plain), Ok);
+    }
+    if let Some(strict) = stored(strict_path) {
+        return Ok(strict);
+    }
+
+    let plain = match stored(path) {
+        Some(plain) => plain,
+        None => {
+            // A large file is not compiled twice for what the file itself shows.
+            let findings = Findings::of_file(target, bytes)?;
+            if findings.need_strict_build() {
+                return compiled(Build::Strict(findings));
+            }
+            compiled(Build::Plain)?
+        }
+    };
+    if plain.findings.need_strict_build() {
+        compiled(Build::Strict(plain.findings))
+    } else {
+        Ok(plain)
+    }
+}
+
+/// Returns the path of a build's artefact in a directory.
+type Naming = fn(&Engine, ModuleDigest, &Path) -> PathBuf;
+
+/// Loads a build from the program's own file or from the cache, if one of them is usable.
+fn stored(
+    engine: &Engine,
+    name: Naming,
+    digest: ModuleDigest,
+    cache: Option<&Cache<'_>>,
+) -> Option<MachineCode> {
+    let Some(cache) = cache else {
+        let name = name(engine, digest, Path::new(""));
         let shared = || compile_cache::shared_path(&name).ok_or(io::ErrorKind::NotFound);
         let carried = of_program(&name).or_else(|_| fs::read(shared()?));
-        return match carried.map_err(Into::into).and_then(|file| unpack(engine, &file)) {
-            Ok(component) => Ok(component),
-            Err(_) => load(engine, &compile(target, bytes, None)?).map_err(invalid),
-        };
+        return unpack(engine, &carried.ok()?).ok();
     };
-    let path = path(engine, digest, directory);
+    let path = name(engine, digest, cache.directory);
     compile_cache::fetch_compiled(&path);
     for read in [of_program, |path: &Path| fs::read(path)] {
         match read(&path).map_err(Into::into).and_then(|file| unpack(engine, &file)) {
-            Ok(component) => return Ok(component),
+            Ok(code) => return Some(code),
             Err(error) if is_missing(&error) => {}
             Err(error) => crate::logging::warn!(
                 "cannot use the compiled file of module {}, compiling the module again: {error:#}",
@@ -78,9 +115,26 @@ pub(super) fn component(
             ),
         }
     }
+    None
+}
+
+/// Compiles a build, and writes its file if there is a cache.
+fn compiled(
+    target: &Target,
+    build: Build,
+    digest: ModuleDigest,
+    bytes: &[u8],
+    cache: Option<&Cache<'_>>,
+) -> Result<MachineCode, LoadError> {
+    let engine = &target.engine;
+    let Some(cache @ &Cache { directory, .. }) = cache else {
+        return compile(target, bytes, build, None).map(|(code, _)| code);
+    };
+    let name: Naming = if build == Build::Plain { path } else { strict_path };
+    let path = name(engine, digest, directory);
     let _attempt = Attempt::begin(&path)?;
     let functions = earlier_functions(engine, bytes, directory);
-    let compiled = compile(target, bytes, functions.as_ref())?;
+    let (code, compiled) = compile(target, bytes, build, functions.as_ref())?;
     let written = write(cache, &path, &compiled).map(|()| {
         let Some(functions) = functions else { return };
         let (new, all) = (functions.count_new(), functions.count());
@@ -100,7 +154,7 @@ pub(super) fn component(
             );
         }
     }
-    load(engine, &compiled).map_err(invalid)
+    Ok(code)
 }
 
 /// Waits while the module is being compiled elsewhere, if it lacks an artefact for these targets.
@@ -171,50 +225,24 @@ fn invalid(error: wasmtime::Error) -> LoadError {
     LoadError::Invalid(format!("{error:#}"))
 }
 
-/// Compiles a component with an engine of its own. An engine's compiler keeps the memory that the
-/// largest function of a module needed, 50 MB for the catalog.
-fn compile(
-    Target { engine, stack }: &Target,
-    bytes: &[u8],
-    functions: Option<&Arc<CompiledFunctions>>,
-) -> Result<Vec<u8>, LoadError> {
-    let mut config = engine.config().clone();
-    let config = match functions {
-        Some(functions) => config.enable_incremental_compilation(functions.clone()),
-        None => Ok(&mut config),
-    };
-    let compiler = config.and_then(|config| Engine::new(config));
-    let compiler =
-        compiler.map_err(|error| Fault(format!("cannot start a compiler: {error:#}")))?;
-    let counted = stack.limit.map(|limit| depth::count_in_component(bytes, limit));
-    let counted = counted.transpose().map_err(invalid)?;
-    compiler.precompile_component(counted.as_deref().unwrap_or(bytes)).map_err(invalid)
-}
-
-/// Loads machine code that [`compile`] returned.
-fn load(engine: &Engine, compiled: &[u8]) -> wasmtime::Result<Component> {
-    // SAFETY: `component` passes the compiler's output, and `unpack` a file whose checksum shows
-    // that `write` stored such output. The engine checks its release and settings. An attacker who
-    // can replace the file can also replace the state beside it, or the program.
-    #[allow(unsafe_code)]
-    unsafe {
-        Component::deserialize(engine, compiled)
-    }
-}
-
 fn path(engine: &Engine, digest: ModuleDigest, directory: &Path) -> PathBuf {
     directory.join(format!("{digest}-{}.module", settings(engine)))
+}
+
+fn strict_path(engine: &Engine, digest: ModuleDigest, directory: &Path) -> PathBuf {
+    directory.join(format!("{digest}-{STRICT}-{}.module", settings(engine)))
 }
 
 /// Returns a hash of an engine's release and settings.
 pub(super) fn settings(engine: &Engine) -> String {
     let mut hasher = Settings(blake3::Hasher::new());
     engine.precompile_compatibility_hash().hash(&mut hasher);
+    ADDITIONS_VERSION.hash(&mut hasher);
     format!("{:016x}", hasher.finish())
 }
 
-fn unpack(engine: &Engine, file: &[u8]) -> wasmtime::Result<Component> {
-    load(engine, checked(file)?)
+fn unpack(engine: &Engine, file: &[u8]) -> wasmtime::Result<MachineCode> {
+    MachineCode::unpack(engine, checked(file)?)
 }
 
 /// Returns what [`write`] has stored in a file.
@@ -236,9 +264,10 @@ pub(super) fn sweep<'a>(
     engines: impl Iterator<Item = &'a Engine> + Clone,
     digests: &BTreeSet<ModuleDigest>,
 ) -> io::Result<usize> {
-    let names = digests
-        .iter()
-        .flat_map(|digest| engines.clone().map(|engine| path(engine, *digest, directory)));
+    let names = digests.iter().flat_map(|digest| {
+        let both = |engine| [path, strict_path].map(|name| name(engine, *digest, directory));
+        engines.clone().flat_map(both)
+    });
     let kept: BTreeSet<PathBuf> = names.collect();
     let is_useless = |path: &Path| !kept.contains(&path.with_extension("module"));
     Ok(remove(directory, FUNCTIONS, is_useless)? + remove(directory, "module", is_useless)?)

@@ -160,6 +160,8 @@ pub(super) struct Call {
     pub metered: bool,
     /// The fuel for imports. [`Program::start`](super::program::Program::start) sets it.
     pub prices: Prices,
+    /// True if a traced line also costs the bytes that are cut off. It is set with the prices.
+    pub pays_whole_lines: bool,
     pub memory: MemoryLimit,
     /// The name and version of the module, for the local log.
     pub module: Arc<str>,
@@ -189,6 +191,7 @@ impl Call {
             prefix,
             metered,
             prices: Prices::FIRST,
+            pays_whole_lines: false,
             memory: MemoryLimit::new(limits.memory_bytes.min(bytes_max)),
             module,
             scratch: Vec::new(),

@@ -12,7 +12,7 @@ use std::str::Utf8Error;
 use quorate_wire::{Failure, errors};
 use wasmtime::{Trap, WasmBacktrace};
 
-use super::depth;
+use super::traps::{self, Cause};
 use crate::types::{Rejection, ViewError};
 
 /// The maximum number of functions shown of a backtrace, and the maximum bytes of each name.
@@ -103,6 +103,20 @@ impl From<ViewError> for ImportError {
     }
 }
 
+/// The way in which the stack of a call has ended, as the context of its trap.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(in crate::wasm) enum StackEnd {
+    /// The counter of depth has reached its limit, as it does on every frontend.
+    #[error("{}", Trap::StackOverflow)]
+    Counter,
+    /// The native stack has ended first, although only the counter may decide.
+    #[error(
+        "the native stack ended before the limit of recursion, which need not happen on other \
+         frontends; the module's frames are too large for this engine, so replace the module"
+    )]
+    Native,
+}
+
 /// The reason why a call was ended, as text of this frontend. Only the [`Rejection`] is
 /// replicated.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -116,9 +130,9 @@ pub(in crate::wasm) struct TrapReason {
 impl TrapReason {
     fn of(error: &wasmtime::Error) -> Self {
         let functions = error.downcast_ref::<WasmBacktrace>().map(functions).unwrap_or_default();
-        let reason = match error.downcast_ref::<Trap>() {
-            Some(&depth::EXHAUSTED) => Trap::StackOverflow.to_string(),
-            _ => error.root_cause().to_string(),
+        let reason = match error.downcast_ref::<StackEnd>() {
+            Some(end) => end.to_string(),
+            None => error.root_cause().to_string(),
         };
         Self { reason, functions }
     }
@@ -217,39 +231,18 @@ impl From<wasmtime::Error> for CallError {
             Some(ImportError::Fault(fault)) => return Self::Fault(fault.clone()),
             None => {}
         }
+        if let Some(end @ StackEnd::Native) = error.downcast_ref() {
+            return Self::Fault(Fault(end.to_string()));
+        }
         match error.downcast_ref::<Trap>() {
             Some(Trap::OutOfFuel) => Self::Rejected(Rejection::OutOfFuel, why()),
-            Some(trap) if is_guests(*trap) => Self::Rejected(Rejection::Aborted, why()),
+            Some(trap) if traps::cause(*trap) == Some(Cause::Code) => {
+                Self::Rejected(Rejection::Aborted, why())
+            }
             None if breaks_the_abi(&error) => Self::Rejected(Rejection::Aborted, why()),
             _ => Self::Fault(Fault(format!("{error:#}"))),
         }
     }
-}
-
-/// Returns whether the code of a module can cause this trap under our settings. Any other trap
-/// means that the host made a mistake.
-fn is_guests(trap: Trap) -> bool {
-    matches!(
-        trap,
-        Trap::StackOverflow
-            | Trap::MemoryOutOfBounds
-            | Trap::TableOutOfBounds
-            | Trap::IndirectCallToNull
-            | Trap::BadSignature
-            | Trap::IntegerOverflow
-            | Trap::IntegerDivisionByZero
-            | Trap::BadConversionToInteger
-            | Trap::UnreachableCodeReached
-            | Trap::NullReference
-            | Trap::CannotLeaveComponent
-            // A call of an own export. The host never enters an instance that has trapped.
-            | Trap::CannotEnterComponent
-            | Trap::InvalidChar
-            | Trap::StringOutOfBounds
-            | Trap::ListOutOfBounds
-            | Trap::InvalidDiscriminant
-            | Trap::UnalignedPointer
-    )
 }
 
 /// Returns whether a guest broke the canonical ABI by bad pointers, lengths, tags, text or handles
@@ -258,7 +251,8 @@ fn is_guests(trap: Trap) -> bool {
 /// and tests provoke some of them. If these errors were faults, one broken module would stop every
 /// frontend for good.
 fn breaks_the_abi(error: &wasmtime::Error) -> bool {
-    const TEXTS: [&str; 20] = [
+    const TEXTS: [&str; 21] = [
+        "too much data is being copied",
         "list pointer/length out of bounds",
         "list pointer is not aligned",
         "string pointer/length out of bounds",

@@ -13,12 +13,12 @@ use wasmtime::{Store, Trap};
 use super::abi::Verdict;
 use super::artefact::limit::Cache;
 use super::call::MemoryLimit;
-use super::call_error::{CallError, Fault, panic_in};
+use super::call_error::{CallError, Fault, StackEnd, panic_in};
 use super::engine::{RULE_MEMORY_BYTES, Stack, Target};
 use super::interfaces::{self, JUDGING, Needs, PANICS};
 use super::module::LoadError;
 use super::program::HANDED_BYTES_MAX;
-use super::{artefact, depth, description, exports};
+use super::{artefact, description, exports};
 use crate::types::ModuleDigest;
 
 /// The fuel of each call, about five milliseconds, and the further fuel for each byte of its input.
@@ -43,7 +43,7 @@ type BufferFunction = TypedFunc<(), (WasmList<u8>,)>;
 /// A compiled rule.
 pub(super) struct CommitRule {
     pre: InstancePre<MemoryLimit>,
-    stack: Stack,
+    pub stack: Stack,
     describe: ComponentExportIndex,
     judge: ComponentExportIndex,
     /// The export `panics.buffer`, if the rule has it.
@@ -57,9 +57,9 @@ impl CommitRule {
         bytes: &[u8],
         artefacts: Option<&Cache<'_>>,
     ) -> Result<(Self, Description, Needs), LoadError> {
-        let component = artefact::component(target, ModuleDigest::of(bytes), bytes, artefacts)?;
-        let needs = interfaces::check(&component)?;
-        let rule = Self::new(&component, target.stack).map_err(misfit)?;
+        let code = artefact::component(target, ModuleDigest::of(bytes), bytes, artefacts)?;
+        let needs = interfaces::check(&code.component)?;
+        let rule = Self::new(&code.component, target.stack.with(code.findings)).map_err(misfit)?;
         let (name, version) = rule.stack.enter(|| rule.described())?;
         description::check_name(&name, &version).map_err(LoadError::Description)?;
         Ok((rule, Description::rule(&name, &version), needs))
@@ -78,7 +78,9 @@ impl CommitRule {
 
     /// Checks the start and the types of the exports. Returns the name and the version.
     fn described(&self) -> Result<(String, String), LoadError> {
-        let refused = |error, as_error: fn(String) -> LoadError| match CallError::from(error) {
+        let refused = |error, as_error: fn(String) -> LoadError| match CallError::from(
+            self.stack.explain(error),
+        ) {
             CallError::Rejected(_, why) => as_error(why.to_string()),
             CallError::Deadline => as_error("it takes too long".to_owned()),
             CallError::Fault(fault) => LoadError::Fault(fault),
@@ -128,7 +130,7 @@ impl CommitRule {
         let granted = FUEL + BYTE_FUEL * (change.len() + pairs.sum::<usize>()) as u64;
         let granted = granted.min(fuel_left);
         let (mut store, mut buffer) = (self.store(), None);
-        let answer = self.stack.enter(|| {
+        let answer = self.stack.run(|| {
             let instance = self.start(&mut store)?;
             store.set_fuel(granted)?;
             if let Some(export) = self.buffer {
@@ -148,7 +150,11 @@ impl CommitRule {
             Err(error) => error,
         };
         let trap = match error.downcast_ref::<Trap>().copied() {
-            Some(depth::EXHAUSTED) if self.stack.limit.is_some() => Some(Trap::StackOverflow),
+            _ if error.is::<StackEnd>() => Some(Trap::StackOverflow),
+            // The verdicts of level 8 take each null reference for the counter of depth.
+            Some(Trap::NullReference) if self.stack.limit.is_some() && !self.stack.is_strict => {
+                Some(Trap::StackOverflow)
+            }
             other => other,
         };
         match CallError::from(error) {

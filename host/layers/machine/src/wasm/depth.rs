@@ -4,14 +4,17 @@
 //! depth += weight; if depth > limit { trap }; block  BODY  end; depth -= weight
 //! ```
 //!
-//! Each function that calls another gets this frame. Its weight is the number of values that its
-//! frame can hold, which the file alone determines. So each engine on each architecture ends a
-//! recursion at the same call. The native stack is large enough never to end first.
+//! Each function that calls another gets this frame. Its weight is the number of values that the
+//! function can hold, which the file alone determines. So each engine on each architecture ends a
+//! recursion at the same call, if the native stack does not end first: `frames` checks that.
 //!
 //! The counter costs no fuel. Its instructions are free, and a `nop` pays for each use of them in
 //! the module's own code. So a command needs the same fuel to the unit as without the counter.
 //!
 //! The limits and weights change *outcomes*, and belong to level 8.
+
+mod charges;
+mod sinking;
 
 use std::collections::BTreeSet;
 
@@ -19,13 +22,13 @@ use wasm_encoder::{
     BlockType, ConstExpr, Encode, GlobalType, HeapType, InstructionSink, SectionId,
 };
 use wasmparser::{
-    BinaryReader, FuncToValidate, FuncType, FuncValidator, FunctionBody, Operator, Parser, ValType,
-    ValidPayload, Validator, ValidatorResources, WasmModuleResources,
+    AbstractHeapType, BinaryReader, CompositeInnerType, FuncToValidate, FuncType, FuncValidator,
+    FunctionBody, Operator, Parser, Payload, ValType, ValidPayload, Validator, ValidatorResources,
 };
-use wasmtime::{OperatorCost, Trap};
+use wasmtime::OperatorCost;
 
-/// The trap at the limit. No toolchain for modules writes code that causes it otherwise.
-pub(super) const EXHAUSTED: Trap = Trap::NullReference;
+use self::charges::{Charges, Tail};
+use self::sinking::Sinking;
 
 /// The weight of a frame without any value: its return address and saved registers.
 const FRAME_WEIGHT: u32 = 8;
@@ -51,6 +54,28 @@ impl DepthLimit {
     pub const fn stack_bytes(self) -> usize {
         self.0 as usize * WEIGHT_BYTES
     }
+
+    /// Returns how many frames of a weight fit below this limit.
+    pub const fn calls_of(self, weight: u32) -> u32 {
+        self.0 / weight
+    }
+}
+
+/// The weight of each function of a core module. A function that calls no other has none.
+pub(super) type Weights = Vec<Option<u32>>;
+
+/// A file with counters, and the facts that were found on the way.
+#[derive(Debug, Default)]
+pub(super) struct Counted {
+    pub file: Vec<u8>,
+    pub weights: Vec<Weights>,
+    /// The counters trap by a failed cast. Otherwise they trap by a null reference, which the
+    /// file's own code cannot meet.
+    pub counter_casts: bool,
+    /// Level 9 adds [`charges`] to the file.
+    pub needs_charges: bool,
+    /// The optimiser must not get the file at level 9: see [`sinking`].
+    pub sinks_work: bool,
 }
 
 /// Makes the instructions of the counter free, and lets `nop` pay for them.
@@ -77,17 +102,47 @@ fn is_free(operator: &Operator<'_>) -> bool {
     )
 }
 
-/// Returns a component with a counter in each of its core modules.
-pub(super) fn count_in_component(component: &[u8], limit: DepthLimit) -> wasmtime::Result<Vec<u8>> {
-    let mut counted = component.get(..PREAMBLE_BYTES).unwrap_or_default().to_vec();
+fn is_call(operator: &Operator<'_>) -> bool {
+    matches!(
+        operator,
+        Operator::Call { .. } | Operator::CallIndirect { .. } | Operator::CallRef { .. }
+    )
+}
+
+/// Returns a component with a counter in each of its core modules, and with the [`charges`] of
+/// level 9 if it `is_charged`.
+pub(super) fn count_in_component(
+    component: &[u8],
+    limit: DepthLimit,
+    is_charged: bool,
+) -> wasmtime::Result<Counted> {
+    let mut file = component.get(..PREAMBLE_BYTES).unwrap_or_default().to_vec();
+    let mut counted = Counted { counter_casts: can_meet_null(component)?, ..Counted::default() };
     for Section { id, content } in sections(component)? {
-        counted.push(id);
+        file.push(id);
         match id {
-            CORE_MODULE => count_in_module(content, limit)?.as_slice().encode(&mut counted),
-            _ => content.encode(&mut counted),
+            CORE_MODULE => {
+                count_in_module(content, limit, is_charged, &mut counted)?
+                    .as_slice()
+                    .encode(&mut file);
+            }
+            _ => content.encode(&mut file),
         }
     }
-    Ok(counted)
+    Ok(Counted { file, ..counted })
+}
+
+/// Returns whether a file has an instruction that traps at a null reference.
+fn can_meet_null(file: &[u8]) -> wasmtime::Result<bool> {
+    for payload in Parser::new(0).parse_all(file) {
+        let Payload::CodeSectionEntry(body) = payload? else { continue };
+        for operator in body.get_operators_reader()? {
+            if matches!(operator?, Operator::RefAsNonNull | Operator::CallRef { .. }) {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 struct Section<'a> {
@@ -109,12 +164,27 @@ fn sections(file: &[u8]) -> wasmtime::Result<Vec<Section<'_>>> {
 
 /// Returns a core module with a counter. The counter is a further global, and types are only added,
 /// so no index changes. The module is validated first: its own code cannot name the counter.
-pub(super) fn count_in_module(module: &[u8], limit: DepthLimit) -> wasmtime::Result<Vec<u8>> {
+fn count_in_module(
+    module: &[u8],
+    limit: DepthLimit,
+    is_charged: bool,
+    found: &mut Counted,
+) -> wasmtime::Result<Vec<u8>> {
     let mut validator = Validator::new();
     let mut functions = Vec::new();
-    let mut counter = Counter { limit, global: 0, types: 0, added_types: Vec::new() };
+    // The types as the file has them. Those of the validator have lost their indexes.
+    let mut own_types = Vec::new();
+    let mut counter =
+        Counter { limit, is_charged, global: 0, types: 0, added_types: Vec::new(), found };
     for payload in Parser::new(0).parse_all(module) {
-        match validator.payload(&payload?)? {
+        let payload = payload?;
+        let valid = validator.payload(&payload)?;
+        if let Payload::TypeSection(groups) = payload {
+            for group in groups {
+                own_types.extend(group?.into_types().map(|own| own.composite_type.inner));
+            }
+        }
+        match valid {
             ValidPayload::Func(function, body) => functions.push((function, body)),
             ValidPayload::End(types) => {
                 counter.global = types.as_ref().global_count();
@@ -125,9 +195,16 @@ pub(super) fn count_in_module(module: &[u8], limit: DepthLimit) -> wasmtime::Res
     }
     let mut code = Vec::new();
     functions.len().encode(&mut code);
+    let mut weights = Weights::new();
     for (function, body) in functions {
-        counter.rewrite(function, &body)?.as_slice().encode(&mut code);
+        let Some(CompositeInnerType::Func(own_type)) = own_types.get(function.ty as usize) else {
+            wasmtime::bail!("a function has no type");
+        };
+        let (rewritten, weight) = counter.rewrite(function, &body, own_type)?;
+        rewritten.as_slice().encode(&mut code);
+        weights.push(weight);
     }
+    counter.found.weights.push(weights);
 
     let mut global = Vec::new();
     let val_type = wasm_encoder::ValType::I64;
@@ -166,27 +243,30 @@ fn extended(content: &[u8], items: &[Vec<u8>]) -> wasmtime::Result<Vec<u8>> {
     Ok(all)
 }
 
-struct Counter {
+struct Counter<'a> {
     limit: DepthLimit,
+    is_charged: bool,
     /// The index of the counter's global.
     global: u32,
     /// The number of the module's own types.
     types: u32,
     /// The types of the blocks that have several results.
     added_types: Vec<Vec<u8>>,
+    found: &'a mut Counted,
 }
 
-impl Counter {
-    /// Returns the new body of a function.
+impl Counter<'_> {
+    /// Returns the new body of a function, and its weight.
     fn rewrite(
         &mut self,
         function: FuncToValidate<ValidatorResources>,
         body: &FunctionBody<'_>,
-    ) -> wasmtime::Result<Vec<u8>> {
-        let own_type =
-            function.resources.sub_type_at(function.ty).map(|it| it.unwrap_func().clone());
-        let own_type = own_type.ok_or_else(|| wasmtime::Error::msg("a function has no type"))?;
-        let weight = weigh(function.into_validator(Default::default()), body, &own_type)?;
+        own_type: &FuncType,
+    ) -> wasmtime::Result<(Vec<u8>, Option<u32>)> {
+        let measures = measure(function.into_validator(Default::default()), body, own_type)?;
+        self.found.sinks_work |= measures.sinks_work;
+        let mut charges = Charges::new(&measures.tail, measures.weight);
+        let weight = measures.weight.map(i64::from);
         let bytes = |from: usize, to: usize| {
             &body.as_bytes()[from - body.range().start..to - body.range().start]
         };
@@ -194,10 +274,16 @@ impl Counter {
         let mut out = bytes(body.range().start, operators.original_position()).to_vec();
         if let Some(weight) = weight {
             self.add(weight, &mut out);
-            let block = self.block_type(&own_type)?;
+            let block = self.block_type(own_type)?;
             let mut check = InstructionSink::new(&mut out);
             check.global_get(self.global).i64_const(self.limit.0.into()).i64_gt_u();
-            check.if_(BlockType::Empty).ref_null(HeapType::FUNC).ref_as_non_null().drop().end();
+            check.if_(BlockType::Empty).ref_null(HeapType::FUNC);
+            if self.found.counter_casts {
+                check.ref_cast_non_null(HeapType::FUNC);
+            } else {
+                check.ref_as_non_null();
+            }
+            check.drop().end();
             // A branch to the function's own label ends this block, and so passes the subtraction.
             check.block(block);
         }
@@ -210,12 +296,18 @@ impl Counter {
                 _ => {}
             }
             out.extend(bytes(start, operators.original_position()));
+            if let Some(charge) = charges.after(&operator) {
+                self.found.needs_charges = true;
+                if self.is_charged {
+                    out.extend(charge);
+                }
+            }
         }
         if let Some(weight) = weight {
             self.add(-weight, &mut out);
             InstructionSink::new(&mut out).end();
         }
-        Ok(out)
+        Ok((out, measures.weight))
     }
 
     fn add(&self, weight: i64, out: &mut Vec<u8>) {
@@ -249,37 +341,61 @@ fn encoded(value: ValType) -> wasmtime::Result<wasm_encoder::ValType> {
         ValType::F32 => wasm_encoder::ValType::F32,
         ValType::F64 => wasm_encoder::ValType::F64,
         ValType::V128 => wasm_encoder::ValType::V128,
-        ValType::FUNCREF => wasm_encoder::ValType::FUNCREF,
-        ValType::Ref(_) => wasmtime::bail!("a function returns a typed reference"),
+        ValType::Ref(reference) => {
+            let heap_type = match reference.heap_type() {
+                wasmparser::HeapType::Abstract { shared: false, ty: AbstractHeapType::Func } => {
+                    HeapType::FUNC
+                }
+                wasmparser::HeapType::Concrete(index)
+                    if let Some(index) = index.as_module_index() =>
+                {
+                    HeapType::Concrete(index)
+                }
+                _ => wasmtime::bail!("a function returns a reference that is not to a function"),
+            };
+            let nullable = reference.is_nullable();
+            wasm_encoder::ValType::Ref(wasm_encoder::RefType { nullable, heap_type })
+        }
     })
 }
 
-/// Returns the weight of a function's frame: its parameters, the variables that it reads, and its
-/// most operands at a time. A function that calls no other has none, because it ends a chain.
-fn weigh(
+/// The facts about one function.
+struct Measures {
+    /// Its parameters, the variables that it reads, and its most operands at a time. A function
+    /// that calls no other has no weight, because it ends a chain.
+    weight: Option<u32>,
+    tail: Tail,
+    sinks_work: bool,
+}
+
+fn measure(
     mut validator: FuncValidator<ValidatorResources>,
     body: &FunctionBody<'_>,
     own_type: &FuncType,
-) -> wasmtime::Result<Option<i64>> {
+) -> wasmtime::Result<Measures> {
     validator.read_locals(&mut body.get_binary_reader())?;
     let mut operators = body.get_operators_reader()?;
     let mut variables: BTreeSet<u32> = (0..own_type.params().len() as u32).collect();
     let mut operands_max = 0;
     let mut has_call = false;
+    let mut tail = Tail::new();
+    let mut sinking = Sinking::new();
     while !operators.eof() {
         let (operator, offset) = operators.read_with_offset()?;
+        let opcode = body.as_bytes()[offset - body.range().start];
+        sinking.follow(&validator, &operator, opcode, offset);
         validator.op(offset, &operator)?;
+
+        tail.follow(&operator)?;
         operands_max = operands_max.max(validator.operand_stack_height());
-        match operator {
-            Operator::LocalGet { local_index } => _ = variables.insert(local_index),
-            Operator::Call { .. } | Operator::CallIndirect { .. } | Operator::CallRef { .. } => {
-                has_call = true;
-            }
-            _ => {}
+        has_call |= is_call(&operator);
+        if let Operator::LocalGet { local_index } = operator {
+            variables.insert(local_index);
         }
     }
     operators.finish()?;
-    Ok(has_call.then(|| i64::from(FRAME_WEIGHT + operands_max) + variables.len() as i64))
+    let weight = has_call.then(|| FRAME_WEIGHT + operands_max + variables.len() as u32);
+    Ok(Measures { weight, tail, sinks_work: sinking.is_found })
 }
 
 #[cfg(test)]

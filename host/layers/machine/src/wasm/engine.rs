@@ -11,10 +11,13 @@
 
 use wasmtime::{
     Config, Enabled, Engine, InstanceAllocationStrategy, OptLevel, PoolingAllocationConfig,
-    ProfilingStrategy, RegallocAlgorithm, Strategy, WasmBacktraceDetails,
+    ProfilingStrategy, RegallocAlgorithm, Strategy, Trap, WasmBacktraceDetails, WasmFeatures,
 };
 
+use super::artefact::Findings;
+use super::call_error::StackEnd;
 use super::depth::DepthLimit;
+use super::features;
 use super::prices::PriceList;
 use crate::config::ModuleEngine;
 use crate::types::Level;
@@ -106,6 +109,11 @@ pub(super) struct Stack {
     /// The limit of the counter, if the code has one.
     pub limit: Option<DepthLimit>,
     native_bytes: usize,
+    /// True from level 9 on: only the counter may end a recursion, and the code may be a strict
+    /// build.
+    pub is_strict: bool,
+    /// The facts about the code that runs on this stack.
+    pub findings: Findings,
 }
 
 impl Stack {
@@ -115,10 +123,36 @@ impl Stack {
             Purpose::Rule(_) => RULE_STACK_BYTES,
         };
         if level.0 < Level::EIGHTH.0 || matches!(purpose, Purpose::Read(_)) {
-            return Self { limit: None, native_bytes };
+            return Self { limit: None, native_bytes, is_strict: false, findings: Findings::NONE };
         }
         let limit = DepthLimit::of_earlier_stack(native_bytes);
-        Self { limit: Some(limit), native_bytes: limit.stack_bytes() }
+        Self {
+            limit: Some(limit),
+            native_bytes: limit.stack_bytes(),
+            is_strict: level.0 >= Level::NINTH.0,
+            findings: Findings::NONE,
+        }
+    }
+
+    /// Returns the stack of certain code.
+    pub fn with(self, findings: Findings) -> Self {
+        Self { findings, ..self }
+    }
+
+    /// Runs code of the engine like [`enter`](Self::enter), and explains its error.
+    pub fn run<T>(self, call: impl FnOnce() -> wasmtime::Result<T>) -> wasmtime::Result<T> {
+        self.enter(call).map_err(|error| self.explain(error))
+    }
+
+    /// Marks a trap that means the end of this stack. The trap alone does not show that.
+    pub fn explain(self, error: wasmtime::Error) -> wasmtime::Error {
+        match error.downcast_ref::<Trap>().copied() {
+            Some(Trap::StackOverflow) if self.is_strict => error.context(StackEnd::Native),
+            Some(trap) if self.limit.is_some() && trap == self.findings.counter_trap() => {
+                error.context(StackEnd::Counter)
+            }
+            _ => error,
+        }
     }
 
     /// Runs code of the engine. Code with a counter gets a stack of its own if that of the thread
@@ -173,6 +207,11 @@ impl Target {
     pub fn new(purpose: Purpose, codegen: Codegen, level: Level) -> wasmtime::Result<Self> {
         Ok(Self { engine: engine(purpose, codegen, level)?, stack: Stack::of(purpose, level) })
     }
+
+    /// Returns this engine with the stack of a later level that shares it.
+    pub fn shared_with(&self, purpose: Purpose, level: Level) -> Self {
+        Self { engine: self.engine.clone(), stack: Stack::of(purpose, level) }
+    }
 }
 
 /// Creates an engine with all settings.
@@ -193,7 +232,11 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
 
     // Outcome: the WebAssembly specification leaves only the bits of a NaN to the processor.
     config.cranelift_nan_canonicalization(true);
-    features(&mut config);
+
+    // Outcome: only the listed features, whatever the defaults of this wasmtime are.
+    config.wasm_features(WasmFeatures::all(), false);
+    config.wasm_features(features::of_engines(), true);
+    config.shared_memory(false);
 
     // Outcome: the end of the stack, and the fuel for each instruction.
     let is_for_rules = matches!(purpose, Purpose::Rule(_));
@@ -245,36 +288,11 @@ pub(super) fn engine(purpose: Purpose, codegen: Codegen, level: Level) -> wasmti
 }
 
 /// Returns the address space in bytes that the memories of all engines reserve. Each list of prices
-/// has an engine for apply and one for rules, and all share the one for reads.
+/// with engines of its own has one for apply and one for rules, and all share the one for reads.
 pub(super) fn address_space(read_slots: u32, price_lists: u64) -> u64 {
     let modules = price_lists * u64::from(APPLY_INSTANCES) + u64::from(read_slots + IDLE_INSTANCES);
     let rules = price_lists * u64::from(APPLY_INSTANCES + read_slots);
     modules * (RESERVED_BYTES + GUARD_BYTES) + rules * (RULE_MEMORY_BYTES + GUARD_BYTES)
-}
-
-/// Sets the WebAssembly features that a module may use. *Outcome*. Features that no toolchain for
-/// modules emits, or that are not fully deterministic, are off. Garbage collection, exceptions and
-/// threads are not even compiled into the program.
-fn features(config: &mut Config) {
-    config.wasm_relaxed_simd(false);
-    config.relaxed_simd_deterministic(true);
-    config.shared_memory(false);
-    config.gc_support(false);
-    config.wasm_shared_everything_threads(false);
-    config.wasm_stack_switching(false);
-    config.wasm_memory64(false);
-    config.wasm_multi_memory(false);
-    config.wasm_tail_call(false);
-    config.wasm_custom_page_sizes(false);
-    config.wasm_wide_arithmetic(false);
-    config.wasm_component_model_error_context(false);
-    config.wasm_component_model_map(false);
-    config.wasm_component_model_fixed_length_lists(false);
-    // Features that rustc and wit-component use.
-    config.wasm_simd(true);
-    config.wasm_bulk_memory(true);
-    config.wasm_multi_value(true);
-    config.wasm_extended_const(true);
 }
 
 fn pool(instances: u32, memory_bytes: u64) -> PoolingAllocationConfig {

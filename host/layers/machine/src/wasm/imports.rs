@@ -324,11 +324,17 @@ fn line(mut cx: Cx<'_>, (level, text): (Level, WasmStr)) -> wasmtime::Result<()>
     if is_dropped && !may_be_panic {
         return Ok(());
     }
+    // The engine checks the whole text, which can be the whole memory.
+    let pays_whole_lines = call.pays_whole_lines;
     let text = match text.to_str(&cx) {
-        Err(_) if is_dropped => return Ok(()),
+        Err(_) if is_dropped && !pays_whole_lines => return Ok(()),
         text => text?,
     };
+    let unpaid_bytes = text.len().saturating_sub(TRACE_LINE_BYTES_MAX);
     let text = text[..text.floor_char_boundary(TRACE_LINE_BYTES_MAX)].to_owned();
+    if pays_whole_lines {
+        charge(&mut cx, |_| 0, unpaid_bytes)?;
+    }
     // The line of the trap that follows a panic has its text.
     if !(is_dropped || may_be_panic && panic_in(&text).is_some()) {
         let level = match level {

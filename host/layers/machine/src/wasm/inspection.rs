@@ -4,7 +4,8 @@ use wasmtime::component::Component;
 
 use super::call_error::Fault;
 use super::module::{LoadError, check_preamble};
-use super::{Runtime, interfaces, structure};
+use super::{Runtime, features, interfaces, structure};
+use crate::types::ModuleDigest;
 
 /// The name of the interface of modules, without its version.
 const MACHINE: &str = "quorate:machine/machine@";
@@ -34,8 +35,8 @@ impl Runtime {
     /// Makes the checks of a module's file that need no compilation.
     ///
     /// # Errors
-    /// Fails if the file is too large, is no component, or has an import of another host, such as
-    /// WASI.
+    /// Fails if the file is too large, is no component, has an import of another host, such as
+    /// WASI, or uses a feature that is not allowed.
     #[doc(hidden)]
     pub fn check_form(bytes: &[u8]) -> Result<(), LoadError> {
         check_preamble(bytes)?;
@@ -45,7 +46,17 @@ impl Runtime {
         if !foreign.is_empty() {
             return Err(LoadError::Forbidden(foreign));
         }
+        features::check(bytes)?;
         structure::check(bytes)
+    }
+
+    /// Checks that a file that is not installed yet uses only allowed features.
+    pub(crate) fn check_features(&self, bytes: &[u8]) -> Result<(), LoadError> {
+        if self.natives.contains_key(&ModuleDigest::of(bytes)) {
+            return Ok(());
+        }
+        check_preamble(bytes)?;
+        features::check(bytes)
     }
 
     /// Reads a component's imports and exports, even if the component could not be loaded as a
@@ -55,6 +66,7 @@ impl Runtime {
     /// Fails if the file is not a valid component.
     pub fn inspect(&self, bytes: &[u8]) -> Result<Inspection, LoadError> {
         check_preamble(bytes)?;
+        features::check(bytes)?;
         let engines = self.engines.get(&Self::rules_since(self.levels.newest));
         let engines = engines.ok_or_else(|| Fault("this runtime has no engine".to_owned()))?;
         let engine = &engines.apply.target.engine;

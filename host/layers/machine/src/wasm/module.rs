@@ -197,6 +197,24 @@ impl Module {
         Ok(())
     }
 
+    /// Checks that the counter of depth ends each recursion before this frontend's stack does. The
+    /// module must be loaded for level 9 or later. Only an installation may refuse for this.
+    pub(crate) fn check_frames(&self) -> Result<(), LoadError> {
+        let stack = match &self.code {
+            Code::Component(compiled) => compiled.apply.stack,
+            Code::Rule(rule) => rule.stack,
+            Code::Native(_) => return Ok(()),
+        };
+        if stack.findings.has_large_frames {
+            return Err(LoadError::Invalid(
+                "a deep recursion could need more stack than a frontend has; link its code into \
+                 one core module, and split functions that keep very many values across a call"
+                    .to_owned(),
+            ));
+        }
+        Ok(())
+    }
+
     /// Creates a module from native code.
     pub(super) fn native(digest: ModuleDigest, native: Arc<dyn Native>) -> Self {
         let description = native.describe();
@@ -266,9 +284,9 @@ impl Module {
         structure::check(bytes)?;
         let digest = ModuleDigest::of(bytes);
         let compile = |host: &Host| -> Result<(Program, Needs), LoadError> {
-            let component = artefact::component(&host.target, digest, bytes, artefacts)?;
-            let needs = interfaces::check(&component)?;
-            let program = Program::new(host, &component, dialect)
+            let code = artefact::component(&host.target, digest, bytes, artefacts)?;
+            let needs = interfaces::check(&code.component)?;
+            let program = Program::new(host, &code, dialect)
                 .map_err(|error| LoadError::Interface(format!("{error:#}")))?;
             let of_dialect = program.exports.dialect.map(|dialect| dialect.needs());
             Ok((program, of_dialect.filter(|it| it.level >= needs.level).unwrap_or(needs)))

@@ -1,8 +1,9 @@
 //! The fuel that modules pay at each level, for instructions and for calls of the host.
 //!
 //! Fuel decides the outcome of a command near its limit, so the prices of a level never change. New
-//! prices are a new entry of [`PRICE_LISTS`], with a new level. Levels with the same prices share
-//! their engines and compiled modules.
+//! prices are a new entry of [`PRICE_LISTS`], with a new level. Levels with the same entry share
+//! their loaded modules. Each set of engines takes 65 GiB of address space, so an entry uses the
+//! engines and the machine code of the one before it if it can.
 
 use quorate_wire::fuel::{BYTE, CALL, JOB, ROW, SEEK, WRITE};
 use wasmtime::{OperatorCost, VariableOperatorCost};
@@ -14,6 +15,8 @@ use crate::types::Level;
 pub(super) struct PriceList {
     /// The first level with these prices.
     pub since: Level,
+    /// The level of the list whose engines run the code.
+    pub engines_of: Level,
     pub prices: Prices,
     instructions: fn() -> OperatorCost,
 }
@@ -49,13 +52,31 @@ impl Prices {
 
 /// All price lists, the oldest first.
 const PRICE_LISTS: &[PriceList] = &[
-    PriceList { since: Level::FIRST, prices: Prices::FIRST, instructions: first_instructions },
+    PriceList {
+        since: Level::FIRST,
+        engines_of: Level::FIRST,
+        prices: Prices::FIRST,
+        instructions: first_instructions,
+    },
     // The same prices, for code with a counter of the stack's depth.
-    PriceList { since: Level::EIGHTH, prices: Prices::FIRST, instructions: first_instructions },
+    PriceList {
+        since: Level::EIGHTH,
+        engines_of: Level::EIGHTH,
+        prices: Prices::FIRST,
+        instructions: first_instructions,
+    },
+    // The same again, and a few files get the charges of `depth::charges`.
+    PriceList {
+        since: Level::NINTH,
+        engines_of: Level::EIGHTH,
+        prices: Prices::FIRST,
+        instructions: first_instructions,
+    },
     // Tests have a level after the newest one, at which modules pay more.
     #[cfg(test)]
     PriceList {
         since: Level(Level::NEWEST.0 + 1),
+        engines_of: Level(Level::NEWEST.0 + 1),
         prices: Prices { write: 40_000, ..Prices::FIRST },
         instructions: || OperatorCost { LocalGet: 255, I32Const: 255, ..OperatorCost::new() },
     },

@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 use rustix::time::{ClockId, clock_gettime};
 use wasmtime::component::{
-    Component, ComponentExportIndex, ComponentNamedList, Instance, InstancePre, Lift, Lower,
-    TypedFunc,
+    ComponentExportIndex, ComponentNamedList, Instance, InstancePre, Lift, Lower, TypedFunc,
 };
 use wasmtime::{Store, UpdateDeadline};
 
 use super::abi::{ClientSession, Document, Evaluated, Refusal, Request};
+use super::artefact::MachineCode;
 use super::call::Call;
 use super::call_error::ImportError;
 use super::dialect::{Dialect, Imports};
@@ -48,7 +48,7 @@ type EvaluateFunction = TypedFunc<EvaluateArguments<'static>, (Answer<Evaluated>
 pub(super) struct Program {
     pre: InstancePre<Call>,
     prices: Prices,
-    stack: Stack,
+    pub stack: Stack,
     pub log: ModuleLog,
     pub exports: Exports,
 }
@@ -113,7 +113,7 @@ impl Program {
     /// Resolves the imports and finds the exports. The error names the missing or mistyped item.
     pub fn new(
         host: &Host,
-        component: &Component,
+        MachineCode { component, findings }: &MachineCode,
         dialect: Option<&'static dyn Dialect>,
     ) -> wasmtime::Result<Self> {
         let is_exported = |name: &str| exports::find(component, MACHINE, name).is_some();
@@ -129,13 +129,19 @@ impl Program {
         let exports = Exports::new(component, dialect)?;
         // Prepares the image of the initial memory now, not in the first call.
         component.initialize_copy_on_write_image()?;
-        Ok(Self { pre, prices, stack: host.target.stack, log: host.log.clone(), exports })
+        let stack = host.target.stack.with(*findings);
+        Ok(Self { pre, prices, stack, log: host.log.clone(), exports })
     }
 
     /// Creates an instance. `end` must be present on the read engine, and `None` on the apply
     /// engine, which counts fuel instead.
     pub fn start(&self, call: Call, end: Option<CallEnd>) -> wasmtime::Result<RunningInstance> {
-        let call = Call { prices: self.prices, log: Some(self.log.clone()), ..call };
+        let call = Call {
+            prices: self.prices,
+            pays_whole_lines: self.stack.is_strict,
+            log: Some(self.log.clone()),
+            ..call
+        };
         let mut store = Store::new(self.pre.engine(), call);
         store.limiter(|call| &mut call.memory);
         store.set_hostcall_fuel(HANDED_BYTES_MAX);
@@ -143,7 +149,7 @@ impl Program {
             None => store.set_fuel(START_FUEL)?,
             Some(end) => end_at(&mut store, end),
         }
-        let instance = self.stack.enter(|| self.pre.instantiate(&mut store))?;
+        let instance = self.stack.run(|| self.pre.instantiate(&mut store))?;
         Ok(RunningInstance {
             store,
             instance,
@@ -173,7 +179,7 @@ impl RunningInstance {
             Some(function) => function,
             None => *self.apply.insert(self.instance.get_typed_func(&mut self.store, export)?),
         };
-        self.stack.enter(|| function.call(&mut self.store, (command,))).map(|(answer,)| answer)
+        self.stack.run(|| function.call(&mut self.store, (command,))).map(|(answer,)| answer)
     }
 
     /// Calls `evaluate`. Looks the function up only once, because the lookup compares all its
@@ -210,7 +216,7 @@ impl RunningInstance {
         R: ComponentNamedList + Lift,
     {
         let function = self.instance.get_typed_func::<P, R>(&mut self.store, export)?;
-        self.stack.enter(|| function.call(&mut self.store, params))
+        self.stack.run(|| function.call(&mut self.store, params))
     }
 
     /// Returns a function of an exported interface.

@@ -1,6 +1,7 @@
 //! Test helpers of this layer: views of the state, and a module written in WebAssembly text.
 #![allow(clippy::unwrap_used)]
 
+pub(crate) mod hostile;
 pub(crate) mod rules;
 
 use std::collections::BTreeMap;

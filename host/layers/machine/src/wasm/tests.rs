@@ -3,7 +3,12 @@
 mod accounts;
 mod apply;
 mod attempts;
+mod bounds;
 mod component;
+mod engines;
+mod exports;
+mod features;
+mod generated;
 mod interfaces;
 mod load;
 mod mutation;

@@ -6,7 +6,9 @@ use quorate_wire::Codec;
 use super::cluster::*;
 use super::support::*;
 use crate::state_machine::{CHUNK_BYTES_MAX, FILE_BYTES_MAX, UPLOADS_MAX};
-use crate::types::{HostCommand, ModuleDigest, Outcome};
+use crate::types::{HostCommand, Level, Levels, ModuleDigest, NodeId, Outcome, Rejection};
+use crate::wasm::CompilePriority;
+use crate::wasm::testing::hostile::{FAILING_CAST, guest_running};
 
 fn guest(bytes: &'static [u8], version: &str) -> Guest {
     Guest::described(Bytes::from_static(bytes), describe("m", version, 1, &[]).pack())
@@ -126,4 +128,36 @@ fn only_registered_frontends_acknowledge_and_only_installed_modules() {
     assert_eq!(affected(&cluster.host(guest.acknowledge(1))), 0);
     let acknowledgements = &cluster.node.machine.view().modules()[0].acknowledgements;
     assert_eq!(acknowledgements, &[(crate::types::NodeId(1), None)]);
+}
+
+#[test]
+fn a_file_beyond_the_list_of_features_is_refused_unless_an_earlier_release_has_installed_it() {
+    let code = format!("(if (call $is (i32.const 0x31) (local.get $ptr)) (then {FAILING_CAST}))");
+    let file = guest_running("", &code);
+    let refusal = Cluster::founded().node.machine.inspect_module(&file).err().unwrap();
+    assert!(refusal.to_string().contains("it uses garbage collection"), "{refusal}");
+
+    // The log of an earlier release has the file.
+    let description = installed_description(&file);
+    let (disk, runtime) = (Disk::memory(), runtime());
+    let mut cluster =
+        Cluster::on(&disk, &runtime, &Guest::described(file.clone().into(), description));
+    cluster.host(HostCommand::AnnounceEpochs { node: NodeId(1), epochs: Levels::KNOWN });
+    for (from, to) in [(Level::FIRST, Level::EIGHTH), (Level::EIGHTH, Level::NINTH)] {
+        assert_eq!(affected(&cluster.host(HostCommand::ChangeEpoch { from, to })), 1);
+        let outcomes = cluster.send(&["1", "pav"]);
+        assert_eq!(outcomes[0], Outcome::Rejected(Rejection::Aborted));
+        assert_eq!(affected(&outcomes[1]), 1);
+    }
+
+    // A frontend that starts from this state, as from a snapshot or a backup, loads the file too.
+    let Node { machine, .. } = Node::open(disk.open(), &runtime);
+    let digest = ModuleDigest::of(&file);
+    assert_eq!(machine.load_module(digest).unwrap().digest(), digest);
+    assert_eq!(machine.inspect_module(&file).unwrap().digest(), digest);
+}
+
+fn installed_description(file: &[u8]) -> Bytes {
+    let module = runtime().load_in(Level::FIRST, file, CompilePriority::Normal).unwrap();
+    module.packed_description().clone()
 }

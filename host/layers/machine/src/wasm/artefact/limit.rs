@@ -128,7 +128,7 @@ fn groups(directory: &Path, rule_settings: &[String]) -> io::Result<BTreeMap<Gro
         let (digest, own) = path.file_stem()?.to_str()?.split_once('-')?;
         let is_functions = path.extension()? == FUNCTIONS;
         let is_artefact = is_functions || path.extension()? == "module";
-        let is_wanted = is_artefact && rule_settings.iter().all(|known| known != own);
+        let is_wanted = is_artefact && rule_settings.iter().all(|known| !own.ends_with(known));
         is_wanted.then(|| GroupName { digest: digest.to_owned(), is_functions })
     };
     let mut groups = BTreeMap::new();

@@ -29,8 +29,8 @@ fn keep(target: &Target, bytes: &[u8], directory: &Path) -> PathBuf {
 /// Returns the number of functions that are compiled, and checks that the cache changes no byte.
 fn newly_compiled(target: &Target, bytes: &[u8], directory: &Path) -> usize {
     let functions = earlier_functions(&target.engine, bytes, directory).unwrap();
-    let compiled = compile(target, bytes, Some(&functions)).unwrap();
-    assert!(compiled == compile(target, bytes, None).unwrap());
+    let compiled = compile(target, bytes, Build::Plain, Some(&functions)).unwrap().1;
+    assert!(compiled == compile(target, bytes, Build::Plain, None).unwrap().1);
     functions.count_new()
 }
 

@@ -19,7 +19,8 @@ impl Program {
     fn new(text: &str, purpose: Purpose, codegen: Codegen, level: Level) -> Self {
         let plain = wat::parse_str(text).unwrap();
         let stack = Stack::of(purpose, level);
-        let bytes = stack.limit.map_or(plain.clone(), |it| count_in_module(&plain, it).unwrap());
+        let count = |limit| count_in_module(&plain, limit, false, &mut Counted::default()).unwrap();
+        let bytes = stack.limit.map_or(plain.clone(), count);
         let module = Module::new(&engine(purpose, codegen, level).unwrap(), bytes).unwrap();
         Self { module, stack }
     }
@@ -75,7 +76,7 @@ fn each_engine_ends_a_recursion_at_the_same_call_and_later_than_at_level_7() {
             let text = recursion(kind, kept, unused);
             let end = |codegen, level| Program::new(&text, purpose, codegen, level).end();
             let ends = CODEGENS.map(|codegen| end(codegen, Level::EIGHTH));
-            assert_eq!(ends, [(ends[0].0, EXHAUSTED); 3], "{kept} of {kind}");
+            assert_eq!(ends, [(ends[0].0, Trap::NullReference); 3], "{kept} of {kind}");
             let (earlier, trap) = end(Codegen::Native, Level::SEVENTH);
             assert_eq!(trap, Trap::StackOverflow);
             assert!(earlier <= ends[0].0, "{kept} of {kind}: {earlier} and {ends:?}");
@@ -118,6 +119,8 @@ fn the_counter_changes_no_result_costs_no_fuel_and_is_back_after_each_way_out() 
 #[test]
 fn a_module_cannot_name_the_counter() {
     let text = "(module (func (global.set 0 (i64.const 0))))";
-    let refusal = count_in_module(&wat::parse_str(text).unwrap(), DepthLimit(9)).unwrap_err();
+    let file = wat::parse_str(text).unwrap();
+    let refusal =
+        count_in_module(&file, DepthLimit(9), false, &mut Counted::default()).unwrap_err();
     assert!(refusal.to_string().contains("unknown global"), "{refusal}");
 }

@@ -4,7 +4,8 @@ use quorate_wire::Description;
 
 use super::guest_with;
 
-fn replaced(text: String, changes: &[(&str, &str)]) -> String {
+/// Replaces the first place of each piece of text, which must be there.
+pub(crate) fn replaced(text: String, changes: &[(&str, &str)]) -> String {
     changes.iter().fold(text, |text, (from, to)| {
         assert!(text.contains(from), "{from}");
         text.replacen(from, to, 1)
