@@ -69,8 +69,8 @@ impl Apply for DurableApplier {
     }
 }
 
-/// Returns the words for a fault. If a command has caused it, they name that command and its module,
-/// and say how to get past it.
+/// Returns the words for a fault. If a command has caused it, they name that command and its
+/// module, and say how to get past it.
 fn with_way_out(machine: &Machine, entries: &[Entry], fault: &Fault) -> String {
     let command = machine.blocked().map(|blocked| blocked.command);
     let Some((command, entry)) = command.zip(entries.first()) else { return fault.to_string() };

@@ -209,6 +209,16 @@ fn open_machine(
     Ok((machine, applier))
 }
 
+/// Returns the documents of a frontend. `start_number` differs at each start.
+fn documents_of(cluster: &Cluster, store: Arc<dyn DocumentStore>, start_number: u64) -> Documents {
+    let owner = (cluster.identity().cluster, cluster.identity().generation);
+    let (state, configured) = (cluster.machine().clone(), cluster.clone());
+    Documents::new(store, owner, start_number, cluster.config().get().document_cache_bytes)
+        .with_recovery(move || state.view().recovery_us(owner.1))
+        .with_backups(move || configured.config().get().backups.location.clone())
+        .with_peers(Arc::new(cluster.clone()))
+}
+
 /// Works as [`assemble`], for a program that has the file of a module in it, and a data directory.
 pub(super) async fn assemble_with(
     parts: Parts,
@@ -243,13 +253,7 @@ pub(super) async fn assemble_with(
     });
     let cluster = Cluster::new(identity, frontend, machine, node, environment);
     let (timeline, record) = (Arc::<CommitTimeline>::default(), Arc::<AddressRecord>::default());
-    let (owner, state) = ((identity.cluster, identity.generation), cluster.machine().clone());
-    let configured = cluster.clone();
-    let documents =
-        Documents::new(parts.documents, owner, start_number, config.document_cache_bytes)
-            .with_recovery(move || state.view().recovery_us(owner.1))
-            .with_backups(move || configured.config().get().backups.location.clone())
-            .with_peers(Arc::new(cluster.clone()));
+    let documents = documents_of(&cluster, parts.documents, start_number);
     let health =
         Health::new(cluster.clone(), Arc::clone(&timeline), Arc::clone(&record), documents.clone());
     let operations = Operations::new(health.clone());

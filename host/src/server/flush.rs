@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+use super::poison::open_crash_marker;
 use crate::cluster::Cluster;
 use crate::maintenance::catch_up_marked;
 use crate::state_machine::CrashMarker;
-use crate::storage::{Log, StateDirectories};
+use crate::storage::{DataDirectory, Log, StateDirectories};
 use crate::wasm::Runtime;
 
 /// Longest pause between two flushes, in milliseconds. Bounds the time that a restart needs to
@@ -27,18 +28,22 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(1);
 /// Applies the entries after the last flush that the log knows to be committed. The Raft node only
 /// learns from a leader that they are. Without one, this frontend would serve a state that is older
 /// than what its clients have seen, with old passwords. Blocks.
+///
+/// Returns the crash marker, with which the Raft node must go on applying.
 pub(super) fn recover_state(
+    directory: &DataDirectory,
     log: &Log,
     state: &Arc<StateDirectories>,
     runtime: &Runtime,
-    crash_marker: Option<&Arc<CrashMarker>>,
-) {
+) -> Option<Arc<CrashMarker>> {
+    let crash_marker = open_crash_marker(directory, log);
     let (state, runtime) = (Arc::clone(state) as _, runtime.clone());
-    let caught_up = catch_up_marked(log, state, runtime, CATCH_UP_TIME, crash_marker);
+    let caught_up = catch_up_marked(log, state, runtime, CATCH_UP_TIME, crash_marker.as_ref());
     if let Err(error) = caught_up {
         // The Raft node tries it again, and publishes the reason if it fails too.
         tracing::warn!("cannot apply the committed entries of the log yet: {error}");
     }
+    crash_marker
 }
 
 /// Flushes the state whenever it has changed. Never returns while the state machine exists.

@@ -29,8 +29,8 @@ pub(super) fn open_crash_marker(directory: &DataDirectory, log: &Log) -> Option<
     opened.ok().map(Arc::new)
 }
 
-/// Reports a command that does not return. Nothing can interrupt it, but the next start waits before
-/// it. Never returns.
+/// Reports a command that does not return. Nothing can interrupt it, but the next start waits
+/// before it. Never returns.
 pub(super) async fn watch_hangs(health: Health, log: Log) {
     let (machine, aborts) = (health.cluster().machine().clone(), Aborts::new(health, log));
     let (mut watched, mut since) = (None, Instant::now());

@@ -29,7 +29,7 @@ use super::handover::hand_over;
 use super::identity::Arrival;
 use super::listeners::Listeners;
 use super::local::Local;
-use super::poison::{open_crash_marker, watch_hangs};
+use super::poison::watch_hangs;
 use super::readiness::Readiness;
 use super::root_password::RootPassword;
 use super::services::{LiveEvents, LocalServices, Subscriptions};
@@ -148,8 +148,7 @@ impl Frontend {
         let snapshots = open_snapshots(&directory, &log, &state)?;
         let runtime = engine::runtime(config, &directory.modules())?;
         probes.step("recovering the state");
-        let crash_marker = open_crash_marker(&directory, &log);
-        recover_state(&log, &state, &runtime, crash_marker.as_ref());
+        let crash_marker = recover_state(&directory, &log, &state, &runtime);
         let parts = Parts {
             identity,
             frontend: registered,
@@ -197,8 +196,7 @@ impl Frontend {
         });
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
-        add_tasks(&mut tasks, &cluster, access, watching, protected, &sessions);
-        tasks.add_loop("hangs", watch_hangs(health.clone(), log.clone()));
+        add_tasks(&mut tasks, &health, &log, access, watching, protected, &sessions);
         probes.open(services, &mut tasks);
         Ok(Self {
             directory,
@@ -370,12 +368,15 @@ fn environment(config: &Config, tls: &Tls) -> Environment {
 /// Adds the tasks that a simulation does not have.
 fn add_tasks(
     tasks: &mut Tasks,
-    cluster: &Cluster,
+    health: &Health,
+    log: &Log,
     access: PeerAccess,
     certificates: AbortOnDropHandle<()>,
     protected: CancellationToken,
     sessions: &Sessions,
 ) {
+    let cluster = health.cluster();
+    tasks.add_loop("hangs", watch_hangs(health.clone(), log.clone()));
     super::budget::watch(tasks, cluster, &sessions.settings().memory);
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));

@@ -11,7 +11,7 @@ pub struct AbortStatement {
     pub force: bool,
 }
 
-/// What happens to the module of an aborted command.
+/// The way in which an abort takes the module of its command out of service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum ModuleRemedy {

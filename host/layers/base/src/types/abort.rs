@@ -1,9 +1,9 @@
 //! An operator's decision to abort a committed command that no frontend can apply.
 //!
 //! The decision is logged twice. A leader appends it as an entry of its own, so that Raft orders
-//! and commits it. Then each frontend *amends* the entry with the poisoned command: it adds the same
-//! bytes after that entry's commands. So whoever reads the entry later, for a replica, a backup or a
-//! replay, finds the decision before running the command.
+//! and commits it. Then each frontend *amends* the entry with the poisoned command: it adds the
+//! same bytes after that entry's commands. So whoever reads the entry later, for a replica, a
+//! backup or a replay, finds the decision before running the command.
 //!
 //! `docs/internals/aborts.md` says why this is safe.
 

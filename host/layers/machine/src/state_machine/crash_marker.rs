@@ -125,7 +125,8 @@ impl CrashMarker {
         let before = *marks;
         change(&mut marks);
 
-        // The log and the state report a disk that fails. Without the marker, applying is right too.
+        // The log and the state report a disk that fails. Without the marker, applying is right
+        // too.
         if *marks != before {
             let _ = write(&self.file, &marks);
         }

@@ -12,8 +12,8 @@
 //!
 //! After a retryable fault, the loop applies the entry again, after pauses that grow, and publishes
 //! the reason as [`Stall`]. Meanwhile the frontend votes, but does not stand for election, and a
-//! leader transfers leadership to a voter that has got further. After any other fault the loop ends, and [`Node`](super::Node)
-//! stops consensus on this frontend.
+//! leader transfers leadership to a voter that has got further. After any other fault the loop
+//! ends, and [`Node`](super::Node) stops consensus on this frontend.
 //!
 //! A snapshot is installed between two runs, once all earlier changes of the log are durable
 //! ([`Apply::barrier`]). Then the loop reads the new state ([`Apply::reload`]). A snapshot can also

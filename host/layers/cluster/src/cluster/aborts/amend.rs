@@ -24,8 +24,8 @@ const SNAPSHOT_PAUSE: Duration = Duration::from_secs(3);
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Reads ahead in the committed log while applying is blocked, and amends entries by the aborts
-/// that it finds. Fetches a snapshot if this frontend has run an aborted command, or waits before an
-/// entry that the others have applied.
+/// that it finds. Fetches a snapshot if this frontend has run an aborted command, or waits before
+/// an entry that the others have applied.
 pub struct Amender {
     aborts: Aborts,
     /// The next entry to search for an abort.

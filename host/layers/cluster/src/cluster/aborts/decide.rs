@@ -136,7 +136,8 @@ impl Aborts {
     /// Appends an abort to the log of this leader, unless it is there already.
     ///
     /// # Errors
-    /// `ABORTED` if this frontend does not lead, and `FAILED_PRECONDITION` if the abort is not safe.
+    /// `ABORTED` if this frontend does not lead, and `FAILED_PRECONDITION` if the abort is not
+    /// safe.
     pub(super) async fn decide_here(&self, abort: &Abort, force: bool) -> Result<(), Status> {
         let _deciding = self.deciding.lock().await;
         let known = self.cluster().node().watch().borrow().clone();

@@ -1,4 +1,4 @@
-//! What a frontend that cannot apply entries needs of Raft, to get past them.
+//! The calls of Raft with which a frontend gets past entries that it cannot apply.
 
 use std::collections::BTreeSet;
 use std::future::pending;
