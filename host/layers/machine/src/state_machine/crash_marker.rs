@@ -88,7 +88,7 @@ impl CrashMarker {
     /// Returns the attempt that must not be made again.
     pub(super) fn fatal_attempt(&self) -> Option<Attempt> {
         let marks = self.marks.lock();
-        marks.suspect.filter(|_| marks.crashes >= CRASHES_MAX)
+        if marks.crashes >= CRASHES_MAX { marks.suspect } else { None }
     }
 
     /// Notes that a command begins.
