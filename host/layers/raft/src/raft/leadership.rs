@@ -22,7 +22,7 @@ pub struct Leadership {
     /// The learners: members that receive the log and do not vote.
     pub learners: BTreeSet<NodeId>,
     /// The reason why this frontend cannot apply entries at the moment. Until a retry succeeds,
-    /// this frontend does not stand for election. If it leads, it tries to transfer leadership.
+    /// this frontend leads only if no other voter has got further.
     pub stalled: Option<String>,
     /// The reason why consensus stopped on this frontend for good. The process must end.
     pub stopped: Option<String>,

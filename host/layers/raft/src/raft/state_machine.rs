@@ -11,9 +11,11 @@
 //! thread of its own with a large stack. In simulations it is a task ([`ExecutionMode`]).
 //!
 //! After a retryable fault, the loop applies the entry again, after pauses that grow, and publishes
-//! the reason as [`Stall`]. Meanwhile the frontend votes, but does not stand for election, and a
+//! the reason as [`Stall`]. Meanwhile the frontend votes and stores further entries, and a
 //! leader transfers leadership to a voter that has got further. After any other fault the loop
 //! ends, and [`Node`](super::Node) stops consensus on this frontend.
+//!
+//! A stalled frontend stands for election only if the layer above allows it (`node/stalled.rs`).
 //!
 //! A snapshot is installed between two runs, once all earlier changes of the log are durable
 //! ([`Apply::barrier`]). Then the loop reads the new state ([`Apply::reload`]). A snapshot can also
@@ -279,9 +281,7 @@ impl ApplyLoop {
                 Ok(Duration::ZERO)
             }
             Err(error) if error.retryable => {
-                crate::logging::error!(
-                    "{error}; this frontend tries again, and does not lead meanwhile"
-                );
+                crate::logging::error!("{error}; this frontend applies no later entry meanwhile");
                 self.stall.send_replace(Some(error.message));
                 Ok((2 * pause).clamp(STALL_PAUSE.0, STALL_PAUSE.1))
             }

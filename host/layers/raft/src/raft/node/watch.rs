@@ -1,7 +1,7 @@
 //! Watches openraft and the apply loop, and publishes leader and membership to the rest of the
 //! frontend. While this frontend cannot apply entries or is not admitted (see `raft/fence.rs`), it
-//! does not stand for election. A leader that cannot apply entries transfers leadership to a voter
-//! that has applied more. If all voters stall at one entry, the leader stays.
+//! does not stand for election; `stalled.rs` has the exception. A leader that cannot apply entries
+//! transfers leadership to a voter that has applied more. If all stall at one entry, it stays.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
