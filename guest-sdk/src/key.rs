@@ -1,9 +1,9 @@
 //! Typed keys whose encodings sort in the same order as the keys.
 //!
 //! Integers are big endian; signed ones have their sign bit flipped. Text and bytes may hold any
-//! byte: 0x00 is written as 00 ff, and the end as 00 00, which sorts before every continuation. A
-//! tuple is encoded as the sequence of its parts. So the encoding of the first parts is a prefix of
-//! the whole.
+//! byte: 0x00 is written as 00 ff, and the end as 00 00, which sorts before every continuation. An
+//! array and a UUID have a fixed length, and are written as they are. A tuple is encoded as the
+//! sequence of its parts. So the encoding of the first parts is a prefix of the whole.
 
 use quorate_wire::DecodeError;
 use quorate_wire::layout::{Node, NodeId, Nodes};
@@ -11,8 +11,8 @@ use quorate_wire::layout::{Node, NodeId, Nodes};
 /// A type that can be a key or a part of one.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be a key or a part of an index",
-    note = "use bool, an integer, String, Vec<u8> or a tuple of up to four of them, or add \
-            `#[derive(Key)]` to an enum without fields"
+    note = "use bool, an integer, String, Uuid, Vec<u8>, [u8; N] or a tuple of up to four of them, \
+            or add `#[derive(Key)]` to an enum without fields"
 )]
 pub trait Key: Sized {
     /// The number of parts.
@@ -87,7 +87,34 @@ macro_rules! unsigned {
     )*};
 }
 
-unsigned!(u8, u16, u32, u64);
+unsigned!(u8, u16, u32, u64, u128);
+
+impl<const N: usize> Key for [u8; N] {
+    fn encode_key(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(self);
+    }
+
+    fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
+        take(input)
+    }
+
+    fn stored_parts(nodes: &mut Nodes) -> Vec<NodeId> {
+        vec![nodes.add(Node::Key(format!("[u8;{N}]")))]
+    }
+}
+
+#[cfg(feature = "service")]
+impl Key for uuid::Uuid {
+    fn encode_key(&self, out: &mut Vec<u8>) {
+        self.as_bytes().encode_key(out);
+    }
+
+    fn decode_key(input: &mut &[u8]) -> Result<Self, DecodeError> {
+        take(input).map(Self::from_bytes)
+    }
+
+    one_part!(Uuid);
+}
 
 impl Key for bool {
     fn encode_key(&self, out: &mut Vec<u8>) {
@@ -263,6 +290,12 @@ mod tests {
         }
 
         #[test]
+        fn wide_numbers_and_arrays_sort_as_their_encodings(a: ([u8; 2], u128), b: ([u8; 2], u128)) {
+            keeps_order(&a, &b)?;
+            keeps_order(&a.1, &b.1)?;
+        }
+
+        #[test]
         fn words_sort_as_their_encodings(a in word(), b in word(), c in text(), d in text()) {
             keeps_order(&a, &b)?;
             keeps_order(&c, &d)?;
@@ -289,6 +322,7 @@ mod tests {
     #[test]
     fn the_encodings_never_change() {
         assert_eq!(encoded(&(1u8, 2u32)), [1, 0, 0, 0, 2]);
+        assert_eq!(encoded(&([0u8, 9], 1u128)), [&[0, 9][..], &[0; 15], &[1]].concat());
         assert_eq!(encoded(&-1i64), [0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff]);
         assert_eq!(encoded(&(String::from("a\0"), 7u64)), *b"a\0\xff\0\0\0\0\0\0\0\0\0\x07");
     }

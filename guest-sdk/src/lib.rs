@@ -136,6 +136,8 @@ pub use table::{Entries, Table, TablePage};
 pub use table_relation::TableRelation;
 pub use tokens::Tokens;
 pub use topic::Topic;
+#[cfg(feature = "service")]
+pub use uuid::Uuid;
 
 /// Exports a [`Machine`] as the component's `machine` interface. Use it once, at the top level of
 /// the module's crate. On native targets it only checks that the type is a machine.

@@ -12,6 +12,7 @@ mod number;
 mod relation;
 mod statement;
 mod stored;
+mod uuids;
 
 pub use calls::{
     Argument, Call, Form, Invocation, Returned, Run, Service, declare_removal, http_failure,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use quorate_wire::api::{EXACT_MAX, Field, NamedType, Shape, TypeKind, write_json_text};
 use quorate_wire::{Column, ColumnType, Reply, Value};
+use uuid::Uuid;
 
 use super::json::{Json, Members, Mismatch, Object, parse};
 
@@ -19,7 +20,8 @@ pub(super) const VALUE: &str = "value";
 /// | `bool` | `true`, `false` | 1, 0 |
 /// | `u8`, `u16`, `u32`, `i32` | a number | a number |
 /// | `u64`, `i64` | a number; beyond 2^53, its digits in a string | a number |
-/// | `String` | a string | text |
+/// | `u128` | its digits in a string | text |
+/// | `String`, `Uuid` | a string | text |
 /// | `Option<T>` | `null`, or a member that is left out | `NULL` |
 /// | `Vec<T>`, `BTreeMap<String, T>` | an array, an object | JSON in a text |
 /// | a struct with named fields | an object | a row; as a column, JSON in a text |
@@ -28,8 +30,9 @@ pub(super) const VALUE: &str = "value";
 /// | an enum with named fields | an object whose member `type` names the variant | JSON in a text |
 #[diagnostic::on_unimplemented(
     message = "clients cannot see a value of the type `{Self}`",
-    note = "use bool, u8, u16, u32, u64, i32, i64, String, Option, Vec or BTreeMap<String, _>, or \
-            add `#[derive(Data)]` to a type of your own. Modules have no floats"
+    note = "use bool, u8, u16, u32, u64, u128, i32, i64, String, Uuid, Option, Vec or \
+            BTreeMap<String, _>, or add `#[derive(Data)]` to a type of your own. Modules have no \
+            floats"
 )]
 pub trait Data: Sized {
     #[doc(hidden)]
@@ -230,6 +233,50 @@ impl Data for String {
     fn cell(&self) -> Value {
         Value::Text(self.clone())
     }
+}
+
+/// Implements [`Data`] for a type that clients see as the text of its `Display`.
+macro_rules! as_text {
+    ($type:ty, $expected:literal, $read:expr) => {
+        impl Data for $type {
+            const COLUMN: ColumnType = ColumnType::Text;
+
+            fn shape(_: &mut Types) -> Shape {
+                Shape::Text
+            }
+
+            fn write_json(&self, out: &mut String) {
+                write_json_text(&self.to_string(), out);
+            }
+
+            fn read_json(json: Json) -> Result<Self, Mismatch> {
+                let read: fn(&Json) -> Option<Self> = $read;
+                read(&json).ok_or_else(|| Mismatch::expected($expected, &json))
+            }
+
+            fn cell(&self) -> Value {
+                Value::Text(self.to_string())
+            }
+        }
+    };
+}
+
+as_text!(Uuid, "a UUID such as 67e55044-10b1-426f-9247-bb680e5fe0c8", |json| {
+    uuid_of(json.as_str()?)
+});
+as_text!(u128, "the digits of a whole number below 2^128, in a text", |json| match json {
+    Json::String(digits) => u128_of(digits),
+    _ => json.as_u64().map(u128::from),
+});
+
+/// Reads a UUID with hyphens, in any case. Its other forms would not equal the text of a column.
+pub(super) fn uuid_of(text: &str) -> Option<Uuid> {
+    if text.len() == uuid::fmt::Hyphenated::LENGTH { Uuid::try_parse(text).ok() } else { None }
+}
+
+/// Reads plain digits, without a sign or leading zeros.
+pub(super) fn u128_of(digits: &str) -> Option<u128> {
+    digits.parse().ok().filter(|number: &u128| number.to_string() == digits)
 }
 
 impl Data for () {

@@ -6,7 +6,9 @@
 
 use quorate_wire::api::FROM_THE_END;
 use quorate_wire::{ColumnType, Constraint, Operator, Value};
+use uuid::Uuid;
 
+use super::data::{u128_of, uuid_of};
 use crate::key::Key;
 use crate::store::{KEY_BYTES_MAX, Page, ReadStore, prefix_end};
 
@@ -20,14 +22,31 @@ pub struct KeyColumn {
     pub(super) column_type: ColumnType,
     /// The name of the type in Rust.
     pub(super) stored_as: &'static str,
+    matching: Matching,
     /// Returns the encoding of a value, if the part can have that value.
     encode: fn(&Value) -> Option<Vec<u8>>,
+}
+
+/// The relation between the comparisons of SQL and those of a part's encodings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Matching {
+    /// Both have the same equality and the same order.
+    Ordered,
+    /// Equal values have the same encoding, but the orders differ.
+    Unordered,
+    /// The encodings of equal values can differ in the case of letters.
+    AnyCase,
 }
 
 impl KeyColumn {
     /// Returns the column of an enum without fields.
     pub const fn of_choice(encode: fn(&Value) -> Option<Vec<u8>>) -> Self {
-        Self { column_type: ColumnType::Text, stored_as: "enum", encode }
+        Self {
+            column_type: ColumnType::Text,
+            stored_as: "enum",
+            matching: Matching::Unordered,
+            encode,
+        }
     }
 }
 
@@ -41,8 +60,8 @@ pub fn position_of(value: &Value, names: &[&str]) -> Option<Vec<u8>> {
 /// A key whose parts are columns.
 #[diagnostic::on_unimplemented(
     message = "SELECT cannot show a key of the type `{Self}`",
-    note = "use bool, an integer, String, Vec<u8>, a type with `#[derive(Key)]`, or a tuple of up \
-            to four of them"
+    note = "use bool, an integer, String, Uuid, Vec<u8>, [u8; N], a type with `#[derive(Key)]`, \
+            or a tuple of up to four of them"
 )]
 pub trait KeyColumns: Key {
     const COLUMNS: &'static [KeyColumn];
@@ -80,17 +99,27 @@ fn bytes(value: &Value) -> Option<Vec<u8>> {
     }
 }
 
+fn text(value: &Value) -> Option<&str> {
+    if let Value::Text(text) = value { Some(text) } else { None }
+}
+
+fn array<const N: usize>(value: &Value) -> Option<Vec<u8>> {
+    let Value::Bytes(bytes) = value else { return None };
+    (bytes.len() == N).then(|| bytes.clone())
+}
+
 macro_rules! parts {
-    ($($type:ty: $column:ident, $encode:expr;)*) => {$(
+    ($($type:ty: $column:ident, $matching:ident, $encode:expr, $cell:expr;)*) => {$(
         impl KeyPart for $type {
             const COLUMN: KeyColumn = KeyColumn {
                 column_type: ColumnType::$column,
                 stored_as: stringify!($type),
+                matching: Matching::$matching,
                 encode: $encode,
             };
 
             fn cell(&self) -> Value {
-                Value::$column(self.clone().into())
+                Value::$column($cell(self).into())
             }
         }
 
@@ -105,15 +134,38 @@ macro_rules! parts {
 }
 
 parts! {
-    bool: Int, number::<u8>;
-    u8: UInt, number::<u8>;
-    u16: UInt, number::<u16>;
-    u32: UInt, number::<u32>;
-    u64: UInt, number::<u64>;
-    i32: Int, number::<i32>;
-    i64: Int, number::<i64>;
-    String: Text, bytes;
-    Vec<u8>: Bytes, bytes;
+    bool: Int, Ordered, number::<u8>, Clone::clone;
+    u8: UInt, Ordered, number::<u8>, Clone::clone;
+    u16: UInt, Ordered, number::<u16>, Clone::clone;
+    u32: UInt, Ordered, number::<u32>, Clone::clone;
+    u64: UInt, Ordered, number::<u64>, Clone::clone;
+    i32: Int, Ordered, number::<i32>, Clone::clone;
+    i64: Int, Ordered, number::<i64>, Clone::clone;
+    u128: Text, Unordered, |value| u128_of(text(value)?).map(encoded), u128::to_string;
+    String: Text, AnyCase, bytes, Clone::clone;
+    Uuid: Text, Ordered, |value| uuid_of(text(value)?).map(encoded), Uuid::to_string;
+    Vec<u8>: Bytes, Ordered, bytes, Clone::clone;
+}
+
+impl<const N: usize> KeyPart for [u8; N] {
+    const COLUMN: KeyColumn = KeyColumn {
+        column_type: ColumnType::Bytes,
+        stored_as: "[u8; N]",
+        matching: Matching::Ordered,
+        encode: array::<N>,
+    };
+
+    fn cell(&self) -> Value {
+        Value::Bytes(self.to_vec())
+    }
+}
+
+impl<const N: usize> KeyColumns for [u8; N] {
+    const COLUMNS: &'static [KeyColumn] = &[Self::COLUMN];
+
+    fn cells(&self) -> Vec<Value> {
+        vec![self.cell()]
+    }
 }
 
 macro_rules! tuple {
@@ -176,15 +228,15 @@ impl Lookup {
             let own = constraints.iter().filter(|it| it.column as usize == position);
             let usable = own.filter_map(|it| Some((it.operator, (part.encode)(&it.value)?)));
             let (equal, bounds): (Vec<_>, Vec<_>) = usable.partition(|it| it.0 == Operator::Eq);
-            let is_text = part.column_type == ColumnType::Text;
             let Some((_, value)) = equal.first() else {
-                lookup.bounds = if is_text { Vec::new() } else { bounds };
+                lookup.bounds =
+                    if part.matching == Matching::Ordered { bounds } else { Vec::new() };
                 lookup.bounds.retain(|it| lookup.pattern.len() + it.1.len() <= KEY_BYTES_MAX);
                 break;
             };
-            lookup.pattern.extend(value.iter().map(|byte| match is_text {
-                true => [byte.to_ascii_uppercase(), byte.to_ascii_lowercase()],
-                false => [*byte; 2],
+            lookup.pattern.extend(value.iter().map(|byte| match part.matching {
+                Matching::AnyCase => [byte.to_ascii_uppercase(), byte.to_ascii_lowercase()],
+                Matching::Ordered | Matching::Unordered => [*byte; 2],
             }));
             lookup.equal_columns += 1;
         }

@@ -195,6 +195,37 @@ impl<const N: usize> Codec for [u8; N] {
     }
 }
 
+/// 16 bytes, the highest first. Such numbers are mostly ids, which no shorter form would suit.
+impl Codec for u128 {
+    fn encode(&self, out: &mut Writer) {
+        self.to_be_bytes().encode(out);
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        input.array().map(Self::from_be_bytes)
+    }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        <[u8; 16]>::stored_as(nodes)
+    }
+}
+
+/// 16 bytes, in the order of the text.
+#[cfg(feature = "uuid")]
+impl Codec for uuid::Uuid {
+    fn encode(&self, out: &mut Writer) {
+        self.as_bytes().encode(out);
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        input.array().map(Self::from_bytes)
+    }
+
+    fn stored_as(nodes: &mut Nodes) -> NodeId {
+        <[u8; 16]>::stored_as(nodes)
+    }
+}
+
 impl<T: Codec> Codec for Option<T> {
     fn encode(&self, out: &mut Writer) {
         out.flag(self.is_some());
