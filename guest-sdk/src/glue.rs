@@ -1,6 +1,7 @@
 //! Connects the generated bindings with the traits of this crate. Compiled only for wasm.
 
 use std::marker::PhantomData;
+use std::panic::{Location, PanicHookInfo};
 use std::sync::Once;
 
 use quorate_wire::{self as wire, Codec};
@@ -85,7 +86,7 @@ pub struct Exported<M>(PhantomData<M>);
 
 impl<M: Machine> exported::Guest for Exported<M> {
     fn describe() -> Vec<u8> {
-        report_panics();
+        prepare();
         let mut description = M::describe();
         description.version = build_mark::marked(description.version);
         M::api().map_or_else(|| description.pack(), |api| api.pack_with(&description))
@@ -96,7 +97,7 @@ impl<M: Machine> exported::Guest for Exported<M> {
         request: exported::Request,
         documents: Vec<exported::Document>,
     ) -> Result<exported::Evaluation, types::Failure> {
-        report_panics();
+        prepare();
         let exported::Session { id, database } = session;
         let session = Session { id, database };
         let documents: Vec<_> = documents.into_iter().map(Document::from).collect();
@@ -122,24 +123,24 @@ impl<M: Machine> exported::Guest for Exported<M> {
     }
 
     fn http_failure(failure: types::Failure) -> Vec<u8> {
-        report_panics();
+        prepare();
         let types::Failure { code, sqlstate, message } = failure;
         M::http_failure(&wire::Failure { code, sqlstate, message }).pack()
     }
 
     fn apply(command: Vec<u8>) -> Result<Vec<u8>, types::Failure> {
-        report_panics();
+        prepare();
         let command = M::Command::unpack(&command).map_err(undecodable)?;
         Ok(M::apply(&current(), &mut HostStore, command)?.pack())
     }
 
     fn run_job(key: Vec<u8>, payload: Vec<u8>) -> Result<(), types::Failure> {
-        report_panics();
+        prepare();
         Ok(M::run_job(&current(), &mut HostStore, &key, &payload)?)
     }
 
     fn relation(name: exported::RelationName) -> Result<Option<Vec<u8>>, types::Failure> {
-        report_panics();
+        prepare();
         let relation = M::relation(&current(), &HostStore, &name.into())?;
         Ok(relation.map(|relation| relation.pack()))
     }
@@ -149,7 +150,7 @@ impl<M: Machine> exported::Guest for Exported<M> {
         constraints: Vec<u8>,
         cursor: Option<Vec<u8>>,
     ) -> Result<exported::RelationPage, types::Failure> {
-        report_panics();
+        prepare();
         let constraints: Vec<wire::Constraint> =
             Codec::unpack(&constraints).map_err(undecodable)?;
         let (context, relation) = (current(), relation.into());
@@ -161,12 +162,12 @@ impl<M: Machine> exported::Guest for Exported<M> {
         from_schema: u32,
         cursor: Option<Vec<u8>>,
     ) -> Result<Option<Vec<u8>>, types::Failure> {
-        report_panics();
+        prepare();
         Ok(M::migrate(&mut HostStore, from_schema, cursor.as_deref())?)
     }
 
     fn check(cursor: Option<Vec<u8>>) -> Result<exported::CheckPage, types::Failure> {
-        report_panics();
+        prepare();
         let page = M::check(&HostStore, cursor.as_deref())?;
         Ok(exported::CheckPage { findings: page.findings.pack(), next: page.next })
     }
@@ -214,13 +215,27 @@ fn undecodable(error: wire::DecodeError) -> types::Failure {
     crate::machine::undecodable(error).into()
 }
 
+/// Prepares an instance, before any code of the author runs.
+fn prepare() {
+    static PREPARED: Once = Once::new();
+    PREPARED.call_once(|| {
+        std::panic::set_hook(Box::new(report_panic));
+        // Takes the only bytes that `wasi/stubs.wat` gives, so that no crate takes them for random.
+        #[cfg(all(target_os = "wasi", target_env = "p1"))]
+        std::hint::black_box(std::hash::RandomState::new());
+    });
+}
+
 /// Traces place and message of a panic, because the resulting trap has neither. The host knows the
 /// line by its beginning, `panicked at`, and tells it to the user.
-fn report_panics() {
-    static INSTALLED: Once = Once::new();
-    INSTALLED.call_once(|| {
-        std::panic::set_hook(Box::new(|panic| trace(Level::Error, &panic.to_string())));
-    });
+fn report_panic(panic: &PanicHookInfo<'_>) {
+    let mut text = panic.to_string();
+    // The functions of the clock are inlined, so only their file tells of them.
+    let file = panic.location().map_or("", Location::file);
+    if file.ends_with("/sys/time/unsupported.rs") || file.ends_with("/unsupported/time.rs") {
+        text += " (SystemTime::now and Instant::now need a clock: use Context::time_us)";
+    }
+    trace(Level::Error, &text);
 }
 
 /// Exports a [`Machine`] as the component's `machine` interface. Use it once, at the top level of

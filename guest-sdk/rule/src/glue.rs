@@ -40,6 +40,9 @@ pub fn answer(
         let text = panic.to_string();
         PANIC.iter().zip(text.bytes()).for_each(|(place, byte)| place.store(byte, Relaxed));
     }));
+    // Takes the only bytes that `wasi/stubs.wat` gives, so that no crate takes them for random.
+    #[cfg(all(target_os = "wasi", target_env = "p1"))]
+    std::hint::black_box(std::hash::RandomState::new());
     let settings = settings.into_iter().collect();
     if change == SETTINGS_CALL {
         return check(&settings).err().map(|why| format!("{SETTINGS_TAG}{why}"));
