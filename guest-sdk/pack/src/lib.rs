@@ -5,6 +5,8 @@
 //! section. A module in another language may lack the section. Then this crate adds the section for
 //! Quorate's world `state-machine`, or for that of commit rules, whose definitions it contains.
 
+mod foreign;
+
 use anyhow::{Context, Result, bail, ensure};
 use wit_component::{ComponentEncoder, StringEncoding};
 use wit_parser::{Resolve, SourceMap};
@@ -55,6 +57,7 @@ const COMPONENT: &[u8] = b"\0asm\x0d\0\x01\0";
 /// Fails if the bytes are not a core module, or if its imports and exports do not fit the
 /// interface. The message names the first one that does not fit.
 pub fn component(core: &[u8]) -> Result<Vec<u8>> {
+    foreign::check(core)?;
     ensure!(!core.starts_with(COMPONENT), "the file is already a component");
     ensure!(core.starts_with(CORE), "the file is not a WebAssembly module");
     let missing = missing_worlds(core)?;
@@ -171,10 +174,26 @@ mod tests {
         let empty = wat::parse_str("(module (memory (export \"memory\") 1))").unwrap();
         let error = format!("{:#}", component(&empty).unwrap_err());
         assert!(error.contains("quorate:machine/machine"), "{error}");
-        let clock = "(import \"wasi_snapshot_preview1\" \"clock_time_get\"
-             (func (param i32 i64 i32) (result i32)))";
+        let clock = "(import \"board\" \"clock\" (func (result i64)))";
         let error = format!("{:#}", component(&core(clock)).unwrap_err());
-        assert!(error.contains("wasi_snapshot_preview1"), "{error}");
+        assert!(error.contains("`board`"), "{error}");
+    }
+
+    #[test]
+    fn a_build_for_another_host_is_refused_with_its_cause_and_the_way_out() {
+        let importing = |module: &str| core(&format!("(import \"{module}\" \"f\" (func))"));
+        let second_preview = "(component (import \"wasi:cli/exit@0.2.6\" (instance)))";
+        let build = "cargo build --release --target wasm32-unknown-unknown";
+        let cases = [
+            (importing("wasi_snapshot_preview1"), ["wasm32-wasip1", build]),
+            (importing("wasi:cli/exit@0.2.6"), ["wasm32-wasip2", build]),
+            (wat::parse_str(second_preview).unwrap(), ["wasm32-wasip2", build]),
+            (importing("__wbindgen_placeholder__"), ["cargo tree -i wasm-bindgen", "seed"]),
+        ];
+        for (file, expected) in cases {
+            let error = format!("{:#}", component(&file).unwrap_err());
+            assert!(expected.iter().all(|part| error.contains(part)), "{error}");
+        }
     }
 
     #[test]
