@@ -201,6 +201,65 @@ fn a_wrong_use_of_the_macros_is_a_compile_error_at_its_line() {
     assert_eq!(errors, [""; 0], "these errors point at other lines");
 }
 
+/// Commands that use what the standard library takes from its system.
+const SYSTEM_CALLS: &str = "
+    #[command]
+    fn count(first: String, second: String) -> u32 {
+        println!(\"{first}\");
+        assert!(std::fs::read(&first).is_err());
+        std::collections::HashSet::from([first, second]).len() as u32
+    }
+
+    #[command]
+    fn stamp() -> bool {
+        std::time::SystemTime::now() > std::time::UNIX_EPOCH
+    }
+
+    /// Asks for as many bytes as `Uuid::new_v4` does, and in the same way.
+    #[command]
+    fn draw() -> u8 {
+        #[cfg(target_os = \"wasi\")]
+        unsafe {
+            #[link(wasm_import_module = \"wasi_snapshot_preview1\")]
+            unsafe extern \"C\" {
+                fn random_get(bytes: *mut u8, length: usize) -> i32;
+            }
+            random_get([0; 16].as_mut_ptr(), 16);
+        }
+        0
+    }
+
+    #[query]
+    fn get(";
+
+#[test]
+fn both_ways_to_build_take_a_hash_set_and_neither_has_a_clock_or_random_numbers() {
+    let cluster = Cluster::start(1);
+    let client = cluster.frontends[0].mariadb();
+    let ways = Crate::new("ways", "", &cluster.frontends[0]);
+    ways.edit("src/lib.rs", "#[query]\n    fn get(", SYSTEM_CALLS);
+    let call = |call: &str| format!("SET module = 'ways'; CALL {call}");
+    let check = || {
+        assert_eq!(client.ok(&call("count('a', 'a')")).rows(), [["1"]]);
+        client.error(&call("stamp()"), "SystemTime::now and Instant::now need a clock");
+    };
+
+    // Debian's compiler has no standard library for WASI.
+    let printed = ways.run("publish");
+    let has_adapter = printed.err.contains("cargo component build");
+    printed.expect(0, &["activated at LSN"]);
+    check();
+    if has_adapter {
+        client.error(&call("draw()"), "a module has no random numbers");
+    }
+
+    ways.edit("Cargo.toml", "adapter = \"sdk/guest-sdk/wasi/stubs.wasm\"", "");
+    ways.edit("Cargo.toml", "version = \"0.1.0\"", "version = \"0.2.0\"");
+    ways.run("publish --limit 0").expect(0, &["cargo build", "activated at LSN"]);
+    check();
+    ways.run("logs ways").expect(0, &["TRAP ways@0.2.0: apply stamp: panicked at"]);
+}
+
 #[test]
 fn the_bindings_of_a_rule_follow_its_versions_and_its_panics_are_shown() {
     let dir = crate::folder();

@@ -86,11 +86,12 @@ fn a_file_that_an_installation_would_refuse_is_told_apart_and_ends_with_1() {
            (export \"now\" (func (result u64))))))",
     )
     .expect("the text is a valid component");
-    let cases: [(&[u8], &str); 4] = [
+    let cases: [(&[u8], &str); 5] = [
         (b"text", "not begin with the bytes of a WebAssembly file"),
         (&whole[..whole.len() / 2], "invalid component"),
         (b"\0asm\x01\0\0\0", "quorate module pack"),
         (&clock, "forbidden import: wasi:clocks/wall-clock@0.2.0"),
+        (&clock, "`cargo build --release --target wasm32-unknown-unknown`"),
     ];
     for (content, expected) in cases {
         std::fs::write(&file, content).expect("a test may write files");

@@ -113,7 +113,8 @@ impl Report {
             fact("Serves", schemas(&description.serves));
             let fuel = description.limits.fuel;
             let beside = fuel.min(quorate_wire::fuel::BESIDE_MAX);
-            fact("Fuel", format!("{fuel} per command; {beside} beside the default module"));
+            let raised = if beside < fuel { ", unless module_fuel raises that" } else { "" };
+            fact("Fuel", format!("{fuel} per command; {beside} beside the default module{raised}"));
             fact("Memory", format!("{} bytes", description.limits.memory_bytes));
         }
         fact("Problems", or_none(self.problems.join("\n")));
@@ -193,12 +194,7 @@ fn unless_refused<T>(
         Err(LoadError::Fault(fault)) => bail!("cannot inspect the file here: {fault}"),
         Err(refusal) => refusal,
     };
-    let mut problem = refusal.to_string();
-    if let LoadError::Forbidden(names) | LoadError::RuleImports(names) = refusal
-        && names.iter().any(|name| name.starts_with("wasi:"))
-    {
-        problem += " (modules cannot use WASI: build for wasm32-unknown-unknown)";
-    }
+    let problem = refusal.to_string();
     // Inspecting and loading can find the same problem.
     if !problems.contains(&problem) {
         problems.push(problem);

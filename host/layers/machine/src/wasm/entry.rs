@@ -11,7 +11,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, Finding, Limits, Reply};
+use quorate_wire::api::call_of_command;
+use quorate_wire::{Codec, Failure, Finding, Limits, Reply};
 
 use super::abi::CheckPage;
 use super::call::{Call, Effects, EntryContext, Mode};
@@ -153,6 +154,7 @@ impl EntryRun {
             Code::Component(_) | Code::Rule(_) => self.run(
                 overlay,
                 Mode::Apply,
+                Some(command),
                 context,
                 |live, exports| live.apply(&exports.apply, command),
                 |reply: &Vec<u8>| {
@@ -189,6 +191,7 @@ impl EntryRun {
             Code::Component(_) | Code::Rule(_) => self.run(
                 overlay,
                 Mode::Job,
+                None,
                 context,
                 |live, exports| exports.run_job(live, key, payload),
                 |()| Ok(0),
@@ -218,6 +221,7 @@ impl EntryRun {
             Code::Component(_) | Code::Rule(_) => self.run(
                 overlay,
                 Mode::Migrate,
+                None,
                 context,
                 |live, exports| exports.migrate(live, from_schema, cursor),
                 |next: &Option<Vec<u8>>| {
@@ -252,6 +256,7 @@ impl EntryRun {
         let ended = self.run(
             overlay,
             Mode::Read,
+            None,
             context,
             |live, exports| live.ask(&exports.check, (cursor,)),
             |page: &CheckPage| {
@@ -273,12 +278,14 @@ impl EntryRun {
         &mut self,
         overlay: &mut Overlay,
         mode: Mode,
+        command: Option<&[u8]>,
         context: EntryContext,
         call: impl FnOnce(&mut RunningInstance, &Exports) -> wasmtime::Result<Answer<T>>,
         check: impl FnOnce(&T) -> Result<usize, ImportError>,
     ) -> Result<Result<(T, Effects), Outcome>, Fault> {
         let origin = Origin::Entry(context.lsn, context.time_us);
-        let at = At { lsn: context.lsn.0, index: context.index, export: mode.export(), origin };
+        let (lsn, index) = (context.lsn.0, context.index);
+        let at = At { lsn, index, export: mode.export(), origin, command };
         let module = Arc::clone(&self.module);
         let exports = &module.compiled()?.apply.exports;
         let granted = self.limits.fuel.min(self.fuel_left);
@@ -326,7 +333,13 @@ impl EntryRun {
                 self.tracer.iter().for_each(|tracer| tracer.end(left, None));
                 self.live = Some(live);
                 overlay.rollback();
-                return Ok(Err(Outcome::Refused(refusal.into())));
+                let refusal: Failure = refusal.into();
+                if command.is_some() && !self.is_trial {
+                    let Failure { code, message, .. } = &refusal;
+                    let text = format!("{}: error {code}: {message}", at.call_name(&module));
+                    module.log_refusal(origin, &text);
+                }
+                return Ok(Err(Outcome::Refused(refusal)));
             }
             Err(error) => CallError::from(error).after(live.store.data_mut().panic.take()),
         };
@@ -349,15 +362,15 @@ impl EntryRun {
     /// Turns the error that ended a call into the replicated outcome of its command. Fails if the
     /// error is a fault of this frontend. The outcome has no error text, because that can differ
     /// between frontends. The text stays on this frontend.
-    fn reject(&mut self, ending: CallError, at: &At, left: u64) -> Result<Outcome, Fault> {
+    fn reject(&mut self, ending: CallError, at: &At<'_>, left: u64) -> Result<Outcome, Fault> {
         match ending {
             CallError::Rejected(rejection, why) if self.is_trial => {
                 self.trap = Some(why.reason);
                 Ok(Outcome::Rejected(rejection))
             }
             CallError::Rejected(rejection, why) => {
-                let At { lsn, index, export, origin } = *at;
-                self.module.log_trap(origin, &format!("{export}: {why}"));
+                let At { lsn, index, export, origin, .. } = *at;
+                self.module.log_trap(origin, &format!("{}: {why}", at.call_name(&self.module)));
                 let module = &self.module.name;
                 crate::logging::warn!(
                     %module, lsn, index, export, ?rejection, within = why.within(),
@@ -375,9 +388,22 @@ impl EntryRun {
 }
 
 /// The position and export of a call, for the local log.
-struct At {
+struct At<'c> {
     lsn: u64,
     index: u32,
     export: &'static str,
     origin: Origin,
+    command: Option<&'c [u8]>,
+}
+
+impl At<'_> {
+    /// Returns the export, and for a command of a service also the name of its function. No
+    /// backtrace has that name, because the function is inlined.
+    fn call_name(&self, module: &Module) -> String {
+        let declared = module.api().and_then(|api| api.call(&call_of_command(self.command?)?));
+        match declared {
+            Some(call) => format!("{} {}", self.export, call.name),
+            None => self.export.to_owned(),
+        }
+    }
 }

@@ -41,6 +41,19 @@ const DESCRIPTION_BYTES_MAX: usize = 256 << 10;
 /// The same for a description with a layout. That names each field once more.
 const WITH_LAYOUT_BYTES_MAX: usize = 3 * DESCRIPTION_BYTES_MAX;
 
+/// Lists imports that are refused, with the way out if some are of WASI.
+fn with_advice(imports: &[String]) -> String {
+    let list = imports.join(", ");
+    if !imports.iter().any(|name| name.starts_with("wasi:")) {
+        return list;
+    }
+    format!(
+        "{list} (modules cannot use WASI, so a build for wasm32-wasip2 does not run: run `quorate \
+         module publish` in the crate's directory, or `cargo build --release --target \
+         wasm32-unknown-unknown` and then `quorate module pack`)"
+    )
+}
+
 /// The reason why a component cannot be loaded as a module.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LoadError {
@@ -55,13 +68,13 @@ pub enum LoadError {
     #[error("invalid component: {0}")]
     Invalid(String),
     /// The component imports something other than the interfaces in `wit/`.
-    #[error("forbidden import: {}", .0.join(", "))]
+    #[error("forbidden import: {}", with_advice(.0))]
     Forbidden(Vec<String>),
     /// An import or export is missing, or its type differs from the interface.
     #[error("it does not fit the interface of modules: {0}")]
     Interface(String),
     /// The component is a commit rule, and imports something.
-    #[error("a rule cannot have imports, and this one imports {}", .0.join(", "))]
+    #[error("a rule cannot have imports, and this one imports {}", with_advice(.0))]
     RuleImports(Vec<String>),
     /// An export of a commit rule is missing, or its type differs from the interface.
     #[error("it does not fit the interface of rules: {0}")]
@@ -250,6 +263,13 @@ impl Module {
     pub(super) fn log_trap(&self, origin: Origin, text: &str) {
         if let Code::Component(compiled) = &self.code {
             compiled.apply.log.add(&self.name, origin, ModuleLog::TRAP, text);
+        }
+    }
+
+    /// Remembers the error that a command of this module has returned, for its author.
+    pub(super) fn log_refusal(&self, origin: Origin, text: &str) {
+        if let Code::Component(compiled) = &self.code {
+            compiled.apply.log.add(&self.name, origin, ModuleLog::REFUSED, text);
         }
     }
 
