@@ -236,3 +236,35 @@ fn a_page_on_another_port_of_this_machine_runs_no_command() {
     assert_eq!(through_its_server.call("reserve", &seat(2)).status, 200);
     assert_eq!(taken(&client), json!([2]));
 }
+
+#[test]
+fn a_command_that_lacks_fuel_succeeds_with_the_setting_that_its_error_names() {
+    let cluster = Cluster::start(1);
+    publish(&cluster.frontends[0], modules::SEATS, "1.0.0");
+    let client = cluster.frontends[0].mariadb();
+    let fill = "SET module = 'seats'; CALL fill('aida', 0, 1000)";
+    client.error(fill, "'module_fuel'");
+    client.error("ADMIN SET FRONTEND CONFIG ('module_fuel' = 'seats=1')", "10000000 to");
+
+    client.ok("ADMIN SET FRONTEND CONFIG ('module_fuel' = 'seats=90000000')");
+    client.ok(fill);
+    let shown = client.ok("SHOW MODULE 'seats@1.0.0'");
+    assert_eq!(shown.cell(("Property", "FuelPerCommand"), "Value"), Some("90000000"));
+}
+
+#[test]
+fn the_log_of_a_module_names_the_call_that_was_refused_or_ended() {
+    let cluster = Cluster::start(1);
+    let frontend = &cluster.frontends[0];
+    publish(frontend, modules::SEATS, "1.0.0");
+    let answers = [7, 7].map(|number| seats(frontend).call("reserve", &seat(number)).status);
+    assert_eq!(answers, [200, 409]);
+    frontend.mariadb().error("SET module = 'seats'; CALL fill('aida', 100, 1000)", "fuel");
+
+    let query = "SELECT Level, Text FROM quorate.module_log WHERE Module = 'seats' ORDER BY Number";
+    let lines = frontend.mariadb().ok(query);
+    assert_eq!(lines.column("Level"), ["REFUSED", "TRAP"]);
+    let texts = lines.column("Text");
+    assert!(texts[0].starts_with("apply reserve: error "), "{texts:?}");
+    assert!(texts[1].starts_with("apply fill: "), "{texts:?}");
+}

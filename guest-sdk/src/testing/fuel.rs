@@ -5,7 +5,7 @@
 
 use std::cell::Cell;
 
-use quorate_wire::fuel::{BESIDE_MAX, BYTE, CALL, JOB, ROW, SEEK, WRITE, advice};
+use quorate_wire::fuel::{BESIDE_MAX, BYTE, CALL, JOB, RAISED_MAX, ROW, SEEK, WRITE, advice};
 use quorate_wire::{Failure, errors};
 
 use super::{Harness, MemoryStore};
@@ -20,13 +20,15 @@ pub(super) struct Fuel {
     /// The fuel that the description asks for.
     pub declared: u64,
     pub is_beside: bool,
+    /// The maximum beside the default module.
+    pub beside_max: u64,
     pub used: u64,
 }
 
 impl Fuel {
     /// Returns the failure of the cluster if the last command has used too much.
     pub fn check(self) -> Result<(), Failure> {
-        let limit = if self.is_beside { self.declared.min(BESIDE_MAX) } else { self.declared };
+        let limit = if self.is_beside { self.declared.min(self.beside_max) } else { self.declared };
         if self.used <= limit {
             return Ok(());
         }
@@ -44,6 +46,18 @@ impl<M: Machine> Harness<M> {
     #[must_use]
     pub fn beside(mut self, is_beside: bool) -> Self {
         self.fuel.is_beside = is_beside;
+        self
+    }
+
+    /// Raises the limit beside the catalog, as an operator does with the setting `module_fuel`.
+    ///
+    /// # Panics
+    /// If the setting cannot have this value.
+    #[must_use]
+    pub fn module_fuel(mut self, units: u64) -> Self {
+        let allowed = BESIDE_MAX..=RAISED_MAX;
+        assert!(allowed.contains(&units), "module_fuel must be in {allowed:?}, not {units}");
+        self.fuel.beside_max = units;
         self
     }
 

@@ -104,6 +104,7 @@ impl<M: Machine> Harness<M> {
             fuel: Fuel {
                 declared: description.limits.fuel,
                 is_beside: M::api().is_some(),
+                beside_max: quorate_wire::fuel::BESIDE_MAX,
                 used: 0,
             },
             machine: PhantomData,
@@ -387,6 +388,7 @@ impl<M: Machine> Harness<M> {
         next.lsn = self.lsn + 1;
         next.time_us = self.time_us;
         next.fuel.is_beside |= self.fuel.is_beside;
+        next.fuel.beside_max = self.fuel.beside_max;
         next
     }
 

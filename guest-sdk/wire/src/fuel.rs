@@ -13,15 +13,27 @@ pub const WRITE: u64 = 4_000;
 pub const JOB: u64 = 22_000;
 /// Each byte that is read or written.
 pub const BYTE: u64 = 1;
-/// The maximum for a command or job of a module beside the default one.
+/// The maximum for a command or job of a module beside the default one, unless an operator raises
+/// it with the setting `module_fuel`.
 pub const BESIDE_MAX: u64 = 10_000_000;
+/// The highest value of that setting: about 50 milliseconds, for which all other modules wait.
+pub const RAISED_MAX: u64 = 100_000_000;
 
 /// Returns the words that follow the error of a command which has used up `limit`.
 pub fn advice(limit: u64, is_beside: bool) -> String {
-    let place = if is_beside && limit == BESIDE_MAX { " beside the default module" } else { "" };
-    format!(
+    let is_capped = is_beside && limit >= BESIDE_MAX;
+    let place = if is_capped { " beside the default module" } else { "" };
+    let mut advice = format!(
         "A command{place} has {limit} units of fuel, and each written row costs over {}. Change \
-         fewer rows in one command, and leave the rest to a job",
+         fewer rows in one command, and leave the rest to a job. Each log entry gets a new \
+         instance, so a command also pays for building statics, such as a Regex in a LazyLock",
         CALL + WRITE
-    )
+    );
+    if is_capped && limit < RAISED_MAX {
+        advice += &format!(
+            ". An operator can allow up to {RAISED_MAX} units: ADMIN SET FRONTEND CONFIG \
+             ('module_fuel' = 'NAME=UNITS')"
+        );
+    }
+    advice
 }

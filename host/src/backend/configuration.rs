@@ -12,8 +12,8 @@ use tokio::time::timeout_at;
 use super::{Services, backups};
 use crate::config::{Config, DynamicConfig, Foreign, KEYS, Scope, SetError};
 use crate::session::{Answer, SAVE, StatementContext};
-use crate::state_machine::MachineView;
-use crate::types::HostCommand;
+use crate::state_machine::{MODULE_FUEL, MachineView};
+use crate::types::{HostCommand, Level};
 
 /// Maximum number of keys in one statement.
 const KEYS_MAX: usize = 64;
@@ -60,6 +60,13 @@ impl Services {
         let mut names = BTreeSet::new();
         if let Some((twice, _)) = checked.iter().find(|(key, _)| !names.insert(key)) {
             return Err(failed(format!("'{twice}' is set twice")));
+        }
+        let sets_fuel = checked.iter().any(|(key, _)| key == MODULE_FUEL);
+        if sets_fuel && self.cluster.machine().view().level() < Level::NINTH {
+            let level = Level::NINTH;
+            return Err(failed(format!(
+                "{MODULE_FUEL} needs cluster version {level}; run `quorate upgrade` first"
+            )));
         }
         self.check_backups(context, &checked).await?;
         if backup_location(&checked).is_some() {

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod ids;
 mod queue;
 
 use std::cell::Cell;
@@ -149,6 +150,16 @@ fn an_event_and_a_row_reach_only_those_for_whom_they_are() {
         seats.live_events("changes"),
         [json!({"type": "Reserved", "show": "aida", "seat": 7})]
     );
+}
+
+#[test]
+fn the_error_of_the_fuel_names_the_setting_with_which_the_command_succeeds() {
+    let failure = Seats::new().text("CALL fill('aida', 0, 1000)").unwrap_err();
+    assert!(["'module_fuel'", "LazyLock"].iter().all(|it| failure.message.contains(it)));
+    let mut raised = Seats::new().module_fuel(20_000_000);
+    raised.text("CALL fill('aida', 0, 1000)").unwrap();
+    let failure = raised.text("CALL fill('tosca', 0, 2000)").unwrap_err();
+    assert!(failure.message.contains("has 20000000 units of fuel"), "{failure}");
 }
 
 #[test]

@@ -41,6 +41,7 @@ mod keys;
 mod layout;
 mod machine_code;
 mod mark;
+mod module_fuel;
 mod modules;
 mod place;
 mod position;
@@ -104,6 +105,8 @@ pub use keys::{is_secret as is_secret_key, name as key_name};
 #[doc(hidden)]
 pub use layout::{RowChange, Weight};
 pub use mark::read_mark;
+#[doc(hidden)]
+pub use module_fuel::MODULE_FUEL;
 use modules::Modules;
 pub use modules::{LoadError, READY_MAX};
 pub use place::{

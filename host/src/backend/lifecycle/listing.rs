@@ -204,10 +204,8 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
             "Migration",
             migration(view, module).map(|it| progress(it, description.schema)),
         );
-        rows.add(
-            "FuelPerCommand",
-            active(view, module).map_or(description.limits, Active::limits).fuel,
-        );
+        let place = active(view, module).and_then(Active::place);
+        rows.add("FuelPerCommand", view.limits_at(place, description.limits).fuel);
         rows.add("MemoryBytes", description.limits.memory_bytes);
     }
     rows.add_some("ShippedWith", release_of(view, module.manifest.digest));

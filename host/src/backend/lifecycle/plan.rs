@@ -5,9 +5,7 @@ use quorate_wire::{Description, Failure, Rows};
 use super::listing::{Properties, frontend_name};
 use super::order::Order;
 use super::reasons::advised;
-use crate::state_machine::{
-    MachineView, ModuleStatus, Plan, RowChange, RowPlan, Weight, limits_at,
-};
+use crate::state_machine::{MachineView, ModuleStatus, Plan, RowChange, RowPlan, Weight};
 use crate::types::{AckPolicy, ActivationTime, NodeId, format_time};
 
 /// Returns the rows of `EXPLAIN ACTIVATE MODULE`. Blocks.
@@ -27,7 +25,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
         rows.add("Digest", target.manifest.digest);
         if place.is_some() {
             rows.add("Place", "beside the default module");
-            rows.add("FuelPerCommand", limits_at(place, description.limits).fuel);
+            rows.add("FuelPerCommand", view.limits_at(place, description.limits).fuel);
         } else if let Some(from) = plan.from.as_ref().filter(|it| it.name != description.name) {
             let advice = format!("this replaces '{}'; to keep both active, add BESIDE", from.name);
             rows.add("Advice", advice);

@@ -25,16 +25,18 @@ impl Services {
         (lsn, payload): (Lsn, &[u8]),
     ) -> Failure {
         let mut failure = rejection.failure();
+        let view = self.cluster.machine().view();
+        if rejection == Rejection::OutOfFuel
+            && let Some(active) = view.module(context.module.as_deref())
+        {
+            let advice = quorate_wire::fuel::advice(view.limits_of(active).fuel, active.is_beside);
+            failure.message = format!("{}. {advice}", failure.message);
+        }
+        // The reason comes last, because MySQL's clients cut a message at 512 bytes.
         if (rejection == Rejection::Limit || self.sees_panics(context))
             && let Some(reason) = self.cluster.machine().trap(TrapSite::command(lsn, payload))
         {
             append(&mut failure.message, &reason);
-        }
-        if rejection == Rejection::OutOfFuel
-            && let Some(active) = self.cluster.machine().view().module(context.module.as_deref())
-        {
-            let advice = quorate_wire::fuel::advice(active.limits().fuel, active.is_beside);
-            failure.message = format!("{}. {advice}", failure.message);
         }
         failure
     }

@@ -21,12 +21,14 @@ use crate::wasm::Module;
 pub const BESIDE_MAX: usize = 16;
 
 /// Maximum fuel of a command or job of a module beside the default one: about five milliseconds.
-/// All modules share one log, so the others wait that long.
+/// All modules share one log, so the others wait that long. The setting `module_fuel` raises it.
 pub const BESIDE_FUEL_MAX: u64 = quorate_wire::fuel::BESIDE_MAX;
 
 /// Maximum fuel of the commands of one such module in one entry, up to the next command of the
-/// host. Its further commands run out of fuel.
-pub const BESIDE_ENTRY_FUEL_MAX: u64 = 100 * BESIDE_FUEL_MAX;
+/// host. Its further commands run out of fuel. It rises in proportion to a raised fuel.
+pub const BESIDE_ENTRY_FUEL_MAX: u64 = ENTRY_COMMANDS * BESIDE_FUEL_MAX;
+/// The number of commands with all their fuel that fit into that maximum.
+const ENTRY_COMMANDS: u64 = 100;
 
 static VACANT: Place =
     Place { active: None, migration: None, paused: None, scheduled: None, first_job: None };
@@ -72,7 +74,7 @@ impl Active {
         self.is_beside.then(|| self.name())
     }
 
-    /// Returns the limits of each command and job.
+    /// Returns the limits of each command and job, without regard to the setting `module_fuel`.
     pub fn limits(&self) -> Limits {
         limits_at(self.place(), self.module.description().limits)
     }
@@ -84,12 +86,18 @@ impl Active {
 }
 
 /// Returns the limits of commands and jobs for a module in a place, from those that it declares.
-/// Migrations keep the declared ones, because an operator orders them.
+/// Migrations keep the declared ones, because an operator orders them. The setting `module_fuel` is
+/// not considered.
 pub fn limits_at(place: Option<&str>, declared: Limits) -> Limits {
     match place {
         None => declared,
         Some(_) => Limits { fuel: declared.fuel.min(BESIDE_FUEL_MAX), ..declared },
     }
+}
+
+/// Returns the fuel of a module beside the default one in one entry, from its limits there.
+pub(super) fn entry_fuel(limits: Limits) -> u64 {
+    BESIDE_ENTRY_FUEL_MAX.max(ENTRY_COMMANDS * limits.fuel)
 }
 
 impl Place {

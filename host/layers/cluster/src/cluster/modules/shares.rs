@@ -78,7 +78,8 @@ impl Cluster {
     ) -> Result<Admitted, Failure> {
         let (name, share) = (module.name(), self.share(module.name()));
         let spent = || self.machine().spent(name, WorkKind::Command);
-        let admitted = share.admit(spent, module.limits().fuel, bytes as u64);
+        let fuel_max = self.machine().view().limits_of(module).fuel;
+        let admitted = share.admit(spent, fuel_max, bytes as u64);
         let latest = deadline.min(Instant::now() + WAITING_TIME_MAX);
         timeout_at(latest, admitted).await.ok().flatten().ok_or_else(|| {
             let message = format!(

@@ -239,6 +239,8 @@ impl Attempt<'_> {
         let active = self.active(&base.machine.view());
         let mut shadow =
             Shadow::open(state, self.runtime.clone(), &self.file, self.beside.is_some(), active)?;
+        let (place, declared) = (self.beside.as_deref(), shadow.module().description().limits);
+        shadow.present_limits = Some(self.parts.machine.view().limits_at(place, declared));
         match shadow.activate(&self.goes_on()) {
             Ok(_) => Ok(Some(shadow)),
             Err(ShadowEnd::Refused(message)) => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_wire::{Codec, DecodeError};
+use quorate_wire::{Codec, DecodeError, Limits};
 
 use super::host::{Host, outcome};
 use super::observer::CommandResult;
@@ -14,7 +14,7 @@ use crate::state_machine::command_indexes::AnsweredCommand;
 use crate::state_machine::digest_barriers::DigestBarrier;
 use crate::state_machine::idempotency::{KeptAnswers, is_final};
 use crate::state_machine::keys;
-use crate::state_machine::place::{BESIDE_ENTRY_FUEL_MAX, Place, limits_at};
+use crate::state_machine::place::{Place, entry_fuel};
 use crate::state_machine::position::{Author, DigestInput, Position, seed};
 use crate::state_machine::privileges::check_active;
 use crate::state_machine::registry::{SCHEDULED_INDEX, Wait};
@@ -375,7 +375,10 @@ impl Run<'_> {
         }
         meet_poison(context.lsn.0, payload).map_err(Fault)?;
         let context = EntryContext { schema: active.schema, ..context };
-        let begin = || command_run(&active.module, active.place(), self.tracer.clone());
+        let begin = || {
+            let limits = self.registry.limits_of(active);
+            command_run(&active.module, active.place(), limits, self.tracer.clone())
+        };
         let run = if active.is_beside {
             let others = guest.beside.iter_mut().filter(|(other, _)| **other != digest);
             others.for_each(|(_, run)| run.drop_instance());
@@ -418,11 +421,15 @@ impl Run<'_> {
 }
 
 /// Prepares to run commands or a job of a module, within the limits of its place.
-pub fn command_run(module: &Arc<Module>, place: Option<&str>, tracer: Option<Tracer>) -> EntryRun {
-    let description = module.description();
-    let (limits, space) = (limits_at(place, description.limits), keys::space(&description.name));
+pub fn command_run(
+    module: &Arc<Module>,
+    place: Option<&str>,
+    limits: Limits,
+    tracer: Option<Tracer>,
+) -> EntryRun {
+    let space = keys::space(&module.description().name);
     let run = EntryRun::new(module, limits, space).traced_by(tracer);
-    if place.is_some() { run.with_fuel(BESIDE_ENTRY_FUEL_MAX) } else { run }
+    if place.is_some() { run.with_fuel(entry_fuel(limits)) } else { run }
 }
 
 /// Prepares to run calls of a module on its store, within the limits of its description.

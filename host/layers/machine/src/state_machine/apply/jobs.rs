@@ -23,7 +23,8 @@ impl Host<'_> {
         let Some(job) = jobs::take(self.overlay, &description.name, id)? else {
             return outcome(Ok(0));
         };
-        let mut run = command_run(&active.module, active.place(), self.tracer.clone());
+        let limits = self.registry.limits_of(&active);
+        let mut run = command_run(&active.module, active.place(), limits, self.tracer.clone());
         let context =
             EntryContext { caller: Caller::HOST, schema: active.schema, ..self.context.clone() };
         let fuel = run.fuel_left();

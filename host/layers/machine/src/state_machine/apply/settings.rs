@@ -6,6 +6,7 @@ use quorate_wire::{Codec, errors};
 
 use super::host::{Halt, Host, refuse, refuse_with};
 use crate::state_machine::keys;
+use crate::state_machine::module_fuel::{self, MODULE_FUEL};
 use crate::state_machine::signature;
 use crate::types::Level;
 
@@ -32,6 +33,10 @@ impl Host<'_> {
         let mut added = BTreeSet::new();
         for (name, value) in &settings {
             check(name, value, name_bytes_max)?;
+            let is_fuel = name == MODULE_FUEL && self.registry.level >= Level::NINTH;
+            if is_fuel && module_fuel::parse(value).is_none() {
+                return Err(refuse_with(errors::INVALID_VARIABLE_VALUE, module_fuel::expected()));
+            }
             if !self.registry.settings.contains_key(name) {
                 added.insert(name);
             }

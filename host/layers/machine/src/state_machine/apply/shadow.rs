@@ -6,6 +6,7 @@
 //! commands of the host do not run, because a module cannot see their effects. Commands that the
 //! active module never ran, because they were repeated or made for another module, do not run here.
 
+mod limits;
 mod results;
 mod steps;
 mod stoppable;
@@ -15,7 +16,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use quorate_wire::Codec;
+use limits::sets_fuel;
+use quorate_wire::{Codec, Limits};
 pub use results::{ComparedOutcome, Migrated, Written};
 use steps::{Steps, told};
 use stoppable::Stoppable;
@@ -63,6 +65,8 @@ pub struct Shadow {
     registry: Registry,
     position: Position,
     cluster: ClusterId,
+    /// The limits that the module would get today, which may be above those of the copy.
+    pub(crate) present_limits: Option<Limits>,
 }
 
 /// The reason why a step of a shadow run failed.
@@ -128,7 +132,18 @@ impl Shadow {
         let cluster = cluster.map(|(cluster, _)| cluster).unwrap_or_default();
         let position = Position::load(&*view)?;
         drop(view);
-        Ok(Self { state, module, target, beside, replaced, modules, registry, position, cluster })
+        Ok(Self {
+            state,
+            module,
+            target,
+            beside,
+            replaced,
+            modules,
+            registry,
+            position,
+            cluster,
+            present_limits: None,
+        })
     }
 
     /// Returns the tested module.
@@ -332,8 +347,9 @@ impl Shadow {
                 observer.begin_command(&context, &action, &self.registry);
                 overlay.savepoint();
                 let place = self.beside.as_deref();
-                let run = guest
-                    .get_or_insert_with(|| command_run(&self.module, place, observer.tracer()));
+                let run = guest.get_or_insert_with(|| {
+                    command_run(&self.module, place, self.limits_for(reply), observer.tracer())
+                });
                 let at = (lsn, context.time_us);
                 let (accounts, description) = (&self.registry.accounts, self.module.description());
                 let allowed = check_module(accounts, &context.caller, description);
@@ -373,6 +389,7 @@ impl Shadow {
     fn to_run(&self, command: &HostCommand) -> Option<HostCommand> {
         match (command, &self.beside) {
             (HostCommand::Account(_), _) | (HostCommand::RunJob(_), None) => Some(command.clone()),
+            (HostCommand::Set(all), Some(_)) if sets_fuel(all) => Some(command.clone()),
             (HostCommand::Beside { name, command: PlaceCommand::RunJob(id) }, Some(own)) => {
                 (name == own).then(|| HostCommand::RunJob(id.clone()))
             }

@@ -9,7 +9,8 @@ use quorate_wire::{Codec, ColumnType, Description, Relation, RelationColumn, Rel
 use super::cluster::*;
 use super::support::*;
 use crate::state_machine::{
-    BESIDE_FUEL_MAX, BESIDE_MAX, ChangeBody, ChangeCursor, Migration, Place, READY_MAX, keys, words,
+    BESIDE_FUEL_MAX, BESIDE_MAX, ChangeBody, ChangeCursor, MODULE_FUEL, Migration, Place,
+    READY_MAX, keys, words,
 };
 use crate::types::{
     AccountCommand, AccountName, ActivationRequest, ActivationTime, Command, GranteeName,
@@ -159,6 +160,29 @@ fn a_module_beside_has_less_fuel_and_its_traps_hit_only_its_own_commands() {
         cluster.node.applier.explain(entry).unwrap().unwrap()
     };
     assert_eq!(explained.commands[0].runs[0].granted, BESIDE_FUEL_MAX);
+}
+
+#[test]
+fn the_fuel_of_one_module_beside_is_raised_from_the_ninth_level_on() {
+    let granted = |cluster: &mut Cluster, guest: &Guest| {
+        let command = cluster.client.command(module(guest, "n"));
+        let entry = cluster.log.commands(&[command]);
+        cluster.node.applier.explain(entry).unwrap().unwrap().commands[0].runs[0].granted
+    };
+    let raise = |cluster: &mut Cluster, from, to| {
+        assert_eq!(affected(&cluster.host(HostCommand::ChangeEpoch { from, to })), 1);
+    };
+    let (mut cluster, m, b) = (both(), Guest::first(), first_b());
+    raise(&mut cluster, Level::FOURTH, Level::EIGHTH);
+    for value in ["nonsense", "b=30000000;m=20000000"] {
+        assert_eq!(affected(&cluster.host(set(MODULE_FUEL, value))), 1);
+        assert_eq!(granted(&mut cluster, &b), BESIDE_FUEL_MAX);
+    }
+    raise(&mut cluster, Level::EIGHTH, Level::NINTH);
+    assert_eq!([&b, &m].map(|guest| granted(&mut cluster, guest)), [30_000_000, 100_000_000]);
+    assert!(refusal(&cluster.host(set(MODULE_FUEL, "b=100000001"))).contains("to 100000000"));
+    assert_eq!(affected(&cluster.host(set(MODULE_FUEL, "other=30000000"))), 1);
+    assert_eq!(granted(&mut cluster, &b), BESIDE_FUEL_MAX);
 }
 
 #[test]
