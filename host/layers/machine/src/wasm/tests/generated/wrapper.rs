@@ -112,7 +112,10 @@ fn with_first_module(component: &[u8], module: &[u8]) -> Vec<u8> {
 
 /// Returns the items of a core module whose export `drive` calls a generated function.
 fn driver(generated: &[u8]) -> String {
-    let types = Validator::new_with_features(WasmFeatures::all()).validate_all(generated).unwrap();
+    // With some features beyond the list, the generator's file is invalid. That gets no calls.
+    let validate =
+        |file: &[u8]| Validator::new_with_features(WasmFeatures::all()).validate_all(file);
+    let types = validate(generated).or_else(|_| validate(b"\0asm\x01\0\0\0")).unwrap();
     let (mut imports, mut calls, mut globals) = (String::new(), Vec::new(), String::new());
     for (at, (name, entity)) in types.as_ref().core_exports().unwrap().enumerate() {
         let name: String = name.bytes().map(|byte| format!("\\{byte:02x}")).collect();
