@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 use std::ops::RangeBounds;
 
 use quorate_wire::layout::{NodeId, Nodes};
+use quorate_wire::migration::AccessKind;
 use quorate_wire::{Codec, Finding, Severity};
 
 use crate::key::{Key, StartsWith, encode_prefix};
@@ -249,7 +250,7 @@ impl<K: Key, I: Key> DoubleEndedIterator for IndexKeys<'_, K, I> {
 impl<K: Key, V: Codec> IndexedTable<K, V> {
     /// Creates a table with this tag and these indexes.
     pub const fn new(tag: u8, indexes: &'static [&'static dyn Indexing<K, V>]) -> Self {
-        Self { table: Table::new(tag), indexes }
+        Self { table: Table::indexed(tag), indexes }
     }
 
     /// Returns the value of a key.
@@ -273,7 +274,7 @@ impl<K: Key, V: Codec> IndexedTable<K, V> {
 
     /// Sets the value of a key. Reads the old value to update the indexes.
     pub fn put(&self, store: &mut dyn WriteStore, key: &K, value: &V) {
-        let old = self.table.get(store, key);
+        let old = self.table.get_as(store, key, AccessKind::Lookup);
         for index in self.indexes {
             let before = old.as_ref().and_then(|old| index.stored(key, old));
             let after = index.stored(key, value);

@@ -89,6 +89,7 @@
 //! # Ok::<(), Failure>(())
 //! ```
 
+mod access;
 mod accounts;
 pub mod clock;
 pub mod documents;
@@ -130,7 +131,7 @@ pub use machine::{
 pub use quorate_macros::{Codec, Data, Key, service};
 pub use result_set::ResultSet;
 #[cfg(feature = "service")]
-pub use service::{Data, KeyedRelation, LiveTopic};
+pub use service::{Data, JobQueue, KeyedRelation, LiveTopic};
 pub use store::{Deletion, Job, Page, ReadStore, WriteStore};
 pub use table::{Entries, Table, TablePage};
 pub use table_relation::TableRelation;

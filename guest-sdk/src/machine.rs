@@ -82,8 +82,7 @@ pub trait Machine {
         key: &[u8],
         _payload: &[u8],
     ) -> Result<(), Failure> {
-        let key = key.escape_ascii();
-        Err(Failure::of(errors::OTHER, format!("the module does not know the job '{key}'")))
+        Err(unknown_job(key))
     }
 
     /// Describes a relation that SELECT names and that the description does not list, for example a
@@ -304,4 +303,10 @@ pub struct CheckPage {
 /// Returns the failure for arguments that cannot be decoded.
 pub(crate) fn undecodable(error: DecodeError) -> Failure {
     Failure::of(errors::OTHER, error.to_string())
+}
+
+/// Returns the failure for a job that no function of the module runs.
+pub(crate) fn unknown_job(key: &[u8]) -> Failure {
+    let key = key.escape_ascii();
+    Failure::of(errors::OTHER, format!("the module does not know the job '{key}'"))
 }

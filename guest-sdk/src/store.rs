@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 use std::ops::{Bound, RangeBounds};
 
+use crate::access::RowAccess;
 use crate::key::Key;
 
 /// The maximum length of a key in bytes. A call with a longer key traps. The ends of a range may be
@@ -83,6 +84,10 @@ pub trait ReadStore {
     fn is_incomplete_index(&self, _tag: u8) -> bool {
         false
     }
+
+    /// Tells a service's store the types with which a table makes the next call.
+    #[doc(hidden)]
+    fn announce(&self, _access: RowAccess) {}
 
     /// Stands for the host in [`delete_after_command`](crate::documents::delete_after_command).
     #[cfg(not(target_family = "wasm"))]
@@ -203,6 +208,7 @@ pub fn range<'s>(store: &'s dyn ReadStore, low: &[u8], high: &[u8]) -> Range<'s>
         rows: FIRST_PAGE_ROWS,
         pairs: VecDeque::new(),
         last_pairs: VecDeque::new(),
+        access: None,
     }
 }
 
@@ -260,6 +266,8 @@ pub struct Range<'s> {
     pairs: VecDeque<Pair>,
     /// The pairs from `high` on that were fetched from the end, the highest first.
     last_pairs: VecDeque<Pair>,
+    /// The types of the table that decodes the pairs.
+    pub(crate) access: Option<RowAccess>,
 }
 
 impl Iterator for Range<'_> {
@@ -268,6 +276,7 @@ impl Iterator for Range<'_> {
     fn next(&mut self) -> Option<Pair> {
         while self.pairs.is_empty() {
             let Some(low) = self.next.take() else { return self.last_pairs.pop_back() };
+            RowAccess::announce(self.access, self.store);
             let page = self.store.scan(&low, &self.high, false, self.rows);
             self.rows = (self.rows * 2).min(PAGE_ROWS_MAX);
             self.pairs = page.pairs.into();
@@ -281,6 +290,7 @@ impl DoubleEndedIterator for Range<'_> {
     fn next_back(&mut self) -> Option<Pair> {
         while self.last_pairs.is_empty() {
             let Some(low) = &self.next else { return self.pairs.pop_back() };
+            RowAccess::announce(self.access, self.store);
             let page = self.store.scan(low, &self.high, true, self.rows);
             self.rows = (self.rows * 2).min(PAGE_ROWS_MAX);
             self.last_pairs = page.pairs.into();

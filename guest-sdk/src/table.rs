@@ -3,8 +3,10 @@
 use std::marker::PhantomData;
 use std::ops::RangeBounds;
 
+use quorate_wire::migration::AccessKind;
 use quorate_wire::{Codec, DecodeError};
 
+use crate::access::RowAccess;
 use crate::key::{Key, StartsWith, encode_prefix};
 use crate::store::{self, Range, ReadStore, WriteStore};
 
@@ -29,6 +31,8 @@ use crate::store::{self, Range, ReadStore, WriteStore};
 /// every frontend, and the command is rejected.
 pub struct Table<K, V> {
     pub(crate) tag: u8,
+    /// True for the table within an `IndexedTable`.
+    pub(crate) is_indexed: bool,
     types: PhantomData<fn() -> (K, V)>,
 }
 
@@ -48,7 +52,15 @@ impl<K: Key, V: Codec> Table<K, V> {
     /// indexes.
     pub const fn new(tag: u8) -> Self {
         assert!(tag < u8::MAX, "tag 255 has no end key");
-        Self { tag, types: PhantomData }
+        Self { tag, is_indexed: false, types: PhantomData }
+    }
+
+    pub(crate) const fn indexed(tag: u8) -> Self {
+        Self { is_indexed: true, ..Self::new(tag) }
+    }
+
+    fn announce(&self, store: &dyn ReadStore, kind: AccessKind) {
+        RowAccess::announce(RowAccess::of::<K, V>(kind, self.is_indexed), store);
     }
 
     /// Returns the key in the store for `key`.
@@ -58,6 +70,12 @@ impl<K: Key, V: Codec> Table<K, V> {
 
     /// Returns the value of a key.
     pub fn get(&self, store: &dyn ReadStore, key: &K) -> Option<V> {
+        self.get_as(store, key, AccessKind::Read)
+    }
+
+    /// Works as [`get`](Self::get). A value that only serves to find index keys is a lookup.
+    pub(crate) fn get_as(&self, store: &dyn ReadStore, key: &K, kind: AccessKind) -> Option<V> {
+        self.announce(store, kind);
         store.get(&self.stored_key(key)).map(|bytes| self.value(&bytes))
     }
 
@@ -68,22 +86,26 @@ impl<K: Key, V: Codec> Table<K, V> {
         keys: impl IntoIterator<Item = K>,
     ) -> Vec<Option<V>> {
         let keys: Vec<_> = keys.into_iter().map(|key| self.stored_key(&key)).collect();
+        self.announce(store, AccessKind::Read);
         let values = store.get_many(&keys).into_iter();
         values.map(|bytes| bytes.map(|bytes| self.value(&bytes))).collect()
     }
 
     /// Returns whether a key has a value, without decoding it.
     pub fn contains(&self, store: &dyn ReadStore, key: &K) -> bool {
+        self.announce(store, AccessKind::Lookup);
         store.get(&self.stored_key(key)).is_some()
     }
 
     /// Sets the value of a key.
     pub fn put(&self, store: &mut dyn WriteStore, key: &K, value: &V) {
+        self.announce(store, AccessKind::Write);
         store.put(&self.stored_key(key), &value.pack());
     }
 
     /// Removes a key, whether it exists or not.
     pub fn delete(&self, store: &mut dyn WriteStore, key: &K) {
+        self.announce(store, AccessKind::Delete);
         store.delete(&self.stored_key(key));
     }
 
@@ -168,12 +190,14 @@ impl<K: Key, V: Codec> Table<K, V> {
         max_rows: u32,
     ) -> TablePage<K, V> {
         let low = cursor.unwrap_or(prefix);
+        self.announce(store, AccessKind::Read);
         let page = store.scan(low, &store::prefix_end(prefix), false, max_rows);
         let entries = page.pairs.iter().map(|(key, value)| self.entry(key, value)).collect();
         TablePage { entries, next: page.next }
     }
 
-    fn entries<'s>(&self, range: Range<'s>) -> Entries<'s, K, V> {
+    fn entries<'s>(&self, mut range: Range<'s>) -> Entries<'s, K, V> {
+        range.access = RowAccess::of::<K, V>(AccessKind::Read, self.is_indexed);
         Entries { table: Self::new(self.tag), range }
     }
 

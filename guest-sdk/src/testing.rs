@@ -14,6 +14,7 @@ mod accounts;
 #[cfg(feature = "service")]
 mod calls;
 mod cleanup;
+mod conversions;
 mod documents;
 mod evaluate;
 mod fuel;

@@ -63,7 +63,8 @@ fn of_wrapper(ty: &Type) -> (TokenStream, TokenStream) {
         }
 
         fn stored_parts(nodes: &mut __layout::Nodes) -> __Vec<__layout::NodeId> {
-            <#ty as __sdk::Key>::stored_parts(nodes)
+            let parts = <#ty as __sdk::Key>::stored_parts(nodes);
+            parts.into_iter().map(|part| nodes.named::<Self>(part)).collect()
         }
     };
     let column = quote! {
@@ -98,7 +99,8 @@ fn of_choice(variants: &[Variant]) -> (TokenStream, TokenStream) {
             let none = nodes.add(__layout::Node::sequence([]));
             let parts = ::std::vec![#(__layout::Part::new(#names, #positions, none)),*];
             let kind = __layout::Kind::Tagged;
-            ::std::vec![nodes.add(__layout::Node::Compound { kind, parts })]
+            let choice = nodes.add(__layout::Node::Compound { kind, parts });
+            ::std::vec![nodes.named::<Self>(choice)]
         }
     };
     let column = quote! {

@@ -4,8 +4,10 @@ mod call;
 mod codec;
 mod data;
 mod fields;
+mod fingerprints;
 mod key;
 mod service;
+mod source_files;
 mod store;
 mod tables;
 
@@ -46,6 +48,9 @@ use syn::{Error, parse_macro_input};
 /// - `#[renamed_from(OLD)]` on a table lets it keep its rows under a new name.
 /// - `#[convert(TABLE, from = 1)]` on `fn(row: Old) -> New`, or on
 ///   `fn(key: OldKey, row: Old) -> (Key, New)`, rewrites each row that has schema 1.
+///   With `serves = [1]`, the host converts a table of any size while the old version serves.
+/// - `#[job(QUEUE)]` on `fn(&Context, &mut dyn WriteStore, key, payload) -> Result<(), Failure>`
+///   runs the jobs of a `JobQueue`.
 /// - A `LiveTopic` needs no attribute. Users can follow it.
 /// - A function with `#[migrate]`, `#[run_job]` or `#[check]` is that method of `Machine`.
 ///
@@ -85,4 +90,12 @@ pub fn derive_codec(item: TokenStream) -> TokenStream {
 #[proc_macro_derive(Key)]
 pub fn derive_key(item: TokenStream) -> TokenStream {
     key::expand(&parse_macro_input!(item)).unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// Returns the value of `service::Sources` for the crate that is being compiled.
+#[doc(hidden)]
+#[proc_macro]
+pub fn source_fingerprints(_: TokenStream) -> TokenStream {
+    let folder = std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default();
+    fingerprints::Fingerprints::of(&source_files::read(folder.as_ref())).expression().into()
 }

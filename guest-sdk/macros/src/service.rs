@@ -13,7 +13,7 @@ use syn::{
 
 use crate::call::Call;
 use crate::fields::doc;
-use crate::store::Store;
+use crate::store::{Store, StoreOptions};
 use crate::tables::{Table, Tags, add_index, type_name};
 
 /// The methods of `Machine` that a function with the attribute of the same name implements.
@@ -54,6 +54,7 @@ pub fn expand(options: TokenStream, item: Item) -> Result<TokenStream> {
     for item in items.iter_mut() {
         if let Item::Const(constant) = item {
             results.push(found.index(constant));
+            results.push(found.check_queue(constant));
         }
     }
     let settings = Settings::of(options).unwrap_or_else(|error| {
@@ -95,7 +96,8 @@ fn frees_space(role: &str, attribute: &Attribute) -> Result<bool> {
 struct Settings {
     /// The statements that set the options in `description`.
     statements: TokenStream,
-    schema: Option<TokenStream>,
+    /// The value of each option, by its name.
+    values: BTreeMap<String, TokenStream>,
 }
 
 impl Settings {
@@ -108,10 +110,9 @@ impl Settings {
         for MetaNameValue { path, value, .. } in
             parsed.map_err(|_| Error::new_spanned(options, USAGE))?
         {
-            if path.is_ident("schema") {
-                settings.schema = Some(quote!(#value));
-            }
-            settings.statements.extend(match path.require_ident()?.to_string().as_str() {
+            let name = path.require_ident()?.to_string();
+            settings.values.insert(name.clone(), quote!(#value));
+            settings.statements.extend(match name.as_str() {
                 "schema" | "guarded" | "limits" => quote!(description.#path = #value;),
                 "name" | "version" | "migrates_from" | "serves" => {
                     quote!(description.#path = ::core::convert::Into::into(#value);)
@@ -125,7 +126,7 @@ impl Settings {
 
 impl Found {
     fn function(&mut self, function: &mut ItemFn) -> Result<()> {
-        let roles = ["command", "query", "convert"].into_iter().chain(HOOKS);
+        let roles = ["command", "query", "convert", "job"].into_iter().chain(HOOKS);
         let roles = roles.filter_map(|role| Some((role, take(&mut function.attrs, role)?)));
         let (role, attribute) = match &roles.collect::<Vec<_>>()[..] {
             [] => return Ok(()),
@@ -137,6 +138,9 @@ impl Found {
         check_unconditional(&function.attrs)?;
         if role == "convert" {
             return self.store.add_conversion(function, &attribute);
+        }
+        if role == "job" {
+            return self.store.add_job(function, &attribute);
         }
         let frees_space = frees_space(role, &attribute)?;
         let ident = &function.sig.ident;
@@ -188,6 +192,16 @@ impl Found {
         Ok(())
     }
 
+    /// Refuses a queue whose jobs nothing would run. All functions must be known.
+    fn check_queue(&self, constant: &ItemConst) -> Result<()> {
+        let ItemConst { ident, ty, .. } = constant;
+        if type_name(ty).is_some_and(|name| name == "JobQueue") && !self.store.runs(ident) {
+            let message = format!("mark the function that runs these jobs with `#[job({ident})]`");
+            return Err(Error::new_spanned(ident, message));
+        }
+        Ok(())
+    }
+
     fn hook(&self, name: &str) -> Option<TokenStream> {
         self.hooks.get(name).map(|it| quote_spanned!(it.span()=> self::#it))
     }
@@ -198,8 +212,13 @@ impl Found {
         let calls = self.calls.values().map(|call| &call.definition);
         let relations = self.tables.iter().map(Table::relation).collect::<Result<Vec<_>>>()?;
         let methods = self.methods(&settings.statements);
-        let schema = settings.schema.clone().unwrap_or_else(|| quote!(1));
-        let declarations = self.store.declarations(&schema, self.hook("migrate"));
+        let declarations = self.store.declarations(&StoreOptions {
+            schema: settings.values.get("schema").cloned().unwrap_or_else(|| quote!(1)),
+            migrates_from: settings.values.get("migrates_from").cloned(),
+            has_serves: settings.values.contains_key("serves"),
+            migrate: self.hook("migrate"),
+            run_job: self.hook("run_job"),
+        });
         Ok(quote! {
             /// The state machine of this service.
             pub struct Module;
@@ -236,8 +255,6 @@ impl Found {
         let check = self.hook("check").unwrap_or_else(|| {
             quote!(|_, _| ::core::result::Result::Ok(__sdk::CheckPage::default()))
         });
-        let run_job = self.hook("run_job").into_iter();
-        let has_jobs = self.hooks.contains_key("run_job");
         let removals = &self.removals;
         let declare_removal = (!removals.is_empty())
             .then(|| quote!(__service::declare_removal(store, &evaluation, &[#(#removals),*]);));
@@ -252,7 +269,7 @@ impl Found {
 
             fn api() -> ::core::option::Option<__sdk::Api> {
                 let mut api = __SERVICE.api();
-                api.layout = ::core::option::Option::Some(__declarations().layout(#has_jobs));
+                api.layout = ::core::option::Option::Some(__declarations().layout());
                 ::core::option::Option::Some(api)
             }
 
@@ -306,16 +323,14 @@ impl Found {
                 __declarations().migrate(store, from_schema, cursor)
             }
 
-            #(fn run_job(
+            fn run_job(
                 context: &__sdk::Context,
                 store: &mut dyn __sdk::WriteStore,
                 key: &[u8],
                 payload: &[u8],
             ) -> __Result<()> {
-                let hook: fn(&__sdk::Context, &mut dyn __sdk::WriteStore, &[u8], &[u8]) -> _ =
-                    #run_job;
-                hook(context, &mut __declarations().store(store), key, payload)
-            })*
+                __declarations().run_job(context, store, key, payload)
+            }
         }
     }
 }

@@ -1,5 +1,5 @@
 //! Collects what the items of a service say about its store: all tables, the functions of their
-//! indexes, and conversions.
+//! indexes, conversions, and queues of jobs.
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote, quote_spanned};
@@ -16,6 +16,24 @@ pub struct Store {
     tables: Vec<TokenStream>,
     indexes: Vec<TokenStream>,
     conversions: Vec<TokenStream>,
+    /// The constant of each queue that has a function, and the expression of its handler.
+    queues: Vec<(Ident, TokenStream)>,
+}
+
+/// The options and the functions of a service that belong to its store.
+pub struct StoreOptions {
+    pub schema: TokenStream,
+    pub migrates_from: Option<TokenStream>,
+    pub has_serves: bool,
+    pub migrate: Option<TokenStream>,
+    pub run_job: Option<TokenStream>,
+}
+
+fn optional(value: Option<&TokenStream>) -> TokenStream {
+    match value {
+        Some(value) => quote!(::core::option::Option::Some(#value)),
+        None => quote!(::core::option::Option::None),
+    }
 }
 
 /// Returns the attributes under which the compiler keeps an item.
@@ -93,12 +111,37 @@ impl Store {
         Ok(())
     }
 
+    /// Adds a function with the attribute `job`.
+    pub fn add_job(&mut self, function: &ItemFn, attribute: &Attribute) -> Result<()> {
+        const USAGE: &str = "write `#[job(QUEUE)]` with the constant of a `JobQueue`";
+        let queue: Ident =
+            attribute.parse_args().map_err(|_| Error::new_spanned(attribute, USAGE))?;
+        if self.runs(&queue) {
+            return Err(Error::new_spanned(queue, "another function runs the jobs of this queue"));
+        }
+        let ident = &function.sig.ident;
+        let handler = quote_spanned! {function.sig.span()=>
+            __service::JobHandler::new(self::#queue, self::#ident)
+        };
+        self.queues.push((queue, handler));
+        Ok(())
+    }
+
+    /// Returns whether a queue has a function.
+    pub fn runs(&self, queue: &Ident) -> bool {
+        self.queues.iter().any(|(known, _)| known == queue)
+    }
+
     /// Returns the expression of the type `service::Declarations`.
-    pub fn declarations(&self, schema: &TokenStream, migrate: Option<TokenStream>) -> TokenStream {
-        let Self { tables, indexes, conversions } = self;
-        let migrate = match migrate {
-            Some(function) => quote!(::core::option::Option::Some(#function)),
-            None => quote!(::core::option::Option::None),
+    pub fn declarations(&self, options: &StoreOptions) -> TokenStream {
+        let Self { tables, indexes, conversions, queues } = self;
+        let queues = queues.iter().map(|(_, handler)| handler);
+        let StoreOptions { schema, migrates_from, has_serves, migrate, run_job } = options;
+        let (migrate, run_job) = (optional(migrate.as_ref()), optional(run_job.as_ref()));
+        let converts_in_steps = *has_serves && !conversions.is_empty();
+        let hand_schemas = match migrates_from {
+            Some(list) => quote!(::core::convert::Into::into(#list)),
+            None => quote!(::std::vec::Vec::new()),
         };
         quote! {
             __service::Declarations {
@@ -111,7 +154,18 @@ impl Store {
                 },
                 indexes: || ::std::vec![#(#indexes),*],
                 conversions: || ::std::vec![#(#conversions),*],
+                converts_in_steps: #converts_in_steps,
                 migrate: #migrate,
+                hand_schemas: || #hand_schemas,
+                queues: || ::std::vec![#(#queues),*],
+                run_job: #run_job,
+                sources: || {
+                    // Only a cluster compares sources, so a native build need not read them.
+                    #[cfg(target_family = "wasm")]
+                    return __service::source_fingerprints!();
+                    #[cfg(not(target_family = "wasm"))]
+                    ::core::default::Default::default()
+                },
             }
         }
     }

@@ -1,14 +1,22 @@
-//! The store as the functions of a service see it: each index is complete.
+//! The store as the functions of a service see it: each index is complete, and each table is in its
+//! place.
 //!
 //! While the host builds an index, a scan of that index is answered from the rows of its table.
+//! While the host moves a converted table, each key is looked up where it is at the moment.
 
-use std::cell::{OnceCell, RefCell};
+use std::borrow::Cow;
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, Deref, DerefMut};
 
+use quorate_wire::Codec;
 use quorate_wire::layout::{INCOMPLETE_INDEXES, IndexStep};
+use quorate_wire::migration::{AccessKind, RELOCATION, Relocation};
 
+use super::access_log::AccessLog;
 use super::declared::{Declarations, Declared};
+use super::relocated;
+use crate::access::RowAccess;
 use crate::store::{Deletion, Job, PAGE_ROWS_MAX, Page, ReadStore, WriteStore};
 
 /// A store for the time of one call.
@@ -19,6 +27,10 @@ pub struct CompleteStore<'d, S> {
     incomplete: OnceCell<Vec<u8>>,
     /// All keys of the incomplete indexes that this call has read, by tag.
     computed: RefCell<BTreeMap<u8, BTreeSet<Vec<u8>>>>,
+    relocation: OnceCell<Option<Relocation>>,
+    announced: Cell<Option<RowAccess>>,
+    /// Only a migration has a log.
+    pub(super) log: Option<RefCell<AccessLog>>,
 }
 
 impl Declarations {
@@ -29,11 +41,44 @@ impl Declarations {
             tables: OnceCell::new(),
             incomplete: OnceCell::new(),
             computed: RefCell::default(),
+            relocation: OnceCell::new(),
+            announced: Cell::new(None),
+            log: None,
         }
     }
 }
 
 impl<S: Deref<Target: ReadStore>> CompleteStore<'_, S> {
+    /// Only a version that converts in steps pays for the call of the host.
+    fn relocation(&self) -> Option<&Relocation> {
+        if !self.declarations.converts_in_steps {
+            return None;
+        }
+        let unpacked = |row: Vec<u8>| Relocation::unpack(&row).expect("the host has packed it");
+        self.relocation.get_or_init(|| self.store.get(RELOCATION).map(unpacked)).as_ref()
+    }
+
+    fn stored_key<'k>(&self, key: &'k [u8]) -> Cow<'k, [u8]> {
+        match self.relocation() {
+            Some(relocation) => [relocation.prefix_of(key), key].concat().into(),
+            None => key.into(),
+        }
+    }
+
+    fn scan_stored(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
+        match self.relocation() {
+            Some(moved) => relocated::scan(&*self.store, moved, (low, high), reverse, max_rows),
+            None => self.store.scan(low, high, reverse, max_rows),
+        }
+    }
+
+    /// Adds a call to the log, if there is one, with the types that its table has announced.
+    fn note(&self, note: impl FnOnce(&mut AccessLog, Option<RowAccess>)) {
+        if let Some(log) = &self.log {
+            note(&mut log.borrow_mut(), self.announced.take());
+        }
+    }
+
     /// Returns the table of an index that is incomplete. Other tags cost no call of the host.
     fn table_of_incomplete(&self, tag: u8) -> Option<&Declared> {
         let tables = self.tables.get_or_init(self.declarations.tables);
@@ -63,18 +108,33 @@ impl<S: Deref<Target: ReadStore>> CompleteStore<'_, S> {
 
 impl<S: Deref<Target: ReadStore>> ReadStore for CompleteStore<'_, S> {
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
-        self.store.get(key)
+        let value = self.store.get(&self.stored_key(key));
+        self.note(|log, access| log.note_read(access, key, value.as_deref().map(|it| (key, it))));
+        value
     }
 
     fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
-        self.store.get_many(keys)
+        let values = if self.relocation().is_some() {
+            self.store.get_many(&Vec::from_iter(keys.iter().map(|key| self.stored_key(key).into())))
+        } else {
+            self.store.get_many(keys)
+        };
+        self.note(|log, access| {
+            for (key, value) in keys.iter().zip(&values) {
+                log.note_read(access, key, value.as_deref().map(|value| (&key[..], value)));
+            }
+        });
+        values
     }
 
     fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
         let tag = low.first().copied().filter(|_| low < high);
         let Some((tag, table)) = tag.and_then(|tag| Some((tag, self.table_of_incomplete(tag)?)))
         else {
-            return self.store.scan(low, high, reverse, max_rows);
+            let page = self.scan_stored(low, high, reverse, max_rows);
+            let found = page.pairs.iter().map(|(key, value)| (&key[..], &value[..]));
+            self.note(|log, access| log.note_read(access, low, found));
+            return page;
         };
         let mut computed = self.computed.borrow_mut();
         let keys = computed.entry(tag).or_insert_with(|| self.compute(table, tag));
@@ -89,6 +149,10 @@ impl<S: Deref<Target: ReadStore>> ReadStore for CompleteStore<'_, S> {
 
     fn is_incomplete_index(&self, tag: u8) -> bool {
         self.table_of_incomplete(tag).is_some()
+    }
+
+    fn announce(&self, access: RowAccess) {
+        self.announced.set(Some(access));
     }
 
     #[cfg(not(target_family = "wasm"))]
@@ -142,19 +206,27 @@ impl<S: DerefMut<Target: WriteStore>> WriteStore for CompleteStore<'_, S> {
         if let Some(keys) = self.computed_with(key) {
             keys.insert(key.to_vec());
         }
-        self.store.put(key, value);
+        self.note(|log, access| log.note_row(AccessKind::Write, access, key, value));
+        let stored = self.stored_key(key);
+        self.store.put(&stored, value);
     }
 
     fn delete(&mut self, key: &[u8]) {
         if let Some(keys) = self.computed_with(key) {
             keys.remove(key);
         }
-        self.store.delete(key);
+        self.note(|log, access| log.note_deletion(access, key));
+        let stored = self.stored_key(key);
+        self.store.delete(&stored);
     }
 
     fn delete_some(&mut self, low: &[u8], high: &[u8], rows_max: u32) -> Deletion {
         self.computed.get_mut().clear();
-        self.store.delete_some(low, high, rows_max)
+        self.note(|log, access| log.note_deletion(access, low));
+        match self.relocation().cloned() {
+            Some(moved) => relocated::delete_some(&mut *self.store, &moved, (low, high), rows_max),
+            None => self.store.delete_some(low, high, rows_max),
+        }
     }
 
     fn emit(&mut self, topic: &str, key: &[u8], body: &[u8]) {

@@ -1,15 +1,21 @@
 //! The tables of a service, also the hidden ones: their layout, and the steps that the host asks
 //! for when a version becomes active.
 
+use std::cell::RefCell;
+
 use quorate_wire::layout::{
-    ConversionLayout, IndexLayout, IndexStep, Layout, Node, NodeId, Nodes, TableLayout,
+    Fingerprint, IndexLayout, IndexStep, Layout, LayoutExtension, Node, NodeId, Nodes, QUEUED_JOBS,
+    TableLayout,
 };
+use quorate_wire::migration::{ACCESS_REPORT, CopyStep, FunctionCursor, SchemaWay};
 use quorate_wire::{Codec, Failure, errors};
 
 use super::conversion::Conversion;
+use super::queue::JobHandler;
+use super::sources::Sources;
 use crate::index::IndexedTable;
 use crate::key::Key;
-use crate::machine::undecodable;
+use crate::machine::{Context, undecodable};
 use crate::store::{ReadStore, WriteStore};
 use crate::table::Table;
 
@@ -17,6 +23,8 @@ use crate::table::Table;
 pub(super) type Stepped = Result<Option<Vec<u8>>, Failure>;
 /// A function with the attribute `migrate`.
 type Migrate = fn(&mut dyn WriteStore, u32, Option<&[u8]>) -> Stepped;
+/// A function with the attribute `run_job`.
+type RunJob = fn(&Context, &mut dyn WriteStore, &[u8], &[u8]) -> Result<(), Failure>;
 
 /// The declarations about the store in a `mod` with the attribute `service`.
 pub struct Declarations {
@@ -25,7 +33,14 @@ pub struct Declarations {
     /// The tag of each index in the `mod`, with its function.
     pub indexes: fn() -> Vec<(u8, IndexFunction)>,
     pub conversions: fn() -> Vec<Conversion>,
+    /// True if the service has conversions, and the option `serves`.
+    pub converts_in_steps: bool,
     pub migrate: Option<Migrate>,
+    /// The option `migrates_from`.
+    pub hand_schemas: fn() -> Vec<u32>,
+    pub queues: fn() -> Vec<JobHandler>,
+    pub run_job: Option<RunJob>,
+    pub sources: fn() -> Sources,
 }
 
 #[derive(Clone, Copy)]
@@ -99,7 +114,7 @@ pub(super) trait AnyRows {
 }
 
 /// Returns the node of a key whose parts have these names, or none.
-pub(super) fn named_parts(parts: Vec<NodeId>, names: &[&str], nodes: &mut Nodes) -> NodeId {
+fn named_parts(parts: Vec<NodeId>, names: &[&str], nodes: &mut Nodes) -> NodeId {
     let names = names.iter().copied().chain(std::iter::repeat(""));
     nodes.add(Node::sequence(names.zip(parts)))
 }
@@ -140,7 +155,7 @@ impl<K: Key, V: Codec> AnyRows for IndexedTable<K, V> {
 }
 
 impl Declarations {
-    pub fn layout(&self, runs_jobs: bool) -> Layout {
+    pub fn layout(&self) -> Layout {
         let mut nodes = Nodes::default();
         let mut tables: Vec<TableLayout> = Vec::new();
         for Declared { names, table } in (self.tables)() {
@@ -155,10 +170,34 @@ impl Declarations {
                 }
             }
         }
-        let conversion = |it: &Conversion| -> ConversionLayout { it.layout(&mut nodes) };
-        let conversions = (self.conversions)().iter().map(conversion).collect();
-        let migrates_by_hand = self.migrate.is_some();
-        Layout { nodes: nodes.all, tables, conversions, migrates_by_hand, runs_jobs }
+        let conversions = (self.conversions)().iter().map(|it| it.layout(&mut nodes)).collect();
+        let queues = (self.queues)().iter().map(|it| it.layout(&mut nodes)).collect();
+        let sources = (self.sources)();
+        sources.identify(&mut nodes.all);
+
+        let extension = LayoutExtension {
+            queues,
+            hand_schemas: self.migrate.map(|_| (self.hand_schemas)()).unwrap_or_default(),
+            other_tables: sources.other_tables.map(Fingerprint),
+            job_decoder: sources.job_decoder.map(Fingerprint),
+        };
+        let mut layout = Layout {
+            nodes: nodes.all,
+            tables,
+            conversions,
+            migrates_by_hand: self.migrate.is_some(),
+            runs_jobs: self.run_job.is_some(),
+            extension: None,
+        };
+
+        // A service that needs nothing of this release also runs on a cluster of 0.5.0.
+        let is_extended = extension != LayoutExtension::default()
+            || layout.migrates_by_hand
+            || layout.runs_jobs
+            || !layout.conversions.is_empty()
+            || layout.nodes.iter().any(Node::needs_extension);
+        layout.extension = is_extended.then_some(extension);
+        layout
     }
 
     /// Adds the schemas that the conversions read to a list of the description.
@@ -170,25 +209,30 @@ impl Declarations {
         }
     }
 
-    /// Takes one step: of building an index, of a conversion, or of the author's migration. With
-    /// conversions, a cursor has the number of the function and that function's own cursor.
+    /// Takes one step: on an index, on the copy, of a conversion, or of the author's migration.
     pub fn migrate(&self, store: &mut dyn WriteStore, from: u32, cursor: Option<&[u8]>) -> Stepped {
-        let mut conversions = (self.conversions)();
-        conversions.retain(|conversion| conversion.from_schema == from);
-        if from == self.schema
-            && let Some(Ok(step)) = cursor.map(IndexStep::unpack)
-        {
-            return self.build_index(store, &step);
+        if from == self.schema {
+            if let Some(Ok(step)) = cursor.map(CopyStep::unpack) {
+                let conversions = self.conversions_from(step.from_schema);
+                let conversion = conversions.iter().find(|it| it.tag == step.tag);
+                let conversion = conversion.ok_or_else(|| cannot_migrate(step.from_schema))?;
+                return conversion.copy(store, &step).map(|()| None);
+            }
+            if let Some(Ok(step)) = cursor.map(IndexStep::unpack) {
+                return self.build_index(store, &step);
+            }
         }
+
+        let conversions = self.conversions_from(from);
         if conversions.is_empty() {
             let migrate = self.migrate.ok_or_else(|| cannot_migrate(from))?;
-            return migrate(&mut self.store(store), from, cursor);
+            return self.migrate_by_hand(migrate, store, from, cursor);
         }
-        let cursor = cursor.map(<(u32, Option<Vec<u8>>)>::unpack).transpose();
+        let cursor = cursor.map(FunctionCursor::unpack).transpose();
         let (function, at) = cursor.map_err(undecodable)?.unwrap_or_default();
         let next = match (conversions.get(function as usize), self.migrate) {
             (Some(conversion), _) => conversion.step(store, at.as_deref())?,
-            (None, Some(migrate)) => migrate(&mut self.store(store), from, at.as_deref())?,
+            (None, Some(migrate)) => self.migrate_by_hand(migrate, store, from, at.as_deref())?,
             (None, None) => None,
         };
         let is_last = function as usize >= conversions.len();
@@ -196,6 +240,50 @@ impl Declarations {
             Some(at) => Some((function, Some(at)).pack()),
             None => (!is_last).then(|| (function + 1, None::<Vec<u8>>).pack()),
         })
+    }
+
+    /// Returns the conversions that rows of a schema need, as the host expects them.
+    fn conversions_from(&self, from: u32) -> Vec<Conversion> {
+        let mut conversions = (self.conversions)();
+        let all: Vec<_> = conversions.iter().map(|it| (it.tag, it.from_schema)).collect();
+        let way = SchemaWay { from, to: self.schema };
+        conversions.retain(|it| way.runs((it.tag, it.from_schema), &all, self.migrate.is_none()));
+        conversions
+    }
+
+    /// Calls the author's migration, and reports its accesses if the host asks for them.
+    fn migrate_by_hand(
+        &self,
+        migrate: Migrate,
+        store: &mut dyn WriteStore,
+        from: u32,
+        cursor: Option<&[u8]>,
+    ) -> Stepped {
+        let is_reported = store.get(ACCESS_REPORT).is_some();
+        let mut watched = self.store(&mut *store);
+        watched.log = is_reported.then(RefCell::default);
+        let next = migrate(&mut watched, from, cursor)?;
+        if let Some(log) = watched.log {
+            log.into_inner().report(store, &(self.sources)());
+        }
+        Ok(next)
+    }
+
+    /// Passes a job to the function of its queue, or else to the one for jobs without a queue.
+    pub fn run_job(
+        &self,
+        context: &Context,
+        store: &mut dyn WriteStore,
+        key: &[u8],
+        payload: &[u8],
+    ) -> Result<(), Failure> {
+        let store = &mut self.store(store);
+        let ran = if key.starts_with(QUEUED_JOBS) {
+            (self.queues)().iter().find_map(|queue| queue.run(context, store, key, payload))
+        } else {
+            self.run_job.map(|run_job| run_job(context, store, key, payload))
+        };
+        ran.unwrap_or_else(|| Err(crate::machine::unknown_job(key)))
     }
 
     fn build_index(&self, store: &mut dyn WriteStore, step: &IndexStep) -> Stepped {

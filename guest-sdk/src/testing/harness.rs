@@ -13,6 +13,7 @@ use quorate_wire::{
 
 use super::accounts::MemoryAccounts;
 use super::cleanup::Cleanups;
+use super::conversions::convert_tables;
 use super::documents::MemoryDocuments;
 use super::fuel::Fuel;
 use super::indexes::build_indexes;
@@ -335,7 +336,7 @@ impl<M: Machine> Harness<M> {
     }
 
     /// Activates another version that can read and write rows of this version's schema, on a copy
-    /// of the state. No row is migrated yet; [`migrate_step`](Harness::migrate_step) does that.
+    /// of the state. Only conversions have run; [`migrate_step`](Harness::migrate_step) does the rest.
     ///
     /// # Errors
     /// Fails if the new version does not serve this schema.
@@ -344,7 +345,7 @@ impl<M: Machine> Harness<M> {
             return Err(refusal(format!("the module does not serve schema {}", self.schema)));
         }
         let mut next = self.succeeded_by::<N>();
-        next.migrating = Some((self.schema, None));
+        next.migrating = Some((self.schema, convert_tables::<N>(&mut next.store, self.schema)?));
         build_indexes::<N>(&mut next.store)?;
         next.log = Log { store: next.store.clone(), lsn: next.lsn, entries: Vec::new() };
         Ok(next)

@@ -43,11 +43,15 @@ pub struct Api {
     pub layout: Option<Layout>,
 }
 
-/// An interface without a layout keeps version 1, which release 0.4.0 reads.
+/// An interface has the lowest version that can hold it: release 0.4.0 reads 1, and 0.5.0 reads 2.
 impl Codec for Api {
     fn encode(&self, out: &mut Writer) {
         let Self { has_idempotency_keys, doc, calls, topics, tables, types, layout } = self;
-        out.byte(if layout.is_some() { 2 } else { 1 });
+        out.byte(match layout {
+            None => 1,
+            Some(Layout { extension: None, .. }) => 2,
+            Some(Layout { extension: Some(_), .. }) => 3,
+        });
         has_idempotency_keys.encode(out);
         doc.encode(out);
         calls.encode(out);
@@ -58,9 +62,8 @@ impl Codec for Api {
     }
 
     fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let has_layout = match input.byte()? {
-            1 => false,
-            2 => true,
+        let version = match input.byte()? {
+            known @ 1..=3 => known,
             unknown => return Err(DecodeError::Unknown(unknown)),
         };
         Ok(Self {
@@ -70,7 +73,7 @@ impl Codec for Api {
             topics: Codec::decode(input)?,
             tables: Codec::decode(input)?,
             types: Codec::decode(input)?,
-            layout: has_layout.then(|| Layout::decode(input)).transpose()?,
+            layout: (version > 1).then(|| Layout::decode(input, version == 3)).transpose()?,
         })
     }
 }

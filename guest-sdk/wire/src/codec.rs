@@ -206,7 +206,8 @@ impl Codec for u128 {
     }
 
     fn stored_as(nodes: &mut Nodes) -> NodeId {
-        <[u8; 16]>::stored_as(nodes)
+        let bytes = <[u8; 16]>::stored_as(nodes);
+        nodes.named::<Self>(bytes)
     }
 }
 
@@ -222,7 +223,8 @@ impl Codec for uuid::Uuid {
     }
 
     fn stored_as(nodes: &mut Nodes) -> NodeId {
-        <[u8; 16]>::stored_as(nodes)
+        let bytes = <[u8; 16]>::stored_as(nodes);
+        nodes.named::<Self>(bytes)
     }
 }
 
@@ -328,7 +330,7 @@ macro_rules! tuple {
             }
 
             fn stored_as(nodes: &mut Nodes) -> NodeId {
-                let node = Node::sequence([$(("", $type::stored_as(nodes))),*]);
+                let node = Node::sequence([$(("", nodes.tuple_part::<$type>())),*]);
                 nodes.add(node)
             }
         }

@@ -8,7 +8,8 @@ use std::any::{TypeId, type_name};
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
-use crate::{Codec, codec};
+use crate::migration::SchemaWay;
+use crate::{Codec, DecodeError, Reader, Writer, codec};
 
 /// The key in a service's store that lists the tags of its incomplete indexes. The host writes it.
 /// No table has a key that begins with 255.
@@ -24,8 +25,78 @@ pub struct Layout {
     pub migrates_by_hand: bool,
     /// True if it has one with the attribute `run_job`.
     pub runs_jobs: bool,
+    /// With an extension, the module needs level 9.
+    pub extension: Option<LayoutExtension>,
 }
-codec!(struct Layout { nodes, tables, conversions, migrates_by_hand, runs_jobs });
+
+impl Layout {
+    /// The version of an [`Api`](crate::Api) says which of the two forms follows.
+    pub(crate) fn encode(&self, out: &mut Writer) {
+        let Self { nodes, tables, conversions, migrates_by_hand, runs_jobs, extension } = self;
+        nodes.encode(out);
+        tables.encode(out);
+        conversions.encode(out);
+        migrates_by_hand.encode(out);
+        runs_jobs.encode(out);
+        extension.iter().for_each(|extension| extension.encode(out));
+    }
+
+    pub(crate) fn decode(input: &mut Reader<'_>, is_extended: bool) -> Result<Self, DecodeError> {
+        Ok(Self {
+            nodes: Codec::decode(input)?,
+            tables: Codec::decode(input)?,
+            conversions: Codec::decode(input)?,
+            migrates_by_hand: Codec::decode(input)?,
+            runs_jobs: Codec::decode(input)?,
+            extension: is_extended.then(|| Codec::decode(input)).transpose()?,
+        })
+    }
+
+    /// Returns the conversions that the module runs on the way between two schemas.
+    pub fn conversions_on(&self, way: SchemaWay) -> Vec<&ConversionLayout> {
+        let all: Vec<_> = self.conversions.iter().map(|it| (it.tag, it.from_schema)).collect();
+        let takes_later = self.extension.is_some() && !self.migrates_by_hand;
+        let runs = |it: &&ConversionLayout| way.runs((it.tag, it.from_schema), &all, takes_later);
+        self.conversions.iter().filter(runs).collect()
+    }
+}
+
+/// The part of a layout that release 0.5.0 lacks. A module that has it also takes the steps of
+/// [`migration`](crate::migration).
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LayoutExtension {
+    pub queues: Vec<QueueLayout>,
+    /// The schemas that the author has listed for the function with the attribute `migrate`.
+    pub hand_schemas: Vec<u32>,
+    /// The fingerprint of the source that declares tables outside of the `mod`.
+    pub other_tables: Option<Fingerprint>,
+    /// The fingerprint of the source that decodes jobs for the attribute `run_job`.
+    pub job_decoder: Option<Fingerprint>,
+}
+codec!(struct LayoutExtension { queues, hand_schemas, other_tables, job_decoder });
+
+/// A hash of source code. The host cannot tell what that code does, but sees when it changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Fingerprint(pub u64);
+codec!(struct Fingerprint(hash));
+
+/// The jobs of one `JobQueue`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct QueueLayout {
+    pub name: String,
+    /// A [`Kind::Sequence`] of the key's parts.
+    pub key: NodeId,
+    pub payload: NodeId,
+}
+codec!(struct QueueLayout { name, key, payload });
+
+/// The beginning of the key of each job that belongs to a queue.
+pub const QUEUED_JOBS: &[u8] = b"\xffqueue:";
+
+/// Returns the beginning of the keys of one queue's jobs.
+pub fn queue_prefix(name: &str) -> Vec<u8> {
+    [QUEUED_JOBS, name.as_bytes(), b":"].concat()
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TableLayout {
@@ -109,11 +180,22 @@ pub enum Node {
         kind: Kind,
         parts: Vec<Part>,
     },
+    /// A type whose name is all that tells it from others with the same bytes, such as `UserId`.
+    Named {
+        name: String,
+        inner: NodeId,
+    },
+    /// An encoding that is written by hand, and whose source the macro has found.
+    ByHand {
+        name: String,
+        source: Fingerprint,
+    },
 }
 codec!(enum Node {
     0 = Unknown(name), 1 = Key(name), 2 = Flag, 3 = Byte, 4 = Unsigned { bits },
     5 = Signed { bits }, 6 = Float, 7 = Text, 8 = Array { bytes }, 9 = Optional(inner),
     10 = List(item), 11 = Set(item), 12 = Map { key, value }, 13 = Compound { kind, parts },
+    14 = Named { name, inner }, 15 = ByHand { name, source },
 });
 
 /// The way in which a struct or an enum tells its parts apart.
@@ -157,6 +239,18 @@ impl Node {
         let parts = fields.into_iter().enumerate().map(part).collect();
         Self::Compound { kind: Kind::Sequence, parts }
     }
+
+    /// Returns whether release 0.5.0 lacks this kind of node.
+    pub fn needs_extension(&self) -> bool {
+        matches!(self, Self::Named { .. } | Self::ByHand { .. })
+    }
+}
+
+/// Returns the name of a type without the paths in it, which change when an author moves code.
+pub fn short_name(type_name: &str) -> String {
+    let is_path = |sign: char| sign.is_alphanumeric() || sign == '_' || sign == ':';
+    let pieces = type_name.split_inclusive(|sign| !is_path(sign));
+    pieces.map(|piece| piece.rsplit("::").next().unwrap_or(piece)).collect()
 }
 
 /// Collects the nodes of a layout.
@@ -191,7 +285,19 @@ impl Nodes {
         id
     }
 
-    /// Returns the node of the only field of `T`.
+    /// Adds the name of the type `T` to the node of its encoding.
+    pub fn named<T>(&mut self, inner: NodeId) -> NodeId {
+        self.add(Node::Named { name: short_name(type_name::<T>()), inner })
+    }
+
+    /// Returns the node of a part of a tuple. No field names it, so a struct or an enum keeps the
+    /// name of its type.
+    pub fn tuple_part<T: Codec>(&mut self) -> NodeId {
+        let id = T::stored_as(self);
+        if self.defined.values().any(|defined| *defined == id) { self.named::<T>(id) } else { id }
+    }
+
+    /// Returns the node of a struct `T` with one unnamed field.
     pub fn wrapper<T: 'static>(&mut self, inner: impl FnOnce(&mut Self) -> NodeId) -> NodeId {
         // A struct or an enum ends the second round of a wrapper that contains itself.
         if self.open.iter().filter(|open| **open == TypeId::of::<T>()).count() == 2 {
@@ -200,7 +306,7 @@ impl Nodes {
         self.open.push(TypeId::of::<T>());
         let id = inner(self);
         self.open.pop();
-        id
+        self.named::<T>(id)
     }
 
     /// Returns the node of a field, whose type the macro `codec!` does not see.

@@ -33,6 +33,8 @@ pub mod joined;
 #[doc(hidden)]
 pub mod layout;
 mod listing;
+#[doc(hidden)]
+pub mod migration;
 mod pack;
 mod page;
 mod place;

@@ -64,12 +64,30 @@ impl Services {
             question => return self.tell(context, view, question).await,
         };
         match (self.cluster.run(&context.caller, command, context.deadline).await, activation) {
-            (Ok(lsn), _) => Ok(Answer::new(Reply::done(), lsn.0)),
+            (Ok(lsn), Some(order)) => Ok(Answer::new(self.ordered(&context, &order).await, lsn.0)),
+            (Ok(lsn), None) => Ok(Answer::new(Reply::done(), lsn.0)),
             (Err(failure), Some(order)) => {
                 Err(self.refused(&context, view.lsn(), &order, failure).await)
             }
             (Err(failure), None) => Err(failure),
         }
+    }
+
+    /// Returns the reply to an accepted order, which warns if the module is not active yet.
+    async fn ordered(&self, context: &StatementContext, order: &Order) -> Reply {
+        let machine = self.cluster.machine();
+        let to = order.request.to;
+        let may_convert = machine.view().description(to).is_some_and(|it| !it.serves.is_empty());
+        if may_convert && self.barrier.catch_up(context.deadline).await.is_ok() {
+            let view = machine.view();
+            let scheduled = view.place(order.place()).scheduled.as_ref();
+            if scheduled.is_some_and(|it| it.is_converting() && it.order.to == to) {
+                let message = "the module becomes active when its tables are converted; SHOW MODULES \
+                               has the progress";
+                return Reply::done().with_warning(errors::OTHER.number, message);
+            }
+        }
+        Reply::done()
     }
 
     /// Answers a statement that only reads.

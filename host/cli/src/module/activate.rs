@@ -51,6 +51,9 @@ pub struct RollbackArguments {
     name: Option<String>,
     #[command(flatten)]
     gate: GateArguments,
+    /// Confirm the loss of stored values with the token that the plan shows
+    #[arg(long, value_name = "TOKEN")]
+    breaking: Option<String>,
     #[command(flatten)]
     show: ShowArguments,
 }
@@ -102,14 +105,23 @@ pub async fn activate(endpoints: &Endpoints, arguments: &Arguments) -> Result<()
 }
 
 pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> Result<(), Exit> {
-    let activation = Activation {
+    let mut client = endpoints.connect().await?;
+    let mut activation = Activation {
         head: naming("ROLLBACK MODULE", arguments.name.as_deref()),
         gate: arguments.gate,
         schedule: None,
         token: None,
-        remedies: &[Remedy::Quorum],
+        remedies: &[Remedy::Breaking, Remedy::Quorum],
     };
-    activation.plan_or_run(&mut endpoints.connect().await?, &arguments.show).await
+
+    // A token belongs to the step between two versions, so the statement must name the previous one.
+    if arguments.breaking.is_some()
+        && let Some(previous) = activation.plan(&mut client).await?.to_module
+    {
+        activation.head = head(&previous, false);
+        activation.token.clone_from(&arguments.breaking);
+    }
+    activation.plan_or_run(&mut client, &arguments.show).await
 }
 
 /// Returns the statement that activates a module, without further clauses.
@@ -149,15 +161,22 @@ impl Activation<'_> {
                 return Err(hints.fold(error, |error, hint| with_hint(&error, &hint)).into());
             }
         };
-        lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
 
         if self.schedule.is_some() {
+            lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
             let name = plan.beside().map_or_else(String::new, |name| format!(" {name}"));
             table::print(&format!(
                 "activation scheduled (LSN {lsn}); to cancel it: quorate module cancel{name}"
             ))?;
             return Ok(());
         }
+        let lsn = match &plan.to_module {
+            Some(module) if plan.converts_first => {
+                migration::await_conversion(client, module, plan.beside(), lsn).await?
+            }
+            _ => lsn,
+        };
+        lasting::of_plan(&plan).inspect(|note| lasting::tell(note));
         table::print(&format!("activated at LSN {lsn}"))?;
         migration::watch(client, plan.beside()).await
     }

@@ -12,6 +12,8 @@ use crate::{Exit, table};
 
 /// Severity of a finding because of which the module should not be activated.
 const ERROR: &str = "ERROR";
+/// The subject of the finding that counts the replayed commands with another outcome.
+const OUTCOMES: &str = "outcomes";
 
 #[derive(Args)]
 pub struct Arguments {
@@ -69,18 +71,26 @@ pub async fn check_at(
         let seconds = timeout.as_secs();
         with_hint(&error, &format!("allow the check more than {seconds} s; --help has the option"))
     })?;
-    let mut errors = 0;
+    let (mut errors, mut outcomes_differ) = (0, false);
     for row in &found.rows {
         let cells: Vec<String> = row.values.iter().map(table::text).collect();
         let [severity, subject, finding] = cells.as_slice() else {
             return Err(anyhow!("the frontend sent an unexpected result").into());
         };
         errors += usize::from(severity == ERROR && !accepted.contains(&subject.as_str()));
+        outcomes_differ |= severity == ERROR && subject == OUTCOMES;
         table::print(&format!("{severity:<6} {subject}: {finding}"))?;
     }
-    match errors {
-        0 => Ok(()),
-        1 => Err(anyhow!("1 finding speaks against activating {module}").into()),
-        _ => Err(anyhow!("{errors} findings speak against activating {module}").into()),
+    let error = match errors {
+        0 => return Ok(()),
+        1 => anyhow!("1 finding speaks against activating {module}"),
+        _ => anyhow!("{errors} findings speak against activating {module}"),
+    };
+
+    // Leaving out the replay helps against no other finding.
+    if outcomes_differ {
+        let hint = "if old commands may end differently now, leave out the replay with --limit 0";
+        return Err(with_hint(&error, hint).into());
     }
+    Err(error.into())
 }

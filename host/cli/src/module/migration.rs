@@ -1,4 +1,4 @@
-//! Follows a migration that runs in steps.
+//! Follows a conversion or a migration that runs in steps.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use quorate::proto::client::{Row, Rows};
 
 use super::TIMEOUT;
-use crate::client::{Client, rows};
+use crate::client::{Client, latest_rows, rows};
 use crate::{Exit, release_0_5, table};
 
 /// Pause between two readings of a migration's progress.
@@ -29,6 +29,54 @@ impl PendingMigration {
         };
         Some(Self { progress, is_stopped })
     }
+}
+
+/// Prints the progress while a module waits for the conversion of its tables. Returns the LSN at
+/// which the module has become active. `ordered` is the LSN of its statement.
+pub async fn await_conversion(
+    client: &mut Client,
+    module: &str,
+    beside: Option<&str>,
+    ordered: u64,
+) -> Result<u64, Exit> {
+    let mut shown = None;
+    loop {
+        let modules = latest_rows(client, "SHOW MODULES", TIMEOUT).await?;
+        let is_waiting = modules.rows.iter().any(|row| {
+            let cell = |column| table::cell(&modules, row, column).unwrap_or_default();
+            format!("{}@{}", cell("Name"), cell("Version")) == module
+                && cell("State") == "SCHEDULED"
+        });
+        match find(&modules, beside) {
+            Some(PendingMigration { progress, is_stopped: true }) if is_waiting => {
+                return Err(anyhow!("the conversion waits for the {progress}").into());
+            }
+            Some(PendingMigration { progress, .. }) if is_waiting => {
+                if shown.as_ref() != Some(&progress) {
+                    table::print_error(&format!("converting {progress}"));
+                    shown = Some(progress);
+                }
+            }
+            _ => break,
+        }
+        tokio::time::sleep(LOOK_INTERVAL).await;
+    }
+
+    let history = latest_rows(client, "SHOW MODULE HISTORY", TIMEOUT).await?;
+    for row in &history.rows {
+        let cell = |column| table::cell(&history, row, column).unwrap_or_default();
+        let lsn: u64 = cell("Lsn").parse().unwrap_or_default();
+        if lsn >= ordered && cell("To") == module {
+            if cell("OutcomeCode") == "REFUSED" {
+                let reason = cell("Outcome");
+                return Err(
+                    anyhow!("the conversion has failed, and changed nothing: {reason}").into()
+                );
+            }
+            return Ok(lsn);
+        }
+    }
+    Err(anyhow!("the activation of {module} was cancelled during its conversion").into())
 }
 
 /// Prints the progress of a migration until it ends: that of the module with the name `beside`, or

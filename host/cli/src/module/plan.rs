@@ -8,12 +8,24 @@ use crate::client::{Client, rows};
 use crate::{release_0_5, table};
 
 /// The properties for programs. They repeat what the others say, so people do not get them.
-const FOR_PROGRAMS: [&str; 6] =
-    ["FromModule", "ToName", "Voters", "MissingVoter", "RefusingFrontend", "VerdictCode"];
+const FOR_PROGRAMS: [&str; 8] = [
+    "FromModule",
+    "ToModule",
+    "ToName",
+    "Voters",
+    "MissingVoter",
+    "RefusingFrontend",
+    "VerdictCode",
+    "ConvertsFirst",
+];
 
 /// The answer to `EXPLAIN ACTIVATE MODULE` or `EXPLAIN ROLLBACK MODULE`.
 pub struct ActivationPlan {
     pub facts: PlanFacts,
+    /// The module that would become active, as `name@version`. Release 0.5.0 does not say it.
+    pub to_module: Option<String>,
+    /// True if the module becomes active only after its tables are converted in steps.
+    pub converts_first: bool,
     /// The rows for people.
     pub rows: Rows,
     /// True if the frontend has said by a code that it would refuse.
@@ -55,11 +67,13 @@ impl ActivationPlan {
         };
 
         let is_refused = table::property(&answer, "VerdictCode").as_deref() == Some("REFUSED");
+        let to_module = table::property(&answer, "ToModule");
+        let converts_first = table::property(&answer, "ConvertsFirst").as_deref() == Some("true");
         answer.rows.retain(|row| {
             let property = row.values.first().map(table::text).unwrap_or_default();
             !FOR_PROGRAMS.contains(&property.as_str())
         });
-        Ok(Self { facts, rows: answer, is_refused })
+        Ok(Self { facts, to_module, converts_first, rows: answer, is_refused })
     }
 
     /// Leaves the reason out of a refusing verdict. For a command whose error will give it.

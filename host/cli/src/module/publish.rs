@@ -146,12 +146,7 @@ pub(super) async fn put_in_force(
     compiling::wait(client, module, order.gate).await?;
     table::print_error(&format!("checking {module} on a copy of the state"));
     let (limit, timeout) = (order.replay_limit, order.check_timeout);
-    let checked = check::check_at(client, (module, is_beside), limit, timeout, &BREAKS);
-    checked.await.inspect_err(|_| {
-        if limit != Some(0) {
-            table::print_error("if old commands may end differently now, publish with --limit 0");
-        }
-    })?;
+    check::check_at(client, (module, is_beside), limit, timeout, &BREAKS).await?;
 
     table::print_error(&format!("activating {module}"));
     let head = activate::head(module, is_beside);

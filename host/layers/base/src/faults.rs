@@ -187,6 +187,21 @@ pub enum Repair {
     /// An abort is refused while a frontend that may have answered clients does not wait.
     #[doc(hidden)]
     FormerLeadersWait,
+    /// The host compares the types with which a migration reads and writes.
+    #[doc(hidden)]
+    AuditedMigrations,
+    /// A version that skips a conversion is refused.
+    #[doc(hidden)]
+    WholeChains,
+    /// The host compares the payloads of waiting jobs.
+    #[doc(hidden)]
+    ComparedJobs,
+    /// A change of an encoding by hand needs the token.
+    #[doc(hidden)]
+    UnprovenAsks,
+    /// A rollback that loses values needs the token.
+    #[doc(hidden)]
+    LossyRollbackAsks,
 }
 
 /// Takes a repair out of all frontends on this thread, or none.

@@ -51,7 +51,7 @@ pub(in crate::backend) fn modules(view: &MachineView) -> Rows {
             nodes(false).into(),
             nodes(true).into(),
             module.manifest.digest.to_string().into(),
-            migration(view, &module).map(|it| progress(it, module.description.schema)).into(),
+            progress(view, &module).into(),
             scheduled(view, &module).map(Scheduled::due).into(),
             release_of(view, module.manifest.digest).map(str::to_owned).into(),
             is_default.then(|| Waiting::of(view).text()).flatten().into(),
@@ -98,13 +98,20 @@ fn migration_state(migration: &Migration) -> &'static str {
     if migration.stopped.is_some() { "STOPPED" } else { "RUNNING" }
 }
 
-fn progress(migration: &Migration, schema: u32) -> String {
-    let Migration { from, steps, stopped, .. } = migration;
-    let what = if *from == schema { "indexes".to_owned() } else { format!("from schema {from}") };
-    match stopped {
+fn progress(view: &MachineView, module: &ModuleStatus) -> Option<String> {
+    let place = view.place(active(view, module)?.place());
+    let Migration { from, steps, stopped, cursor, .. } = place.migration.as_ref()?;
+    let waiting = place.scheduled.as_ref().filter(|scheduled| scheduled.is_converting());
+    let what = match waiting.and_then(|scheduled| view.description(scheduled.order.to)) {
+        _ if *from != module.description.schema => format!("from schema {from}"),
+        _ if cursor.is_some() => "indexes".to_owned(),
+        Some(next) => format!("tables for version {}", next.version),
+        None => "the remains of a conversion".to_owned(),
+    };
+    Some(match stopped {
         None => format!("{what}, {steps} steps done"),
         Some(reason) => format!("{what}, stopped after {steps} steps: {reason}"),
-    }
+    })
 }
 
 /// Returns the rows of `SHOW MODULE HISTORY`: all activations, also refused ones, oldest first.
@@ -200,10 +207,7 @@ pub fn module(view: &MachineView, module: &ModuleStatus) -> Rows {
         rows.add("Schema", description.schema);
         rows.add("MigratesFrom", schemas(&description.migrates_from));
         rows.add("ServesAlso", schemas(&description.serves));
-        rows.add_some(
-            "Migration",
-            migration(view, module).map(|it| progress(it, description.schema)),
-        );
+        rows.add_some("Migration", progress(view, module));
         let place = active(view, module).and_then(Active::place);
         rows.add("FuelPerCommand", view.limits_at(place, description.limits).fuel);
         rows.add("MemoryBytes", description.limits.memory_bytes);

@@ -30,7 +30,7 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
             let advice = format!("this replaces '{}'; to keep both active, add BESIDE", from.name);
             rows.add("Advice", advice);
         }
-        rows.add("Migration", migration(&plan, description));
+        rows.add("Migration", migration(&plan, &of_rows, description));
         rows.add("Rollback", rollback(view, place, &plan, &of_rows, description));
         rows.add("SignedBy", view.signed_by(target));
         let can = target.acknowledgements.iter().filter(|(_, refusal)| refusal.is_none());
@@ -54,10 +54,11 @@ pub fn explain(view: &MachineView, wanted: &Order) -> Result<Rows, Failure> {
             AckPolicy::One => "acknowledged by one frontend; others wait until they can run it",
         },
     );
-    rows.add("TakesEffect", time(view, order.when));
-    add_changes(&mut rows, &plan, &of_rows.changes);
+    rows.add("TakesEffect", time(view, order.when, of_rows.converts_first));
+    add_changes(&mut rows, &plan, &of_rows);
     of_rows.warnings.iter().for_each(|text| rows.add("Warning", text));
     add_facts(&mut rows, view, &plan, target);
+    rows.add("ConvertsFirst", of_rows.converts_first);
     let refusal = wanted.command().check_level(view.level()).err().or(plan.refusal);
     rows.add("VerdictCode", if refusal.is_some() { "REFUSED" } else { "ACTIVATES" });
     let verdict = refusal.map_or_else(
@@ -78,6 +79,8 @@ fn add_facts(
 ) {
     let from = plan.from.as_ref().map(|from| format!("{}@{}", from.name, from.version));
     rows.add_some("FromModule", from);
+    let to = target.map(|it| format!("{}@{}", it.description.name, it.description.version));
+    rows.add_some("ToModule", to);
     rows.add_some("ToName", target.map(|target| &target.description.name));
 
     rows.add("Voters", view.membership().membership().voter_ids().count());
@@ -92,14 +95,14 @@ fn add_facts(
 }
 
 /// Adds what the activation changes for clients and in the stored rows.
-fn add_changes(rows: &mut Properties, plan: &Plan, changes: &[RowChange]) {
+fn add_changes(rows: &mut Properties, plan: &Plan, of_rows: &RowPlan) {
     let mut breaking = plan.breaks.clone();
     let mut harmless = Vec::new();
-    for RowChange { weight, text } in changes {
+    for RowChange { weight, text } in &of_rows.changes {
         match weight {
             Weight::Harmless => harmless.push(text),
             // The plan has these among its breaks.
-            Weight::Lost => {}
+            Weight::Unused | Weight::Dropped | Weight::Lost | Weight::Unproven => {}
             Weight::NotChecked => breaking.push(format!("not checked: {text}")),
             Weight::Pending => {
                 breaking.push(format!("unless the migration rewrites each row: {text}"))
@@ -112,7 +115,7 @@ fn add_changes(rows: &mut Properties, plan: &Plan, changes: &[RowChange]) {
     }
     breaking.iter().for_each(|text| rows.add("Breaking", text));
     harmless.iter().for_each(|text| rows.add("Harmless", text));
-    if !plan.breaks.is_empty() || changes.iter().any(|change| change.weight == Weight::Pending) {
+    if of_rows.may_need_token {
         rows.add_some("Token", plan.token);
     }
 }
@@ -122,10 +125,13 @@ fn named(description: &Description) -> String {
     format!("{name}@{version}, schema {schema}")
 }
 
-fn migration(plan: &Plan, to: &Description) -> String {
+fn migration(plan: &Plan, of_rows: &RowPlan, to: &Description) -> String {
     match plan.schema {
         None => format!("none: there are no rows of '{}' yet", to.name),
         Some(stored) if stored == to.schema => format!("none: the rows have schema {stored}"),
+        Some(stored) if of_rows.converts_first => {
+            format!("from schema {stored}, into a copy while the active version serves")
+        }
         Some(stored) if to.serves.contains(&stored) => {
             format!("from schema {stored}, step by step while clients work")
         }
@@ -160,11 +166,19 @@ fn rollback(
             "not possible once a row has a value that the active version cannot read; for that \
              version, {what}"
         ),
-        None => format!("possible{when}"),
+        None => match &of_rows.lost_on_rollback {
+            Some(what) => format!(
+                "possible{when}, but needs a token if it loses values; for the active version, {what}"
+            ),
+            None => format!("possible{when}"),
+        },
     }
 }
 
-fn time(view: &MachineView, when: ActivationTime) -> String {
+fn time(view: &MachineView, when: ActivationTime, converts_first: bool) -> String {
+    if converts_first {
+        return format!("when its tables are converted, which begins {}", time(view, when, false));
+    }
     match when {
         ActivationTime::Now => "at once".to_owned(),
         ActivationTime::AtLsn(lsn) => format!("at LSN {lsn}; the newest is {}", view.lsn()),

@@ -5,7 +5,7 @@
 use quorate_wire::{Description, Failure, RelationName, errors};
 
 use crate::state_machine::breaking::{Noticed, noticed_with_api};
-use crate::state_machine::layout::{Review, Weight};
+use crate::state_machine::layout::{Consent, Review};
 use crate::state_machine::place::BESIDE_MAX;
 use crate::state_machine::registry::{Installed, Registry};
 use crate::types::{
@@ -76,8 +76,8 @@ impl Registry {
         let active = self.place(place).active.iter();
         let found =
             active.flat_map(|it| noticed_with_api(&it.module, tried, stored, &review.checked));
-        let lost = |text: &str| Noticed { breaks: true, subject: "tables", text: text.to_owned() };
-        found.chain(review.texts(Weight::Lost).map(lost)).collect()
+        let lost = |text: String| Noticed { breaks: true, subject: "tables", text };
+        found.chain(review.unapproved(Consent::Nothing).map(lost)).collect()
     }
 
     /// Lists what clients lose if `target` becomes active.
@@ -104,13 +104,36 @@ impl Registry {
         Some(BreakToken::new(cluster, from, to))
     }
 
-    /// Returns whether an order accepts that stored values get out of reach.
-    pub fn accepts_losses(&self, place: Option<&str>, order: &ActivationRequest) -> bool {
+    /// Returns the changes of stored values that an order accepts.
+    pub fn consent(&self, place: Option<&str>, order: &ActivationRequest) -> Consent {
         match order.approval {
-            BreakingApproval::None => false,
-            BreakingApproval::Token(given) => Some(given) == self.break_token(place, order.to),
-            BreakingApproval::Waived => true,
+            BreakingApproval::Token(given) if Some(given) == self.break_token(place, order.to) => {
+                Consent::Everything
+            }
+            BreakingApproval::Token(_) | BreakingApproval::None => Consent::Nothing,
+            BreakingApproval::Waived => Consent::of_rollback(self.level),
         }
+    }
+
+    /// Refuses the changes of a review that need more than this consent. The error begins with
+    /// `cause`, and has the statement that approves them.
+    pub fn check_approved(
+        &self,
+        place: Option<&str>,
+        (description, digest): (&Description, ModuleDigest),
+        (review, consent): (&Review, Consent),
+        cause: &str,
+    ) -> Result<(), Failure> {
+        let Some(what) = review.unapproved_summary(consent) else { return Ok(()) };
+        let Description { name, version, .. } = description;
+        let beside = if place.is_some() { " BESIDE" } else { "" };
+        let token = self.break_token(place, digest);
+        let advice = token.map(|token| {
+            format!(
+                ". To accept that: ACTIVATE MODULE '{name}@{version}'{beside} BREAKING '{token}'"
+            )
+        });
+        Err(refused(format!("{cause}: {what}{}", advice.unwrap_or_default())))
     }
 
     /// Refuses a rule.
@@ -284,7 +307,16 @@ impl Registry {
         let token = self.break_token(place, order.to);
         let given = match order.approval {
             // Clients know the earlier version, but it must not end their rules unnoticed.
-            BreakingApproval::Waived if self.lost_rules(target).is_empty() => return Ok(()),
+            BreakingApproval::Waived if self.lost_rules(target).is_empty() => {
+                let asked = (review, Consent::of_rollback(self.level));
+                let target = (&*target.description, order.to);
+                return self.check_approved(
+                    place,
+                    target,
+                    asked,
+                    "the rollback may lose stored values",
+                );
+            }
             BreakingApproval::Token(given) => Some(given),
             BreakingApproval::Waived | BreakingApproval::None => None,
         };

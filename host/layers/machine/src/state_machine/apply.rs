@@ -10,6 +10,8 @@ mod abort;
 mod accounts;
 mod activation;
 mod clock;
+mod conversion;
+mod copy;
 mod crash_points;
 mod entry;
 mod explain;

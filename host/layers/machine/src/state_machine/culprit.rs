@@ -81,7 +81,10 @@ impl MachineView {
         let place = self.place(place.as_deref());
         Some(match command {
             PlaceCommand::RunJob(_) => ("a job of", place.digest()?),
-            PlaceCommand::MigrateStep { .. } => ("a step in the migration of", place.digest()?),
+            PlaceCommand::MigrateStep { .. } => match place.conversion() {
+                Some(scheduled) => ("a step in the conversion for", scheduled.order.to),
+                None => ("a step in the migration of", place.digest()?),
+            },
             PlaceCommand::Activate(order) => ("the activation of", order.to),
             PlaceCommand::RunScheduled { .. } => {
                 ("the activation of", place.scheduled.as_ref()?.order.to)

@@ -134,6 +134,22 @@ pub fn take(overlay: &mut Overlay, module: &str, id: &JobId) -> Result<Option<Jo
     Ok(Some(job))
 }
 
+/// Returns a job, also a parked one, from the row that has its id under its key.
+pub fn find(
+    state: &Overlay,
+    module: &str,
+    key: &[u8],
+    id: &[u8],
+) -> Result<Option<Job>, ViewError> {
+    let id = rows::unpack(key, id)?;
+    for key in [keys::job(module, &id), keys::parked_job(module, &id)] {
+        if let Some(row) = state.get(&key)? {
+            return rows::unpack(&key, &row).map(Some);
+        }
+    }
+    Ok(None)
+}
+
 fn remove(overlay: &mut Overlay, module: &str, key: &[u8]) -> Result<(), ViewError> {
     let by_key = keys::job_by_key(module, key);
     let Some(row) = overlay.get(&by_key)? else { return Ok(()) };

@@ -29,6 +29,7 @@
 //! |                                         | beside the default one                         |
 //! | `03 06 length name 07`                  | schema of its migration, while it is inactive  |
 //! | `03 08 name`                            | layout of the module's stored rows             |
+//! | `03 09 name`                            | progress of the copy of its converted tables   |
 //! | `04 name`                               | a setting                                      |
 //! | `05 client:8 lsn:8`                     | outcomes of a client's requests in one entry   |
 //! | `06 slot:4`                             | LSN and state digest, in a ring buffer         |
@@ -92,6 +93,7 @@ pub const SCHEDULED: Bytes = Bytes::from_static(&[0x03, 4]);
 pub const PURGE: Bytes = Bytes::from_static(&[0x03, 5]);
 pub const PAUSED: Bytes = Bytes::from_static(&[0x03, 7]);
 const LAYOUTS: &[u8] = &[0x03, 8];
+const COPIES: &[u8] = &[0x03, 9];
 pub const SETTINGS: &[u8] = &[0x04];
 pub const REQUESTS: &[u8] = &[0x05];
 pub const DIGESTS: &[u8] = &[0x06];
@@ -205,6 +207,10 @@ pub fn schema(name: &str) -> Bytes {
 
 pub fn layout(name: &str) -> Bytes {
     join(LAYOUTS, &[name.as_bytes()])
+}
+
+pub fn copy(name: &str) -> Bytes {
+    join(COPIES, &[name.as_bytes()])
 }
 
 pub fn setting(name: &str) -> Bytes {
@@ -327,6 +333,7 @@ pub fn name(key: &[u8]) -> String {
         [0x03, 5, ..] => "removal of a module's rows",
         [0x03, 6, ..] => "module beside the default one",
         [0x03, 8, ..] => "layout of a module",
+        [0x03, 9, ..] => "copy of a module's tables",
         [0x04, ..] => "setting",
         [0x05, ..] => "outcomes of a client",
         [0x06, ..] => "digest",

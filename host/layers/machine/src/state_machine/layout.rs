@@ -7,25 +7,35 @@
 //! ```
 //!
 //! Every activation passes [`Registry::review_rows`], whatever statement has ordered it. The result
-//! decides outcomes, so all limits and weights here belong to level 8.
+//! decides outcomes, so all limits and weights here belong to level 8, or to level 9 where a review
+//! is *strict*.
 
 mod assumed;
+mod audit;
+mod chain;
+mod copy_progress;
 mod fit;
 mod indexes;
+mod jobs;
 mod merge;
 mod record;
 mod review;
 mod stored;
+mod undeclared;
 
+pub(super) use audit::Audit;
+pub(super) use copy_progress::CopyProgress;
+use quorate_wire::migration::Relocation;
 use quorate_wire::{Description, Failure};
 pub(super) use record::Record;
 pub(super) use review::{Review, SchemaChange};
 pub(super) use stored::StoredRows;
 
-use self::review::{Reviewer, Version};
+use self::review::{Circumstances, Reviewer, Version};
 use super::activation_check::refused;
+use super::place::Place;
 use super::registry::{Installed, Registry};
-use super::{jobs, keys};
+use crate::faults::{Repair, lacks};
 use crate::types::{Level, ViewError};
 use crate::wasm::Overlay;
 
@@ -46,10 +56,17 @@ pub struct RowChange {
 #[doc(hidden)]
 pub enum Weight {
     Harmless,
-    /// The host does not know the layout.
+    /// The host does not know the layout, and has seen no change of it.
     NotChecked,
-    /// Stored values get out of reach, so the activation needs the token.
+    /// Rows or jobs stay stored, but the version does not use them. It needs the token, except in a
+    /// rollback.
+    Unused,
+    /// The version lacks a field, and drops its value with each write. It needs the token.
+    Dropped,
+    /// Stored values get another name. The version needs the token.
     Lost,
+    /// The host has seen a change, and cannot tell its effect. The version needs the token.
+    Unproven,
     /// The activation goes ahead if its migration rewrites every row.
     Pending,
     /// Some values could not be decoded. This weight stays only for rows that are not written yet.
@@ -58,23 +75,89 @@ pub enum Weight {
     Misread,
 }
 
+/// The changes that an order accepts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Consent {
+    Nothing,
+    /// Clients know the earlier version, but nobody has agreed to lose their values.
+    Rollback,
+    /// The order has the token.
+    Everything,
+}
+
+impl Consent {
+    /// Returns the consent of a rollback.
+    pub fn of_rollback(level: Level) -> Self {
+        if level < Level::NINTH || lacks(Repair::LossyRollbackAsks) {
+            return Self::Everything;
+        }
+        Self::Rollback
+    }
+
+    /// Returns whether a change still needs the token.
+    pub fn lacks_token(self, weight: Weight) -> bool {
+        match weight {
+            Weight::Unused => self == Self::Nothing,
+            Weight::Dropped | Weight::Lost | Weight::Unproven => self != Self::Everything,
+            _ => false,
+        }
+    }
+}
+
+impl Weight {
+    /// Returns whether stored values are at stake.
+    fn is_serious(self) -> bool {
+        self > Self::NotChecked
+    }
+}
+
 impl RowChange {
     fn new(weight: Weight, text: impl Into<String>) -> Self {
         Self { weight, text: text.into() }
     }
+
+    /// Returns the change as one that needs the token, if the host cannot tell its effect.
+    pub(super) fn unproven(text: impl Into<String>) -> Self {
+        Self::new(
+            if lacks(Repair::UnprovenAsks) { Weight::NotChecked } else { Weight::Unproven },
+            text,
+        )
+    }
+}
+
+/// Returns the first of some texts as one text, if there are any.
+fn summarise(texts: impl Iterator<Item = String>) -> Option<String> {
+    let first: Vec<_> = texts.take(REFUSED_CHANGES_MAX).collect();
+    (!first.is_empty()).then(|| first.join("; "))
 }
 
 impl Review {
-    /// Returns the texts of the changes with one weight.
-    pub fn texts(&self, weight: Weight) -> impl Iterator<Item = &str> {
-        let found = self.changes.iter().filter(move |change| change.weight == weight);
-        found.map(|change| change.text.as_str())
+    /// Returns the texts of the changes that need more than this consent.
+    pub fn unapproved(&self, consent: Consent) -> impl Iterator<Item = String> {
+        let found = self.changes.iter().filter(move |change| consent.lacks_token(change.weight));
+        found.map(|RowChange { weight, text }| match weight {
+            Weight::Unproven => format!("not checked: {text}"),
+            _ => text.clone(),
+        })
+    }
+
+    /// Returns the first of these texts as one text, if there are any.
+    pub fn unapproved_summary(&self, consent: Consent) -> Option<String> {
+        summarise(self.unapproved(consent))
     }
 
     /// Returns the first texts of the changes with one weight as one text, if there are any.
     pub fn summary(&self, weight: Weight) -> Option<String> {
-        let first: Vec<_> = self.texts(weight).take(REFUSED_CHANGES_MAX).collect();
-        (!first.is_empty()).then(|| first.join("; "))
+        summarise(self.changes.iter().filter(|it| it.weight == weight).map(|it| it.text.clone()))
+    }
+
+    /// Returns the keys that are in the copy when the version becomes active, if it needs one.
+    pub fn relocation(&self) -> Option<Relocation> {
+        let tables = self.next.iter().flat_map(|next| &next.tables).map(|table| &table.layout);
+        let converted = tables.filter(|table| self.converted.contains(&table.tag));
+        let indexes = converted.flat_map(|table| &table.indexes).map(|index| index.tag);
+        let tags = indexes.chain(self.converted.iter().copied()).collect();
+        self.needs_copy.then_some(Relocation { tags, next: Vec::new() })
     }
 
     /// Refuses a version that would misread stored values.
@@ -102,27 +185,33 @@ impl Registry {
         let Description { name, .. } = &*target.description;
         let record = self.record_of(state, name)?;
         let version = Version::of(target, self.schemas.get(name).copied());
-        let rows = StoredRows::new(state, keys::space(name));
-        let mut review = Reviewer::new(&record, &version, Some(&rows), is_migrated).run()?;
-        if !version.is_assumed
-            && !version.layout.runs_jobs
-            && let Some(job) = jobs::first(name, |range, rows| state.scan(range, rows, usize::MAX))?
-        {
-            let text = format!(
-                "jobs such as '{}' wait, and this version has no #[run_job]; quorate.jobs lists them",
-                job.key.escape_ascii()
-            );
-            review.changes.push(RowChange::new(Weight::Lost, text));
-        }
-        Ok(review)
+        let rows = StoredRows::new(state, name)?;
+
+        // The module may be inactive, and may have been in either place.
+        let places = [&self.default, self.place(Some(name))];
+        let own = |place: &&Place| place.active.as_ref().is_some_and(|it| it.name() == name);
+        let serving = places.into_iter().find(own);
+        let circumstances = Circumstances {
+            is_strict: self.level >= Level::NINTH,
+            is_migrated,
+            is_served: serving.is_some(),
+            is_under_way: places[1].paused.is_some()
+                || serving
+                    .is_some_and(|place| place.migration.is_some() && !place.builds_indexes()),
+            follows_assumed_service: self.follows_assumed_service(state, name)?,
+        };
+        Reviewer::new(&record, &version, Some(&rows), circumstances).run()
     }
 }
 
 impl Review {
     /// Compares the version `back` with the rows that may be written after this review's version,
     /// which has the schema `schema`.
-    pub fn way_back(&self, back: &Installed, schema: u32) -> Result<Self, ViewError> {
+    pub fn way_back(&self, back: &Installed, schema: u32, level: Level) -> Result<Self, ViewError> {
         let Some(record) = &self.next else { return Ok(Self::default()) };
-        Reviewer::new(record, &Version::of(back, Some(schema)), None, false).run()
+        let is_strict = level >= Level::NINTH;
+        let circumstances =
+            Circumstances { is_strict, is_served: true, ..Circumstances::default() };
+        Reviewer::new(record, &Version::of(back, Some(schema)), None, circumstances).run()
     }
 }

@@ -317,12 +317,19 @@ impl Installed {
 }
 
 impl Scheduled {
+    /// Returns whether the activation waits for the conversion of its tables, and for no time.
+    #[doc(hidden)]
+    pub fn is_converting(&self) -> bool {
+        self.order.when == ActivationTime::Now
+    }
+
     /// Returns whether the activation takes effect with the entry at `lsn` and `time_us`.
     pub fn is_due(&self, lsn: Lsn, time_us: u64) -> bool {
         match (self.time_us, self.order.when) {
             (Some(due_us), _) => time_us >= due_us,
             (None, ActivationTime::AtLsn(due)) => lsn >= due,
-            (None, ActivationTime::Now | ActivationTime::After(_)) => true,
+            (None, ActivationTime::Now) => false,
+            (None, ActivationTime::After(_)) => true,
         }
     }
 
@@ -331,7 +338,8 @@ impl Scheduled {
         match (self.time_us, self.order.when) {
             (Some(due_us), _) => format!("at {} UTC", format_time(due_us.cast_signed())),
             (None, ActivationTime::AtLsn(lsn)) => format!("at LSN {lsn}"),
-            (None, ActivationTime::Now | ActivationTime::After(_)) => "at once".to_owned(),
+            (None, ActivationTime::Now) => "when its tables are converted".to_owned(),
+            (None, ActivationTime::After(_)) => "at once".to_owned(),
         }
     }
 }

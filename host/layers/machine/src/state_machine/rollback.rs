@@ -3,9 +3,9 @@
 use quorate_wire::{Description, Failure, errors};
 
 use super::breaking::warnings;
-use super::layout::{RowChange, Weight};
+use super::layout::{Consent, RowChange, Weight};
 use super::{MachineView, Plan};
-use crate::types::{ActivationRequest, ViewError};
+use crate::types::{ActivationRequest, BreakingApproval, ViewError};
 
 /// The part of a plan that is about the stored rows, and its warnings.
 #[derive(Debug, Clone, Default)]
@@ -16,6 +16,12 @@ pub struct RowPlan {
     pub misread_on_rollback: Option<String>,
     /// The changes by which later writes can end the way back.
     pub unreadable_on_rollback: Option<String>,
+    /// The changes by which a rollback needs the token after later writes.
+    pub lost_on_rollback: Option<String>,
+    /// True if the version becomes active only after its tables are converted in steps.
+    pub converts_first: bool,
+    /// True if the activation needs the token, or may need it once its migration has run.
+    pub may_need_token: bool,
     /// The things that some clients get wrong, and that need no approval.
     pub warnings: Vec<String>,
 }
@@ -47,9 +53,16 @@ impl MachineView {
         };
         let previous = active.filter(|active| active.name() == name);
         let previous = previous.and_then(|active| registry.modules.get(&active.digest));
-        let back = previous.map(|previous| review.way_back(previous, *schema));
+        let back = previous.map(|previous| review.way_back(previous, *schema, registry.level));
         let back = back.transpose().map_err(unreadable)?.unwrap_or_default();
+
+        // A rollback needs no token for what clients notice.
+        let is_rollback = order.approval == BreakingApproval::Waived && plan.refusal.is_none();
+        let is_open = review.is_audited || review.summary(Weight::Pending).is_some();
         let rows = RowPlan {
+            lost_on_rollback: back.unapproved_summary(Consent::of_rollback(registry.level)),
+            converts_first: review.needs_copy,
+            may_need_token: is_open || !plan.breaks.is_empty() && !is_rollback,
             changes: review.changes,
             misread_on_rollback: back.summary(Weight::Misread),
             unreadable_on_rollback: back.summary(Weight::Unreadable),

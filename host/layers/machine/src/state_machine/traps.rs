@@ -73,8 +73,9 @@ impl Traps {
         else {
             return;
         };
+        let stopped = migration.filter(|migration| migration.stopped.is_some());
         self.note(
-            migration.map_or(TrapSite::Activation(lsn), TrapSite::step),
+            stopped.map_or(TrapSite::Activation(lsn), TrapSite::step),
             format!("{export}: {why}"),
         );
     }

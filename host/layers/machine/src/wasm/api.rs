@@ -21,9 +21,10 @@ const TURNS: &str = "quorate:turns/";
 impl Needs {
     /// Returns the needs of a module with an [`Api`].
     pub(crate) fn of_api(api: &Api) -> Self {
-        let (level, release, interface) = match api.layout {
+        let (level, release, interface) = match api.layout.as_ref().map(|it| &it.extension) {
             None => (Level::SEVENTH, "0.4.0", "an interface for applications"),
-            Some(_) => (Level::EIGHTH, "0.5.0", "the layout of its store"),
+            Some(None) => (Level::EIGHTH, "0.5.0", "the layout of its store"),
+            Some(Some(_)) => (Level::NINTH, "0.6.0", "the layout of its jobs, migrations or types"),
         };
         Self { level, release: release.to_owned(), interface: interface.to_owned() }
     }

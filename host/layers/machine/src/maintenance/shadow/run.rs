@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use quorate_wire::migration::SchemaWay;
 use quorate_wire::{Description, Severity};
 
 use crate::maintenance::MaintenanceError;
@@ -286,7 +287,7 @@ impl Attempt<'_> {
         );
         // A conversion reads the old layout, so it cannot run twice. No activation asks for that.
         let layout = shadow.module().api().and_then(|api| api.layout.as_ref());
-        if layout.is_some_and(|it| it.conversions.iter().any(|one| one.from_schema == from)) {
+        if layout.is_some_and(|it| !it.conversions_on(SchemaWay { from, to }).is_empty()) {
             return Ok(true);
         }
         let weight = if migrated.is_stepped { RemarkLevel::Error } else { RemarkLevel::Notice };

@@ -65,7 +65,9 @@ impl Host<'_> {
         self.beside = place;
         match command {
             PlaceCommand::RunJob(id) => self.postpone_job(&id)?,
-            PlaceCommand::MigrateStep { since, step } => self.stop_migration(since, step, ABORTED),
+            PlaceCommand::MigrateStep { since, step } => {
+                self.stop_migration(since, step, ABORTED)?
+            }
             PlaceCommand::RunScheduled { since } => {
                 if self.place().scheduled.as_ref().is_some_and(|one| one.since == since) {
                     outcome(self.cancel_scheduled())?;

@@ -6,7 +6,7 @@
 //!
 //! If the rows under the module's name have another schema, they are migrated (`migration`). This
 //! happens within the command, or in steps after it if the module also serves rows of the old
-//! schema.
+//! schema. Such a module's conversions run before it becomes active (`conversion`).
 //!
 //! An activation either takes effect completely or only adds a row to the history, which keeps the
 //! latest [`HISTORY_MAX`] attempts. All later commands run on the new module, even those in the
@@ -21,12 +21,14 @@
 use std::sync::Arc;
 
 use quorate_wire::Codec;
+use quorate_wire::migration::SchemaWay;
 
 use super::host::{Halt, Host, outcome, refuse};
 use super::jobs;
+use super::migration::first_cursor;
 use super::succession::Succession;
 use crate::state_machine::keys;
-use crate::state_machine::layout::{Review, SchemaChange};
+use crate::state_machine::layout::{Consent, CopyProgress, Review, SchemaChange};
 use crate::state_machine::place::Active;
 use crate::state_machine::registry::{Activation, Installed, Scheduled};
 use crate::state_machine::rows;
@@ -49,14 +51,13 @@ impl Host<'_> {
     /// Activates a module or schedules its activation. Records an attempt in the history if the
     /// module was to be activated at once, or if it could not be scheduled.
     pub fn activate(&mut self, order: &ActivationRequest) -> Result<Outcome, Fault> {
-        let before = self.in_force(order.to);
-        let ended = match order.when {
-            ActivationTime::Now => self.carry_out(order),
-            ActivationTime::AtLsn(_) | ActivationTime::After(_) => self.schedule(order),
-        };
-        let taken = outcome(ended)?;
-        if order.when == ActivationTime::Now || !matches!(taken, Outcome::Applied(_)) {
-            self.record(order.to, self.context.caller.name.clone(), before, taken.clone())?;
+        let caller = self.context.caller.name.clone();
+        if order.when == ActivationTime::Now {
+            return self.carry_out(order, caller);
+        }
+        let taken = outcome(self.schedule(order))?;
+        if !matches!(taken, Outcome::Applied(_)) {
+            self.record(order.to, caller, self.in_force(order.to), taken.clone())?;
         }
         Ok(taken)
     }
@@ -69,14 +70,11 @@ impl Host<'_> {
         let due = scheduled.filter(|one| one.since == since && one.is_due(lsn, time_us));
         let Some(Scheduled { order, caller, .. }) = due else { return outcome(Ok(0)) };
         self.keep_scheduled(None);
-        let before = self.in_force(order.to);
-        let taken = outcome(self.carry_out(&order))?;
-        self.record(order.to, caller, before, taken.clone())?;
-        Ok(taken)
+        self.carry_out(&order, caller)
     }
 
     /// Returns the active module, and the schema version of the rows under the name of module `to`.
-    fn in_force(&self, to: ModuleDigest) -> (Option<ModuleDigest>, Option<u32>) {
+    pub fn in_force(&self, to: ModuleDigest) -> (Option<ModuleDigest>, Option<u32>) {
         let target = self.registry.modules.get(&to);
         let schema = target.and_then(|it| self.registry.schemas.get(&it.description.name));
         (self.place().digest(), schema.copied())
@@ -84,7 +82,7 @@ impl Host<'_> {
 
     /// Records an attempt to activate module `to` in the history. `before` is what
     /// [`in_force`](Self::in_force) returned before the attempt.
-    fn record(
+    pub fn record(
         &mut self,
         to: ModuleDigest,
         caller: String,
@@ -183,14 +181,7 @@ impl Host<'_> {
 
     fn schedule(&mut self, order: &ActivationRequest) -> Result<u64, Halt> {
         self.allowed(order)?;
-        if let Some(earlier) = &self.place().scheduled {
-            let message = format!(
-                "the activation of {} is scheduled already, {}; run CANCEL MODULE ACTIVATION first",
-                self.registry.module_name(earlier.order.to),
-                earlier.due()
-            );
-            return Err(refuse(with_name(message, self.beside.as_deref())));
-        }
+        self.check_none_scheduled()?;
         let time_us = match order.when {
             ActivationTime::AtLsn(lsn) if lsn <= self.context.lsn => {
                 let now = self.context.lsn;
@@ -210,23 +201,55 @@ impl Host<'_> {
         Ok(1)
     }
 
-    fn keep_scheduled(&mut self, scheduled: Option<Scheduled>) {
+    pub fn check_none_scheduled(&self) -> Result<(), Halt> {
+        if let Some(earlier) = &self.place().scheduled {
+            let message = format!(
+                "the activation of {} is scheduled already, {}; run CANCEL MODULE ACTIVATION first",
+                self.registry.module_name(earlier.order.to),
+                earlier.due()
+            );
+            return Err(refuse(with_name(message, self.beside.as_deref())));
+        }
+        Ok(())
+    }
+
+    /// Replaces the scheduled activation. One that has waited for its conversion leaves a copy.
+    pub fn keep_scheduled(&mut self, scheduled: Option<Scheduled>) {
+        if let (Some(_), Some(active)) = (self.place().conversion(), self.place().active.clone()) {
+            CopyProgress::Clearing.keep(self.overlay, active.name());
+        }
         self.keep_row(&keys::SCHEDULED, scheduled.as_ref().map(Scheduled::pack));
         self.place_mut().scheduled = scheduled;
     }
 
-    fn carry_out(&mut self, order: &ActivationRequest) -> Result<u64, Halt> {
-        let active = self.place().digest();
-        // The module is active, but its migration has stopped. The cause may be repaired by now.
-        if active == Some(order.to) && self.has_stopped() {
-            return self.resume_migration();
-        }
-        let (target, review) = self.allowed(order)?;
-        self.switch(&target, review, self.registry.accepts_losses(self.beside.as_deref(), order))
+    /// Activates a module, and records the attempt. An order that begins to wait for its conversion
+    /// is recorded at the end of that.
+    fn carry_out(&mut self, order: &ActivationRequest, caller: String) -> Result<Outcome, Fault> {
+        let before = self.in_force(order.to);
+        let consent = self.registry.consent(self.beside.as_deref(), order);
+        let ended = if before.0 == Some(order.to) && self.has_stopped() {
+            // The module is active, but its migration has stopped. The cause may be repaired by now.
+            self.resume_migration(consent)
+        } else {
+            match self.allowed(order) {
+                Ok((_, review)) if review.needs_copy => {
+                    let Err(halt) = self.begin_conversion(order, caller.clone()) else {
+                        return outcome(Ok(1));
+                    };
+                    Err(halt)
+                }
+                allowed => {
+                    allowed.and_then(|(target, review)| self.switch(&target, review, consent))
+                }
+            }
+        };
+        let taken = outcome(ended)?;
+        self.record(order.to, caller, before, taken.clone())?;
+        Ok(taken)
     }
 
     /// Returns the module that an order may activate now, with the review of the rows.
-    fn allowed(&self, order: &ActivationRequest) -> Result<(Installed, Review), Halt> {
+    pub fn allowed(&self, order: &ActivationRequest) -> Result<(Installed, Review), Halt> {
         let target = self.registry.installed(order.to).map_err(Halt::Refused)?;
         let review = self.registry.review_rows(self.overlay, target, false)?;
         let checked =
@@ -238,7 +261,7 @@ impl Host<'_> {
     /// Returns the compiled module. Fails if another module is active and this one is not compiled
     /// yet: the run is then tried again. Before the first activation, waits for the compiler
     /// instead, because this delays nothing else.
-    fn ready(&self, target: &Installed) -> Result<Arc<Module>, Fault> {
+    pub fn ready(&self, target: &Installed) -> Result<Arc<Module>, Fault> {
         let (manifest, level) = (&target.manifest, self.registry.level);
         let get = |key: &[u8]| self.overlay.get(key);
         let module = if self.registry.default.active.is_some() {
@@ -251,29 +274,39 @@ impl Host<'_> {
 
     /// Makes `target` the active module. If the stored rows have another schema, migrates them
     /// first, or begins a stepped migration. The caller must have checked that the activation is
-    /// allowed, with this review.
+    /// allowed, with this review, and must have filled the copy if the review needs one.
     pub fn switch(
         &mut self,
         target: &Installed,
         review: Review,
-        accepts_losses: bool,
+        consent: Consent,
     ) -> Result<u64, Halt> {
         let description = &target.description;
         let module = self.ready(target)?;
         let schema = description.schema;
         let change =
             SchemaChange::of(self.registry.schemas.get(&description.name).copied(), description);
-        let succession = Succession { target, module: &module, change, accepts_losses };
+        let succession = Succession { target, module: &module, change, consent };
+        let relocation = review.relocation();
         let index_work = self.atomically(|host| host.take_rows(&succession, review))?;
+        if self.place().conversion().is_some() {
+            self.keep_scheduled(None);
+        }
+        if let Some(relocation) = relocation {
+            CopyProgress::Moving(relocation).keep(self.overlay, &description.name);
+        }
         self.pause_indexes();
         match change {
             SchemaChange::Same => {}
-            SchemaChange::InSteps { from } => self.begin_migration(from),
+            SchemaChange::InSteps { from } => {
+                self.begin_migration(from, first_cursor(target, SchemaWay { from, to: schema }));
+            }
             SchemaChange::First | SchemaChange::Whole { .. } => {
                 self.set_schema(&description.name, schema);
             }
         }
-        if index_work.is_some() {
+        let has_copy = CopyProgress::find(self.overlay, &description.name)?.is_some();
+        if index_work.is_some() || has_copy && self.place().migration.is_none() {
             self.begin_indexes(schema, index_work);
         }
         if self.place().paused.is_some() {

@@ -230,6 +230,8 @@ impl Run<'_> {
         }
         self.overlay.savepoint();
         let is_aborted = self.abort_of(index).is_some();
+        let is_converting = self.registry.places().any(|(_, place)| place.conversion().is_some());
+        let followed = is_converting.then(|| context.clone());
         let ended = match action {
             Action::Module { .. } if is_aborted => Ended::aborted(),
             Action::Module { digest, payload } => self.module(context, digest, &payload, guest)?,
@@ -243,6 +245,9 @@ impl Run<'_> {
                 self.host(leader, &context, command)?
             }
         };
+        if let Some(context) = followed {
+            self.follow_command(leader, &context)?;
+        }
         let (overlay, registry) = (&self.overlay, &*self.registry);
         let Ended { outcome, events, .. } = &ended;
         let result = CommandResult { lsn, index, outcome, events, overlay, registry };
@@ -324,7 +329,7 @@ impl Run<'_> {
         }
     }
 
-    fn as_host<'h>(&'h mut self, leader: NodeId, context: &'h EntryContext) -> Host<'h> {
+    pub(super) fn as_host<'h>(&'h mut self, leader: NodeId, context: &'h EntryContext) -> Host<'h> {
         Host {
             registry: Arc::make_mut(&mut self.registry),
             overlay: &mut self.overlay,

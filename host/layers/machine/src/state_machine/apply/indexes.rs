@@ -8,7 +8,6 @@ use quorate_wire::layout::IndexStep;
 use quorate_wire::{Codec, Description, versioned};
 
 use super::host::Host;
-use crate::state_machine::keys;
 use crate::state_machine::layout::{Record, StoredRows};
 use crate::types::{Outcome, Scan};
 use crate::wasm::{EntryContext, EntryRun, Fault};
@@ -18,7 +17,7 @@ use crate::wasm::{EntryContext, EntryRun, Fault};
 /// The number of rows in one step.
 const STEP_ROWS_MAX: u32 = 512;
 /// The fuel that a step may need for a row. A module with little fuel gets fewer rows.
-const ROW_FUEL: u64 = 50_000;
+pub const ROW_FUEL: u64 = 50_000;
 
 /// The position of the work on one index: the cursor in the row of the migration.
 struct IndexWork {
@@ -79,7 +78,7 @@ impl Host<'_> {
         tag: u8,
         after: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Fault> {
-        let rows = StoredRows::new(self.overlay, keys::space(name));
+        let rows = StoredRows::new(self.overlay, name)?;
         let Scan { pairs, .. } = rows.page(tag, after, STEP_ROWS_MAX as usize)?;
         let last = pairs.last().map(|(key, _)| key.to_vec());
         for (key, _) in pairs.into_iter().filter(|(_, value)| value.is_empty()) {

@@ -14,16 +14,20 @@
 //!
 //! [`HostCommand::MigrateStep`]: crate::types::HostCommand::MigrateStep
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate_wire::{Codec, Severity};
+use quorate_wire::migration::{SchemaWay, after_conversions};
+use quorate_wire::{Codec, Failure, Severity, errors};
 
 use super::entry::entry_run;
 use super::host::{Halt, Host, outcome, refuse};
 use super::indexes::first_step;
+use crate::faults::{Repair, lacks};
 use crate::state_machine::keys;
-use crate::state_machine::layout::Record;
-use crate::state_machine::registry::Migration;
+use crate::state_machine::layout::{Audit, Consent, CopyProgress, Record};
+use crate::state_machine::place::Active;
+use crate::state_machine::registry::{Installed, Migration};
 use crate::types::{Lsn, Outcome};
 use crate::wasm::{EntryContext, EntryRun, Fault, Module};
 
@@ -42,17 +46,23 @@ pub const MIGRATION_BYTES_MAX: u64 = 64 << 20;
 /// Maximum number of result pages of the check after a whole migration. A longer check is refused.
 pub const CHECK_PAGES_MAX: usize = 1024;
 
+/// Returns the cursor of the first step of a version. Its conversions have run before.
+pub fn first_cursor(target: &Installed, way: SchemaWay) -> Option<Vec<u8>> {
+    let layout = target.api.as_ref()?.layout.as_ref()?;
+    (!layout.conversions_on(way).is_empty()).then(after_conversions)
+}
+
 impl Host<'_> {
     /// Starts a stepped migration from schema `from`, or starts it again from the beginning.
-    pub fn begin_migration(&mut self, from: u32) {
+    pub fn begin_migration(&mut self, from: u32, cursor: Option<Vec<u8>>) {
         let since = self.context.lsn;
-        self.keep(Some(Migration { since, from, steps: 0, cursor: None, stopped: None }));
+        self.keep(Some(Migration { since, from, steps: 0, cursor, stopped: None }));
     }
 
     /// Goes on with the work on indexes in steps, as a migration from the module's own schema.
+    /// Without a cursor, only the copy of converted tables has work.
     pub fn begin_indexes(&mut self, schema: u32, cursor: Option<Vec<u8>>) {
-        let since = self.context.lsn;
-        self.keep(Some(Migration { since, from: schema, steps: 0, cursor, stopped: None }));
+        self.begin_migration(schema, cursor);
     }
 
     /// Ends these steps. The record of the rows still names the work, for the next activation.
@@ -68,18 +78,32 @@ impl Host<'_> {
     }
 
     /// Lets a stopped migration continue with the step that failed.
-    pub fn resume_migration(&mut self) -> Result<u64, Halt> {
+    pub fn resume_migration(&mut self, consent: Consent) -> Result<u64, Halt> {
+        if let Some(active) = self.place().active.clone()
+            && let Some(mut record) = Record::find(self.overlay, active.name())?
+            && let Some(extension) = &mut record.extension
+            && consent == Consent::Everything
+        {
+            extension.accepts_unproven = true;
+            record.keep(self.overlay, active.name())?;
+        }
         let migration = self.place().migration.clone();
         self.keep(migration.map(|migration| Migration { stopped: None, ..migration }));
         Ok(1)
     }
 
-    /// Stops the migration that began at `since`, if step `step` is its next one.
-    pub fn stop_migration(&mut self, since: Lsn, step: u64, reason: &str) {
+    /// Stops the migration that began at `since`, if step `step` is its next one. A conversion ends
+    /// instead, and the next steps remove its copy.
+    pub fn stop_migration(&mut self, since: Lsn, step: u64, reason: &str) -> Result<(), Fault> {
         let migration = self.place().migration.clone();
-        if let Some(migration) = migration.filter(|it| (it.since, it.steps) == (since, step)) {
-            self.keep(Some(Migration { stopped: Some(reason.to_owned()), ..migration }));
+        let Some(migration) = migration.filter(|it| (it.since, it.steps) == (since, step)) else {
+            return Ok(());
+        };
+        if self.place().conversion().is_some() && migration.cursor.is_none() {
+            return self.give_up_conversion(Failure::of(errors::OTHER, reason));
         }
+        self.keep(Some(Migration { stopped: Some(reason.to_owned()), ..migration }));
+        Ok(())
     }
 
     /// Runs step `step` of the migration that began at `since`, if it is the next one.
@@ -93,21 +117,32 @@ impl Host<'_> {
         if (migration.since, migration.steps) != (since, step) || migration.stopped.is_some() {
             return Ok(0);
         }
-        let description = active.module.description();
+        let (name, from) = (active.name(), migration.from);
+        let is_own_schema = from == active.schema;
+        let has_index_work = is_own_schema && migration.cursor.is_some();
+        let copy = CopyProgress::find(self.overlay, name)?;
+        if !has_index_work && let Some(progress) = copy {
+            // The last step of a conversion replaces this row by the migration of the new version.
+            self.keep(Some(Migration { steps: step + 1, ..migration }));
+            self.copy_step(name, progress)?;
+            return Ok(1);
+        }
+
         let mut run = entry_run(&active.module, self.tracer.clone());
-        let from = migration.from;
-        let context = EntryContext { schema: from, ..self.context.clone() };
         let taken = match migration.cursor.as_deref() {
-            Some(cursor) if from == active.schema => {
-                self.index_step(&mut run, description, cursor)?
+            None if is_own_schema => Ok(None),
+            Some(cursor) if is_own_schema => {
+                self.index_step(&mut run, active.module.description(), cursor)?.map_err(ended)
             }
-            cursor => run.migrate(self.overlay, context, from, cursor)?,
+            cursor => self.atomically(|host| host.step_by_hand(&mut run, &active, from, cursor)),
         };
         let next = match taken {
-            Ok(None) if from == active.schema => None,
+            Ok(None) if is_own_schema => {
+                copy.and(Some(Migration { steps: step + 1, cursor: None, ..migration }))
+            }
             Ok(None) => {
-                self.set_schema(&description.name, active.schema);
-                let record = Record::find(self.overlay, &description.name)?;
+                self.set_schema(name, active.schema);
+                let record = Record::find(self.overlay, name)?;
                 record.as_ref().and_then(first_step).map(|cursor| Migration {
                     from: active.schema,
                     steps: step + 1,
@@ -116,15 +151,63 @@ impl Host<'_> {
                 })
             }
             Ok(cursor) => Some(Migration { steps: step + 1, cursor, ..migration }),
-            Err(outcome) => match ended(outcome) {
-                Halt::Refused(failure) => {
-                    Some(Migration { stopped: Some(failure.message), ..migration })
-                }
-                fault @ Halt::Fault(_) => return Err(fault),
-            },
+            Err(Halt::Refused(failure)) => {
+                Some(Migration { stopped: Some(failure.message), ..migration })
+            }
+            Err(fault @ Halt::Fault(_)) => return Err(fault),
         };
         self.keep(next);
         Ok(1)
+    }
+
+    /// Lets the active module take a step. Commands run between the steps, so each step of a
+    /// service must read and leave rows that fit the record.
+    fn step_by_hand(
+        &mut self,
+        run: &mut EntryRun,
+        active: &Active,
+        from: u32,
+        cursor: Option<&[u8]>,
+    ) -> Result<Option<Vec<u8>>, Halt> {
+        let layout = active.module.api().and_then(|api| api.layout.as_ref());
+        let is_audited = layout.is_some_and(|it| it.migrates_by_hand && it.extension.is_some());
+        if !is_audited || lacks(Repair::AuditedMigrations) {
+            return self.call_migrate(run, from, cursor, None)?.map_err(ended);
+        }
+
+        let name = active.name();
+        let mut audit = self.registry.audit(self.overlay, name, BTreeSet::new())?;
+        let next = self.call_migrate(run, from, cursor, Some(&mut audit))?.map_err(ended)?;
+        let mut record = Record::find(self.overlay, name)?.unwrap_or_default();
+        let is_approved = record.extension.as_ref().is_some_and(|it| it.accepts_unproven);
+        let consent = if is_approved { Consent::Everything } else { Consent::Nothing };
+        self.check_accesses(&active.module, &audit.judge(self.overlay, &record)?, consent)?;
+
+        let incomplete = record.incomplete.len();
+        record.distrust_indexes(&audit.unindexed_tables());
+        if record.incomplete.len() > incomplete {
+            record.keep(self.overlay, name)?;
+        }
+        Ok(next)
+    }
+
+    /// Calls `migrate` once. The inner error is the outcome of a call that failed.
+    fn call_migrate(
+        &mut self,
+        run: &mut EntryRun,
+        from: u32,
+        cursor: Option<&[u8]>,
+        mut audit: Option<&mut Audit>,
+    ) -> Result<Result<Option<Vec<u8>>, Outcome>, Fault> {
+        let context = EntryContext { schema: from, ..self.context.clone() };
+        if let Some(audit) = &mut audit {
+            audit.ask(self.overlay);
+        }
+        let taken = run.migrate(self.overlay, context, from, cursor)?;
+        if let Some(audit) = audit {
+            audit.collect(self.overlay)?;
+        }
+        Ok(taken)
     }
 
     fn keep(&mut self, migration: Option<Migration>) {
@@ -142,7 +225,7 @@ impl Host<'_> {
     pub fn migrate_whole(&mut self, module: &Arc<Module>, from: u32) -> Result<(), Halt> {
         let mut run = entry_run(module, self.tracer.clone()).with_fuel(MIGRATION_FUEL_MAX);
         self.atomically(|host| {
-            host.migrate_rows(&mut run, from)?;
+            host.migrate_rows(&mut run, from, None)?;
             host.check_migrated(&mut run, module.description().schema, from)
         })
     }
@@ -162,13 +245,18 @@ impl Host<'_> {
     }
 
     /// Takes all steps of a whole migration.
-    pub fn migrate_rows(&mut self, run: &mut EntryRun, from: u32) -> Result<(), Halt> {
-        let context = EntryContext { schema: from, ..self.context.clone() };
+    pub fn migrate_rows(
+        &mut self,
+        run: &mut EntryRun,
+        from: u32,
+        mut audit: Option<&mut Audit>,
+    ) -> Result<(), Halt> {
         let mut cursor: Option<Vec<u8>> = None;
         for _ in 0..MIGRATION_STEPS_MAX {
-            let step = run.migrate(self.overlay, context.clone(), from, cursor.as_deref())?;
+            let step = self.call_migrate(run, from, cursor.as_deref(), audit.as_deref_mut())?;
             cursor = step.map_err(|outcome| whole_ended(run, from, outcome))?;
-            if self.overlay.written_bytes() > MIGRATION_BYTES_MAX {
+            let report_bytes = audit.as_ref().map_or(0, |audit| audit.report_bytes);
+            if self.overlay.written_bytes() > MIGRATION_BYTES_MAX + report_bytes {
                 return Err(too_large(
                     from,
                     &format!("writes more than {MIGRATION_BYTES_MAX} bytes"),
@@ -221,8 +309,8 @@ fn whole_ended(run: &EntryRun, from: u32, outcome: Outcome) -> Halt {
 /// Returns the refusal of a migration for which all commands would wait too long.
 fn too_large(from: u32, what: &str) -> Halt {
     let message = format!(
-        "the migration {what}; a module that lists schema {from} in `serves` migrates any number \
-         of rows, in steps between other commands"
+        "the migration {what}; a module that lists schema {from} in `serves` migrates or \
+         converts any number of rows, in steps between other commands"
     );
     refuse(message)
 }

@@ -77,6 +77,9 @@ impl Host<'_> {
         if self.registry.level >= Level::EIGHTH {
             self.overlay.delete(keys::layout(name));
         }
+        if self.registry.level >= Level::NINTH {
+            self.overlay.delete(keys::copy(name));
+        }
         self.keep_purge(None);
         Ok(())
     }

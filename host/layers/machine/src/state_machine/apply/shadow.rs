@@ -17,6 +17,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use limits::sets_fuel;
+use quorate_wire::migration::ACCESS_REPORT;
 use quorate_wire::{Codec, Limits};
 pub use results::{ComparedOutcome, Migrated, Written};
 use steps::{Steps, told};
@@ -171,15 +172,13 @@ impl Shadow {
         let from = self.registry.schemas.get(&description.name).copied();
         let (mut steps, mut written) = (Steps::default(), Written::default());
         let target = self.target.clone();
-        let ended = self.commit(goes_on, &mut steps, &mut written, |host| {
-            let review = host.registry.review_rows(host.overlay, &target, false)?;
-            let checked = host.registry.check_rows(host.beside.as_deref(), &target, &review);
-            checked.map_err(Halt::Refused)?;
-            // Only the activation itself has a token.
-            host.switch(&target, review, true).map(|_| ())
-        })?;
-        if let Err(message) = ended {
-            return Err(steps.refused(&message));
+        let mut is_first = true;
+        while self.place().digest() != Some(target.manifest.digest) || is_first {
+            let begins = std::mem::take(&mut is_first);
+            let step = |host: &mut Host<'_>| host.approach(&target, begins);
+            if let Err(message) = self.commit(goes_on, &mut steps, &mut written, step)? {
+                return Err(steps.refused(&message));
+            }
         }
         let is_stepped =
             matches!(SchemaChange::of(from, &description), SchemaChange::InSteps { .. });
@@ -256,7 +255,7 @@ impl Shadow {
         let (tracer, mut taken) = (Tracer::of_calls(), Steps::default());
         let mut written = Written::default();
         let mut overlay = self.overlay(goes_on);
-        self.host(&mut overlay, &tracer, |host| host.begin_migration(from));
+        self.host(&mut overlay, &tracer, |host| host.begin_migration(from, None));
         while let Some(Migration { since, steps, .. }) = self.place().migration {
             if !goes_on() {
                 return Err(ShadowEnd::Stopped);
@@ -476,6 +475,9 @@ impl Shadow {
         let mut written = Written::default();
         for (key, value) in writes.range(space.clone()..).take_while(|(k, _)| k.starts_with(&space))
         {
+            if key[space.len()..].starts_with(ACCESS_REPORT) {
+                continue;
+            }
             written.keys += 1;
             written.changed += u64::from(view.get(key)? != *value);
             written.bytes += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64;

@@ -7,8 +7,9 @@ use super::entry::entry_run;
 use super::host::{Halt, Host, refuse};
 use super::indexes::first_step;
 use super::migration::{MIGRATION_BYTES_MAX, MIGRATION_FUEL_MAX, MIGRATION_STEPS_MAX, ended};
-use crate::state_machine::layout::{Review, SchemaChange, Weight};
+use crate::state_machine::layout::{Audit, Consent, Review, RowChange, SchemaChange, Weight};
 use crate::state_machine::registry::Installed;
+use crate::types::Level;
 use crate::wasm::{EntryRun, Module};
 
 /// The steps on indexes within an activation that migrates nothing: some milliseconds. This changes
@@ -20,8 +21,7 @@ pub struct Succession<'a> {
     pub target: &'a Installed,
     pub module: &'a Arc<Module>,
     pub change: SchemaChange,
-    /// True if the order has the token, or is a rollback.
-    pub accepts_losses: bool,
+    pub consent: Consent,
 }
 
 impl Host<'_> {
@@ -30,7 +30,7 @@ impl Host<'_> {
     pub fn take_rows(
         &mut self,
         next: &Succession<'_>,
-        review: Review,
+        mut review: Review,
     ) -> Result<Option<Vec<u8>>, Halt> {
         let mut run = entry_run(next.module, self.tracer.clone()).with_fuel(MIGRATION_FUEL_MAX);
         match next.change {
@@ -38,10 +38,16 @@ impl Host<'_> {
                 self.settle(next, review, &mut run, INDEX_STEPS_MAX)
             }
             // The indexes follow the last step, which may change their columns.
-            SchemaChange::InSteps { .. } => self.settle(next, review, &mut run, 0).map(|_| None),
+            SchemaChange::InSteps { .. } => {
+                if let Some(extension) = review.next.as_mut().and_then(|it| it.extension.as_mut()) {
+                    extension.accepts_unproven |= next.consent == Consent::Everything;
+                }
+                self.settle(next, review, &mut run, 0).map(|_| None)
+            }
             SchemaChange::Whole { from } => {
-                self.migrate_rows(&mut run, from)?;
-                let review = self.review_migrated(next)?;
+                let mut audit = self.prepare_migration(next, &review)?;
+                self.migrate_rows(&mut run, from, audit.as_mut())?;
+                let review = self.review_migrated(next, &review, audit.as_ref())?;
                 // All commands wait anyway, and the new version may need its indexes at once.
                 let mut building = entry_run(next.module, self.tracer.clone());
                 let left = self.settle(next, review, &mut building, MIGRATION_STEPS_MAX)?;
@@ -51,21 +57,81 @@ impl Host<'_> {
         }
     }
 
-    /// Refuses a migration that has left rows which the new version would misread or lose.
-    fn review_migrated(&self, next: &Succession<'_>) -> Result<Review, Halt> {
-        let review = self.registry.review_rows(self.overlay, next.target, true)?;
+    /// Keeps a migration from reading indexes that are not built yet, and begins its audit.
+    fn prepare_migration(
+        &mut self,
+        next: &Succession<'_>,
+        review: &Review,
+    ) -> Result<Option<Audit>, Halt> {
+        let name = &next.target.description.name;
+        if let Some(record) = &review.next
+            && record.extension.is_some()
+        {
+            record.list_incomplete(self.overlay, name)?;
+        }
+        let audit = || self.registry.audit(self.overlay, name, review.converted.clone());
+        Ok(review.is_audited.then(audit).transpose()?)
+    }
+
+    /// Refuses a migration that has misread rows, or has left rows which the new version would
+    /// misread or lose. `before` is the review from before the migration.
+    fn review_migrated(
+        &self,
+        next: &Succession<'_>,
+        before: &Review,
+        audit: Option<&Audit>,
+    ) -> Result<Review, Halt> {
+        let mut review = self.registry.review_rows(self.overlay, next.target, true)?;
         review.check().map_err(|mut failure| {
             failure.message += ". A #[migrate] counts only if it rewrites every row of the table";
             Halt::Refused(failure)
         })?;
-        match review.summary(Weight::Lost).filter(|_| !next.accepts_losses) {
-            None => Ok(review),
-            Some(what) => Err(refuse(format!(
-                "the migration does not rewrite every row, so stored values get lost: {what}. To \
-                 activate the module nevertheless, add BREAKING and the token that EXPLAIN \
-                 ACTIVATE MODULE shows"
-            ))),
+
+        let mut accesses = Review::default();
+        if let (Some(audit), Some(record)) = (audit, &mut review.next) {
+            accesses = audit.judge(self.overlay, record)?;
+            record.distrust_indexes(&audit.unindexed_tables());
+        } else if let Some(what) = before.summary(Weight::Pending)
+            && self.registry.level >= Level::NINTH
+            && next
+                .target
+                .api
+                .as_ref()
+                .and_then(|api| api.layout.as_ref()?.extension.as_ref())
+                .is_none()
+        {
+            accesses.changes.push(RowChange::unproven(format!(
+                "{what}; the host sees the types with which a migration reads only after `quorate \
+                 module update-sdk`"
+            )));
         }
+        self.check_accesses(next.module, &accesses, next.consent)?;
+
+        let cause = "the migration does not rewrite every row, so stored values may get lost";
+        let (place, asked) = (self.beside.as_deref(), (&review, next.consent));
+        let target = (next.module.description(), next.module.digest());
+        self.registry.check_approved(place, target, asked, cause).map_err(Halt::Refused)?;
+        Ok(review)
+    }
+
+    /// Refuses the accesses of a migration that misread rows, or that lack the token.
+    pub fn check_accesses(
+        &self,
+        target: &Module,
+        accesses: &Review,
+        consent: Consent,
+    ) -> Result<(), Halt> {
+        if let Some(what) = accesses.summary(Weight::Misread) {
+            return Err(refuse(format!(
+                "the migration would misread stored rows: {what}. No token allows that. Read each \
+                 row with the type that it was stored with, and write it with the type of its table"
+            )));
+        }
+        let (place, cause) = (self.beside.as_deref(), "the migration may lose stored values");
+        let target = (target.description(), target.digest());
+        self.registry
+            .check_approved(place, target, (accesses, consent), cause)
+            .map_err(Halt::Refused)
     }
 
     /// Keeps the next record, and takes the first steps on its indexes.

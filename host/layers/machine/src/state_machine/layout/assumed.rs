@@ -19,7 +19,7 @@ pub(super) fn layout(description: &Description, api: Option<&Api>) -> Layout {
     }
     let tables = api.tables.iter().map(|table| assumer.table(description, table)).collect();
     let nodes = assumer.nodes.all;
-    Layout { nodes, tables, conversions: Vec::new(), migrates_by_hand: true, runs_jobs: true }
+    Layout { nodes, tables, migrates_by_hand: true, runs_jobs: true, ..Layout::default() }
 }
 
 struct Assumer<'a> {

@@ -3,6 +3,8 @@
 use quorate_wire::layout::{Kind, Node, NodeId, Part};
 use quorate_wire::{DecodeError, Reader};
 
+use super::merge::is_by_hand;
+
 /// The deepest value that is read.
 const DEPTH_MAX: u32 = 256;
 /// The number of values that one [`Decoder`] reads: some seconds of work.
@@ -25,11 +27,18 @@ impl From<DecodeError> for Unfit {
 pub(super) struct Decoder<'a> {
     nodes: &'a [Node],
     values_left: u64,
+    /// True if a value with a field that the layout lacks does not fit.
+    is_exact: bool,
 }
 
 impl<'a> Decoder<'a> {
     pub fn new(nodes: &'a [Node]) -> Self {
-        Self { nodes, values_left: VALUES_MAX }
+        Self { nodes, values_left: VALUES_MAX, is_exact: false }
+    }
+
+    /// Returns a decoder that accepts only values of which the layout would drop nothing.
+    pub fn exact(nodes: &'a [Node]) -> Self {
+        Self { is_exact: true, ..Self::new(nodes) }
     }
 
     /// Reads bytes that hold exactly one value.
@@ -50,7 +59,8 @@ impl<'a> Decoder<'a> {
         self.values_left -= 1;
         let within = |fits: bool| fits.then_some(()).ok_or(Unfit::Undecodable);
         match self.nodes.get(node.0 as usize).ok_or(Unfit::Undecided)? {
-            Node::Unknown(_) | Node::Key(_) => Err(Unfit::Undecided),
+            Node::Unknown(_) | Node::ByHand { .. } | Node::Key(_) => Err(Unfit::Undecided),
+            Node::Named { inner, .. } => self.value(*inner, input, depth + 1),
             Node::Flag => Ok(input.flag().map(drop)?),
             Node::Byte => Ok(input.byte().map(drop)?),
             Node::Unsigned { bits } => {
@@ -98,10 +108,15 @@ impl<'a> Decoder<'a> {
     fn fields(&mut self, parts: &[Part], input: &mut Reader<'_>, depth: u32) -> Result<(), Unfit> {
         let stored = (0..input.count()?).map(|_| Ok((input.bytes()?, input.bytes()?)));
         let stored = stored.collect::<Result<Vec<_>, DecodeError>>()?;
+        let is_known = |name: &[u8]| parts.iter().any(|part| part.stored.as_bytes() == name);
+        if self.is_exact && !stored.iter().all(|(name, _)| is_known(name)) {
+            return Err(Unfit::Undecodable);
+        }
         for part in parts.iter().filter(|part| !part.is_removed) {
             let found = stored.iter().find(|(name, _)| *name == part.stored.as_bytes());
             // A field has a length, so one that is written by hand hides no other.
-            if !matches!(self.nodes.get(part.node.0 as usize), Some(Node::Unknown(_))) {
+            if self.nodes.get(part.node.0 as usize).is_none() || !is_by_hand(self.nodes, part.node)
+            {
                 self.whole(part.node, found.map_or(EMPTY, |(_, bytes)| bytes), depth)?;
             }
         }

@@ -2,14 +2,14 @@
 
 use quorate_wire::layout::{IndexLayout, Node, NodeId, Part, TableLayout};
 
-use super::merge::{Merge, Pair, node};
+use super::merge::{Merge, Pair, Rigour, encoding};
 use super::record::RecordedTable;
-use super::review::Reviewer;
+use super::review::{Entry, Reviewer};
 use super::{RowChange, Weight};
 use crate::types::ViewError;
 
 fn parts(nodes: &[Node], id: NodeId) -> &[Part] {
-    match node(nodes, id) {
+    match encoding(nodes, id) {
         Node::Compound { parts, .. } => parts,
         _ => &[],
     }
@@ -46,7 +46,8 @@ impl Reviewer<'_> {
             if let Some((weight, what)) = self.index(table, index, is_current && !is_converted)? {
                 self.add(table, RowChange::new(weight, format!("index {} {what}", index.tag)));
             }
-            let mut copy = Merge::new(&[], &self.version.layout.nodes, false, &mut self.next.nodes);
+            let mut copy =
+                Merge::new(&[], &self.version.layout.nodes, Rigour::Lenient, &mut self.next.nodes);
             let columns = copy.run(Pair { old: None, new: Some(index.columns) }, "");
             if index.source.is_some() && is_current
                 || !copy.changes.is_empty() && !self.version.is_assumed
@@ -78,6 +79,8 @@ impl Reviewer<'_> {
         }
         Ok(Some(if self.has_rows(index.tag)? {
             (Weight::Misread, "has the number of stored rows")
+        } else if self.review.needs_copy && self.review.converted.contains(&table.tag) {
+            (Weight::Harmless, "is built with the conversion")
         } else if !self.version.is_assumed {
             self.next.incomplete.insert(index.tag);
             (Weight::Harmless, "is built")
@@ -96,10 +99,21 @@ impl Reviewer<'_> {
         };
         let old_nodes = &self.record.nodes;
         let new_nodes = &self.version.layout.nodes;
+        let is_strict = self.rigour(old.is_assumed) == Rigour::Strict;
+        let rigour = if is_strict { Rigour::Strict } else { Rigour::Lenient };
         let mut joined = Vec::new();
-        let mut merge = Merge::new(old_nodes, new_nodes, false, &mut joined);
+        let mut merge = Merge::new(old_nodes, new_nodes, rigour, &mut joined);
         merge.run(Pair { old: Some(known.columns), new: Some(index.columns) }, "");
         let has_same_parts = merge.changes.iter().all(|it| it.weight == Weight::NotChecked);
+
+        // The same source reads another stored field after two fields have exchanged their names.
+        if self.circumstances.is_strict && index.source.is_some() {
+            merge.entries(Some(Entry::of(&old.layout)), Some(Entry::of(table)), "");
+            if merge.has_renamed_parts {
+                return false;
+            }
+        }
+
         // A column is the stored field that has its name now.
         let stored = |nodes, table: &TableLayout, index: &IndexLayout| -> Vec<String> {
             let fields = parts(nodes, table.row).iter().filter(|field| !field.is_removed);

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use quorate_wire::layout::{Kind, Node, NodeId, Part};
+use quorate_wire::layout::{Kind, Node, NodeId, Part, short_name};
 
 use super::fit::{Decoder, EMPTY, Unfit};
 use super::{RowChange, Weight};
@@ -13,6 +13,19 @@ use super::{RowChange, Weight};
 const NODES_MAX: usize = 200_000;
 /// The length of a path such as `row.retry.max` in a text, in bytes.
 const PATH_BYTES_MAX: usize = 200;
+/// The number of names around one encoding, as in a wrapper of a wrapper. It ends a cycle.
+const NAMES_MAX: usize = 64;
+
+/// The trust in the two sides of a comparison.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Rigour {
+    /// A side is assumed, and so may have another encoding than it says.
+    Assumed,
+    /// The rules of level 8: an unknown encoding is only named.
+    Lenient,
+    /// Each change of an unknown encoding needs the token.
+    Strict,
+}
 
 /// A type in the record and in the version. With one side only, it is copied.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,12 +43,15 @@ struct Waiting {
 pub(super) struct Merge<'a> {
     old: &'a [Node],
     new: &'a [Node],
-    /// True if a side is assumed, and so may have another encoding than it says.
-    is_assumed: bool,
+    rigour: Rigour,
     joined: &'a mut Vec<Node>,
     seen: BTreeMap<Pair, NodeId>,
     waiting: VecDeque<Waiting>,
     pub changes: Vec<RowChange>,
+    /// True if the new side has a part that the old one lacks.
+    pub has_new_parts: bool,
+    /// True if a stored part has another name in the source.
+    pub has_renamed_parts: bool,
 }
 
 /// Stands for a node that a damaged layout lacks.
@@ -45,16 +61,42 @@ pub(super) fn node(nodes: &[Node], id: NodeId) -> &Node {
     nodes.get(id.0 as usize).unwrap_or(&MISSING)
 }
 
+/// Returns the encoding of a type, without the names around it.
+pub(super) fn encoding(nodes: &[Node], mut id: NodeId) -> &Node {
+    for _ in 0..NAMES_MAX {
+        match node(nodes, id) {
+            Node::Named { inner, .. } => id = *inner,
+            bare => return bare,
+        }
+    }
+    &MISSING
+}
+
+pub(super) fn is_by_hand(nodes: &[Node], id: NodeId) -> bool {
+    name_by_hand(encoding(nodes, id)).is_some()
+}
+
+fn name_by_hand(node: &Node) -> Option<&str> {
+    match node {
+        Node::Unknown(name) | Node::ByHand { name, .. } => Some(name),
+        _ => None,
+    }
+}
+
+fn type_name(node: &Node) -> Option<&str> {
+    if let Node::Named { name, .. } = node { Some(name) } else { None }
+}
+
 impl<'a> Merge<'a> {
     /// Begins a comparison, which adds nodes to `joined`.
     pub fn new(
         old: &'a [Node],
         new: &'a [Node],
-        is_assumed: bool,
+        rigour: Rigour,
         joined: &'a mut Vec<Node>,
     ) -> Self {
-        let (seen, waiting, changes) = Default::default();
-        Self { old, new, is_assumed, joined, seen, waiting, changes }
+        let (seen, waiting, changes, has_new_parts, has_renamed_parts) = Default::default();
+        Self { old, new, rigour, joined, seen, waiting, changes, has_new_parts, has_renamed_parts }
     }
 
     /// Compares two types and all within them. Returns the joined type.
@@ -66,12 +108,12 @@ impl<'a> Merge<'a> {
                 self.add(Weight::Misread, &path, "has too many types to be compared");
                 break;
             }
-            let old = pair.old.map(|id| node(self.old, id));
-            let new = pair.new.map(|id| node(self.new, id));
-            self.joined[joined.0 as usize] = match (old, new) {
-                (Some(old), Some(new)) => self.compare(old, new, &path),
-                (Some(old), None) => self.copy(old, &path, |id| Pair { old: Some(id), new: None }),
-                (None, Some(new)) => self.take(new, &path),
+            self.joined[joined.0 as usize] = match (pair.old, pair.new) {
+                (Some(old), Some(new)) => self.compare_names(old, new, &path),
+                (Some(old), None) => {
+                    self.copy(node(self.old, old), &path, |id| Pair { old: Some(id), new: None })
+                }
+                (None, Some(new)) => self.take(node(self.new, new), &path),
                 (None, None) => unreachable!("a pair has a side"),
             };
         }
@@ -98,7 +140,7 @@ impl<'a> Merge<'a> {
 
     /// Copies a type of the version.
     fn take(&mut self, new: &Node, path: &str) -> Node {
-        if let Node::Unknown(name) = new {
+        if let Some(name) = name_by_hand(new) {
             self.add(Weight::NotChecked, path, &format!("has an encoding by hand ({name})"));
         }
         self.copy(new, path, |id| Pair { old: None, new: Some(id) })
@@ -107,7 +149,10 @@ impl<'a> Merge<'a> {
     fn copy(&mut self, node: &Node, path: &str, side: fn(NodeId) -> Pair) -> Node {
         let mut copy = node.clone();
         match &mut copy {
-            Node::Optional(inner) | Node::List(inner) | Node::Set(inner) => {
+            Node::Optional(inner)
+            | Node::List(inner)
+            | Node::Set(inner)
+            | Node::Named { inner, .. } => {
                 *inner = self.visit(side(*inner), path.to_owned());
             }
             Node::Map { key, value } => {
@@ -124,10 +169,63 @@ impl<'a> Merge<'a> {
         copy
     }
 
+    /// A name changes no bytes, so a type may get or lose one. The record keeps the last name.
+    fn compare_names(&mut self, old: NodeId, new: NodeId, path: &str) -> Node {
+        let (name, old, new) = match (node(self.old, old), node(self.new, new)) {
+            (Node::Named { name: first, inner: old }, Node::Named { name, inner: new }) => {
+                if first != name {
+                    self.retyped(first, name, path);
+                }
+                (name, *old, *new)
+            }
+            (Node::Named { name, inner }, _) => (name, *inner, new),
+            (_, Node::Named { name, inner }) => (name, old, *inner),
+            (old, new) => return self.compare(old, new, path),
+        };
+        Node::Named { name: name.clone(), inner: self.both(old, new, path.to_owned()) }
+    }
+
+    /// A name that the stored rows have already is that of another type, and so is no new name of
+    /// this one.
+    fn retyped(&mut self, old: &str, new: &str, path: &str) {
+        let text = format!("{path} keeps its stored values, but its type {old} becomes {new}");
+        let is_other_type = self.old.iter().any(|node| type_name(node) == Some(new));
+        self.changes.push(match is_other_type {
+            true => RowChange::unproven(text),
+            false => RowChange::new(Weight::NotChecked, text),
+        });
+    }
+
+    /// Returns the change between two encodings of which one is written by hand.
+    fn change_by_hand(old: &Node, new: &Node) -> Option<String> {
+        let (old_name, new_name) =
+            (name_by_hand(old).map(short_name), name_by_hand(new).map(short_name));
+        match (old, new) {
+            _ if old_name != new_name => {
+                let told = |node: &Node, name: Option<String>| match name {
+                    Some(name) => format!("an encoding by hand ({name})"),
+                    None => named(node),
+                };
+                Some(format!("changes from {} to {}", told(old, old_name), told(new, new_name)))
+            }
+            (Node::ByHand { source: old, .. }, Node::ByHand { name, source }) if old != source => {
+                Some(format!("has an encoding by hand ({name}), whose source has changed"))
+            }
+            _ => None,
+        }
+    }
+
     fn compare(&mut self, old: &'a Node, new: &'a Node, path: &str) -> Node {
+        if self.rigour == Rigour::Strict
+            && let Some(what) = Self::change_by_hand(old, new)
+        {
+            self.changes.push(RowChange::unproven(format!("{path} {what}")));
+            return self.copy(new, path, |id| Pair { old: None, new: Some(id) });
+        }
+
         let mut inner = |old: &NodeId, new: &NodeId| self.both(*old, *new, path.to_owned());
         let weight = match (old, new) {
-            (_, Node::Unknown(_)) => return self.take(new, path),
+            (_, Node::Unknown(_) | Node::ByHand { .. }) => return self.take(new, path),
             (Node::Optional(old), Node::Optional(new)) => return Node::Optional(inner(old, new)),
             (Node::List(old), Node::List(new)) => return Node::List(inner(old, new)),
             (Node::Set(old), Node::Set(new)) => return Node::Set(inner(old, new)),
@@ -140,8 +238,10 @@ impl<'a> Merge<'a> {
                 return Node::Compound { kind: *kind, parts: self.parts(*kind, old, parts, path) };
             }
             _ if old == new => return new.clone(),
-            (Node::Unknown(_), _) => Weight::NotChecked,
-            (Node::Compound { .. }, Node::Compound { .. }) if self.is_assumed => Weight::NotChecked,
+            (Node::Unknown(_) | Node::ByHand { .. }, _) => Weight::NotChecked,
+            (Node::Compound { .. }, Node::Compound { .. }) if self.rigour == Rigour::Assumed => {
+                Weight::NotChecked
+            }
             (Node::Unsigned { bits }, Node::Unsigned { bits: new_bits })
             | (Node::Signed { bits }, Node::Signed { bits: new_bits }) => {
                 if bits < new_bits {
@@ -157,15 +257,18 @@ impl<'a> Merge<'a> {
     }
 
     fn parts(&mut self, kind: Kind, old: &[Part], new: &[Part], path: &str) -> Vec<Part> {
-        let is_unknown = |nodes, parts: &[Part]| {
-            parts.iter().any(|part| matches!(node(nodes, part.node), Node::Unknown(_)))
-        };
+        let is_unknown =
+            |nodes, parts: &[Part]| parts.iter().any(|part| is_by_hand(nodes, part.node));
         // An encoding by hand may stand for any number of parts.
         let has_other_parts = kind == Kind::Sequence && old.len() != new.len();
         let is_blurred =
             has_other_parts && (is_unknown(self.old, old) || is_unknown(self.new, new));
-        if is_blurred {
+        if is_blurred && self.rigour == Rigour::Strict {
+            self.changes.push(RowChange::unproven(format!("{path} has another number of parts")));
+        } else if is_blurred {
             self.add(Weight::NotChecked, path, "has another number of parts");
+        } else if kind == Kind::Sequence {
+            self.swapped(old, new, path);
         }
         let old = if is_blurred { &[] } else { old };
         let mut joined = Vec::new();
@@ -194,8 +297,29 @@ impl<'a> Merge<'a> {
         joined
     }
 
+    /// Refuses two types that have changed places, as in `(UserId, OrderId)`.
+    fn swapped(&mut self, old: &[Part], new: &[Part], path: &str) {
+        let names = |nodes: &'a [Node], parts: &[Part]| -> Vec<Option<&'a str>> {
+            parts.iter().map(|part| type_name(node(nodes, part.node))).collect()
+        };
+        let (old, new) = (names(self.old, old), names(self.new, new));
+        let changed = (0..).zip(old.into_iter().zip(new)).filter(|(_, (old, new))| old != new);
+        let changed: Vec<(usize, _)> = changed.collect();
+        let targets: BTreeMap<_, _> = changed.iter().map(|(to, (_, name))| (*name, *to)).collect();
+        for (from, (name, _)) in changed {
+            if let (Some(shown), Some(to)) = (name, targets.get(&name)) {
+                self.add(
+                    Weight::Misread,
+                    path,
+                    &format!("moves {shown} from place {from} to {to}"),
+                );
+            }
+        }
+    }
+
     /// Weighs a part that the last version lacks.
     fn added(&mut self, kind: Kind, part: &Part, is_back: bool, path: &str) {
+        self.has_new_parts = true;
         let (weight, what) = match kind {
             Kind::Variants | Kind::Tagged => (Weight::Harmless, "is new"),
             Kind::Sequence => (Weight::Misread, "is new, and this encoding has fixed fields"),
@@ -240,12 +364,13 @@ impl<'a> Merge<'a> {
                 Kind::Fields => {
                     let advice =
                         format!("if it has a new name, write #[renamed_from({})]", old.stored);
-                    (Weight::Lost, format!("is gone ({advice})"))
+                    (Weight::Dropped, format!("is gone ({advice})"))
                 }
                 Kind::Sequence => (Weight::Misread, "is gone from fixed fields".to_owned()),
                 Kind::Variants | Kind::Tagged => (Weight::Unreadable, "is gone".to_owned()),
             },
         };
+        self.has_renamed_parts |= in_place.is_some();
         self.add(weight, path, &what);
     }
 }
@@ -260,8 +385,8 @@ fn named(node: &Node) -> String {
         Node::Unsigned { bits } => return format!("u{bits}"),
         Node::Signed { bits } => return format!("i{bits}"),
         Node::Array { bytes } => return format!("[u8; {bytes}]"),
-        Node::Unknown(_) => "an unknown encoding",
-        Node::Key(name) => name,
+        Node::Unknown(_) | Node::ByHand { .. } => "an unknown encoding",
+        Node::Key(name) | Node::Named { name, .. } => name,
         Node::Flag => "bool",
         Node::Byte => "u8",
         Node::Float => "f64",

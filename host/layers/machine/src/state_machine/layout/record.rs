@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use quorate_wire::layout::{INCOMPLETE_INDEXES, Layout, Node, TableLayout};
-use quorate_wire::{Codec, codec, versioned};
+use quorate_wire::layout::{
+    Fingerprint, INCOMPLETE_INDEXES, Layout, Node, QueueLayout, TableLayout,
+};
+use quorate_wire::{Codec, DecodeError, Reader, Writer, codec};
 
 use super::review::Version;
-use crate::state_machine::registry::{Activation, Registry};
+use crate::state_machine::registry::{Activation, Installed, Registry};
 use crate::state_machine::{MachineView, keys, rows};
-use crate::types::{ModuleDigest, Range, ViewError};
+use crate::types::{Level, Range, ViewError};
 use crate::wasm::Overlay;
 
 /// The layout that reads all stored rows: that of the last version, with the tables and fields that
@@ -22,8 +24,57 @@ pub struct Record {
     pub incomplete: BTreeSet<u8>,
     /// The tags of former indexes whose keys are still to be removed.
     pub abandoned: BTreeSet<u8>,
+    /// `None` in a record that was written below level 9.
+    pub extension: Option<RecordExtension>,
 }
-versioned!(struct Record { 1 = { nodes, tables, incomplete, abandoned } });
+
+impl Codec for Record {
+    fn encode(&self, out: &mut Writer) {
+        let Self { nodes, tables, incomplete, abandoned, extension } = self;
+        out.byte(if extension.is_some() { 2 } else { 1 });
+        nodes.encode(out);
+        tables.encode(out);
+        incomplete.encode(out);
+        abandoned.encode(out);
+        extension.iter().for_each(|extension| extension.encode(out));
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let is_extended = match input.byte()? {
+            known @ (1 | 2) => known == 2,
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
+        Ok(Self {
+            nodes: Codec::decode(input)?,
+            tables: Codec::decode(input)?,
+            incomplete: Codec::decode(input)?,
+            abandoned: Codec::decode(input)?,
+            extension: is_extended.then(|| Codec::decode(input)).transpose()?,
+        })
+    }
+}
+
+/// The part of a record that only strict reviews use.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RecordExtension {
+    /// The tags of the tables that the last version lacks too, so that their loss is approved.
+    pub unused_tables: BTreeSet<u8>,
+    pub queues: Vec<QueueLayout>,
+    /// The same for queues, by their names.
+    pub unused_queues: BTreeSet<String>,
+    /// The same for jobs without a queue.
+    pub has_unused_jobs: bool,
+    pub other_tables: Option<Fingerprint>,
+    pub job_decoder: Option<Fingerprint>,
+    /// The tags of the tables that were converted before the latest migration in steps began.
+    pub converted: BTreeSet<u8>,
+    /// True if the steps of that migration may do what the host cannot check.
+    pub accepts_unproven: bool,
+}
+codec!(struct RecordExtension {
+    unused_tables, queues, unused_queues, has_unused_jobs, other_tables, job_decoder, converted,
+    accepts_unproven,
+});
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordedTable {
@@ -46,6 +97,11 @@ impl Record {
         if *self != Self::default() || state.get(&key)?.is_some() {
             state.put(key, self.pack().into());
         }
+        self.list_incomplete(state, module)
+    }
+
+    /// Tells the module which indexes it must not read.
+    pub fn list_incomplete(&self, state: &mut Overlay, module: &str) -> Result<(), ViewError> {
         let list = [&keys::space(module), INCOMPLETE_INDEXES].concat();
         if !self.incomplete.is_empty() {
             state.put(list.into(), self.incomplete.iter().copied().collect());
@@ -53,6 +109,12 @@ impl Record {
             state.delete(list.into());
         }
         Ok(())
+    }
+
+    /// Notes that the indexes of some tables must be built again.
+    pub fn distrust_indexes(&mut self, tags: &BTreeSet<u8>) {
+        let tables = self.tables.iter().filter(|table| tags.contains(&table.layout.tag));
+        self.incomplete.extend(tables.flat_map(|it| &it.layout.indexes).map(|index| index.tag));
     }
 
     pub fn table(&self, tag: u8) -> Option<&RecordedTable> {
@@ -73,23 +135,49 @@ impl MachineView {
 }
 
 impl Registry {
-    /// Returns the record of a module's name. Rows from before level 8 have none, so the last
-    /// version that was active stands for it.
+    /// Returns the record of a module's name. The last version that was active stands for a record
+    /// or an extension that an earlier level has not written.
     pub(super) fn record_of(&self, state: &Overlay, name: &str) -> Result<Record, ViewError> {
-        if let Some(record) = Record::find(state, name)? {
-            return Ok(record);
+        let stored = Record::find(state, name)?;
+        let needs_extension = self.level >= Level::NINTH;
+        if let Some(record) = stored.as_ref()
+            && (record.extension.is_some() || !needs_extension)
+        {
+            return Ok(record.clone());
         }
-        let last = self.last_active(state, name)?.and_then(|digest| self.modules.get(&digest));
-        let Some(last) = last.filter(|_| self.schemas.contains_key(name)) else {
-            return Ok(Record::default());
+        let last = match self.last_active(state, name)? {
+            Some(last) if self.schemas.contains_key(name) => Version::of(last, None),
+            _ => return Ok(stored.unwrap_or_default()),
         };
-        let Version { layout: Layout { nodes, tables, .. }, is_assumed, .. } =
-            Version::of(last, None);
+
+        let Version { layout: Layout { nodes, tables, runs_jobs, .. }, is_assumed, .. } = last;
+        let used: BTreeSet<_> = tables.iter().map(|table| table.tag).collect();
         let tables = tables.into_iter().map(|layout| RecordedTable { layout, is_assumed });
-        Ok(Record { nodes, tables: tables.collect(), ..Record::default() })
+        let mut record = stored.unwrap_or_else(|| Record {
+            nodes,
+            tables: tables.collect(),
+            ..Record::default()
+        });
+        let tags = record.tables.iter().map(|table| table.layout.tag);
+        record.extension = needs_extension.then(|| RecordExtension {
+            unused_tables: tags.filter(|tag| !used.contains(tag)).collect(),
+            has_unused_jobs: !runs_jobs,
+            ..RecordExtension::default()
+        });
+        Ok(record)
     }
 
-    fn last_active(&self, state: &Overlay, name: &str) -> Result<Option<ModuleDigest>, ViewError> {
+    /// Returns whether the last version was a service of release 0.4.0, which declares no layout.
+    pub(super) fn follows_assumed_service(
+        &self,
+        state: &Overlay,
+        name: &str,
+    ) -> Result<bool, ViewError> {
+        let api = self.last_active(state, name)?.and_then(|last| last.api.as_deref());
+        Ok(api.is_some_and(|api| api.layout.is_none() && !api.calls.is_empty()))
+    }
+
+    fn last_active(&self, state: &Overlay, name: &str) -> Result<Option<&Installed>, ViewError> {
         let mut switches = Vec::new();
         for place in [None, Some(name)] {
             let low = keys::at(place, keys::HISTORY);
@@ -102,6 +190,7 @@ impl Registry {
                 }
             }
         }
-        Ok(switches.into_iter().max_by_key(|attempt| attempt.lsn).map(|attempt| attempt.to))
+        let last = switches.into_iter().max_by_key(|attempt| attempt.lsn);
+        Ok(last.and_then(|attempt| self.modules.get(&attempt.to)))
     }
 }

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use quorate_wire::Description;
-use quorate_wire::layout::{ConversionLayout, Layout, Node, NodeId, TableLayout};
+use quorate_wire::layout::{Layout, Node, NodeId, TableLayout};
 
 use super::fit::Unfit;
-use super::merge::{Merge, Pair};
-use super::record::{Record, RecordedTable};
-use super::stored::{PROOF_ROWS_MAX, StoredRows};
+use super::merge::{Merge, Pair, Rigour};
+use super::record::{Record, RecordExtension, RecordedTable};
+use super::stored::{PROOF_ROWS_MAX, StoredRows, Values};
 use super::{RowChange, Weight, assumed};
 use crate::state_machine::registry::Installed;
 use crate::types::ViewError;
@@ -39,7 +39,7 @@ impl SchemaChange {
         }
     }
 
-    fn source(self) -> Option<u32> {
+    pub(super) fn source(self) -> Option<u32> {
         match self {
             Self::First | Self::Same => None,
             Self::InSteps { from } | Self::Whole { from } => Some(from),
@@ -51,6 +51,7 @@ impl SchemaChange {
 pub(super) struct Version {
     pub layout: Layout,
     pub is_assumed: bool,
+    pub schema: u32,
     pub change: SchemaChange,
 }
 
@@ -61,6 +62,7 @@ impl Version {
         Self {
             is_assumed: declared.is_none(),
             layout: declared.unwrap_or_else(|| assumed::layout(&module.description, api)),
+            schema: module.description.schema,
             change: SchemaChange::of(stored, &module.description),
         }
     }
@@ -68,11 +70,6 @@ impl Version {
     /// Returns whether a function of the author may change any row.
     pub fn migrates_by_hand(&self) -> bool {
         self.layout.migrates_by_hand && self.change.source().is_some()
-    }
-
-    fn conversions(&self, tag: u8) -> Vec<&ConversionLayout> {
-        let runs = |it: &&ConversionLayout| Some(it.from_schema) == self.change.source();
-        self.layout.conversions.iter().filter(runs).filter(|it| it.tag == tag).collect()
     }
 }
 
@@ -84,29 +81,65 @@ pub struct Review {
     pub next: Option<Record>,
     /// The tags of the tables about which the changes say everything.
     pub checked: BTreeSet<u8>,
+    /// The tags of the tables that the activation converts.
+    pub converted: BTreeSet<u8>,
+    /// True if the host converts these tables into a copy, before the version becomes active.
+    pub needs_copy: bool,
+    /// True if the host will compare the accesses of the author's migration.
+    pub is_audited: bool,
+}
+
+/// The facts besides record, version and rows on which a review depends.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Circumstances {
+    /// True from level 9 on.
+    pub is_strict: bool,
+    /// True if the newest savepoint has the writes of the version's migration.
+    pub is_migrated: bool,
+    /// True if a version of the module is active.
+    pub is_served: bool,
+    /// True if a migration in steps has begun, and is not complete.
+    pub is_under_way: bool,
+    /// True if the last version was a service that could not declare its layout.
+    pub follows_assumed_service: bool,
 }
 
 pub(super) struct Reviewer<'a> {
     pub record: &'a Record,
+    /// The extension of that record, or an empty one.
+    pub recorded: RecordExtension,
     pub version: &'a Version,
     /// `None` stands for any rows that the record allows.
-    rows: Option<&'a StoredRows<'a>>,
-    is_migrated: bool,
+    pub rows: Option<&'a StoredRows<'a>>,
+    pub circumstances: Circumstances,
     pub next: Record,
-    changes: Vec<RowChange>,
-    checked: BTreeSet<u8>,
+    pub next_extension: RecordExtension,
+    pub review: Review,
 }
 
-/// The key and the row of a table.
+/// The key and the row of a table, or the key and the payload of a job.
 #[derive(Clone, Copy)]
-struct Entry {
-    key: NodeId,
-    row: NodeId,
+pub(super) struct Entry {
+    pub key: NodeId,
+    pub row: NodeId,
 }
 
 impl Entry {
-    fn of(table: &TableLayout) -> Self {
+    pub fn of(table: &TableLayout) -> Self {
         Self { key: table.key, row: table.row }
+    }
+}
+
+impl Merge<'_> {
+    /// Compares two keys and two values, and returns the joined types. `value` names the latter.
+    pub fn entries(&mut self, old: Option<Entry>, new: Option<Entry>, value: &str) -> Entry {
+        let pair = |of: fn(Entry) -> NodeId| Pair { old: old.map(of), new: new.map(of) };
+        let key = self.run(pair(|entry| entry.key), "key");
+        // Only the values of rows can be proven readable.
+        for change in self.changes.iter_mut().filter(|it| it.weight == Weight::Unreadable) {
+            change.weight = Weight::Misread;
+        }
+        Entry { key, row: self.run(pair(|entry| entry.row), value) }
     }
 }
 
@@ -115,17 +148,18 @@ impl<'a> Reviewer<'a> {
         record: &'a Record,
         version: &'a Version,
         rows: Option<&'a StoredRows<'a>>,
-        is_migrated: bool,
+        circumstances: Circumstances,
     ) -> Self {
-        let (next, changes, checked) = Default::default();
-        Self { record, version, rows, is_migrated, next, changes, checked }
+        let recorded = record.extension.clone().unwrap_or_default();
+        let (next, next_extension, review) = Default::default();
+        Self { record, recorded, version, rows, circumstances, next, next_extension, review }
     }
 
     pub fn run(mut self) -> Result<Review, ViewError> {
         if self.version.is_assumed {
             let text = "the module declares no layout, because it is written by hand or built with \
                         the SDK of an earlier release";
-            self.changes.push(RowChange::new(Weight::NotChecked, text));
+            self.review.changes.push(RowChange::new(Weight::NotChecked, text));
         }
         for table in &self.version.layout.tables {
             self.table(table)?;
@@ -136,7 +170,24 @@ impl<'a> Reviewer<'a> {
             }
         }
         self.other_tags()?;
-        Ok(Review { changes: self.changes, next: Some(self.next), checked: self.checked })
+        self.jobs()?;
+        self.migration();
+
+        // A module of which nothing is known, such as the catalog, still needs no record.
+        let is_known = !self.version.is_assumed
+            || !self.next.tables.is_empty()
+            || self.next_extension != RecordExtension::default();
+        self.next.extension =
+            (self.circumstances.is_strict && is_known).then_some(self.next_extension);
+        Ok(Review { next: Some(self.next), ..self.review })
+    }
+
+    /// Returns the rigour of a comparison with the version. `is_assumed` is about the other side.
+    pub fn rigour(&self, is_assumed: bool) -> Rigour {
+        if is_assumed || self.version.is_assumed {
+            return Rigour::Assumed;
+        }
+        if self.circumstances.is_strict { Rigour::Strict } else { Rigour::Lenient }
     }
 
     /// Returns whether the version has a table or an index with a tag.
@@ -147,7 +198,7 @@ impl<'a> Reviewer<'a> {
 
     pub fn has_keys(&self, tag: u8) -> Result<bool, ViewError> {
         match self.rows {
-            Some(rows) => Ok(rows.first(tag)?.is_some()),
+            Some(rows) => Ok(rows.first(Values::Table(tag))?.is_some()),
             None => Ok(self.record.table(tag).is_some()),
         }
     }
@@ -155,7 +206,9 @@ impl<'a> Reviewer<'a> {
     /// Returns whether the keys with a tag are those of a table: an index has no values.
     pub fn has_rows(&self, tag: u8) -> Result<bool, ViewError> {
         match self.rows {
-            Some(rows) => Ok(rows.first(tag)?.is_some_and(|value| !value.is_empty())),
+            Some(rows) => {
+                Ok(rows.first(Values::Table(tag))?.is_some_and(|value| !value.is_empty()))
+            }
             None => self.has_keys(tag),
         }
     }
@@ -164,50 +217,53 @@ impl<'a> Reviewer<'a> {
     pub fn add(&mut self, table: &TableLayout, RowChange { weight, text }: RowChange) {
         let is_whole = matches!(self.version.change, SchemaChange::Whole { .. });
         // A conversion runs first, and reads the rows as they are now.
-        let is_open = !self.is_migrated && self.version.conversions(table.tag).is_empty();
+        let is_open = !self.circumstances.is_migrated && self.conversions(table.tag).is_empty();
         let may_pass = is_whole && is_open && self.version.migrates_by_hand();
-        let weight = if may_pass && weight >= Weight::Lost { Weight::Pending } else { weight };
-        self.changes.push(RowChange::new(weight, format!("table {}: {text}", table.name)));
+        let weight = if may_pass && weight.is_serious() { Weight::Pending } else { weight };
+        self.review.changes.push(RowChange::new(weight, format!("table {}: {text}", table.name)));
     }
 
     fn table(&mut self, table: &'a TableLayout) -> Result<(), ViewError> {
         let recorded = self.record.table(table.tag);
         let is_empty = !self.has_keys(table.tag)?;
-        let is_rewritten = match self.rows.filter(|_| self.is_migrated) {
-            Some(rows) => rows.are_rewritten(table.tag)?,
-            None => false,
+        let is_migrated = self.circumstances.is_migrated;
+        let is_rewritten = match self.rows {
+            Some(rows) if is_migrated => rows.are_rewritten(table.tag)?,
+            _ => false,
         };
-        let conversions = self.version.conversions(table.tag);
+        let conversions = self.conversions(table.tag);
         let is_fresh = is_empty || is_rewritten || !conversions.is_empty();
         let mut nodes = std::mem::take(&mut self.next.nodes);
         let old = self.trusted(recorded)?;
         let (joined, mut changes) =
-            self.join(old.filter(|_| !is_fresh), Entry::of(table), &mut nodes);
+            self.join(if is_fresh { None } else { old }, Entry::of(table), &mut nodes);
         self.next.nodes = nodes;
 
         let mut read = Entry::of(table);
-        if let Some(conversion) = conversions.first().filter(|_| !self.is_migrated) {
+        if !is_migrated && let Some(conversion) = conversions.first() {
             read = Entry { key: conversion.key, row: conversion.row };
-            changes.push(self.converted(conversions.len()));
+            changes.push(self.converted(table.tag, conversions.len()));
         }
-        if is_fresh && !is_rewritten {
-            changes.extend(self.join(old, read, &mut Vec::new()).1);
+        if !is_rewritten {
+            if is_fresh {
+                changes.extend(self.join(old, read, &mut Vec::new()).1);
+            }
+            if old.is_none() && !is_empty {
+                changes.push(self.unrecorded());
+            }
+            changes.extend(self.skipped_conversion(table));
         }
-        if old.is_none() && !is_empty && !is_rewritten {
-            changes
-                .push(RowChange::new(Weight::NotChecked, "the layout of its rows is not recorded"));
-        }
-        changes.extend(self.renamed(table, recorded.filter(|_| !is_rewritten))?);
+        changes.extend(self.renamed(table, if is_rewritten { None } else { recorded })?);
         if is_empty {
-            changes.iter_mut().filter(|it| it.weight >= Weight::Lost).for_each(|change| {
+            changes.iter_mut().filter(|it| it.weight.is_serious()).for_each(|change| {
                 *change =
                     RowChange::new(Weight::Harmless, format!("{}; it has no rows", change.text));
             });
         } else if !is_rewritten {
-            self.try_rows(table.tag, read.row, &mut changes)?;
+            self.try_values(Values::Table(table.tag), read.row, &mut changes)?;
         }
-        if changes.iter().all(|change| change.weight != Weight::NotChecked) {
-            self.checked.insert(table.tag);
+        if !changes.iter().any(|it| matches!(it.weight, Weight::NotChecked | Weight::Unproven)) {
+            self.review.checked.insert(table.tag);
         }
         let mut seen = BTreeSet::new();
         for change in changes.into_iter().filter(|change| seen.insert(change.text.clone())) {
@@ -216,7 +272,10 @@ impl<'a> Reviewer<'a> {
 
         let is_converted = is_rewritten || !conversions.is_empty();
         let indexes = self.indexes(table, recorded, is_converted)?;
-        let first = recorded.filter(|_| !is_fresh).map_or(table, |recorded| &recorded.layout);
+        let first = match recorded {
+            Some(recorded) if !is_fresh => &recorded.layout,
+            _ => table,
+        };
         let layout = TableLayout {
             name: table.name.clone(),
             first_name: first.first_name.clone(),
@@ -238,7 +297,8 @@ impl<'a> Reviewer<'a> {
         else {
             return Ok(table);
         };
-        let is_wrong = rows.contradict(layout.tag, &self.record.nodes, layout.row)?;
+        let is_wrong =
+            rows.contradict(Values::Table(layout.tag), &self.record.nodes, layout.row)?;
         Ok(table.filter(|_| !is_wrong))
     }
 
@@ -249,28 +309,20 @@ impl<'a> Reviewer<'a> {
         new: Entry,
         nodes: &mut Vec<Node>,
     ) -> (Entry, Vec<RowChange>) {
-        let is_assumed = self.version.is_assumed || old.is_some_and(|old| old.is_assumed);
-        let old = old.map(|old| Entry::of(&old.layout));
-        let mut merge =
-            Merge::new(&self.record.nodes, &self.version.layout.nodes, is_assumed, nodes);
-        let key = merge.run(Pair { old: old.map(|old| old.key), new: Some(new.key) }, "key");
-        // Only the values of rows can be proven readable.
-        for change in merge.changes.iter_mut().filter(|it| it.weight == Weight::Unreadable) {
-            change.weight = Weight::Misread;
-        }
-        let row = merge.run(Pair { old: old.map(|old| old.row), new: Some(new.row) }, "row");
-        (Entry { key, row }, merge.changes)
+        let rigour = self.rigour(old.is_some_and(|old| old.is_assumed));
+        let mut merge = Merge::new(&self.record.nodes, &self.version.layout.nodes, rigour, nodes);
+        let joined = merge.entries(old.map(|old| Entry::of(&old.layout)), Some(new), "row");
+        (joined, merge.changes)
     }
 
-    fn converted(&self, conversions: usize) -> RowChange {
-        match self.version.change {
-            SchemaChange::InSteps { from } => RowChange::new(
-                Weight::Misread,
-                format!("it is converted within the activation, so take {from} out of `serves`"),
-            ),
-            _ if conversions > 1 => RowChange::new(Weight::Misread, "two functions convert it"),
-            _ => RowChange::new(Weight::Harmless, "each row is converted"),
+    /// Weighs rows that a version describes for the first time. After a service of release 0.4.0,
+    /// the same source does that, so no token is asked for.
+    fn unrecorded(&self) -> RowChange {
+        let text = "the layout of its rows is not recorded";
+        if self.rigour(self.circumstances.follows_assumed_service) == Rigour::Strict {
+            return RowChange::unproven(text);
         }
+        RowChange::new(Weight::NotChecked, text)
     }
 
     /// Weighs another name for the rows with a tag.
@@ -308,104 +360,64 @@ impl<'a> Reviewer<'a> {
     }
 
     /// Returns the table that has the name of a recorded one, and another tag.
-    fn successor(&self, old: &TableLayout) -> Option<&'a TableLayout> {
+    pub fn successor(&self, old: &TableLayout) -> Option<&'a TableLayout> {
         let has_name = |table: &TableLayout| table.name == old.name || table.first_name == old.name;
         self.version.layout.tables.iter().find(|table| table.tag != old.tag && has_name(table))
     }
 
     /// Returns whether a table has a new tag, to which the author's migration brings rows.
-    fn is_filled_by_hand(&self, table: &TableLayout) -> Result<bool, ViewError> {
+    pub fn is_filled_by_hand(&self, table: &TableLayout) -> Result<bool, ViewError> {
         let is_later = matches!(self.version.change, SchemaChange::InSteps { .. });
         let is_new = self.version.migrates_by_hand() && self.record.table(table.tag).is_none();
         Ok(is_new && (is_later || self.has_keys(table.tag)?))
     }
 
-    /// Lets the stored rows decide what the layouts leave open.
-    fn try_rows(
+    /// Lets the stored values decide what the layouts leave open.
+    pub fn try_values(
         &self,
-        tag: u8,
+        values: Values<'_>,
         row: NodeId,
         changes: &mut Vec<RowChange>,
     ) -> Result<(), ViewError> {
         let Some(rows) = self.rows else { return Ok(()) };
         let nodes = &self.version.layout.nodes;
+        let noun = if let Values::Table(_) = values { "row" } else { "job" };
         let has = |weight| changes.iter().any(|change: &RowChange| change.weight == weight);
-        if has(Weight::Unreadable) {
-            let (weight, proof) = match rows.prove(tag, nodes, row)? {
-                None => (Weight::Harmless, "all stored rows are readable".to_owned()),
+        let is_unknown = has(Weight::NotChecked) || has(Weight::Unproven);
+        let (is_unreadable, is_dropped) = (has(Weight::Unreadable), has(Weight::Dropped));
+        let mut settle = |open: Weight, weight: Weight, proof: String| {
+            for change in changes.iter_mut().filter(|it| it.weight == open) {
+                *change = RowChange::new(weight, format!("{}, and {proof}", change.text));
+            }
+        };
+
+        if is_dropped && self.circumstances.is_strict && rows.fit_exactly(values, nodes, row)? {
+            settle(
+                Weight::Dropped,
+                Weight::Harmless,
+                format!("no stored {noun} has a value for it"),
+            );
+        }
+        if is_unreadable {
+            let (weight, proof) = match rows.prove(values, nodes, row)? {
+                None => (Weight::Harmless, format!("all stored {noun}s are readable")),
                 Some(Unfit::Undecodable) => {
-                    (Weight::Misread, "a stored row is unreadable".to_owned())
+                    (Weight::Misread, format!("a stored {noun} is unreadable"))
                 }
                 Some(Unfit::Undecided) => (
                     Weight::Misread,
-                    format!("the host can try only {PROOF_ROWS_MAX} rows of a known layout"),
+                    format!("the host can try only {PROOF_ROWS_MAX} {noun}s of a known layout"),
                 ),
             };
-            for change in changes.iter_mut().filter(|it| it.weight == Weight::Unreadable) {
-                *change = RowChange::new(weight, format!("{}, and {proof}", change.text));
-            }
-        } else if has(Weight::NotChecked)
-            && !self.version.is_assumed
-            && rows.contradict(tag, nodes, row)?
-        {
-            let text = format!("the rows with its number {tag} have another encoding");
+            settle(Weight::Unreadable, weight, proof);
+        } else if is_unknown && !self.version.is_assumed && rows.contradict(values, nodes, row)? {
+            let text = match values {
+                Values::Table(tag) => {
+                    format!("the rows with its number {tag} have another encoding")
+                }
+                Values::Queue(_) => "its waiting jobs have another encoding".to_owned(),
+            };
             changes.push(RowChange::new(Weight::Misread, text));
-        }
-        Ok(())
-    }
-
-    /// Weighs a recorded table whose tag the version does not use, and keeps its layout.
-    fn left_out(&mut self, recorded: &RecordedTable) -> Result<(), ViewError> {
-        let old = &recorded.layout;
-        if !self.has_keys(old.tag)? {
-            return Ok(());
-        }
-        let is_served = matches!(self.version.change, SchemaChange::InSteps { .. });
-        let change = match self.successor(old) {
-            Some(_) if is_served && !self.version.is_assumed => Some((
-                Weight::Misread,
-                format!("no constant in the `mod` serves its rows, which have number {}", old.tag),
-            )),
-            Some(new) if self.is_filled_by_hand(new)? => {
-                Some((Weight::NotChecked, format!("the migration moves it to number {}", new.tag)))
-            }
-            Some(new) => Some((
-                Weight::Misread,
-                format!("its rows have number {}, not {}", old.tag, new.tag),
-            )),
-            None if self.version.is_assumed => None,
-            None => Some((Weight::Lost, "it is gone, and its rows stay stored".to_owned())),
-        };
-        if let Some((weight, text)) = change {
-            self.add(old, RowChange::new(weight, text));
-        }
-        // Such a module may have tables that it does not describe, and may have migrated them.
-        if self.version.is_assumed && self.version.migrates_by_hand() {
-            return Ok(());
-        }
-        let mut copy = Merge::new(&self.record.nodes, &[], false, &mut self.next.nodes);
-        let key = copy.run(Pair { old: Some(old.key), new: None }, "");
-        let row = copy.run(Pair { old: Some(old.row), new: None }, "");
-        let layout = TableLayout { key, row, indexes: Vec::new(), ..old.clone() };
-        self.next.tables.push(RecordedTable { layout, is_assumed: recorded.is_assumed });
-        Ok(())
-    }
-
-    /// Names the rows that belong to no known table, such as one outside the `mod`.
-    fn other_tags(&mut self) -> Result<(), ViewError> {
-        if self.version.is_assumed {
-            return Ok(());
-        }
-        for tag in 0..u8::MAX {
-            if self.is_declared(tag) || self.record.table(tag).is_some() {
-                continue;
-            }
-            if self.record.abandoned.contains(&tag) {
-                self.next.abandoned.insert(tag);
-            } else if self.has_rows(tag)? {
-                let text = format!("the rows with number {tag} belong to no constant in the `mod`");
-                self.changes.push(RowChange::new(Weight::NotChecked, text));
-            }
         }
         Ok(())
     }

@@ -1,10 +1,12 @@
-//! Looks at the rows that a module has stored, table by table.
+//! Looks at the rows and the jobs that a module has stored.
 
 use bytes::Bytes;
-use quorate_wire::layout::{Node, NodeId};
+use quorate_wire::layout::{Node, NodeId, QUEUED_JOBS, queue_prefix};
+use quorate_wire::migration::{Relocation, Segment};
 
+use super::copy_progress::CopyProgress;
 use super::fit::{Decoder, Unfit};
-use crate::state_machine::keys;
+use crate::state_machine::{jobs, keys};
 use crate::types::{Range, Scan, ViewError};
 use crate::wasm::Overlay;
 
@@ -13,20 +15,39 @@ use crate::wasm::Overlay;
 pub(super) const PROOF_ROWS_MAX: usize = 1_000_000;
 /// The same in bytes.
 const PROOF_BYTES_MAX: usize = 256 << 20;
+/// The rows that an activation reads to prove that no value is dropped. Beyond that, it asks for
+/// the token instead of letting all commands wait.
+const NO_LOSS_ROWS_MAX: usize = 100_000;
 /// The rows in one read.
 const PAGE_ROWS: usize = 1024;
 /// The same in bytes.
 const PAGE_BYTES: usize = 4 << 20;
 
+/// The values that have one layout.
+#[derive(Clone, Copy)]
+pub(super) enum Values<'a> {
+    /// The rows with a tag.
+    Table(u8),
+    /// The payloads of the jobs in a queue.
+    Queue(&'a str),
+}
+
 pub struct StoredRows<'a> {
     state: &'a Overlay,
+    module: &'a str,
     /// The prefix of the module's keys.
     space: Bytes,
+    /// It has no tags unless converted tables are being moved.
+    relocation: Relocation,
 }
 
 impl<'a> StoredRows<'a> {
-    pub fn new(state: &'a Overlay, space: Bytes) -> Self {
-        Self { state, space }
+    pub fn new(state: &'a Overlay, module: &'a str) -> Result<Self, ViewError> {
+        let relocation = match CopyProgress::find(state, module)? {
+            Some(CopyProgress::Moving(relocation)) => relocation,
+            _ => Relocation::default(),
+        };
+        Ok(Self { state, module, space: keys::space(module), relocation })
     }
 
     /// Returns rows with a tag, with their keys in the state. `after` is such a key. The size of
@@ -38,49 +59,76 @@ impl<'a> StoredRows<'a> {
         self.state.scan(Range { low: &low, high: &high, reverse: false }, rows_max, PAGE_BYTES)
     }
 
-    /// Returns the value of the first key with a tag.
-    pub(super) fn first(&self, tag: u8) -> Result<Option<Bytes>, ViewError> {
-        Ok(self.page(tag, None, 1)?.pairs.pop().map(|(_, value)| value))
+    /// Returns the first value.
+    pub(super) fn first(&self, values: Values<'_>) -> Result<Option<Bytes>, ViewError> {
+        self.find(values, 1, |_, value| Some(value.clone()))
+    }
+
+    /// Returns the lowest key of a job that is in no queue.
+    pub(super) fn first_plain_job(&self) -> Result<Option<Bytes>, ViewError> {
+        let all = keys::job_by_key(self.module, &[]);
+        let queued = keys::job_by_key(self.module, QUEUED_JOBS);
+        let key = |key: &Bytes, _: &Bytes| Ok(Some(key.slice(all.len()..)));
+        match self.find_between(&all, &queued, 1, key)? {
+            None => self.find_between(&keys::end(&queued), &keys::end(&all), 1, key),
+            found => Ok(found),
+        }
+    }
+
+    /// Returns the key of the job that is due first.
+    pub(super) fn first_due_job(&self) -> Result<Option<Bytes>, ViewError> {
+        let first =
+            jobs::first(self.module, |range, rows| self.state.scan(range, rows, usize::MAX));
+        Ok(first?.map(|job| job.key))
     }
 
     /// Returns whether the newest savepoint has written every row of a table. It ends at the first
     /// other row, so the limits of a migration bound its work.
     pub(super) fn are_rewritten(&self, tag: u8) -> Result<bool, ViewError> {
-        let other = self.find(tag, |key, _| (!self.state.top().contains_key(key)).then_some(()))?;
-        Ok(other.is_none())
+        let is_other = |key: &Bytes, _: &Bytes| (!self.state.top().contains_key(key)).then_some(());
+        Ok(self.find(Values::Table(tag), PAGE_ROWS, is_other)?.is_none())
     }
 
-    /// Decodes all rows of a table, and returns the first reason why one does not fit.
+    /// Decodes all values, and returns the first reason why one does not fit.
     pub(super) fn prove(
         &self,
-        tag: u8,
+        values: Values<'_>,
         nodes: &[Node],
         row: NodeId,
     ) -> Result<Option<Unfit>, ViewError> {
-        self.decode(tag, nodes, row, PROOF_ROWS_MAX)
+        self.decode(values, Decoder::new(nodes), row, PROOF_ROWS_MAX)
     }
 
-    /// Returns whether one of the first rows of a table cannot be decoded.
-    pub(super) fn contradict(
+    /// Returns whether it is proven that no value has a field which a layout lacks.
+    pub(super) fn fit_exactly(
         &self,
-        tag: u8,
+        values: Values<'_>,
         nodes: &[Node],
         row: NodeId,
     ) -> Result<bool, ViewError> {
-        Ok(self.decode(tag, nodes, row, PAGE_ROWS)? == Some(Unfit::Undecodable))
+        Ok(self.decode(values, Decoder::exact(nodes), row, NO_LOSS_ROWS_MAX)?.is_none())
+    }
+
+    /// Returns whether one of the first values cannot be decoded.
+    pub(super) fn contradict(
+        &self,
+        values: Values<'_>,
+        nodes: &[Node],
+        row: NodeId,
+    ) -> Result<bool, ViewError> {
+        Ok(self.decode(values, Decoder::new(nodes), row, PAGE_ROWS)? == Some(Unfit::Undecodable))
     }
 
     fn decode(
         &self,
-        tag: u8,
-        nodes: &[Node],
+        values: Values<'_>,
+        mut decoder: Decoder<'_>,
         row: NodeId,
         rows_max: usize,
     ) -> Result<Option<Unfit>, ViewError> {
-        let mut decoder = Decoder::new(nodes);
         let mut rows = 0;
         let mut bytes = 0;
-        self.find(tag, |key, value| {
+        self.find(values, PAGE_ROWS, |key, value| {
             rows += 1;
             bytes += key.len() + value.len();
             if rows > rows_max || bytes > PROOF_BYTES_MAX {
@@ -90,18 +138,62 @@ impl<'a> StoredRows<'a> {
         })
     }
 
+    /// Returns the first result of `look`, which gets each key in the state with its value.
     fn find<T>(
         &self,
-        tag: u8,
+        values: Values<'_>,
+        page_rows: usize,
         mut look: impl FnMut(&Bytes, &Bytes) -> Option<T>,
     ) -> Result<Option<T>, ViewError> {
-        let mut after: Option<Bytes> = None;
-        loop {
-            let Scan { mut pairs, done } = self.page(tag, after.as_deref(), PAGE_ROWS)?;
-            let found = pairs.iter().find_map(|(key, value)| look(key, value));
-            after = pairs.pop().map(|(key, _)| key);
-            if found.is_some() || done || after.is_none() {
+        let tag = match values {
+            Values::Table(tag) => tag,
+            Values::Queue(name) => {
+                let low = keys::job_by_key(self.module, &queue_prefix(name));
+                return self.find_between(&low, &keys::end(&low), page_rows, |key, id| {
+                    let job = jobs::find(self.state, self.module, key, id)?;
+                    Ok(job.and_then(|job| look(key, &job.payload)))
+                });
+            }
+        };
+
+        // Only a module that is written by hand has the last tag, whose end lies outside its store.
+        let stored = |prefix: &[u8], key: &[u8]| Bytes::from([&self.space, prefix, key].concat());
+        let ranges = match tag.checked_add(1) {
+            None => vec![(stored(&[], &[tag]), keys::end(&self.space))],
+            Some(next_tag) => {
+                Vec::from_iter((self.relocation.segments(&[tag], &[next_tag]).into_iter()).map(
+                    |Segment { prefix, low, high }| (stored(prefix, &low), stored(prefix, &high)),
+                ))
+            }
+        };
+        for (low, high) in ranges {
+            let found = self.find_between(&low, &high, page_rows, |key, row| Ok(look(key, row)))?;
+            if found.is_some() {
                 return Ok(found);
+            }
+        }
+        Ok(None)
+    }
+
+    fn find_between<T>(
+        &self,
+        low: &[u8],
+        high: &[u8],
+        page_rows: usize,
+        mut look: impl FnMut(&Bytes, &Bytes) -> Result<Option<T>, ViewError>,
+    ) -> Result<Option<T>, ViewError> {
+        let mut low = low.to_vec();
+        loop {
+            let range = Range { low: &low, high, reverse: false };
+            let Scan { pairs, done } = self.state.scan(range, page_rows, PAGE_BYTES)?;
+            for (key, value) in &pairs {
+                if let Some(found) = look(key, value)? {
+                    return Ok(Some(found));
+                }
+            }
+            match pairs.last() {
+                Some((last, _)) if !done => low = [last, &[0][..]].concat(),
+                _ => return Ok(None),
             }
         }
     }

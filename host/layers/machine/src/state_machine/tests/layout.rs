@@ -1,6 +1,10 @@
 //! Tests of the check of a version against the layout of the stored rows.
 
 mod bank;
+mod chain_versions;
+mod chains;
+mod conversions;
+mod edges;
 mod random_types;
 mod random_versions;
 mod sequences;
@@ -114,7 +118,7 @@ fn a_field_goes_with_the_token_and_comes_back_only_with_its_type() {
 fn the_plan_lists_each_change() {
     let mut bank = Bank::with("amount", ANN);
     assert_eq!(bank.changes("signed_note", Weight::Misread).len(), 1);
-    assert_eq!(bank.changes("signed_note", Weight::Lost).len(), 1);
+    assert_eq!(bank.changes("signed_note", Weight::Dropped).len(), 1);
     assert_eq!(bank.changes("signed_note", Weight::Harmless), ["table rows: row.cents is new"]);
 }
 

@@ -7,6 +7,7 @@ use quorate_wire::{Body, Codec, Constraint, Operator, Value};
 
 use super::super::cluster::*;
 use super::super::support::*;
+use super::service::Sdk;
 use super::versions::{Account, NAMES, native};
 use crate::state_machine::{MachineView, Migration, Plan, RowPlan};
 use crate::types::{
@@ -52,17 +53,18 @@ fn done(outcome: Outcome) -> Result<(), String> {
 impl Bank {
     pub fn at(level: Level) -> Self {
         let mut runtime = Runtime::without_engine();
+        let sdk = if level < Level::NINTH { Sdk::Fifth } else { Sdk::Present };
         for name in NAMES {
-            runtime = runtime.with_native(name.as_bytes(), native(name, NAME, true));
+            runtime = runtime.with_native(name.as_bytes(), native(name, NAME, sdk));
             let old = format!("{name}{OLD}");
-            runtime = runtime.with_native(old.as_bytes(), native(name, NAME, false));
+            runtime = runtime.with_native(old.as_bytes(), native(name, NAME, Sdk::Fourth));
         }
         Self::on(runtime, level)
     }
 
     /// Returns a bank whose versions are the native modules of a runtime.
     pub fn on(runtime: Runtime, level: Level) -> Self {
-        let runtime = runtime.with_native(b"default", native("plain", "m", false));
+        let runtime = runtime.with_native(b"default", native("plain", "m", Sdk::Fourth));
         let disk = Disk::memory();
         let mut cluster = Cluster::empty_on(&disk, &runtime);
         cluster.push(voters(&[1]));
@@ -95,7 +97,7 @@ impl Bank {
         Self { cluster: self.cluster.restart(&self.disk, &self.runtime), ..self }
     }
 
-    fn view(&self) -> MachineView {
+    pub fn view(&self) -> MachineView {
         self.cluster.node.machine.view()
     }
 
@@ -183,6 +185,22 @@ impl Bank {
         assert_eq!(stopped, None);
         self.cluster.host(PlaceCommand::MigrateStep { since, step }.at(AT));
         true
+    }
+
+    /// Runs the job that is due first.
+    pub fn run_job(&mut self) {
+        let id = self.view().place(AT).first_job.clone().expect("a job waits");
+        self.cluster.host(PlaceCommand::RunJob(id).at(AT));
+    }
+
+    /// Returns the reason why the steps of a migration have stopped.
+    pub fn stopped(&self) -> Option<String> {
+        self.view().place(AT).migration.clone()?.stopped
+    }
+
+    /// Returns the outcome of the latest activation.
+    pub fn last_attempt(&self) -> Result<(), String> {
+        done(self.view().whole_history().unwrap().pop().unwrap().0.outcome)
     }
 
     pub fn put(&mut self, id: u32, account: Account) -> Result<(), String> {

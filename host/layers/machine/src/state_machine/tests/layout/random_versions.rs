@@ -127,7 +127,7 @@ fn play(dice: &mut Dice) {
     let runtime = versions.iter().fold(Runtime::without_engine(), |runtime, version| {
         runtime.with_native(version.number.to_string().as_bytes(), Arc::new(version.clone()))
     });
-    let mut bank = Bank::on(runtime, Level::EIGHTH);
+    let mut bank = Bank::on(runtime, dice.pick(&[Level::EIGHTH, Level::NINTH]));
     let mut written = BTreeMap::new();
     for _ in 0..STEPS {
         let next = dice.below(VERSIONS).to_string();

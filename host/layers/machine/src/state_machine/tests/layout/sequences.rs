@@ -8,6 +8,7 @@ use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 
 use super::bank::{Approval, Bank};
+use super::service::Sdk;
 use super::versions::{Account, NAMES, native};
 use crate::types::Level;
 
@@ -143,8 +144,8 @@ proptest! {
     })]
 
     #[test]
-    fn each_row_reads_as_it_was_written(first in version(), steps in prop::collection::vec(step(), 1..40)) {
-        let mut bank = Bank::at(Level::EIGHTH);
+    fn each_row_reads_as_it_was_written(level in select(vec![Level::EIGHTH, Level::NINTH]), first in version(), steps in prop::collection::vec(step(), 1..40)) {
+        let mut bank = Bank::at(level);
         let mut written = Written::default();
         bank.activate(first, Approval::None).unwrap();
         let mut last = first.to_owned();
@@ -171,7 +172,7 @@ proptest! {
             }
             if let Some(version) = bank.active() {
                 version.clone_into(&mut last);
-                written.follow(version, native(version, "", true).describe().schema);
+                written.follow(version, native(version, "", Sdk::Present).describe().schema);
                 written.assert_read_by(&bank, version);
             }
         }

@@ -16,19 +16,28 @@ use crate::wasm::{
 /// With this fuel, a step on an index takes two rows.
 const FUEL: u64 = 100_000;
 
+/// The release whose SDK has built a module.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sdk {
+    /// 0.4.0 declares no layout.
+    Fourth,
+    /// 0.5.0 declares no extension.
+    Fifth,
+    Present,
+}
+
 /// A text is a `CALL`, as a request and as a command. Bytes are the constraints of a `SELECT`.
 pub struct Service<M> {
     name: &'static str,
     version: String,
-    /// False for a module as the SDK of release 0.4.0 has built it.
-    has_layout: bool,
+    sdk: Sdk,
     machine: PhantomData<fn() -> M>,
 }
 
 impl<M: Machine> Service<M> {
-    pub fn new(name: &'static str, variant: &str, has_layout: bool) -> Self {
-        let version = format!("1.0.0-{}.{has_layout}", variant.replace('_', "-"));
-        Self { name, version, has_layout, machine: PhantomData }
+    pub fn new(name: &'static str, variant: &str, sdk: Sdk) -> Self {
+        let version = format!("1.0.0-{}.{sdk:?}", variant.replace('_', "-"));
+        Self { name, version, sdk, machine: PhantomData }
     }
 
     fn call(store: &mut Store<'_, '_>, text: &str) -> Result<Reply, Failure> {
@@ -63,7 +72,11 @@ impl<M: Machine + 'static> Native for Service<M> {
 
     fn api(&self) -> Option<Api> {
         let mut api = M::api()?;
-        api.layout = api.layout.filter(|_| self.has_layout);
+        match (self.sdk, &mut api.layout) {
+            (Sdk::Fourth, layout) => *layout = None,
+            (Sdk::Fifth, Some(layout)) => layout.extension = None,
+            _ => {}
+        }
         Some(api)
     }
 
@@ -97,6 +110,16 @@ impl<M: Machine + 'static> Native for Service<M> {
         Self::call(&mut Store(space), str::from_utf8(command).unwrap())
     }
 
+    fn run_job(
+        &self,
+        space: &mut NativeStore<'_>,
+        _: &EntryContext,
+        key: &[u8],
+        payload: &[u8],
+    ) -> Result<(), Failure> {
+        M::run_job(&Context::default(), &mut Store(space), key, payload)
+    }
+
     fn migrate(
         &self,
         space: &mut NativeStore<'_>,
@@ -116,7 +139,7 @@ impl<M: Machine + 'static> Native for Service<M> {
     }
 }
 
-struct Store<'a, 'b>(&'a mut NativeStore<'b>);
+pub struct Store<'a, 'b>(pub &'a mut NativeStore<'b>);
 
 impl ReadStore for Store<'_, '_> {
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use quorate_guest::*;
 
-use super::service::Service;
+use super::service::{Sdk, Service};
 use crate::wasm::Native;
 
 /// An account as clients see it.
@@ -184,9 +184,9 @@ macro_rules! versions {
         pub const NAMES: &[&str] = &[$(stringify!($name)),*];
 
         /// Returns a version as the module `module`.
-        pub fn native(name: &str, module: &'static str, has_layout: bool) -> Arc<dyn Native> {
+        pub fn native(name: &str, module: &'static str, sdk: Sdk) -> Arc<dyn Native> {
             match name {
-                $(stringify!($name) => Arc::new(Service::<$name::Module>::new(module, name, has_layout)),)*
+                $(stringify!($name) => Arc::new(Service::<$name::Module>::new(module, name, sdk)),)*
                 _ => panic!("there is no version {name}"),
             }
         }

@@ -1,0 +1,120 @@
+//! Jobs whose keys and payloads have types, which the host compares at each activation.
+
+use std::marker::PhantomData;
+
+use quorate_wire::layout::{NodeId, Nodes, QueueLayout, queue_prefix};
+use quorate_wire::{Codec, Failure};
+
+use crate::access;
+use crate::key::Key;
+use crate::machine::{Context, undecodable};
+use crate::store::{Job, WriteStore};
+
+/// [Jobs](Job) with keys of the type `K` and payloads of the type `P`. The function with the
+/// attribute `job` runs them.
+///
+/// ```
+/// # use quorate_guest::{*, testing::Harness};
+/// #[service]
+/// mod bank {
+///     use quorate_guest::*;
+///
+///     #[table(account)]
+///     const CENTS: Table<u64, u64> = Table::new(1);
+///     const PAYMENTS: JobQueue<u64, u64> = JobQueue::new("payments");
+///
+///     #[command]
+///     fn order(context: &Context, store: &mut dyn WriteStore, account: u64, cents: u64) {
+///         PAYMENTS.put(store, &account, context.time_us + 20_000_000, &cents);
+///     }
+///
+///     #[job(PAYMENTS)]
+///     fn pay(_: &Context, store: &mut dyn WriteStore, account: u64, cents: u64)
+///     -> Result<(), Failure> {
+///         CENTS.put(store, &account, &cents);
+///         Ok(())
+///     }
+/// }
+///
+/// # fn main() -> Result<(), Failure> {
+/// let mut bank = Harness::<bank::Module>::new();
+/// bank.text("CALL order(7, 1001)")?;
+/// assert_eq!(bank.run_jobs()?, 0);
+/// bank.time_us += 20_000_000;
+/// assert_eq!(bank.run_jobs()?, 1);
+/// # Ok(()) }
+/// ```
+pub struct JobQueue<K, P> {
+    name: &'static str,
+    types: PhantomData<fn() -> (K, P)>,
+}
+
+impl<K: Key, P: Codec> JobQueue<K, P> {
+    /// Creates a queue. Waiting jobs are stored under `name`, which has letters, digits, `_` and
+    /// `-`.
+    pub const fn new(name: &'static str) -> Self {
+        let mut rest = name.as_bytes();
+        while let [sign, others @ ..] = rest {
+            let is_allowed = sign.is_ascii_alphanumeric() || matches!(sign, b'_' | b'-');
+            assert!(is_allowed, "the name of a queue has only letters, digits, '_' and '-'");
+            rest = others;
+        }
+        Self { name, types: PhantomData }
+    }
+
+    /// Adds a job, or replaces the job with this key. `due_us` is as in [`Job::due_us`].
+    pub fn put(&self, store: &mut dyn WriteStore, key: &K, due_us: u64, payload: &P) {
+        store.put_job(&Job { key: self.job_key(key), due_us, payload: payload.pack() });
+    }
+
+    /// Removes a job, whether it exists or not.
+    pub fn delete(&self, store: &mut dyn WriteStore, key: &K) {
+        store.delete_job(&self.job_key(key));
+    }
+
+    fn job_key(&self, key: &K) -> Vec<u8> {
+        let mut bytes = queue_prefix(self.name);
+        key.encode_key(&mut bytes);
+        bytes
+    }
+}
+
+type Ran = Result<(), Failure>;
+type Run = Box<dyn Fn(&Context, &mut dyn WriteStore, &[u8], &[u8]) -> Ran>;
+
+/// A queue of any types, with its function.
+pub struct JobHandler {
+    name: &'static str,
+    types: fn(&mut Nodes) -> (NodeId, NodeId),
+    run: Run,
+}
+
+impl JobHandler {
+    pub fn new<K: Key + 'static, P: Codec + 'static>(
+        queue: JobQueue<K, P>,
+        function: fn(&Context, &mut dyn WriteStore, K, P) -> Ran,
+    ) -> Self {
+        let run: Run = Box::new(move |context, store, mut key, payload| {
+            let key = K::decode_key(&mut key).map_err(undecodable)?;
+            function(context, store, key, P::unpack(payload).map_err(undecodable)?)
+        });
+        Self { name: queue.name, types: access::types::<K, P>, run }
+    }
+
+    pub(super) fn layout(&self, nodes: &mut Nodes) -> QueueLayout {
+        let (key, payload) = (self.types)(nodes);
+        QueueLayout { name: self.name.to_owned(), key, payload }
+    }
+
+    /// Runs a job, or returns `None` if the job is not in this queue.
+    pub(super) fn run(
+        &self,
+        context: &Context,
+        store: &mut dyn WriteStore,
+        key: &[u8],
+        payload: &[u8],
+    ) -> Option<Ran> {
+        let own_key = key.strip_prefix(&queue_prefix(self.name)[..])?;
+        Some((self.run)(context, store, own_key, payload))
+    }
+}

@@ -1,0 +1,88 @@
+//! Weighs the stored rows that a version does not declare.
+
+use quorate_wire::layout::TableLayout;
+
+use super::merge::{Merge, Rigour};
+use super::record::RecordedTable;
+use super::review::{Entry, Reviewer, SchemaChange};
+use super::{RowChange, Weight};
+use crate::types::ViewError;
+
+impl Reviewer<'_> {
+    /// Weighs a recorded table whose tag the version does not use, and keeps its layout.
+    pub(super) fn left_out(&mut self, recorded: &RecordedTable) -> Result<(), ViewError> {
+        let old = &recorded.layout;
+        if !self.has_keys(old.tag)? {
+            return Ok(());
+        }
+        if !self.recorded.unused_tables.contains(&old.tag)
+            && let Some(change) = self.loss(recorded)?
+        {
+            self.add(old, change);
+        }
+
+        // Such a module may have tables that it does not describe, and may have migrated them.
+        if self.version.is_assumed && self.version.migrates_by_hand() {
+            return Ok(());
+        }
+        let mut copy = Merge::new(&self.record.nodes, &[], Rigour::Lenient, &mut self.next.nodes);
+        let Entry { key, row } = copy.entries(Some(Entry::of(old)), None, "");
+        let layout = TableLayout { key, row, indexes: Vec::new(), ..old.clone() };
+        self.next.tables.push(RecordedTable { layout, is_assumed: recorded.is_assumed });
+        self.next_extension.unused_tables.insert(old.tag);
+        Ok(())
+    }
+
+    fn loss(&self, recorded: &RecordedTable) -> Result<Option<RowChange>, ViewError> {
+        let old = &recorded.layout;
+        let is_served = matches!(self.version.change, SchemaChange::InSteps { .. });
+        let (weight, text) = match self.successor(old) {
+            Some(_) if is_served && !self.version.is_assumed => (
+                Weight::Misread,
+                format!("no constant in the `mod` serves its rows, which have number {}", old.tag),
+            ),
+            Some(new) if self.is_filled_by_hand(new)? => {
+                (Weight::NotChecked, format!("the migration moves it to number {}", new.tag))
+            }
+            Some(new) => {
+                (Weight::Misread, format!("its rows have number {}, not {}", old.tag, new.tag))
+            }
+            None if self.version.is_assumed => {
+                let is_new_doubt = self.circumstances.is_strict && !recorded.is_assumed;
+                let text = "this version does not say how it reads these rows";
+                return Ok(is_new_doubt.then(|| RowChange::unproven(text)));
+            }
+            None => (Weight::Unused, "it is gone, and its rows stay stored".to_owned()),
+        };
+        Ok(Some(RowChange::new(weight, text)))
+    }
+
+    /// Names the rows that belong to no known table, such as one outside the `mod`.
+    pub(super) fn other_tags(&mut self) -> Result<(), ViewError> {
+        if self.version.is_assumed {
+            return Ok(());
+        }
+        let source = self.version.layout.extension.as_ref().and_then(|it| it.other_tables);
+        let has_changed =
+            self.recorded.other_tables.zip(source).is_some_and(|(old, new)| old != new);
+        self.next_extension.other_tables = source.or(self.recorded.other_tables);
+
+        for tag in 0..u8::MAX {
+            // A constant outside the `mod` may go on with the rows of a table that is gone.
+            if self.is_declared(tag) || self.record.table(tag).is_some() && !has_changed {
+                continue;
+            }
+            if self.record.abandoned.contains(&tag) {
+                self.next.abandoned.insert(tag);
+            } else if self.has_rows(tag)? {
+                let text = format!("the rows with number {tag} belong to no constant in the `mod`");
+                self.review.changes.push(if has_changed {
+                    RowChange::unproven(text + ", and the source of such tables has changed")
+                } else {
+                    RowChange::new(Weight::NotChecked, text)
+                });
+            }
+        }
+        Ok(())
+    }
+}
