@@ -1,6 +1,8 @@
 //! Runs the commands of the guides for authors of modules and rules, compiles their code, and
 //! compares the output with the guides.
 
+mod large_table;
+mod meanings;
 mod versions;
 
 use std::io::{BufRead, BufReader};
@@ -87,6 +89,17 @@ impl Reader {
         self.folder = PathBuf::from(place.trim());
         self.share_target();
         ended.out
+    }
+
+    /// Builds the crate in the current folder with this source, and returns a new file.
+    fn build(&mut self, source: &str, file: &str) -> String {
+        write(&self.folder, source);
+        let name = self.folder.file_name().expect("a crate has a folder").display().to_string();
+        self.run(&format!(
+            "cargo build --release --target wasm32-unknown-unknown && quorate module pack \
+             target/wasm32-unknown-unknown/release/{name}.wasm --out {file}.wasm"
+        ));
+        self.folder.join(format!("{file}.wasm")).display().to_string()
     }
 
     /// Shares the target folder, so that the dependencies of the SDK are not compiled in each run.

@@ -10,7 +10,7 @@ use quorate_tests::guide::blocks;
 use quorate_tests::{Cluster, Ended, Frontend, eventually};
 use serde_json::json;
 
-use super::{GUIDE, Reader, write};
+use super::{GUIDE, Reader};
 
 /// The pause of a client between two tasks.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -57,21 +57,21 @@ fn build_all() -> [String; 6] {
             assert!(source.contains(old), "the source lacks {old}");
             source = source.replacen(old, new, 1);
         }
-        write(&reader.folder, &source);
-        reader.run(&format!(
-            "cargo build --release --target wasm32-unknown-unknown && quorate module pack \
-             target/wasm32-unknown-unknown/release/tasks.wasm --out {number}.wasm"
-        ));
-        reader.folder.join(format!("{number}.wasm")).display().to_string()
+        reader.build(&source, &number.to_string())
     })
+}
+
+/// Returns the token in the plan that a command has printed.
+pub(super) fn token_of(ended: &Ended) -> Option<String> {
+    let line = ended.out.lines().find(|line| line.starts_with("| Token"))?;
+    Some(line.split('|').nth(2)?.trim().to_owned())
 }
 
 /// Publishes a file, with the token if its plan has one.
 fn publish(frontend: &Frontend, file: &str) -> Ended {
     let plain = frontend.module(&["publish", "--stamp", file]);
-    let line = plain.out.lines().find(|line| line.starts_with("| Token"));
-    match line.and_then(|line| line.split('|').nth(2)) {
-        Some(token) => frontend.module(&["publish", "--stamp", file, "--breaking", token.trim()]),
+    match token_of(&plain) {
+        Some(token) => frontend.module(&["publish", "--stamp", file, "--breaking", &token]),
         None => plain,
     }
 }
@@ -124,7 +124,10 @@ fn no_call_fails_and_no_task_changes_in_a_rename_a_conversion_an_index_and_a_rol
             publish(frontend, file).expect(code, &[said]);
         }
         clients_go_on();
-        frontend.module(&["rollback", "tasks"]).expect(0, &["activated"]);
+        let asked = frontend.module(&["rollback", "tasks"]);
+        let token = token_of(&asked).expect("the notes would get lost");
+        asked.expect(1, &["row.note is gone", &format!("add --breaking {token}")]);
+        frontend.module(&["rollback", "tasks", "--breaking", &token]).expect(0, &["activated"]);
         clients_go_on();
         drop(running);
         clients.into_iter().flat_map(|it| it.join().expect("no call has failed")).collect()
