@@ -3,6 +3,7 @@
 mod call;
 mod codec;
 mod data;
+mod definitions;
 mod fields;
 mod fingerprints;
 mod key;

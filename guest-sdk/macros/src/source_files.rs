@@ -10,13 +10,12 @@ const FOLDERS_MAX: usize = 10_000;
 /// Returns the parsed files. The compiler reports a file that cannot be read or parsed, if the
 /// crate uses that file.
 pub fn read(crate_folder: &Path) -> Vec<syn::File> {
-    let mut folders: Vec<_> = crates(crate_folder).iter().map(|it| it.join("src")).collect();
+    let mut folders: Vec<_> = crates(crate_folder).into_iter().collect();
     let mut files = Vec::new();
     for _ in 0..FOLDERS_MAX {
         let Some(folder) = folders.pop() else { break };
         for path in fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path()) {
-            // A test is not a part of the module.
-            if path.file_stem().is_some_and(|name| name == "tests") {
+            if !may_be_source(&path) {
                 continue;
             }
             if path.is_dir() {
@@ -28,6 +27,15 @@ pub fn read(crate_folder: &Path) -> Vec<syn::File> {
         }
     }
     files
+}
+
+/// Returns false for tests, for the output of builds, for the SDK and for other crates.
+fn may_be_source(path: &Path) -> bool {
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    let is_at_top = path.with_file_name("Cargo.toml").exists();
+    let is_other = ["target", "examples", "benches", "node_modules", "sdk"].contains(&&*name);
+    let is_crate = path.join("Cargo.toml").exists();
+    !(name == "tests" || name.starts_with('.') || is_crate || is_at_top && is_other)
 }
 
 /// Returns the folder of a crate, and those of its local dependencies except the SDK.

@@ -29,7 +29,7 @@ pub struct StoreOptions {
     pub run_job: Option<TokenStream>,
 }
 
-fn optional(value: Option<&TokenStream>) -> TokenStream {
+pub fn optional(value: Option<&TokenStream>) -> TokenStream {
     match value {
         Some(value) => quote!(::core::option::Option::Some(#value)),
         None => quote!(::core::option::Option::None),

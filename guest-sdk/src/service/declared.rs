@@ -178,7 +178,7 @@ impl Declarations {
         let extension = LayoutExtension {
             queues,
             hand_schemas: self.migrate.map(|_| (self.hand_schemas)()).unwrap_or_default(),
-            other_tables: sources.other_tables.map(Fingerprint),
+            other_rows: sources.other_rows(),
             job_decoder: sources.job_decoder.map(Fingerprint),
         };
         let mut layout = Layout {

@@ -68,12 +68,27 @@ pub struct LayoutExtension {
     pub queues: Vec<QueueLayout>,
     /// The schemas that the author has listed for the function with the attribute `migrate`.
     pub hand_schemas: Vec<u32>,
-    /// The fingerprint of the source that declares tables outside of the `mod`.
-    pub other_tables: Option<Fingerprint>,
+    pub other_rows: OtherRows,
     /// The fingerprint of the source that decodes jobs for the attribute `run_job`.
     pub job_decoder: Option<Fingerprint>,
 }
-codec!(struct LayoutExtension { queues, hand_schemas, other_tables, job_decoder });
+codec!(struct LayoutExtension { queues, hand_schemas, other_rows, job_decoder });
+
+/// The fingerprints of the source that uses rows which no constant in the `mod` declares.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OtherRows {
+    /// Those of the constants outside the `mod`, by their tags.
+    pub tables: BTreeMap<u8, Fingerprint>,
+    /// That for all other tags, if any code may use them.
+    pub rest: Option<Fingerprint>,
+}
+codec!(struct OtherRows { tables, rest });
+
+impl OtherRows {
+    pub fn of_tag(&self, tag: u8) -> Option<Fingerprint> {
+        self.tables.get(&tag).copied().or(self.rest)
+    }
+}
 
 /// A hash of source code. The host cannot tell what that code does, but sees when it changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

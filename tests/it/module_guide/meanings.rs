@@ -80,14 +80,15 @@ fn a_changed_meaning_is_refused_or_asks_and_other_changes_need_no_token() {
     reader.run("quorate module new bank && cd bank");
     let cluster = Cluster::start(1);
     let (frontend, client) = (&cluster.frontends[0], cluster.frontends[0].mariadb());
-    let mut publish = |edits: &[[&str; 2]]| {
+    let mut publish = |edits: &[[&str; 2]], options: &[&str]| {
         let source = edits.iter().fold(SOURCE.to_owned(), |source, [old, new]| {
             assert!(source.contains(old), "the source lacks {old}");
-            source.replacen(old, new, 1)
+            source.replace(old, new)
         });
-        frontend.module(&["publish", "--stamp", &reader.build(&source, "next")])
+        frontend
+            .module(&[&["publish", "--stamp", &reader.build(&source, "next")], options].concat())
     };
-    publish(&[]).expect(0, &["activated"]);
+    publish(&[], &[]).expect(0, &["activated"]);
     client.ok("SET module = 'bank'; CALL fill()");
     let has_limits = || client.ok("SET module = 'bank'; CALL limits()").rows() == [["1001"], ["7"]];
     quorate_tests::eventually("the due job has run", || has_limits().then_some(()));
@@ -95,18 +96,27 @@ fn a_changed_meaning_is_refused_or_asks_and_other_changes_need_no_token() {
     for (edit, reason) in [
         (["Money(u64)", "Money(i64)"], "(Money), whose source has changed"),
         (["days: u64", "days: i64"], "the source that decodes them has changed"),
-        (["OUTSIDE: Table<u32, u64>", "OUTSIDE: Table<u32, i64>"], "such tables has changed"),
+        (["OUTSIDE: Table<u32, u64>", "OUTSIDE: Table<u32, i64>"], "may use them has changed"),
     ] {
-        let asked = publish(&[edit]);
+        let asked = publish(&[edit], &[]);
         assert!(token_of(&asked).is_some(), "{}", asked.out);
         asked.expect(1, &[reason]);
     }
     let signed_job = [["JobQueue<u32, u64>", "JobQueue<u32, i64>"], ["cents: u64", "cents: i64"]];
-    publish(&signed_job).expect(1, &["queue payments: payload changes from u64 to i64"]);
-    let refused = publish(&MISREADING_MIGRATION);
+    publish(&signed_job, &[]).expect(1, &["queue payments: payload changes from u64 to i64"]);
+    let refused = publish(&MISREADING_MIGRATION, &[]);
     assert!(!refused.err.contains("--limit 0"), "{}", refused.err);
     refused.expect(1, &["as #[migrate] reads it: row changes from u64 to i64"]);
 
-    publish(&[["days > 0", "days > 1"]]).expect(0, &["not checked", "activated"]);
+    publish(&[["days > 0", "days > 1"]], &[]).expect(0, &["not checked", "activated"]);
     assert!(has_limits());
+
+    // The rows of a removed table stay protected from a constant outside the `mod`.
+    let moved =
+        ["LIMITS: Table<u32, u64> = Table::new(2)", "QUOTAS: Table<u32, u64> = Table::new(3)"];
+    let removed = [moved, ["LIMITS.", "QUOTAS."]];
+    let token = token_of(&publish(&removed, &[])).expect("a table is gone");
+    publish(&removed, &["--breaking", &token, "--limit", "0"]).expect(0, &["activated"]);
+    let taken_over = [removed[0], removed[1], ["u64> = Table::new(9)", "i64> = Table::new(2)"]];
+    publish(&taken_over, &[]).expect(1, &["the rows with number 2 belong to no constant"]);
 }

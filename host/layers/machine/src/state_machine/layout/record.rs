@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use quorate_wire::layout::{
-    Fingerprint, INCOMPLETE_INDEXES, Layout, Node, QueueLayout, TableLayout,
+    Fingerprint, INCOMPLETE_INDEXES, Layout, Node, OtherRows, QueueLayout, TableLayout,
 };
 use quorate_wire::{Codec, DecodeError, Reader, Writer, codec};
 
@@ -64,7 +64,8 @@ pub struct RecordExtension {
     pub unused_queues: BTreeSet<String>,
     /// The same for jobs without a queue.
     pub has_unused_jobs: bool,
-    pub other_tables: Option<Fingerprint>,
+    /// The fingerprints of the last versions that could use such rows.
+    pub other_rows: OtherRows,
     pub job_decoder: Option<Fingerprint>,
     /// The tags of the tables that were converted before the latest migration in steps began.
     pub converted: BTreeSet<u8>,
@@ -72,7 +73,7 @@ pub struct RecordExtension {
     pub accepts_unproven: bool,
 }
 codec!(struct RecordExtension {
-    unused_tables, queues, unused_queues, has_unused_jobs, other_tables, job_decoder, converted,
+    unused_tables, queues, unused_queues, has_unused_jobs, other_rows, job_decoder, converted,
     accepts_unproven,
 });
 

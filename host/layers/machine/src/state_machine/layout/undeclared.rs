@@ -1,6 +1,6 @@
 //! Weighs the stored rows that a version does not declare.
 
-use quorate_wire::layout::TableLayout;
+use quorate_wire::layout::{OtherRows, TableLayout};
 
 use super::merge::{Merge, Rigour};
 use super::record::RecordedTable;
@@ -62,14 +62,26 @@ impl Reviewer<'_> {
         if self.version.is_assumed {
             return Ok(());
         }
-        let source = self.version.layout.extension.as_ref().and_then(|it| it.other_tables);
-        let has_changed =
-            self.recorded.other_tables.zip(source).is_some_and(|(old, new)| old != new);
-        self.next_extension.other_tables = source.or(self.recorded.other_tables);
+        let extension = self.version.layout.extension.as_ref();
+        let used = extension.map(|it| it.other_rows.clone()).unwrap_or_default();
+        let recorded = self.recorded.other_rows.clone();
+        self.next_extension.other_rows = used.clone();
+        if used.rest.is_none() {
+            // Rows that this version does not use keep the fingerprint of their last user.
+            let tables = recorded.tables.clone().into_iter().chain(used.tables.clone()).collect();
+            self.next_extension.other_rows = OtherRows { tables, rest: recorded.rest };
+        }
 
         for tag in 0..u8::MAX {
-            // A constant outside the `mod` may go on with the rows of a table that is gone.
-            if self.is_declared(tag) || self.record.table(tag).is_some() && !has_changed {
+            // Code outside the `mod` may take over the rows of a table that is gone. Any other rows
+            // without a fingerprint are from a version whose SDK made none.
+            let was_declared = self.record.table(tag).is_some();
+            let has_changed = match (recorded.of_tag(tag), used.of_tag(tag)) {
+                (Some(old), Some(new)) => old != new,
+                (None, Some(_)) => was_declared,
+                (_, None) => false,
+            };
+            if self.is_declared(tag) || was_declared && !has_changed {
                 continue;
             }
             if self.record.abandoned.contains(&tag) {
@@ -77,7 +89,7 @@ impl Reviewer<'_> {
             } else if self.has_rows(tag)? {
                 let text = format!("the rows with number {tag} belong to no constant in the `mod`");
                 self.review.changes.push(if has_changed {
-                    RowChange::unproven(text + ", and the source of such tables has changed")
+                    RowChange::unproven(text + ", and the source that may use them has changed")
                 } else {
                     RowChange::new(Weight::NotChecked, text)
                 });
