@@ -47,7 +47,7 @@ impl Services {
         if properties.len() > KEYS_MAX {
             return Err(failed(format!("at most {KEYS_MAX} keys in one statement")));
         }
-        let warnings = remove_foreign(&mut properties)?;
+        let mut warnings = remove_foreign(&mut properties)?;
         if !warnings.is_empty() {
             self.check_privilege(context, &[SystemPrivilege::Operate]).await?;
         }
@@ -61,12 +61,8 @@ impl Services {
         if let Some((twice, _)) = checked.iter().find(|(key, _)| !names.insert(key)) {
             return Err(failed(format!("'{twice}' is set twice")));
         }
-        let sets_fuel = checked.iter().any(|(key, _)| key == MODULE_FUEL);
-        if sets_fuel && self.cluster.machine().view().level() < Level::NINTH {
-            let level = Level::NINTH;
-            return Err(failed(format!(
-                "{MODULE_FUEL} needs cluster version {level}; run `quorate upgrade` first"
-            )));
+        if let Some((_, value)) = checked.iter().find(|(key, _)| key == MODULE_FUEL) {
+            warnings.extend(check_module_fuel(&self.cluster.machine().view(), value)?);
         }
         self.check_backups(context, &checked).await?;
         if backup_location(&checked).is_some() {
@@ -128,6 +124,22 @@ pub(crate) fn overlay_settings(config: &DynamicConfig, view: &MachineView) {
 fn backup_location(settings: &[(String, String)]) -> Option<&str> {
     let found = settings.iter().find(|(key, url)| key == "backup_location" && !url.is_empty());
     found.map(|(_, url)| url.as_str())
+}
+
+/// Refuses the setting below its level, and warns of each name for which it has no effect yet.
+fn check_module_fuel(view: &MachineView, value: &str) -> Result<Vec<Warning>, Failure> {
+    let level = Level::NINTH;
+    if view.level() < level {
+        let advice = "run `quorate upgrade` first";
+        return Err(failed(format!("{MODULE_FUEL} needs cluster version {level}; {advice}")));
+    }
+    let warning = |name| Warning {
+        code: errors::OTHER.number,
+        message: format!(
+            "no module '{name}' is active beside the default one; SHOW MODULES lists them"
+        ),
+    };
+    Ok(view.unaffected_by_fuel(value).into_iter().map(warning).collect())
 }
 
 /// Removes the keys that only StarRocks has, and returns a warning for each.

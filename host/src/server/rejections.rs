@@ -21,9 +21,9 @@ pub(super) async fn log_rejections(machine: Machine) {
         let module = names(&machine.view());
         tracing::warn!(
             %module,
-            "commands were rejected since the last such line: {}. The cause is a defect of the \
-             module: ROLLBACK MODULE activates the previous one. /metrics counts such commands in \
-             quorate_module_rejected_total",
+            "commands were rejected since the last such line: {}. Unless an operator has aborted \
+             them, the cause is a defect of the module: ROLLBACK MODULE activates the previous \
+             one. /metrics counts such commands in quorate_module_rejected_total",
             since(&told, &counts)
         );
         told = counts;

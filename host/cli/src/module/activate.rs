@@ -114,7 +114,7 @@ pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> R
         remedies: &[Remedy::Breaking, Remedy::Quorum],
     };
 
-    // A token belongs to the step between two versions, so the statement must name the previous one.
+    // A token belongs to the step between two versions, so the statement names the previous one.
     if arguments.breaking.is_some()
         && let Some(previous) = activation.plan(&mut client).await?.to_module
     {

@@ -86,6 +86,12 @@ pub async fn watch(client: &mut Client, beside: Option<&str>) -> Result<(), Exit
     loop {
         let modules = rows(client, "SHOW MODULES", TIMEOUT).await?;
         let Some(PendingMigration { progress, is_stopped }) = find(&modules, beside) else {
+            if beside.is_some()
+                && !modules.rows.iter().any(|row| is_active_in(&modules, row, beside))
+            {
+                let advice = "its migration goes on when it is activated again";
+                return Err(anyhow!("the module has been deactivated; {advice}").into());
+            }
             if shown.is_some() {
                 table::print("the migration is complete")?;
             }
@@ -103,11 +109,13 @@ pub async fn watch(client: &mut Client, beside: Option<&str>) -> Result<(), Exit
     }
 }
 
+fn is_active_in(modules: &Rows, row: &Row, beside: Option<&str>) -> bool {
+    let cell = |column| table::cell(modules, row, column);
+    let place = if cell("Kind").as_deref() == Some("beside") { cell("Name") } else { None };
+    place.as_deref() == beside && cell("ActiveSinceLsn").is_some()
+}
+
 fn find(modules: &Rows, beside: Option<&str>) -> Option<PendingMigration> {
-    let is_in_place = |row: &&Row| {
-        let is_beside = table::cell(modules, row, "Kind").as_deref() == Some("beside");
-        let place = if is_beside { table::cell(modules, row, "Name") } else { None };
-        place.as_deref() == beside
-    };
-    modules.rows.iter().filter(is_in_place).find_map(|row| PendingMigration::of(modules, row))
+    let mut active = modules.rows.iter().filter(|row| is_active_in(modules, row, beside));
+    active.find_map(|row| PendingMigration::of(modules, row))
 }

@@ -62,6 +62,13 @@ impl Registry {
 }
 
 impl MachineView {
+    /// Returns the names in a value of the setting that no module beside the default one has.
+    #[doc(hidden)]
+    pub fn unaffected_by_fuel<'v>(&self, value: &'v str) -> Vec<&'v str> {
+        let names = parse(value).unwrap_or_default().into_keys();
+        names.filter(|name| self.place(Some(name)).active.is_none()).collect()
+    }
+
     /// Returns the limits that commands and jobs of a module would have in a place.
     #[doc(hidden)]
     pub fn limits_at(&self, place: Option<&str>, declared: Limits) -> Limits {
