@@ -143,7 +143,10 @@ fn a_module_that_was_written_by_hand_keeps_its_rows_and_each_incompatible_call_i
     assert_eq!(client.ask("GET", "events", "").body, "its own route");
     assert_eq!(client.ask("GET", "openapi.json", "").body, "there is POST /reserve");
 
-    frontend.module(&["publish", modules::SEATS, "--limit", "0"]).expect(0, &["activated"]);
+    // The host has no record of what the first version has stored.
+    let asked = frontend.module(&["publish", modules::SEATS, "--limit", "0"]);
+    asked.expect(1, &["not checked: table seats: the layout of its rows is not recorded"]);
+    publish(frontend, modules::SEATS, "1.0.0");
     assert_eq!(taken(&client), json!([7, 8]));
     let called = root.ok("SET module = 'seats'; CALL reserve('Aida', 9, guest => 'ANN')");
     assert_eq!(called.column("guest"), ["ANN"]);
@@ -246,6 +249,9 @@ fn a_command_that_lacks_fuel_succeeds_with_the_setting_that_its_error_names() {
     client.error(fill, "'module_fuel'");
     client.error("ADMIN SET FRONTEND CONFIG ('module_fuel' = 'seats=1')", "10000000 to");
 
+    let warned =
+        client.ok("ADMIN SET FRONTEND CONFIG ('module_fuel' = 'Seats=90000000'); SHOW WARNINGS");
+    assert!(warned.text.contains("no module 'Seats' is active"), "{}", warned.text);
     client.ok("ADMIN SET FRONTEND CONFIG ('module_fuel' = 'seats=90000000')");
     client.ok(fill);
     let shown = client.ok("SHOW MODULE 'seats@1.0.0'");

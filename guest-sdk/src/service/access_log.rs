@@ -37,9 +37,7 @@ impl AccessLog {
         sought: &[u8],
         found: impl IntoIterator<Item = (&'p [u8], &'p [u8])>,
     ) {
-        if access.is_some() {
-            self.find(sought, AccessKind::Lookup, access);
-        }
+        self.find(sought, AccessKind::Lookup, access);
         if access.is_none_or(|access| access.kind == AccessKind::Read) {
             for (key, value) in found {
                 self.note_row(AccessKind::Read, access, key, value);

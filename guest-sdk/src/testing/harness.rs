@@ -16,7 +16,7 @@ use super::cleanup::Cleanups;
 use super::conversions::convert_tables;
 use super::documents::MemoryDocuments;
 use super::fuel::Fuel;
-use super::indexes::build_indexes;
+use super::indexes::{build_indexes, distrust_indexes};
 use super::memory::{Event, MemoryStore};
 use super::replay::{Entry, Log, Work, assert_same_digest, run};
 use super::requests::History;
@@ -316,6 +316,7 @@ impl<M: Machine> Harness<M> {
             if !N::describe().migrates_from.contains(&from) {
                 return Err(refusal(format!("the module does not migrate from schema {from}")));
             }
+            distrust_indexes::<N>(&mut next.store);
             let mut again = next.store.clone();
             let migrated = follow(|cursor| N::migrate(&mut next.store, from, cursor));
             let repeated = follow(|cursor| N::migrate(&mut again, from, cursor));
@@ -336,7 +337,7 @@ impl<M: Machine> Harness<M> {
     }
 
     /// Activates another version that can read and write rows of this version's schema, on a copy
-    /// of the state. Only conversions have run; [`migrate_step`](Harness::migrate_step) does the rest.
+    /// of the state. Only conversions run; [`migrate_step`](Harness::migrate_step) does the rest.
     ///
     /// # Errors
     /// Fails if the new version does not serve this schema.

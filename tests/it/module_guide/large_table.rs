@@ -17,6 +17,9 @@ const ROWS: u64 = 40_000;
 const BATCH_ROWS: u64 = 400;
 /// The pause of the client between two deposits.
 const PAUSE: Duration = Duration::from_millis(10);
+/// The pause between two looks at the progress. The check before it has a low priority, and needs
+/// an idle processor.
+const LOOK_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Clients see euros in both versions. The second one stores cents, under longer keys.
 const SOURCE: &str = r#"// src/lib.rs
@@ -27,7 +30,7 @@ mod bank {
     use super::*;
 
     type Id = u32;
-    type Amount = u32;
+    type Amount = i32;
     const PER_EURO: Amount = 1;
 
     #[derive(Data, Codec)]
@@ -41,7 +44,7 @@ mod bank {
     #[command]
     fn open(store: &mut dyn WriteStore, first: u32, count: u32) {
         for id in first..first + count {
-            ACCOUNTS.put(store, &id.into(), &Account { amount: Amount::from(id) * PER_EURO });
+            ACCOUNTS.put(store, &id.into(), &Account { amount: id as Amount * PER_EURO });
         }
     }
 
@@ -60,11 +63,11 @@ export!(bank::Module);
 const CONVERTED: [[&str; 2]; 4] = [
     ["#[service]", "#[service(schema = 2, serves = [1])]"],
     ["Id = u32", "Id = u64"],
-    ["Amount = u32", "Amount = i64"],
+    ["Amount = i32", "Amount = i64"],
     [
         "Amount = 1;",
         "Amount = 100;
-         #[derive(Codec)] struct Old { amount: u32 }
+         #[derive(Codec)] struct Old { amount: i32 }
          #[convert(ACCOUNTS, from = 1)]
          fn in_cents(id: u32, old: Old) -> (u64, Account) {
              (id.into(), Account { amount: i64::from(old.amount) * PER_EURO })
@@ -131,12 +134,16 @@ fn a_large_table_is_converted_under_writes_though_the_leader_is_killed_before_an
         let (runs, stop) = channel();
         let depositor = scope.spawn(move || deposit(&client, rows, &stop));
         let publish = ["publish", "--stamp", &second, "--limit", "0", "--timeout", "3600"];
-        let publisher = scope.spawn(move || observer.module(&publish));
+        let (publishes, end) = channel::<()>();
+        let publisher = scope.spawn(move || {
+            let _publishes = publishes;
+            observer.module(&publish)
+        });
         for stage in ["tables for version", "from schema 1"] {
             // The wait grows with the table. It ends at the latest with the command.
             let has_begun = |it: &&str| it.starts_with(stage) && !it.ends_with(", 0 steps done");
             while !sql.ok("SHOW MODULES").column("Migration").iter().any(has_begun) {
-                if publisher.is_finished() {
+                if end.recv_timeout(LOOK_INTERVAL) != Err(RecvTimeoutError::Timeout) {
                     let ended = publisher.join().expect("the command has run");
                     panic!("{stage} was not seen: {}{}", ended.out, ended.err);
                 }

@@ -228,7 +228,7 @@ impl Host<'_> {
         let before = self.in_force(order.to);
         let consent = self.registry.consent(self.beside.as_deref(), order);
         let ended = if before.0 == Some(order.to) && self.has_stopped() {
-            // The module is active, but its migration has stopped. The cause may be repaired by now.
+            // The module is active, but its migration has stopped. The cause may be repaired.
             self.resume_migration(consent)
         } else {
             match self.allowed(order) {
@@ -299,7 +299,8 @@ impl Host<'_> {
         match change {
             SchemaChange::Same => {}
             SchemaChange::InSteps { from } => {
-                self.begin_migration(from, first_cursor(target, SchemaWay { from, to: schema }));
+                let way = SchemaWay { from, to: schema };
+                self.begin_migration(from, first_cursor(target, way, self.registry.level));
             }
             SchemaChange::First | SchemaChange::Whole { .. } => {
                 self.set_schema(&description.name, schema);

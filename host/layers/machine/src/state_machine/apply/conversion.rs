@@ -1,9 +1,9 @@
 //! An activation that waits until its tables are converted in steps.
 //!
 //! The order waits as a scheduled activation, and the active version goes on serving. The leader
-//! proposes the steps that fill the [copy](super::copy), as it does for indexes. The last step checks
-//! the order again and switches. If a step fails, the activation is refused: only the copy has
-//! changed, and further steps remove it.
+//! proposes the steps that fill the [copy](super::copy), as it does for indexes. The last step
+//! checks the order again and switches. If a step fails, the activation is refused: only the copy
+//! has changed, and further steps remove it.
 
 use quorate_wire::Failure;
 
@@ -108,7 +108,7 @@ impl Host<'_> {
         Ok(self.record(order.to, caller, before, outcome(Ok(affected))?)?)
     }
 
-    /// Does some work for the waiting order. A refusal ends that order, and not the present command.
+    /// Does some work for the waiting order. A refusal ends that order, not the present command.
     fn convert_or_give_up(
         &mut self,
         work: impl FnOnce(&mut Self, &ActivationRequest) -> Result<(), Halt>,

@@ -50,7 +50,7 @@ fn rest_of(rows: &Rows, done: bool) -> Option<Vec<u8>> {
 }
 
 impl Host<'_> {
-    /// Takes a step towards a complete copy for a version, and returns whether the copy is complete.
+    /// Takes a step towards a complete copy for a version, and returns whether it is complete.
     pub fn prepare_copy(&mut self, target: &Installed) -> Result<bool, Halt> {
         let name = &target.description.name;
         let converter = self.converter(target)?;

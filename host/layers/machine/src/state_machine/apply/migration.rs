@@ -28,7 +28,7 @@ use crate::state_machine::keys;
 use crate::state_machine::layout::{Audit, Consent, CopyProgress, Record};
 use crate::state_machine::place::Active;
 use crate::state_machine::registry::{Installed, Migration};
-use crate::types::{Lsn, Outcome};
+use crate::types::{Level, Lsn, Outcome};
 use crate::wasm::{EntryContext, EntryRun, Fault, Module};
 
 /// Maximum number of steps in a whole migration. A longer one is refused. Each step has at most the
@@ -46,10 +46,11 @@ pub const MIGRATION_BYTES_MAX: u64 = 64 << 20;
 /// Maximum number of result pages of the check after a whole migration. A longer check is refused.
 pub const CHECK_PAGES_MAX: usize = 1024;
 
-/// Returns the cursor of the first step of a version. Its conversions have run before.
-pub fn first_cursor(target: &Installed, way: SchemaWay) -> Option<Vec<u8>> {
+/// Returns the cursor of the first step of a version. From level 9 on, its conversions have run
+/// before, or had no rows.
+pub fn first_cursor(target: &Installed, way: SchemaWay, level: Level) -> Option<Vec<u8>> {
     let layout = target.api.as_ref()?.layout.as_ref()?;
-    (!layout.conversions_on(way).is_empty()).then(after_conversions)
+    (level >= Level::NINTH && !layout.conversions_on(way).is_empty()).then(after_conversions)
 }
 
 impl Host<'_> {
@@ -309,8 +310,8 @@ fn whole_ended(run: &EntryRun, from: u32, outcome: Outcome) -> Halt {
 /// Returns the refusal of a migration for which all commands would wait too long.
 fn too_large(from: u32, what: &str) -> Halt {
     let message = format!(
-        "the migration {what}; a module that lists schema {from} in `serves` migrates or \
-         converts any number of rows, in steps between other commands"
+        "the migration {what}; a module that lists schema {from} in `serves` migrates any number \
+         of rows, in steps between other commands"
     );
     refuse(message)
 }

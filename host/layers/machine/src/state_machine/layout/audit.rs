@@ -2,8 +2,8 @@
 //! that these rows have.
 //!
 //! A migration may read a row that it has written itself, so the audit remembers the writer of each
-//! key. A read is compared with that writer, or else with the record. At the end, the last writer of
-//! each row is compared with the layout that will read the row.
+//! key. A read is compared with that writer, or else with the record. At the end, the last writer
+//! of each row is compared with the layout that will read the row.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -223,8 +223,8 @@ impl Audit {
             (None, None) => return Vec::new(),
         };
 
-        // A type with fewer fields may only look at the rows. Their other values are at stake if the
-        // table changes, or if the type has fields in their place, which would be empty.
+        // A type with fewer fields may only look at the rows. Their other values are at stake if
+        // the table changes, or if the type has fields in their place, which would be empty.
         let (mut changes, has_new_parts) = compare(old, side_of(reader), rigour);
         let may_lose = has_new_parts || self.changing_uses().any(|it| it.tag == reader.tag);
         changes.retain(|change| match change.weight {
@@ -239,6 +239,13 @@ impl Audit {
     /// A search with another type of key finds nothing. That is meant if the migration gives the
     /// table such keys.
     fn judge_lookup(&self, lookup: &TableUse, next: &Record) -> Vec<RowChange> {
+        let has_index = |record: &Record| {
+            record.tables.iter().flat_map(|it| &it.layout.indexes).any(|it| it.tag == lookup.tag)
+        };
+        if has_index(&self.record) && !has_index(next) {
+            return vec![RowChange::unproven("it is an index that this version does not declare")];
+        }
+
         let (Some((old_nodes, table)), Some((nodes, entry))) =
             (self.stored(lookup.tag, next), side_of(lookup))
         else {

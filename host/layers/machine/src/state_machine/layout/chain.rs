@@ -8,6 +8,7 @@ use super::merge::{Merge, Pair, Rigour};
 use super::review::{Reviewer, SchemaChange};
 use super::{RowChange, Weight};
 use crate::faults::{Repair, lacks};
+use crate::types::ViewError;
 
 impl<'a> Reviewer<'a> {
     fn way(&self) -> Option<SchemaWay> {
@@ -92,6 +93,24 @@ impl<'a> Reviewer<'a> {
         merge.run(Pair { old: Some(conversion.key), new: Some(table.key) }, "");
         merge.run(Pair { old: Some(conversion.row), new: Some(table.row) }, "");
         merge.changes.iter().all(|change| change.weight == Weight::NotChecked)
+    }
+
+    /// Weighs the conversions of tables outside the `mod`, of which the layout has no rows.
+    pub(super) fn undeclared_conversions(&mut self) -> Result<(), ViewError> {
+        let (Some(way), true) = (self.way(), self.circumstances.is_strict) else { return Ok(()) };
+        for ConversionLayout { tag, from_schema, .. } in &self.version.layout.conversions {
+            let is_on_way = *from_schema == way.from || way.passes(*from_schema);
+            if !is_on_way || self.is_declared(*tag) {
+                continue;
+            }
+            let text = format!("the converted table with number {tag} is no constant in the `mod`");
+            if matches!(self.version.change, SchemaChange::InSteps { .. }) {
+                self.review.changes.push(RowChange::new(Weight::Misread, text));
+            } else if self.has_keys(*tag)? {
+                self.review.changes.push(RowChange::unproven(text));
+            }
+        }
+        Ok(())
     }
 
     /// Weighs the author's migration, and what a migration in steps needs of the version.

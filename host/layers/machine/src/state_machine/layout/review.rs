@@ -171,6 +171,7 @@ impl<'a> Reviewer<'a> {
         }
         self.other_tags()?;
         self.jobs()?;
+        self.undeclared_conversions()?;
         self.migration();
 
         // A module of which nothing is known, such as the catalog, still needs no record.

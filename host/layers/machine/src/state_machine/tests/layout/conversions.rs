@@ -240,3 +240,14 @@ fn a_successor_goes_on_with_moving_the_copy_and_converts_no_row_twice() {
     clients.bank.activate("second", Approval::None).unwrap();
     clients.finish_with("second");
 }
+
+#[test]
+fn the_harness_converts_before_the_new_version_serves_and_not_again_in_its_steps() {
+    let mut first = testing::Harness::<first::Module>::new();
+    first.text("CALL put(0, 7)").unwrap();
+    let before = first.text("CALL all()").unwrap();
+    let mut second = first.serve::<second::Module>().unwrap();
+    assert_eq!(second.text("CALL all()").unwrap(), before);
+    while second.migrate_step().unwrap() {}
+    assert_eq!(second.text("CALL all()").unwrap(), before);
+}

@@ -90,6 +90,7 @@ macro_rules! versions {
 }
 
 const PLAIN: Plain = Plain { cents: 1001 };
+const OUTSIDE: Table<u32, Signed> = Table::new(9);
 
 versions! {
     plain () 1, PLAIN; { const ROWS: Table<u32, Plain> = Table::new(1); }
@@ -164,6 +165,22 @@ versions! {
             let total = BY_CENTS.keys(store, &1001).count() as u64;
             ROWS.put(store, &1, &Totalled { cents: 1001, total });
             Ok(None)
+        }
+    }
+    reads_former_index (schema = 3, migrates_from = [2]) 1, Totalled::default(); {
+        const ROWS: Table<u32, Totalled> = Table::new(1);
+        #[migrate]
+        fn counted(store: &mut dyn WriteStore, _: u32, _: Option<&[u8]>) -> Stepped {
+            let total = Index::<u32, Plain, i64>::new(2, |_, _| None).keys(store, &1001).count();
+            ROWS.put(store, &1, &Totalled { cents: 1001, total: total as u64 });
+            Ok(None)
+        }
+    }
+    converts_outside (schema = 2, serves = [1]) 1, PLAIN; {
+        const ROWS: Table<u32, Plain> = Table::new(1);
+        #[convert(OUTSIDE, from = 1)]
+        fn with_sign(Plain { cents }: Plain) -> Signed {
+            Signed { cents: cents as i64 }
         }
     }
     third (schema = 3) 1, Totalled::default(); {
@@ -268,6 +285,23 @@ fn a_migration_finds_all_rows_in_an_index_that_is_new() {
     let mut bank = Bank::filled("plain");
     bank.activate("counts_by_new_index", Approval::None).unwrap();
     assert_eq!(bank.shown(), "Totalled { cents: 1001, total: 1 }");
+    bank.assert_asks("reads_former_index", Approval::None, "an index that this version does not");
+}
+
+#[test]
+fn a_table_outside_the_mod_is_not_converted_in_steps() {
+    Bank::filled("plain").assert_refused("converts_outside", "is no constant in the `mod`");
+}
+
+#[test]
+fn the_harness_runs_the_conversions_and_reads_the_indexes_as_the_host_does() {
+    let mut first = testing::Harness::<plain::Module>::new();
+    first.text("CALL fill()").unwrap();
+    let skipped = first.activate::<third::Module>().unwrap();
+    let counted = first.activate::<counts_by_new_index::Module>().unwrap();
+    let totals =
+        [skipped.store, counted.store].map(|it| Table::<u32, Totalled>::new(1).get(&it, &1));
+    assert_eq!(totals.map(|row| row.unwrap().total), [1001, 1]);
 }
 
 #[test]
