@@ -386,7 +386,7 @@ fn measure(
         sinking.follow(&validator, &operator, opcode, offset);
         validator.op(offset, &operator)?;
 
-        tail.follow(&operator)?;
+        tail.follow(&operator, validator.control_stack_height())?;
         operands_max = operands_max.max(validator.operand_stack_height());
         has_call |= is_call(&operator);
         if let Operator::LocalGet { local_index } = operator {

@@ -37,15 +37,11 @@ impl Tail {
         Self { instructions: 0, blocks: vec![0] }
     }
 
-    /// Follows a valid instruction.
-    pub fn follow(&mut self, operator: &Operator<'_>) -> wasmparser::Result<()> {
+    /// Follows a valid instruction, after which the validator has `open_blocks`.
+    pub fn follow(&mut self, operator: &Operator<'_>, open_blocks: u32) -> wasmparser::Result<()> {
         self.instructions += 1;
         match operator {
-            Operator::Block { .. } => self.blocks.push(0),
-            Operator::Loop { .. } => {
-                self.blocks.push(0);
-                self.instructions = 0;
-            }
+            Operator::Loop { .. } => self.instructions = 0,
             Operator::If { .. } => self.blocks.push(self.instructions),
             Operator::Else => {
                 let at_condition = self.blocks.last().copied().unwrap_or_default();
@@ -67,9 +63,11 @@ impl Tail {
                     self.branch(target?);
                 }
             }
-            Operator::Return => self.branch(self.blocks.len() as u32 - 1),
+            Operator::Return => self.branch(open_blocks - 1),
             _ => {}
         }
+        // Features that the engine will refuse have blocks too, such as `try_table`.
+        self.blocks.resize(open_blocks as usize, 0);
 
         let leaves = matches!(
             operator,

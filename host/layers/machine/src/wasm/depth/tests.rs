@@ -124,3 +124,12 @@ fn a_module_cannot_name_the_counter() {
         count_in_module(&file, DepthLimit(9), false, &mut Counted::default()).unwrap_err();
     assert!(refusal.to_string().contains("unknown global"), "{refusal}");
 }
+
+#[test]
+fn a_block_of_a_refused_feature_does_not_confuse_the_counter() {
+    let plain = wat::parse_str("(module (func (try_table) return))").unwrap();
+    let limit = Stack::of(Purpose::Apply, Level::NEWEST).limit.unwrap();
+    let counted = count_in_module(&plain, limit, true, &mut Counted::default());
+    let engine = engine(Purpose::Apply, Codegen::Native, Level::NEWEST).unwrap();
+    assert!(counted.and_then(|bytes| Module::new(&engine, bytes)).is_err());
+}
