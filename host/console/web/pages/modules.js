@@ -42,7 +42,7 @@ const TONES = {
 
 /** The properties of a plan that its dialog does not list: most are for programs. */
 const UNLISTED = `Verdict VerdictCode Token Digest Gate FromModule ToName Voters MissingVoter
-  RefusingFrontend`.split(/\s+/);
+  RefusingFrontend ToModule ConvertsFirst`.split(/\s+/);
 
 /** @param {Row} row */
 const idOf = (row) => `${row.Name}@${row.Version}`;
@@ -109,12 +109,14 @@ function propertiesIn(plan) {
 async function plan(statement, signal) {
   const result = await read(`EXPLAIN ${statement}`, signal);
   const first = propertiesIn(result);
-  const isActivation = statement.startsWith("ACTIVATE");
   const token = first.Token;
-  const explained = isActivation && token ? `${statement} BREAKING ${text(token)}` : statement;
+  // A rollback takes no token, so one that loses values is the activation of the previous version.
+  const isLossy = statement.startsWith("ROLLBACK") && token && first.ToModule;
+  const head = isLossy ? `ACTIVATE MODULE ${text(first.ToModule)}` : statement;
+  const isActivation = head.startsWith("ACTIVATE");
+  const approval = isActivation && token ? ` BREAKING ${text(token)}` : "";
   // Without its token, each breaking change would be refused.
-  const final =
-    explained === statement ? first : propertiesIn(await read(`EXPLAIN ${explained}`, signal));
+  const final = approval ? propertiesIn(await read(`EXPLAIN ${head}${approval}`, signal)) : first;
   const allows = final.VerdictCode === "ACTIVATES";
   const rows = result.rows.filter(([key]) => !UNLISTED.includes(key ?? ""));
   const from = first.FromModule;
@@ -122,12 +124,11 @@ async function plan(statement, signal) {
   const view = [
     listed({ ...result, rows }),
     !allows && notice("bad", final.Verdict),
-    allows &&
-      token &&
-      notice("warn", "This breaks clients that use what the plan lists as breaking."),
+    allows && token && notice("warn", "This accepts all that the plan lists as breaking."),
     warnings(result),
   ];
-  return { view, allows, statement: statement + source + explained.slice(statement.length) };
+  const done = first.ConvertsFirst === "true" ? "The conversion has begun" : undefined;
+  return { view, allows, statement: head + source + approval, done };
 }
 
 /**

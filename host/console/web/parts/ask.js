@@ -41,6 +41,7 @@ const TOAST_MS = 5000;
  * @property {View} view
  * @property {boolean} allows false if the action would fail or do nothing
  * @property {string} [statement] replaces the action's statement, to tie it to this plan
+ * @property {string} [done] replaces the action's message after success
  *
  * @typedef {object} Action
  * @property {string} title
@@ -154,7 +155,7 @@ function statementOf(action, values) {
 function Question({ action }) {
   const first = action.fields?.map((one) => [one.key, one.value ?? one.choices?.[0] ?? ""]);
   const [values, setValues] = useState(/** @type {Values} */ (Object.fromEntries(first ?? [])));
-  const [state, setState] = useState(/** @type {{runs?: true, error?: string, end?: View}} */ ({}));
+  const [state, setState] = useState(/** @type {{runs?: true, error?: string, end?: View, done?: string}} */ ({}));
   const fields = action.fields?.filter((field) => field.shown?.(values) ?? true) ?? [];
   const isFilled = fields.every((field) => field.optional || values[field.key]);
   const wanted = isFilled ? statementOf(action, values) : "";
@@ -164,6 +165,7 @@ function Question({ action }) {
     plans && settled === wanted ? action.plan?.(wanted, signal, values) : undefined,
   );
   const statement = plan.data?.statement ?? wanted;
+  const done = plan.data?.done ?? action.done;
   const isReady = isFilled && !!(statement || !action.statement) && (!plans || plan.data?.allows);
   const secret = fields.filter((field) => field.type === "password").map(({ key }) => [key, "***"]);
   const shown = secret.length
@@ -177,9 +179,9 @@ function Question({ action }) {
     setState({ runs: true });
     try {
       const end = await (action.act?.(values, form) ?? send(action, statement, values));
-      if (end) setState({ end });
+      if (end) setState({ end, done });
       else if (asked.value === mine) close();
-      if (action.done && (!end || asked.value !== mine)) toast.set(action.done);
+      if (done && (!end || asked.value !== mine)) toast.set(done);
     } catch (error) {
       setState({ error: reason(error) });
       if (asked.value !== mine) toast.set(reason(error));
@@ -190,7 +192,7 @@ function Question({ action }) {
   const kind = `sheet ${action.plan || fields.some((one) => one.lines) ? "wide" : ""}`;
   if (state.end) {
     return html`<div class=${kind}>
-      <h2 id="question">${action.done ?? action.title}</h2>
+      <h2 id="question">${state.done ?? action.title}</h2>
       ${state.end}
       <footer><button type="button" ref=${focus} onClick=${close}>Close</button></footer>
     </div>`;
