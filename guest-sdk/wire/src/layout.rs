@@ -77,9 +77,9 @@ codec!(struct LayoutExtension { queues, hand_schemas, other_rows, job_decoder })
 /// The fingerprints of the source that uses rows which no constant in the `mod` declares.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OtherRows {
-    /// Those of the constants outside the `mod`, by their tags.
+    /// The fingerprints of the constants outside the `mod`, by their tags.
     pub tables: BTreeMap<u8, Fingerprint>,
-    /// That for all other tags, if any code may use them.
+    /// The fingerprint for all other tags, if any code may use them.
     pub rest: Option<Fingerprint>,
 }
 codec!(struct OtherRows { tables, rest });
