@@ -155,7 +155,9 @@ function statementOf(action, values) {
 function Question({ action }) {
   const first = action.fields?.map((one) => [one.key, one.value ?? one.choices?.[0] ?? ""]);
   const [values, setValues] = useState(/** @type {Values} */ (Object.fromEntries(first ?? [])));
-  const [state, setState] = useState(/** @type {{runs?: true, error?: string, end?: View, done?: string}} */ ({}));
+  const [state, setState] = useState(
+    /** @type {{runs?: true, error?: string, end?: View, done?: string}} */ ({}),
+  );
   const fields = action.fields?.filter((field) => field.shown?.(values) ?? true) ?? [];
   const isFilled = fields.every((field) => field.optional || values[field.key]);
   const wanted = isFilled ? statementOf(action, values) : "";
