@@ -12,7 +12,7 @@ use std::os::unix::fs::OpenOptionsExt;
 
 use bytes::Bytes;
 use quorate_sql::{ModuleStatement, ModuleVersion, RollbackModule};
-use quorate_wire::{Body, Column, Failure, Reply, Rows, errors};
+use quorate_wire::{Api, Body, Column, Failure, Reply, Rows, errors};
 use rustix::fs::OFlags;
 
 pub(super) use self::order::Order;
@@ -77,7 +77,13 @@ impl Services {
     async fn ordered(&self, context: &StatementContext, order: &Order) -> Reply {
         let machine = self.cluster.machine();
         let to = order.request.to;
-        let may_convert = machine.view().description(to).is_some_and(|it| !it.serves.is_empty());
+
+        // No other activation waits for this frontend, which may be unable to run the module yet.
+        let target = machine.view().modules().into_iter().find(|it| it.manifest.digest == to);
+        let may_convert = target.is_some_and(|ModuleStatus { description, manifest, .. }| {
+            let layout = Api::of_description(&manifest.description).and_then(|api| api.layout);
+            !description.serves.is_empty() && layout.is_some_and(|it| !it.conversions.is_empty())
+        });
         if may_convert && self.barrier.catch_up(context.deadline).await.is_ok() {
             let view = machine.view();
             let scheduled = view.place(order.place()).scheduled.as_ref();

@@ -68,8 +68,7 @@ const CONVERTED: [[&str; 2]; 4] = [
         "Amount = 1;",
         "Amount = 100;
          #[derive(Codec)] struct Old { amount: i32 }
-         #[convert(ACCOUNTS, from = 1)]
-         fn in_cents(id: u32, old: Old) -> (u64, Account) {
+         #[convert(ACCOUNTS, from = 1)] fn in_cents(id: u32, old: Old) -> (u64, Account) {
              (id.into(), Account { amount: i64::from(old.amount) * PER_EURO })
          }",
     ],

@@ -70,6 +70,8 @@ pub struct ShowArguments {
 pub(super) enum Remedy {
     Beside,
     Breaking,
+    /// The token of a rollback, which needs it only for a loss of values.
+    Loss,
     Quorum,
 }
 
@@ -111,7 +113,7 @@ pub async fn rollback(endpoints: &Endpoints, arguments: &RollbackArguments) -> R
         gate: arguments.gate,
         schedule: None,
         token: None,
-        remedies: &[Remedy::Breaking, Remedy::Quorum],
+        remedies: &[Remedy::Loss, Remedy::Quorum],
     };
 
     // A token belongs to the step between two versions, so the statement names the previous one.
@@ -207,6 +209,9 @@ impl Activation<'_> {
             }
             Remedy::Breaking if !is_approved => {
                 Some(format!("to accept the breaking changes, add --breaking {}", plan.token()?))
+            }
+            Remedy::Loss if plan.is_refused && !is_approved && missing_voters.is_empty() => {
+                Some(format!("to accept a loss of values, add --breaking {}", plan.token()?))
             }
             Remedy::Quorum if has_only_majority => {
                 Some("to go on with a majority of the voters, add --quorum".to_owned())

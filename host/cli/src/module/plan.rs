@@ -29,7 +29,7 @@ pub struct ActivationPlan {
     /// The rows for people.
     pub rows: Rows,
     /// True if the frontend has said by a code that it would refuse.
-    is_refused: bool,
+    pub is_refused: bool,
 }
 
 /// The modules and the frontends of a plan.

@@ -111,7 +111,8 @@ async function plan(statement, signal) {
   const first = propertiesIn(result);
   const token = first.Token;
   // A rollback takes no token, so one that loses values is the activation of the previous version.
-  const isLossy = statement.startsWith("ROLLBACK") && token && first.ToModule;
+  const isRefused = first.VerdictCode === "REFUSED";
+  const isLossy = statement.startsWith("ROLLBACK") && isRefused && token && first.ToModule;
   const head = isLossy ? `ACTIVATE MODULE ${text(first.ToModule)}` : statement;
   const isActivation = head.startsWith("ACTIVATE");
   const approval = isActivation && token ? ` BREAKING ${text(token)}` : "";
@@ -124,7 +125,7 @@ async function plan(statement, signal) {
   const view = [
     listed({ ...result, rows }),
     !allows && notice("bad", final.Verdict),
-    allows && token && notice("warn", "This accepts all that the plan lists as breaking."),
+    allows && approval && notice("warn", "This accepts all that the plan lists as breaking."),
     warnings(result),
   ];
   const done = first.ConvertsFirst === "true" ? "The conversion has begun" : undefined;

@@ -5,7 +5,7 @@ use quorate_wire::{Description, Failure, errors};
 use super::breaking::warnings;
 use super::layout::{Consent, RowChange, Weight};
 use super::{MachineView, Plan};
-use crate::types::{ActivationRequest, BreakingApproval, ViewError};
+use crate::types::{ActivationRequest, ViewError};
 
 /// The part of a plan that is about the stored rows, and its warnings.
 #[derive(Debug, Clone, Default)]
@@ -20,7 +20,7 @@ pub struct RowPlan {
     pub lost_on_rollback: Option<String>,
     /// True if the version becomes active only after its tables are converted in steps.
     pub converts_first: bool,
-    /// True if the activation needs the token, or may need it once its migration has run.
+    /// True if the token approves something, or may do so once the migration has run.
     pub may_need_token: bool,
     /// The things that some clients get wrong, and that need no approval.
     pub warnings: Vec<String>,
@@ -55,14 +55,11 @@ impl MachineView {
         let previous = previous.and_then(|active| registry.modules.get(&active.digest));
         let back = previous.map(|previous| review.way_back(previous, *schema, registry.level));
         let back = back.transpose().map_err(unreadable)?.unwrap_or_default();
-
-        // A rollback needs no token for what clients notice.
-        let is_rollback = order.approval == BreakingApproval::Waived && plan.refusal.is_none();
         let is_open = review.is_audited || review.summary(Weight::Pending).is_some();
         let rows = RowPlan {
             lost_on_rollback: back.unapproved_summary(Consent::of_rollback(registry.level)),
             converts_first: review.needs_copy,
-            may_need_token: is_open || !plan.breaks.is_empty() && !is_rollback,
+            may_need_token: is_open || !plan.breaks.is_empty(),
             changes: review.changes,
             misread_on_rollback: back.summary(Weight::Misread),
             unreadable_on_rollback: back.summary(Weight::Unreadable),
