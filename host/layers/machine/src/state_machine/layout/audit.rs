@@ -76,21 +76,22 @@ impl Registry {
         let (record, rows) = (self.record_of(state, module)?, StoredRows::new(state, module)?);
         let mut filled = BTreeSet::new();
         for tag in record.tables.iter().map(|table| table.layout.tag) {
-            filled.extend(rows.first(Values::Table(tag))?.and(Some(tag)));
+            if rows.first(Values::Table(tag))?.is_some() {
+                filled.insert(tag);
+            }
         }
         let doubts_unrecorded = !self.follows_assumed_service(state, module)?;
-        let (uses, writers, reads, is_incomplete, report_bytes) = Default::default();
         Ok(Audit {
             module: module.to_owned(),
             record,
             filled,
             converted,
             doubts_unrecorded,
-            uses,
-            writers,
-            reads,
-            is_incomplete,
-            report_bytes,
+            uses: Vec::new(),
+            writers: BTreeMap::new(),
+            reads: BTreeSet::new(),
+            is_incomplete: false,
+            report_bytes: 0,
         })
     }
 }
@@ -134,7 +135,9 @@ impl Audit {
             }
             let known = self.uses.iter().position(|known| *known == table_use);
             positions.push(known.unwrap_or(self.uses.len()));
-            self.uses.extend(known.is_none().then_some(table_use));
+            if known.is_none() {
+                self.uses.push(table_use);
+            }
         }
         for (position, key) in accesses {
             let position = *positions.get(position as usize)?;
