@@ -7,8 +7,7 @@ use crate::{Lines, folder, proto, read_list, sdk, source, workspace};
 
 /// The libraries with their folders, except the two that `VERSION.txt` lists and the tools of tests
 /// and builds.
-const CRATES: [(&str, &str); 12] = [
-    ("base2histogram", "host/base2histogram"),
+const CRATES: [(&str, &str); 11] = [
     ("catalog", "modules/catalog"),
     ("kv", "modules/kv"),
     ("lease", "modules/lease"),

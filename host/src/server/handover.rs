@@ -56,6 +56,7 @@ async fn hand_over_to(
         let asked = health.ask_all().await.into_iter();
         let among = among.unwrap_or(&known.voters);
         let voters = asked.filter(|asked| asked.node != own && among.contains(&asked.node));
+        let voters = voters.filter(|asked| !cluster.node().has_failed_to_take_over(asked.node));
         let voters = voters.filter_map(|asked| Some((asked.node, asked.status.ok()?)));
         let Some(to) = successor(voters, committed, applied_min) else { return };
         tracing::warn!(%to, "transferring leadership: {why}");

@@ -133,7 +133,7 @@ pub fn is_planned(name: &str) -> bool {
 /// are known from other implementations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Defect {
-    /// A leader that restarts continues in its term without an election.
+    /// Has no effect: openraft never lets a restarted leader continue in its term.
     LeaderRestore,
     /// A leader that lost its majority never pauses its heartbeats, so the followers that it
     /// reaches elect no other leader.
@@ -202,6 +202,12 @@ pub enum Repair {
     /// A rollback that loses values needs the token.
     #[doc(hidden)]
     LossyRollbackAsks,
+    /// No message of a leader that cannot be called ends a pre-vote.
+    #[doc(hidden)]
+    LastingPreVotes,
+    /// A leader whose successor does not take over steps down.
+    #[doc(hidden)]
+    FailedHandoverEnds,
 }
 
 /// Takes a repair out of all frontends on this thread, or none.

@@ -46,6 +46,7 @@ mod service;
 mod snapshot;
 mod stages;
 mod state_machine;
+mod successors;
 mod terms;
 mod turns;
 mod wire;

@@ -21,6 +21,8 @@ impl RaftTypeConfig for TypeConfig {
     type Term = u64;
     type LeaderId = LeaderId;
     type Vote = Vote;
+    type Membership = Membership;
+    type MembershipEdit = openraft::ChangeMembers<NodeId, Peer>;
     type Payload = EntryPayload;
     type Entry = Entry;
     type AsyncRuntime = impls::TokioRuntime;
@@ -77,8 +79,8 @@ pub type Vote = openraft::impls::Vote<LeaderId>;
 /// A log entry.
 pub type Entry = openraft::Entry<LeaderId, EntryPayload>;
 /// The payload of a log entry: nothing, a batch of commands, or a membership.
-pub type EntryPayload = openraft::EntryPayload<Batch, NodeId, Peer>;
+pub type EntryPayload = openraft::EntryPayload<Batch, Membership>;
 /// The voters and learners of the cluster.
 pub type Membership = openraft::Membership<NodeId, Peer>;
 /// A membership and the id of the log entry that set it.
-pub type StoredMembership = openraft::StoredMembership<LeaderId, NodeId, Peer>;
+pub type StoredMembership = openraft::StoredMembership<LeaderId, Membership>;

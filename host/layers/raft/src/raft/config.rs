@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use openraft::{Config, ConfigError, SnapshotPolicy, StepDownPolicy};
 
-use crate::faults::{Defect, Repair, has_defect, lacks};
+use crate::faults::{Repair, lacks};
 use crate::storage::log::DiskSpeed;
 
 /// Longest election timeout that any frontend uses on a local network, in milliseconds.
@@ -194,24 +194,24 @@ pub(super) fn config(timing: &Timing) -> Result<Config, ConfigError> {
         // `node/timers.rs` sends heartbeats and starts elections. openraft uses these three only as
         // time limits.
         enable_tick: false,
+        // openraft's elections have their own timer, which would let a frontend stand although it
+        // is stalled or not admitted.
+        enable_elect: false,
         heartbeat_interval: limits.0,
         election_timeout_min: limits.1,
         election_timeout_max: limits.2,
         // Never skip a heartbeat: with at most seven voters heartbeats are cheap, and they renew
         // the lease while replication replies slowly under load.
         heartbeat_min_interval: Some(0),
-        // Entries are sent to followers before they are durable on the leader. A leader that
-        // restarted and kept its term could therefore reuse log ids for other entries.
-        enable_leader_restore: Some(has_defect(Defect::LeaderRestore)),
-        // A frontend that returns after a network partition must not depose a working leader.
-        enable_pre_vote: Some(true),
+        // A former leader would stand at its start, before it is admitted.
+        enable_leader_restore: Some(false),
         // `lease.rs` silences a leader that has lost its majority.
         quorum_loss_probe_interval: None,
         // A follower whose log became shorter lost acknowledged entries. Never accept that (see
         // `fence`).
         allow_log_reversion: None,
         // A peer that returns is called within half a second; by default it may take a second.
-        backoff: "10ms 20ms 50ms ...500ms".to_owned(),
+        backoff: Some("10ms 20ms 50ms ...500ms".to_owned()),
         // The log reader bounds requests and appends in bytes, so the entry counts may be high.
         max_payload_entries: 4096,
         max_append_entries: Some(4096),
@@ -244,7 +244,7 @@ mod tests {
         for profile in PROFILES {
             let config = config(&profile.into()).unwrap();
             assert_eq!(config.enable_leader_restore, Some(false));
-            assert_eq!(config.enable_pre_vote, Some(true));
+            assert!(!config.enable_elect && !config.enable_tick);
             assert_eq!(config.allow_log_reversion, None);
             assert_eq!(config.snapshot_policy, SnapshotPolicy::Never);
             assert_eq!(config.max_in_snapshot_log_to_keep, u64::MAX);

@@ -21,7 +21,7 @@
 //! The list contains only committed entries, because a later leader may replace all others.
 
 use openraft::errors::Unreachable;
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult};
 use tokio::sync::watch;
 
 use super::network::Error;
@@ -164,9 +164,9 @@ impl Fence {
     pub fn check_reply(
         &self,
         member: NodeId,
-        reply: StreamAppendResult<TypeConfig>,
-    ) -> Result<StreamAppendResult<TypeConfig>, Error> {
-        let Err(StreamAppendError::Conflict(missing)) = &reply else { return Ok(reply) };
+        reply: AppendResult<TypeConfig>,
+    ) -> Result<AppendResult<TypeConfig>, Error> {
+        let Err(AppendError::Conflict { log_id: missing, .. }) = &reply else { return Ok(reply) };
         let known = self.acknowledged(member);
         if known < Some(*missing) || has_defect(Defect::UncheckedLog) {
             return Ok(reply);

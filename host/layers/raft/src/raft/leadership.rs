@@ -49,7 +49,7 @@ impl Leadership {
             is_leader: server.state.is_leader() && server.current_leader == Some(server.id),
             leader,
             voters: membership.voter_ids().collect(),
-            learners: membership.learner_ids().collect(),
+            learners: membership.non_write_voter_ids().collect(),
             stalled,
             stopped: None,
         }

@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use openraft::Instant as _;
+use openraft::raft::VoteRequest;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -19,8 +21,10 @@ use super::config::{SILENT_TIME, Timing, WRITING_TIME};
 use super::pace::Paces;
 use super::read_index::read_state;
 use super::round_trips::RoundTrips;
+use super::service::stopped;
+use super::successors::Successors;
 use crate::faults::{Defect, Repair, has_defect, lacks};
-use crate::types::{LeaderId, Vote};
+use crate::types::{LeaderId, LogId, NodeId, Vote};
 
 /// The time without replies of a majority in which a leader sends no heartbeats, in leases. A
 /// leader that hears nothing would keep the followers that hear it from electing another. The
@@ -41,11 +45,14 @@ pub(super) struct Lease {
     /// While this frontend leads: its term.
     term: AtomicU64,
     /// The latest term whose leader is known to have handed over.
-    handed_over: AtomicU64,
+    handed_over: watch::Sender<u64>,
     /// The latest term for which this frontend has granted a pre-vote.
     promised: AtomicU64,
     /// True if this follower's calls to its leader have failed for long.
     is_neglected: AtomicBool,
+    /// The last leader that this follower could not call, and the last time when it could not.
+    uncalled: Mutex<Option<(NodeId, Instant)>>,
+    pub successors: Successors,
     /// Wakes the task that looks whether the leader's port is closed.
     pub stream_ended: Notify,
     /// The term of a leader whose stream has ended, and whose port was closed then.
@@ -71,18 +78,32 @@ impl Standing {
     }
 }
 
+/// Replaces the vote `own` of this frontend by a later one, as a refusal with that vote would. A
+/// leader steps down. Nobody is told, so no candidate can count the vote.
+pub(super) async fn adopt_vote(raft: &Raft, own: Vote, later: LeaderId) -> Result<(), Status> {
+    assert!(later > own.leader_id, "votes only grow");
+
+    // No entry here is as new as that vote, so this log id passes the comparison of the logs.
+    let last_log_id = Some(LogId { leader_id: later, index: 0 });
+    let vote = Vote { leader_id: later, committed: false };
+    let request = VoteRequest { vote, last_log_id, leadership_transfer_from: Some(own) };
+    raft.vote(request).await.map(drop).map_err(stopped)
+}
+
 impl Lease {
     pub fn new(round_trips: Arc<RoundTrips>, paces: Arc<Paces>) -> Self {
-        let (unanswered, term, handed_over, is_neglected) = Default::default();
+        let (unanswered, term, is_neglected) = Default::default();
         Self {
             round_trips,
             loaded: paces.log.positions().vote.map(|vote| vote.leader_id),
             paces,
             unanswered,
             term,
-            handed_over,
+            handed_over: watch::Sender::new(0),
             promised: AtomicU64::new(0),
             is_neglected,
+            uncalled: Mutex::default(),
+            successors: Successors::default(),
             stream_ended: Notify::new(),
             crashed: watch::Sender::new(None),
         }
@@ -137,12 +158,26 @@ impl Lease {
         vote.committed && *self.crashed.borrow() == Some(vote.leader_id.term)
     }
 
-    /// Notes whether this follower has been unable to call its leader for long. It then acts as if
+    /// Notes the leader that this follower has been unable to call for long. It then acts as if
     /// it heard no heartbeats, because the leader cannot know of voters that it does not reach.
-    pub fn note_neglect(&self, is_neglected: bool) {
+    pub fn note_neglect(&self, by_leader: Option<NodeId>) {
         // Followers would also leave a leader that hears nothing, and so hide that defect.
         let is_off = lacks(Repair::UncalledLeaderYields) || has_defect(Defect::NoQuorumProbe);
-        self.is_neglected.store(is_neglected && !is_off, Ordering::Relaxed);
+        let by_leader = by_leader.filter(|_| !is_off);
+        self.is_neglected.store(by_leader.is_some(), Ordering::Relaxed);
+        if let Some(leader) = by_leader {
+            *self.uncalled.lock() = Some((leader, Instant::now()));
+        }
+    }
+
+    /// Returns whether a candidate has just been a leader that this follower could not call. Its
+    /// own calls work and its log is the longest, so it would win each election. It gets no
+    /// pre-vote until the other voters have had their chance.
+    pub fn shuns(&self, candidate: NodeId) -> bool {
+        let chance = 2 * self.timing().own_election();
+        self.uncalled
+            .lock()
+            .is_some_and(|(leader, at)| leader == candidate && at.elapsed() < chance)
     }
 
     pub fn is_neglected(&self) -> bool {
@@ -153,6 +188,11 @@ impl Lease {
     pub fn note_term(&self, term: u64) {
         self.term.store(term, Ordering::Relaxed);
         self.note_interval(true);
+    }
+
+    /// Returns the term of the known leader, or 0.
+    pub fn term(&self) -> u64 {
+        self.term.load(Ordering::Relaxed)
     }
 
     /// Notes a heartbeat interval of this leader, and whether a majority has replied in it.
@@ -178,7 +218,7 @@ impl Lease {
     pub async fn hold_back_entries(&self) {
         let began = Instant::now();
         // A leader that hands over sends no heartbeats, and so gets no replies.
-        let stays = || !self.is_handed_over(self.term.load(Ordering::Relaxed));
+        let stays = || !self.is_handed_over(self.term());
         while self.is_deaf() && stays() && began.elapsed() < HOLD_BACK_TIME {
             sleep(self.round_trips.heartbeat()).await;
         }
@@ -224,11 +264,17 @@ impl Lease {
 
     /// Notes that the leader with this vote hands over.
     pub fn note_handover(&self, leader: &Vote) {
-        self.handed_over.fetch_max(leader.leader_id.term, Ordering::Relaxed);
+        self.handed_over.send_modify(|latest| *latest = leader.leader_id.term.max(*latest));
+    }
+
+    /// Waits until the leader of a term hands over.
+    pub async fn until_handed_over(&self, term: u64) {
+        // The wait cannot fail, because the sender lives in `self`.
+        let _ = self.handed_over.subscribe().wait_for(|latest| *latest == term).await;
     }
 
     /// Returns whether the leader of a term has handed over.
     pub fn is_handed_over(&self, term: u64) -> bool {
-        self.handed_over.load(Ordering::Relaxed) == term
+        *self.handed_over.borrow() == term
     }
 }

@@ -26,8 +26,8 @@ use openraft::errors::{
 };
 use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
@@ -55,6 +55,7 @@ use crate::types::{NodeId, Peer, TypeConfig, Vote};
 pub(super) type Error = RPCError<TypeConfig>;
 
 /// Creates a [`Sender`] for each peer when openraft asks for one.
+#[derive(Clone)]
 pub(super) struct Network {
     pub own: NodeId,
     pub peers: Arc<Peers>,
@@ -213,20 +214,20 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, Error> {
+    ) -> Result<AppendResult<TypeConfig>, Error> {
         let remote = self.remote()?;
         let acknowledged = self.fence.entries_for(self.target, &rpc);
         let call = self.beat(&remote, wire::heartbeat_out(&rpc, &acknowledged));
         let reply = self.call(RPCTypes::AppendEntries, option.hard_ttl(), call).await?;
         let reply = wire::appended_in(reply, TermLimit::of(&rpc.vote)).map_err(unusable)?;
-        Ok(self.fence.check_reply(self.target, self.ends().in_append(reply))?.into())
+        self.fence.check_reply(self.target, self.ends().in_append(reply))
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, Error>>, Error>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<TypeConfig>, Error>>, Error>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
@@ -240,6 +241,8 @@ impl RaftNetworkV2<TypeConfig> for Sender {
                     transfer: self.transfer.clone(),
                     fence: self.fence.clone(),
                     log: self.log.clone(),
+                    peers: self.peers.clone(),
+                    lease: self.lease.clone(),
                     chosen: Mutex::default(),
                     given_up: Notify::new(),
                 });
@@ -266,7 +269,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         let reply = self.call(RPCTypes::Vote, option.hard_ttl(), call).await?;
         let mut response = self.voted(&rpc, reply)?;
         self.ends().disown(&mut response.vote, rpc.vote.leader_id.term + 1);
-        remote.granted.note(&rpc, &response);
+        remote.granted.note(&response);
         Ok(response)
     }
 
@@ -308,6 +311,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, Error> {
         self.lease.note_handover(req.from_leader());
+        self.lease.successors.note_chosen(*req.to_node_id());
         let remote = self.remote()?;
         let mut client = remote.control.clone();
         let call = client.transfer_leader(remote.request(wire::transfer_out(&req)));

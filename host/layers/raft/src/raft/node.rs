@@ -1,6 +1,7 @@
 //! The Raft node of a frontend: start, membership changes, status and shutdown.
 
 mod member;
+mod pre_vote;
 mod reach;
 mod snapshot;
 mod stalled;
@@ -338,6 +339,7 @@ impl Node {
     pub(super) async fn halt(&self) {
         self.stop.cancel();
         self.tasks.wait().await;
+        self.service.lease.note_term(0);
         if let Err(error) = self.raft.shutdown().await {
             crate::logging::warn!(%error, "the Raft node did not stop cleanly");
         }

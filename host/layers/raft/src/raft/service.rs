@@ -16,10 +16,10 @@ use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError, VoteRequest, VoteResponse};
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::contact::MajorityContact;
@@ -47,6 +47,7 @@ use crate::proto::peer::{
     TransferLeaderReply, TransferLeaderRequest, TurnReply, TurnRequest, VoteReply,
     VoteRequest as VoteMessage,
 };
+use crate::storage::Log;
 use crate::types::{LogId, NodeId, TypeConfig, Vote};
 
 /// Longest time that openraft may take on this frontend to answer a heartbeat. The leader gives up
@@ -132,6 +133,20 @@ fn append_in(
     Ok(request)
 }
 
+/// Fails if the log's disk hangs. The leader must not count on a voter that stores no entries.
+async fn check_disk(log: &Log) -> Result<(), Status> {
+    if lacks(Repair::PromptHeartbeats) {
+        let last = log.positions().last;
+        while log.durable() < last.min(log.positions().last) && !log.speed().hangs() {
+            sleep(HEARTBEAT_PATIENCE).await;
+        }
+    }
+    if log.speed().hangs() {
+        return Err(Status::deadline_exceeded("the log's disk does not answer"));
+    }
+    Ok(())
+}
+
 impl Service {
     /// Checks that this frontend may vote and stand for election.
     fn check_admitted(&self) -> Result<(), Status> {
@@ -150,7 +165,7 @@ impl Service {
     fn ballot(&self, request: Request<VoteMessage>) -> Result<VoteRequest<TypeConfig>, Status> {
         let sender = self.route.check(request.metadata())?;
         let request = request.into_inner();
-        let limit = TermLimit::here(&self.raft);
+        let (limit, is_transfer) = (TermLimit::here(&self.raft), request.leadership_transfer);
         let known = wire::acknowledged_in(&request.acknowledged, limit).map_err(unusable)?;
         let vote = wire::vote_request_in(request, limit).map_err(unusable)?;
         check_vote(&vote.vote, sender, false)?;
@@ -160,7 +175,7 @@ impl Service {
             Status::failed_precondition(format!("frontend {sender} gets no vote: {lost}"))
         })?;
         let wait = self.votes_from.saturating_duration_since(Instant::now());
-        if vote.leadership_transfer || wait.is_zero() {
+        if is_transfer || wait.is_zero() {
             Ok(vote)
         } else {
             Err(Status::unavailable(format!(
@@ -179,7 +194,9 @@ impl Service {
         &self,
         request: VoteRequest<TypeConfig>,
     ) -> Result<VoteResponse<TypeConfig>, Status> {
-        self.raft.vote(VoteRequest { leadership_transfer: true, ..request }).await.map_err(stopped)
+        // openraft ignores the lease of a leader that has handed over.
+        let leadership_transfer_from = Some(Standing::read(&self.raft).await?.vote);
+        self.raft.vote(VoteRequest { leadership_transfer_from, ..request }).await.map_err(stopped)
     }
 
     /// Returns the answer that a request for a vote would get, and changes nothing.
@@ -192,13 +209,14 @@ impl Service {
         let is_current = request.last_log_id >= last_log_id && request.vote >= vote;
         let standing = Standing::read(&self.raft).await?;
         let disturbs = request.vote != vote && self.lease.is_electing(&standing);
-        let is_free = !disturbs && !self.lease.holds(&standing);
+        let is_shunned = self.lease.shuns(request.vote.leader_id.node_id);
+        let is_free = !disturbs && !is_shunned && !self.lease.holds(&standing);
         Ok(VoteResponse::new(vote, last_log_id, is_current && is_free))
     }
 
-    /// Returns whether the answer to a heartbeat is known before the disk has finished its writes.
-    /// The answer only says that this frontend has granted no later vote, and has `previous` on its
-    /// disk. The log gets each vote before it is granted.
+    /// Returns whether the answer to a heartbeat is known while openraft waits for room in the log's
+    /// queue. The answer only says that this frontend has granted no later vote, and has `previous`
+    /// on its disk. The log gets each vote before it is granted.
     fn can_vouch(&self, vote: Vote, previous: Option<LogId>) -> bool {
         let log = &self.lease.paces.log;
         log.positions().vote <= Some(vote)
@@ -294,7 +312,7 @@ impl Peer for Service {
         let (previous, last) =
             (request.prev_log_id, request.entries.last().map(|entry| entry.log_id));
         let (raft, heard, fence) = (self.raft.clone(), self.heard.clone(), self.fence.clone());
-        let vote = request.vote;
+        let (vote, log) = (request.vote, self.lease.paces.log.clone());
         // The leader may give up the call, which drops this handler. On a slow disk the reply takes
         // longer, but shows that this frontend follows a leader.
         let mut answered = tokio::spawn(async move {
@@ -302,11 +320,13 @@ impl Peer for Service {
             let response = response
                 .map_err(|_elapsed| Status::deadline_exceeded("the log's disk does not answer"))?
                 .map_err(stopped)?;
-            if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
-                heard.note(arrived);
-                majority.hear(arrived, age_ms);
-                fence.hear(known);
+            if matches!(response, Err(AppendError::HigherVote(_))) {
+                return Ok(response);
             }
+            check_disk(&log).await?;
+            heard.note(arrived);
+            majority.hear(arrived, age_ms);
+            fence.hear(known);
             Ok::<_, Status>(response)
         });
         let response = match timeout(HEARTBEAT_PATIENCE, &mut answered).await {
@@ -314,12 +334,11 @@ impl Peer for Service {
             Err(_elapsed) if last.is_none() && self.can_vouch(vote, previous) => {
                 self.heard.note(arrived);
                 self.majority.hear(arrived, age_ms);
-                AppendEntriesResponse::Success
+                Ok(previous)
             }
             Err(_elapsed) => answered.await.map_err(stopped)??,
         };
-        let result = response.into_stream_result(previous, last.or(previous));
-        Ok(Response::new(wire::appended_out(result)))
+        Ok(Response::new(wire::appended_out(response)))
     }
 
     async fn pre_vote(&self, request: Request<VoteMessage>) -> Result<Response<VoteReply>, Status> {
@@ -340,9 +359,10 @@ impl Peer for Service {
     }
 
     async fn vote(&self, request: Request<VoteMessage>) -> Result<Response<VoteReply>, Status> {
+        let is_transfer = request.get_ref().leadership_transfer;
         let request = self.ballot(request)?;
         let is_promised = self.lease.has_promised(request.vote.leader_id.term);
-        let response = if request.leadership_transfer || is_promised || !self.has_lease().await? {
+        let response = if is_transfer || is_promised || !self.has_lease().await? {
             self.vote_freely(request).await?
         } else {
             VoteResponse { vote_granted: false, ..self.would_vote(&request).await? }

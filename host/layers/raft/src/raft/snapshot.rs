@@ -34,7 +34,7 @@ pub(super) use send::{Transfer, send};
 
 use crate::storage::snapshots::{Manifest, Snapshots, StoredSnapshot};
 use crate::storage::{DiskError, SnapshotError, StorageErrorKind};
-use crate::types::{LeaderId, NodeId, Peer};
+use crate::types::{LeaderId, Membership};
 
 /// Maximum number of snapshots that a frontend sends at the same time. openraft tries further
 /// transfers again after a pause.
@@ -51,7 +51,7 @@ pub const OVERHEAD: Duration = Duration::from_secs(1);
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A snapshot in the form that openraft needs: its metadata, and a [`Handle`].
-pub(super) type Snapshot = openraft::Snapshot<LeaderId, NodeId, Peer, Handle>;
+pub(super) type Snapshot = openraft::Snapshot<LeaderId, Membership, Handle>;
 /// A reference to a snapshot. The snapshot's files are kept until the last reference is dropped.
 pub(super) type Handle = Arc<dyn StoredSnapshot>;
 

@@ -38,7 +38,7 @@ use tokio::time::sleep;
 use super::apply::{Apply, ApplyError, LogBarrier};
 use super::snapshot::{Handle, Snapshot, blocking, described};
 use crate::storage::{Log, SnapshotError, Snapshots};
-use crate::types::{Entry, LeaderId, LogId, NodeId, Peer, StoredMembership, TypeConfig};
+use crate::types::{Entry, LeaderId, LogId, Membership, StoredMembership, TypeConfig};
 
 /// Maximum number of entries in a run. The log limits their bytes: it returns portions of
 /// [`READ_BYTES_MAX`](crate::storage::log::READ_BYTES_MAX).
@@ -209,7 +209,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     /// Returns when the snapshot is durable in place of the state. Readers see it a moment later.
     async fn install_snapshot(
         &mut self,
-        meta: &SnapshotMeta<LeaderId, NodeId, Peer>,
+        meta: &SnapshotMeta<LeaderId, Membership>,
         snapshot: Handle,
     ) -> io::Result<()> {
         install(&self.barrier, &self.installs, snapshot).await?;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use quorate_wire::DecodeError;
 
@@ -110,15 +110,15 @@ pub(super) fn append_in(
     })
 }
 
-pub(super) fn appended_out(result: StreamAppendResult<TypeConfig>) -> peer::AppendReply {
+pub(super) fn appended_out(result: AppendResult<TypeConfig>) -> peer::AppendReply {
     let result = match result {
         Ok(matched) => append_reply::Result::Matched(peer::Matched {
             log_id: matched.as_ref().map(log_id_out),
         }),
-        Err(StreamAppendError::Conflict(at)) => append_reply::Result::Conflict(log_id_out(&at)),
-        Err(StreamAppendError::HigherVote(vote)) => {
-            append_reply::Result::HigherVote(vote_out(&vote))
+        Err(AppendError::Conflict { log_id, .. }) => {
+            append_reply::Result::Conflict(log_id_out(&log_id))
         }
+        Err(AppendError::HigherVote(vote)) => append_reply::Result::HigherVote(vote_out(&vote)),
     };
     peer::AppendReply { result: Some(result) }
 }
@@ -126,15 +126,15 @@ pub(super) fn appended_out(result: StreamAppendResult<TypeConfig>) -> peer::Appe
 pub(super) fn appended_in(
     reply: peer::AppendReply,
     limit: TermLimit,
-) -> Result<StreamAppendResult<TypeConfig>, WireError> {
+) -> Result<AppendResult<TypeConfig>, WireError> {
     Ok(match reply.result.ok_or(DecodeError::Range)? {
         append_reply::Result::Matched(matched) => Ok(log_id_in(matched.log_id, limit)?),
         append_reply::Result::Conflict(at) => {
             let leader_id = leader(at.term, at.node, limit)?;
-            Err(StreamAppendError::Conflict(LogId { leader_id, index: at.index }))
+            Err(AppendError::Conflict { log_id: LogId { leader_id, index: at.index }, hint: None })
         }
         append_reply::Result::HigherVote(vote) => {
-            Err(StreamAppendError::HigherVote(vote_in(Some(vote), limit)?))
+            Err(AppendError::HigherVote(vote_in(Some(vote), limit)?))
         }
     })
 }
@@ -149,21 +149,18 @@ pub(super) fn vote_request_out(
     peer::VoteRequest {
         vote: Some(vote_out(&request.vote)),
         last_log_id: request.last_log_id.as_ref().map(log_id_out),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
         patience_ms: u64::try_from(patience.as_millis()).unwrap_or(u64::MAX),
         acknowledged: acknowledged_out(acknowledged),
     }
 }
 
+/// The message does not name the leader that has handed over. `service.rs` judges its flag.
 pub(super) fn vote_request_in(
     request: peer::VoteRequest,
     limit: TermLimit,
 ) -> Result<VoteRequest<TypeConfig>, WireError> {
-    Ok(VoteRequest {
-        vote: vote_in(request.vote, limit)?,
-        last_log_id: log_id_in(request.last_log_id, limit)?,
-        leadership_transfer: request.leadership_transfer,
-    })
+    Ok(VoteRequest::new(vote_in(request.vote, limit)?, log_id_in(request.last_log_id, limit)?))
 }
 
 /// Converts the reply of a voter, and adds the last entry that each member has acknowledged.

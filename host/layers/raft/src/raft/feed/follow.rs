@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::{Fuse, FusedFuture};
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout};
 use tokio_stream::wrappers::ReceiverStream;
@@ -285,11 +285,11 @@ impl Follower {
             AppendEntriesRequest { vote, prev_log_id: previous, leader_commit: last, entries };
         let response = self.raft.append_entries(request).await;
         match response.map_err(|error| FeedEnd::Stopped(error.to_string()))? {
-            AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_) => Ok(()),
-            AppendEntriesResponse::HigherVote(vote) => {
+            Ok(_) => Ok(()),
+            Err(AppendError::HigherVote(vote)) => {
                 Err(lost(node, format!("it does not know of the newer vote {vote} yet")))
             }
-            AppendEntriesResponse::Conflict => {
+            Err(AppendError::Conflict { .. }) => {
                 Err(lost(node, "its entries do not continue the log of this frontend"))
             }
         }

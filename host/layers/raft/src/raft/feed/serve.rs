@@ -10,7 +10,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use futures_util::FutureExt;
 use openraft::RaftLogReader;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::raft::VoteRequest;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until, timeout};
@@ -27,6 +26,7 @@ use crate::proto::peer::feed_part::Part;
 use crate::proto::peer::feed_request::Request as Asked;
 use crate::proto::peer::{FeedBatch, FeedHello, FeedPart, FeedPulse, FeedRequest};
 use crate::raft::Raft;
+use crate::raft::lease::adopt_vote;
 use crate::raft::network::Peers;
 use crate::raft::snapshot::{self, Transfer};
 use crate::raft::state_machine::ApplyStatus;
@@ -267,11 +267,7 @@ impl Feed<'_> {
         }
         let subscriber = self.subscriber;
         crate::logging::warn!(%subscriber, %vote, "stepping down: an observer has voted in a later term");
-        // No entry here is as new as that term, so this log id passes the comparison of the logs.
-        let last_log_id = Some(LogId { leader_id: vote.leader_id, index: 0 });
-        let request = VoteRequest { vote, last_log_id, leadership_transfer: true };
-        let stepped_down = self.feeds.raft.vote(request).await;
-        stepped_down.map_err(|error| Status::unavailable(error.to_string()))?;
+        adopt_vote(&self.feeds.raft, metrics.vote, vote.leader_id).await?;
         Err(Status::unavailable(format!(
             "the subscriber has voted for {vote}; it can follow the next leader"
         )))

@@ -6,16 +6,9 @@
 //! replies would keep the leader from purging its log. Unanswered requests are therefore limited
 //! here, in bytes and in time.
 //!
-//! A reply contains the last log id that the peer has stored. openraft takes it as the reply to all
-//! requests up to that log id, also to later ones without entries. So the time of the last contact
-//! that openraft knows can be too late by a round trip. **No read may rely on that time, as
-//! openraft's `ReadIndex` does**: see [`read_index`](crate::raft::read_index).
-//!
 //! After a commit, openraft often sends a notice: a request without entries, which only tells the
 //! peer the commit position. The reply confirms no new entry, and would wake two of openraft's
-//! tasks. openraft therefore gets it only if the last contact that it knows of is older than
-//! [`CONTACT_INTERVAL`]. It needs such replies from followers of 0.4.0, whose answers to
-//! heartbeats wait for slow disks.
+//! tasks. openraft therefore gets it only if it is the first reply of the stream.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -25,13 +18,13 @@ use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
 use openraft::errors::NetworkError;
-use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 use parking_lot::Mutex;
 use prost::Message;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Status;
 
-use super::granted::SharedLogPrefix;
+use super::granted::GrantedVote;
 use super::{Error, Remote, failed, unusable};
 use crate::proto::peer;
 use crate::raft::receipts::{Flow, is_receipt};
@@ -52,11 +45,6 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longest time without a reply or a [receipt](crate::raft::receipts) while requests are
 /// unanswered. Then the stream is closed and opened again. It allows two of the slowest fsyncs.
 const ANSWER_TIMEOUT: Duration = DiskSpeed::SLOWEST.saturating_mul(2);
-/// Time after a contact that openraft knows of, during which it gets no reply to a notice. Much
-/// shorter than the lease of a leader.
-const CONTACT_INTERVAL: Duration = Duration::from_millis(10);
-/// Pause after the stream could not be opened, for example because the peer is down.
-const AWAY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The state that the two directions of a stream share.
 type Window = Mutex<Unanswered>;
@@ -139,7 +127,7 @@ impl Unanswered {
     }
 }
 
-type Reply = Result<StreamAppendResult<TypeConfig>, Error>;
+type Reply = Result<AppendResult<TypeConfig>, Error>;
 
 /// Opens the stream. Its replies end when `requests` ends, or after the first error or the first
 /// request that the peer refuses.
@@ -159,16 +147,10 @@ where
     let opened = opened
         .map_err(|_| failed(&Status::unavailable("the append stream did not open")))
         .and_then(|opened| opened.map_err(|status| failed(&status)));
-    if opened.is_err() {
-        // openraft pauses after a failure only before it reads the next entries. It opens the
-        // stream before that, so without this pause it would repeat the call at once, again and
-        // again.
-        sleep(AWAY_PAUSE).await;
-    }
     let messages = opened?.into_inner();
     let granted = remote.granted.clone();
     let flow = remote.flow.clone();
-    Ok(Replies { messages, window, granted, contact: None, peer: remote.node, flow, holds }
+    Ok(Replies { messages, window, granted, has_replied: false, peer: remote.node, flow, holds }
         .into_stream())
 }
 
@@ -189,10 +171,9 @@ where
 struct Replies<M> {
     messages: M,
     window: Arc<Window>,
-    granted: Arc<SharedLogPrefix>,
-    /// The time when the last request was sent to which openraft got the reply. `None` before the
-    /// first one.
-    contact: Option<Instant>,
+    granted: Arc<GrantedVote>,
+    /// True if openraft has got a reply.
+    has_replied: bool,
     peer: NodeId,
     flow: Flow,
     holds: Holds,
@@ -228,25 +209,20 @@ where
             };
             let mut unanswered = self.window.lock();
             let limit = TermLimit::after(unanswered.leader.map_or(0, |leader| leader.term));
-            let reply = wire::appended_in(reply, limit).map_err(unusable);
+            let mut reply = wire::appended_in(reply, limit).map_err(unusable);
             let sent = unanswered.requests.pop_front();
             unanswered.bytes -= sent.as_ref().map_or(0, |sent| sent.bytes);
-            let is_needless = match (&sent, self.contact) {
-                (Some(sent), Some(contact)) => {
-                    sent.is_notice() && sent.at < contact + CONTACT_INTERVAL
-                }
-                _ => false,
-            };
-            // The peer still has all entries that it shared with this leader when it voted for it.
-            let shared = unanswered.leader.and_then(|leader| self.granted.shared(leader));
-            let reply = reply.map(|result| result.map(|matched| matched.max(shared)));
+            let is_needless = self.has_replied && sent.is_some_and(|sent| sent.is_notice());
+            if let (Some(leader), Ok(result)) = (unanswered.leader, &mut reply) {
+                self.granted.add_hint(leader, result);
+            }
             if let Ok(Ok(matched)) = &reply {
                 self.holds.advance(self.peer, *matched);
             }
             match reply {
                 Ok(Ok(_)) if is_needless => {}
                 reply => {
-                    self.contact = sent.map(|sent| sent.at);
+                    self.has_replied = true;
                     return Some(reply);
                 }
             }

@@ -6,7 +6,7 @@
 //! and so never stands again. A vote for any other node makes it an ordinary follower. The term
 //! stays the same, and nobody counts a vote that this frontend has not sent.
 
-use openraft::raft::{StreamAppendError, StreamAppendResult};
+use openraft::raft::{AppendError, AppendResult};
 
 use crate::types::{NodeId, TypeConfig, Vote};
 
@@ -26,11 +26,8 @@ impl Ends {
     }
 
     /// Does the same for the reply to an append, which has a vote only if that is a higher one.
-    pub fn in_append(
-        self,
-        mut reply: StreamAppendResult<TypeConfig>,
-    ) -> StreamAppendResult<TypeConfig> {
-        if let Err(StreamAppendError::HigherVote(vote)) = &mut reply {
+    pub fn in_append(self, mut reply: AppendResult<TypeConfig>) -> AppendResult<TypeConfig> {
+        if let Err(AppendError::HigherVote(vote)) = &mut reply {
             self.disown(vote, 0);
         }
         reply

@@ -11,7 +11,7 @@ use tonic::Request;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Server;
 
-use super::granted::SharedLogPrefix;
+use super::granted::GrantedVote;
 use super::transport::{Dial, GrpcChannel};
 use crate::proto::peer::peer_client::PeerClient;
 use crate::proto::peer::probes_client::ProbesClient;
@@ -52,8 +52,8 @@ pub(in crate::raft) struct Remote {
     /// For probes of the first two connections.
     pub bulk_probes: ProbesClient<GrpcChannel>,
     pub control_probes: ProbesClient<GrpcChannel>,
-    /// The last log entry that both had when the peer last voted for this frontend, if known.
-    pub granted: Arc<SharedLogPrefix>,
+    /// The end of the peer's log when it last voted for this frontend.
+    pub granted: Arc<GrantedVote>,
     /// For the confirmation of reads, on the connection for small calls.
     pub votes: VotesClient<GrpcChannel>,
     pub read_calls: Arc<Semaphore>,

@@ -13,17 +13,19 @@
 //!
 //! If a step fails, the stream continues with the log.
 
-use std::future::pending;
 use std::sync::Arc;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
-use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
+use openraft::errors::ReplicationClosed;
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::sleep;
 
-use super::{Error, Remote};
+use super::{Error, Peers, Remote};
 use crate::raft::fence::Fence;
+use crate::raft::lease::Lease;
 use crate::raft::snapshot::{self, Handle, Transfer};
 use crate::storage::Log;
 use crate::types::{LogId, NodeId, TypeConfig, Vote};
@@ -32,7 +34,7 @@ use crate::types::{LogId, NodeId, TypeConfig, Vote};
 const DECIDING: u64 = 2;
 
 type Request = AppendEntriesRequest<TypeConfig>;
-type Reply = Result<StreamAppendResult<TypeConfig>, Error>;
+type Reply = Result<AppendResult<TypeConfig>, Error>;
 
 /// The state that the requests and the replies of one stream share.
 pub(super) struct Shortcut {
@@ -41,6 +43,8 @@ pub(super) struct Shortcut {
     pub transfer: Arc<Transfer>,
     pub fence: Fence,
     pub log: Log,
+    pub peers: Arc<Peers>,
+    pub lease: Arc<Lease>,
     /// The snapshot that waits for the next reply, and the vote of this leader.
     pub chosen: Mutex<Option<(Handle, Vote)>>,
     /// Lets the requests continue.
@@ -96,6 +100,20 @@ impl Shortcut {
         true
     }
 
+    /// Waits until this frontend no longer leads with `vote`, or the member has left. openraft
+    /// reads a stream that it has closed to its end, and so would let the transfer go on.
+    fn until_needless(&self, vote: Vote) -> impl Future<Output = ReplicationClosed> + use<> {
+        let (lease, peers, member) = (self.lease.clone(), self.peers.clone(), self.target);
+        async move {
+            loop {
+                sleep(lease.round_trips.heartbeat()).await;
+                if lease.term() != vote.leader_id.term || peers.member(member).is_err() {
+                    return ReplicationClosed::new("the member no longer follows this frontend");
+                }
+            }
+        }
+    }
+
     /// Sends a snapshot to a member that has the entries up to `matched`. Returns its last entry if
     /// the member has applied it.
     async fn send(&self, matched: Option<LogId>, snapshot: Handle, vote: Vote) -> Option<LogId> {
@@ -104,7 +122,8 @@ impl Shortcut {
             return None;
         }
         crate::logging::info!(%member, lsn = last.index, "sending a snapshot instead of the log");
-        match snapshot::send(&self.remote, &self.transfer, vote, snapshot, pending()).await {
+        let cancel = self.until_needless(vote);
+        match snapshot::send(&self.remote, &self.transfer, vote, snapshot, cancel).await {
             Ok(response) => (response.vote == vote).then_some(last),
             Err(error) => {
                 crate::logging::info!(%member, %error, "sending the log after all");

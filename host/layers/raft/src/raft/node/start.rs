@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use openraft::StorageError;
-use openraft::errors::Fatal;
+use openraft::errors::{Fatal, RaftError};
 use openraft::storage::RaftLogStorage;
 use openraft::type_config::TypeConfigExt;
 use parking_lot::Mutex;
@@ -77,7 +77,11 @@ impl Node {
         let network = Network::new(id, &peers, &transfer, &fence, &log);
         let (majority, lease) = (network.majority.clone(), network.lease.clone());
         let config = Arc::new(config(&timing)?);
-        let raft = Raft::new(id, config, network, log.clone(), state_machine).await?;
+        let raft = Raft::new(id, config, network.clone(), log.clone(), state_machine).await;
+        let raft = raft.map_err(|error| match error {
+            RaftError::APIError(invalid) => StartError::Config(invalid),
+            RaftError::Fatal(fatal) => StartError::Raft(fatal),
+        })?;
         let quorum = Quorum::new(&raft, &peers, &fence, &lease, &majority);
 
         let (publish, leadership) = channel(Leadership::default());
@@ -140,13 +144,14 @@ impl Node {
             tasks: TaskTracker::new(),
             may_lead_stalled: tokio::sync::watch::Sender::new(false),
         };
-        node.run_tasks(publish, options.active, asking.run().boxed());
+        node.run_tasks(publish, network, options.active, asking.run().boxed());
         Ok(node)
     }
 
     fn run_tasks(
         &self,
         publish: tokio::sync::watch::Sender<Leadership>,
+        network: Network,
         active: Option<crate::raft::Active>,
         reads: BoxFuture<'static, ()>,
     ) {
@@ -168,6 +173,7 @@ impl Node {
             lease,
             majority: majority.clone(),
             peers: self.peers.clone(),
+            network,
             is_eligible: eligibility,
         };
         let batcher = Batcher {

@@ -8,7 +8,9 @@
 //! - A voter stands when its [`lease`](crate::raft::lease) and a random time have passed.
 //! - It stands at once if the leader's port is closed, or if it cannot call the leader for long.
 //! - After a vote, it gives slow disks time for that election.
+//! - It begins a new term only after a [pre-vote](super::pre_vote).
 //! - A leader that hears no majority pauses its heartbeats.
+//! - A leader whose successor does not take over steps down, and stands like any voter.
 //!
 //! They only decide when an election begins. Raft is safe with elections at any time, and no read
 //! relies on a lease. So a wrong rule or clock can cost a pause, but no entry and no stale read.
@@ -16,24 +18,32 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
-use openraft::raft::TransferLeaderRequest;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep};
+use tokio_stream::wrappers::ReceiverStream;
 
+use super::pre_vote::{Outcome, PreVote};
+use crate::faults::{Repair, lacks};
 use crate::raft::Raft;
 use crate::raft::config::Timing;
 use crate::raft::contact::MajorityContact;
-use crate::raft::lease::{Lease, Standing};
-use crate::raft::network::Peers;
+use crate::raft::lease::{Lease, Standing, adopt_vote};
+use crate::raft::network::{Network, Peers};
 use crate::raft::read_index::is_majority;
-use crate::types::TypeConfig;
+use crate::types::{LeaderId, NodeId, TypeConfig, Vote};
 
 /// The time that a voter has for its pre-vote after a crash, beside the round trips.
 const TURN: Duration = Duration::from_millis(5);
 /// The number of pre-votes after a crash. Then the timer takes over.
 const QUICK_ATTEMPTS_MAX: u32 = 7;
+/// The number of pre-votes that may wait for answers. A dead voter never answers, so the next
+/// pre-vote does not wait for the last one.
+const PRE_VOTES_MAX: usize = 64;
+/// The candidate that a leader votes for to step down. That vote is the last one of its term.
+const NOBODY: NodeId = NodeId(u64::MAX);
 
 /// The part of a frontend in finding out whether the leader is alive.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,6 +79,7 @@ pub(super) struct Timers {
     pub raft: Raft,
     pub lease: Arc<Lease>,
     pub peers: Arc<Peers>,
+    pub network: Network,
     pub majority: MajorityContact,
     /// True while this frontend may stand for election.
     pub is_eligible: watch::Receiver<bool>,
@@ -84,6 +95,9 @@ impl Timers {
                 (Duty::of(&server), server.current_leader.map(|_| server.vote))
             };
             self.lease.note_term(leader.map_or(0, |vote| vote.leader_id.term));
+            if let Some(vote) = leader {
+                self.lease.successors.note_leader(vote.leader_id.node_id);
+            }
             let changed = async {
                 loop {
                     server.changed().await.ok()?;
@@ -107,15 +121,23 @@ impl Timers {
     /// Returns only when consensus stops.
     async fn perform(&self, duty: Duty) -> Option<()> {
         match duty {
-            Duty::Call => self.call().await,
-            Duty::Listen => tokio::select! {
+            Duty::Call => tokio::select! {
                 biased;
-                ended = self.stand_after_crashes() => ended,
-                ended = self.stand_after_silences() => ended,
+                ended = self.call() => ended,
+                ended = self.end_failed_handover() => ended,
             },
+            Duty::Listen => {
+                let (stand, standing) = mpsc::channel(1);
+                tokio::select! {
+                    biased;
+                    ended = self.stand_after_crashes(&stand) => ended,
+                    ended = self.stand_after_silences(&stand) => ended,
+                    ended = self.hold_elections(standing) => ended,
+                }
+            }
             Duty::Found => loop {
                 self.eligible().await?;
-                self.stand(&Standing::read(&self.raft).await.ok()?).await?;
+                self.raft.trigger().elect(false).await.ok()?;
                 // Only its disk delays this election, and another one would not be faster.
                 sleep(Timing::SYNC_TIME_MAX * 10 + self.lease.paces.transfer_time()).await;
             },
@@ -145,6 +167,22 @@ impl Timers {
         }
     }
 
+    /// Steps down if this frontend still leads long after it has handed over. It then logs nothing
+    /// and sends no heartbeats, and it may be the only voter that can call a majority.
+    async fn end_failed_handover(&self) -> Option<()> {
+        let vote = Standing::read(&self.raft).await.ok()?.vote;
+        let term = vote.leader_id.term;
+        self.lease.until_handed_over(term).await;
+
+        // The other voters stand first: after one lease and their random timeout.
+        sleep(2 * self.timing().lease() + self.lease.paces.transfer_time()).await;
+        if !lacks(Repair::FailedHandoverEnds) {
+            crate::logging::warn!("stepping down: no other voter has taken over the leadership");
+            adopt_vote(&self.raft, vote, LeaderId { term, node_id: NOBODY }).await.ok()?;
+        }
+        std::future::pending().await
+    }
+
     fn has_receipts_of_majority(&self) -> bool {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         let heard = membership.voter_ids().filter(|voter| {
@@ -154,17 +192,17 @@ impl Timers {
         is_majority(&heard.collect(), membership.membership().get_joint_config())
     }
 
-    async fn stand_after_silences(&self) -> Option<()> {
+    async fn stand_after_silences(&self, stand: &mpsc::Sender<Vote>) -> Option<()> {
         loop {
             let standing = self.until_silent().await?;
-            self.stand(&standing).await?;
+            stand.send(standing.vote).await.ok()?;
             sleep(self.timing().election_timeout()).await;
         }
     }
 
     /// All voters learn of a crash at the same time, so they take turns. A pre-vote is repeated,
     /// because the others may not have had their own evidence yet.
-    async fn stand_after_crashes(&self) -> Option<()> {
+    async fn stand_after_crashes(&self, stand: &mpsc::Sender<Vote>) -> Option<()> {
         let mut crashes = self.lease.crashes();
         loop {
             crashes.changed().await.ok()?;
@@ -175,7 +213,7 @@ impl Timers {
                 if !self.lease.has_crashed(&standing.vote) || !*self.is_eligible.borrow() {
                     break;
                 }
-                self.stand(&standing).await?;
+                stand.send(standing.vote).await.ok()?;
                 sleep(turn * attempt).await;
             }
         }
@@ -218,19 +256,33 @@ impl Timers {
         self.is_eligible.clone().wait_for(|is_eligible| *is_eligible).await.ok().map(drop)
     }
 
-    /// Asks the voters whether they would elect this frontend, and then for their votes.
-    async fn stand(&self, Standing { vote, .. }: &Standing) -> Option<()> {
-        let leader = vote.leader_id.node_id;
-        if vote.committed && leader != *self.raft.node_id() {
-            // openraft's own lease would forbid it. That ends when the leader hands over to
-            // anybody.
-            let handover = TransferLeaderRequest::new(*vote, leader, None);
-            if self.raft.handle_transfer_leader(handover).await.ok()?.is_err() {
-                // The vote has changed meanwhile.
-                return Some(());
+    /// Runs a pre-vote for each vote with which this frontend stands, and then the election.
+    async fn hold_elections(&self, standing: mpsc::Receiver<Vote>) -> Option<()> {
+        let pre_votes = ReceiverStream::new(standing).map(|own_vote| async move {
+            let began = Instant::now();
+            let pre_vote = PreVote { raft: &self.raft, network: &self.network, own_vote };
+            Some((own_vote, began, pre_vote.run().await?))
+        });
+        let mut outcomes = std::pin::pin!(pre_votes.buffer_unordered(PRE_VOTES_MAX));
+        loop {
+            let (own_vote, began, outcome) = outcomes.next().await??;
+            let now = Standing::read(&self.raft).await.ok()?;
+            if now.vote != own_vote {
+                continue;
+            }
+
+            // A leader that has been heard meanwhile stays, unless it cannot be called.
+            let is_heard = own_vote.committed && now.age < began.elapsed();
+            let is_useless = self.lease.is_neglected() && !lacks(Repair::LastingPreVotes);
+            let has_leader = is_heard && !is_useless && !self.lease.has_crashed(&own_vote);
+            match outcome {
+                Outcome::Granted if !has_leader && *self.is_eligible.borrow() => {
+                    self.raft.trigger().elect(false).await.ok()?;
+                }
+                Outcome::Outdated(later) => adopt_vote(&self.raft, own_vote, later).await.ok()?,
+                Outcome::Granted | Outcome::Refused => {}
             }
         }
-        self.raft.trigger().elect(true).await.ok()
     }
 
     fn timing(&self) -> Timing {

@@ -133,9 +133,12 @@ impl Watch {
 
     /// Transfers leadership if this frontend has it and cannot apply entries.
     async fn hand_over(&self, now: &Leadership) {
+        let is_able =
+            |voter| self.probes.is_ahead(voter) && !self.lease.successors.has_failed(voter);
         if now.stalled.is_some()
             && now.is_leader
-            && let Some(to) = successor_among(&self.raft, |voter| self.probes.is_ahead(voter))
+            && !self.lease.is_handed_over(now.term)
+            && let Some(to) = successor_among(&self.raft, is_able)
         {
             crate::logging::warn!(%to, "transferring leadership: this frontend cannot apply entries");
             self.raft.trigger().transfer_leader(to).await.ok();

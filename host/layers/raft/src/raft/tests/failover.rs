@@ -322,7 +322,7 @@ async fn a_voter_that_just_started_grants_no_vote_until_a_lease_has_passed() {
     assert!(refused.to_string().contains("just started"), "{refused}");
     assert!(candidate.pre_vote(ballot(1), option.clone()).await.is_err());
     let mut transfer = ballot(1);
-    transfer.leadership_transfer = true;
+    transfer.leadership_transfer_from = Some(Vote::new_committed(0, NodeId(1)));
     assert!(candidate.vote(transfer, option.clone()).await.unwrap().vote_granted);
     let mut tick = interval(Duration::from_millis(10));
     let granted = async {

@@ -194,7 +194,7 @@ async fn an_observer_that_voted_in_a_term_without_a_leader_follows_the_next_lead
     let voter = Member::start(3, Profile::Fast).await;
     let mut candidate = sender(9, &voter.proxy.address).await;
     let mut ballot = VoteRequest::new(Vote::new(50, NodeId(9)), None);
-    ballot.leadership_transfer = true;
+    ballot.leadership_transfer_from = Some(Vote::new_committed(49, NodeId(1)));
     let option = RPCOption::new(Duration::from_secs(5));
     assert!(candidate.vote(ballot, option).await.unwrap().vote_granted);
     let upstreams = cluster.members.iter().map(|member| member.address()).collect();

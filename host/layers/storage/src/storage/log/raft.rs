@@ -116,18 +116,12 @@ impl RaftLogReader<TypeConfig> for Log {
         Ok(self.state().vote)
     }
 
-    /// Returns at least one entry, or none if the log no longer holds the first one. openraft then
-    /// sends a heartbeat and tries again, whereas an error would stop it.
     async fn limited_get_log_entries(
         &mut self,
         start: u64,
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
-        let mut entries = self.fetch(start..end, READ_BYTES_MAX).await?;
-        if entries.first().is_some_and(|first| first.log_id.index != start) {
-            entries.clear();
-        }
-        Ok(entries)
+        self.fetch(start..end, READ_BYTES_MAX).await
     }
 }
 

@@ -7,7 +7,7 @@ use std::task::Wake;
 
 use futures_util::FutureExt;
 use futures_util::stream::BoxStream;
-use openraft::raft::{StreamAppendError, VoteRequest, VoteResponse};
+use openraft::raft::{AppendError, VoteResponse};
 use tokio::sync::mpsc;
 use tokio::time::advance;
 use tokio_stream::wrappers::UnboundedReceiverStream;
@@ -52,14 +52,14 @@ struct Link {
     messages: BoxStream<'static, peer::AppendRequest>,
     peer: mpsc::UnboundedSender<Result<peer::AppendReply, Status>>,
     replies: BoxStream<'static, Reply>,
-    granted: Arc<SharedLogPrefix>,
+    granted: Arc<GrantedVote>,
     holds: Holds,
     woken: Arc<Flag>,
 }
 
 impl Link {
     fn new() -> Self {
-        let (window, granted) = (Arc::new(Window::default()), Arc::<SharedLogPrefix>::default());
+        let (window, granted) = (Arc::new(Window::default()), Arc::<GrantedVote>::default());
         let holds = Holds::default();
         let (due, requests) = mpsc::unbounded_channel();
         let requests = Requests { due: requests, window: window.clone() };
@@ -70,7 +70,7 @@ impl Link {
             messages: replies,
             window,
             granted: granted.clone(),
-            contact: None,
+            has_replied: false,
             peer: NodeId(2),
             flow: Flow::default(),
             holds: holds.clone(),
@@ -107,7 +107,7 @@ impl Link {
         self.woken.0.load(Ordering::Relaxed)
     }
 
-    fn answer(&self, result: StreamAppendResult<TypeConfig>) {
+    fn answer(&self, result: AppendResult<TypeConfig>) {
         self.peer.send(Ok(wire::appended_out(result))).unwrap();
     }
 
@@ -129,13 +129,11 @@ async fn the_reply_to_an_entry_waits_for_no_later_notice() {
     assert_eq!(link.reply(), Some(5));
 }
 
-#[tokio::test(start_paused = true)]
-async fn openraft_gets_the_reply_to_a_notice_only_if_it_knows_of_no_recent_contact() {
+#[tokio::test]
+async fn openraft_gets_the_reply_to_a_notice_only_if_it_is_the_first() {
     let mut link = Link::new();
-    let half = CONTACT_INTERVAL / 2;
-    for (pause, expected) in [(Duration::ZERO, Some(5)), (half, None), (half, Some(5))] {
+    for expected in [Some(5), None, None] {
         assert_eq!(link.reply(), None);
-        advance(pause).await;
         link.request(5, 5);
         assert!(link.sends());
         link.answer(Ok(Some(at(5))));
@@ -156,18 +154,21 @@ async fn openraft_gets_each_reply_that_confirms_entries() {
 }
 
 #[tokio::test]
-async fn the_first_reply_confirms_the_entries_that_are_known_from_the_vote() {
-    let mut link = Link::new();
-    let vote = Vote { committed: false, ..VOTE };
-    let response = VoteResponse::new(vote, Some(at(7)), true);
-    link.granted.note(&VoteRequest::new(vote, Some(at(8))), &response);
-    link.request(4, 5);
-    link.request(5, 9);
-    assert!(link.sends() && link.sends());
-    link.answer(Ok(Some(at(5))));
-    assert_eq!(link.reply(), Some(7));
-    link.answer(Ok(Some(at(9))));
-    assert_eq!(link.reply(), Some(9));
+async fn a_conflict_names_the_last_entry_that_the_peer_had_when_it_voted_for_this_leader() {
+    for (term, is_granted, expected) in
+        [(1, true, Some(vec![at(7)])), (1, false, None), (0, true, None)]
+    {
+        let mut link = Link::new();
+        link.granted.note(&VoteResponse::new(Vote::new(term, NodeId(1)), Some(at(7)), is_granted));
+        link.request(8, 9);
+        assert!(link.sends());
+        link.answer(Err(AppendError::Conflict { log_id: at(8), hint: None }));
+
+        let Some(Ok(Err(AppendError::Conflict { hint, .. }))) = link.replies.next().await else {
+            panic!("the conflict was not passed on");
+        };
+        assert_eq!(hint.map(|hint| hint.log_ids), expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -189,9 +190,9 @@ async fn the_requests_end_with_the_last_reply() {
     let mut link = Link::new();
     link.request(4, 5);
     assert!(link.sends() && !link.sends());
-    link.answer(Err(StreamAppendError::Conflict(at(4))));
+    link.answer(Err(AppendError::Conflict { log_id: at(4), hint: None }));
     let reply = link.replies.next().now_or_never().unwrap();
-    assert!(matches!(reply, Some(Ok(Err(StreamAppendError::Conflict(_))))));
+    assert!(matches!(reply, Some(Ok(Err(AppendError::Conflict { .. })))));
     assert!(link.is_woken(), "openraft's requests would stay open");
     link.request(5, 6);
     assert!(matches!(link.send(), Poll::Ready(None)), "openraft has begun another stream");

@@ -7,10 +7,10 @@ use openraft::{OptionalSend, RaftSnapshotBuilder, StorageError};
 use tempfile::TempDir;
 
 use super::*;
-use crate::types::{Peer, StoredMembership, TypeConfig};
+use crate::types::{Membership, StoredMembership, TypeConfig};
 
-type Meta = SnapshotMeta<LeaderId, NodeId, Peer>;
-type Taken = Snapshot<LeaderId, NodeId, Peer, ()>;
+type Meta = SnapshotMeta<LeaderId, Membership>;
+type Taken = Snapshot<LeaderId, Membership, ()>;
 
 /// Remembers the last applied entry and the last snapshot.
 #[derive(Clone, Default)]
