@@ -136,6 +136,11 @@ fn a_connected_majority_serves_and_so_does_each_frontend_that_says_ready() {
 }
 
 #[test]
+fn a_majority_leads_although_cuts_dead_voters_distance_full_disks_and_transfers_combine() {
+    reach(Scenario::Liveness);
+}
+
+#[test]
 fn a_crash_is_followed_by_an_election_at_once_and_requests_wait_only_for_the_network() {
     reach(Scenario::Promptness);
 }

@@ -92,13 +92,14 @@ pub(super) const EVENTS: [&str; 8] = {
 };
 
 /// By host, the last time at which its frontend has served, in milliseconds.
-type Served = Arc<Mutex<BTreeMap<usize, u64>>>;
+pub(super) type Served = Arc<Mutex<BTreeMap<usize, u64>>>;
 
 impl World {
     /// Puts a healed cluster without clients through ordeals. Returns false after a violation.
     pub(super) fn endure(&mut self) -> bool {
+        let lacks_repair = |it: Mutation| it.repair().is_some() && !it.is_of_liveness();
         let is_wanted = self.plan.scenario == Some(Scenario::Availability)
-            || self.context.mutation.and_then(Mutation::repair).is_some();
+            || self.context.mutation.is_some_and(lacks_repair);
         let rounds = if is_wanted { 3 } else { u64::from(self.context.dice.chance(RATE)) };
         (0..rounds).all(|_| self.endure_one() && self.agree() && self.settle())
     }
@@ -177,9 +178,9 @@ impl World {
         }
     }
 
-    /// Returns whether a majority of the voters has faultless links among itself.
-    fn has_connected_majority(&self) -> bool {
-        let (voters, size) = (self.followers(), self.oracle.lock().committed_voters().len());
+    /// Returns whether a majority, made of these voters, has faultless links among itself.
+    pub(super) fn has_connected_majority(&self, voters: &[usize]) -> bool {
+        let size = self.oracle.lock().committed_voters().len();
         (0..1_u32 << voters.len()).any(|chosen| {
             let some = voters.iter().zip(0..).filter(|(_, bit)| chosen & (1 << bit) != 0);
             let some: Vec<_> = some.map(|(at, _)| *at).collect();
@@ -188,17 +189,25 @@ impl World {
         })
     }
 
-    /// Lets a client use each frontend for [`FAULT_MS`], and checks the two bounds.
-    fn keeps_serving(&mut self) -> bool {
-        let (began, members, voters) = (self.context.now_ms(), self.members(), self.followers());
-        let since_now = || members.iter().map(|at| (*at, began)).collect::<BTreeMap<_, _>>();
-        let (served, stop) = (Arc::new(Mutex::new(since_now())), Arc::new(AtomicBool::new(false)));
+    /// Starts a client at each running member. They end when the returned flag is set.
+    pub(super) fn use_each_frontend(&self) -> (Served, Arc<AtomicBool>) {
+        let (now, members) = (self.context.now_ms(), self.members());
+        let served = Arc::new(Mutex::new(members.iter().map(|at| (*at, now)).collect()));
+        let stop = Arc::new(AtomicBool::new(false));
         for (host, running) in members.iter().filter_map(|at| Some((*at, self.running(*at)?))) {
             let (context, history) = (Arc::clone(&self.context), Arc::clone(&self.history));
             let user = User { host, context, history, served: Arc::clone(&served) };
             self.start_client(user.run(running, Arc::clone(&stop)));
         }
-        let (is_connected, mut unready) = (self.has_connected_majority(), since_now());
+        (served, stop)
+    }
+
+    /// Lets a client use each frontend for [`FAULT_MS`], and checks the two bounds.
+    fn keeps_serving(&mut self) -> bool {
+        let (began, members, voters) = (self.context.now_ms(), self.members(), self.followers());
+        let since_now = || members.iter().map(|at| (*at, began)).collect::<BTreeMap<_, _>>();
+        let (served, stop) = self.use_each_frontend();
+        let (is_connected, mut unready) = (self.has_connected_majority(&voters), since_now());
         let size = self.oracle.lock().committed_voters().len();
         while self.context.now_ms() < began + FAULT_MS && (0..LOOK_MS).all(|_| self.step()) {
             let (now, served) = (self.context.now_ms(), served.lock().clone());
@@ -230,7 +239,7 @@ impl World {
         status.contact_problem.is_empty() && status.stalled.is_empty()
     }
 
-    fn fail(&self, what: String) {
+    pub(super) fn fail(&self, what: String) {
         self.explain();
         self.context.violate(what);
     }

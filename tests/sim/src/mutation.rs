@@ -5,9 +5,6 @@ use quorate::faults::{Defect, Repair, set_defect, take_out};
 /// A defect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Mutation {
-    /// A restarted leader resumes its old term (`enable_leader_restore`). It may reuse log ids of
-    /// entries that its disk lost and that other frontends still have.
-    LeaderRestore,
     /// Entries are applied before they are durable on this frontend, so the state may be ahead of
     /// the log.
     ApplyBeforeDurable,
@@ -92,6 +89,10 @@ pub enum Mutation {
     IgnoredHold,
     /// An abort is decided without a former leader, which may have answered clients.
     UnaskedLeader,
+    /// Each message of a leader ends the pre-vote of a follower, even if it cannot call that leader.
+    InterruptedPreVote,
+    /// A leader whose successor does not take over waits for it for ever.
+    EndlessHandover,
 }
 
 impl Mutation {
@@ -114,6 +115,8 @@ impl Mutation {
             Self::NoReceipts => Some(Repair::Receipts),
             Self::IgnoredHold => Some(Repair::HeldEntries),
             Self::UnaskedLeader => Some(Repair::FormerLeadersWait),
+            Self::InterruptedPreVote => Some(Repair::LastingPreVotes),
+            Self::EndlessHandover => Some(Repair::FailedHandoverEnds),
             _ => None,
         }
     }
@@ -122,7 +125,6 @@ impl Mutation {
     /// defect itself.
     pub fn defect(self) -> Option<Defect> {
         match self {
-            Self::LeaderRestore => Some(Defect::LeaderRestore),
             Self::NoQuorumProbe => Some(Defect::NoQuorumProbe),
             Self::DiscardedIsRefused => Some(Defect::DiscardedIsRefused),
             Self::FeedUncommitted => Some(Defect::FeedUncommitted),
@@ -135,6 +137,11 @@ impl Mutation {
             Self::IgnoredTags => Some(Defect::IgnoredTags),
             _ => None,
         }
+    }
+
+    /// Returns whether the defect shows only if several faults come together.
+    pub(super) fn is_of_liveness(self) -> bool {
+        matches!(self, Self::InterruptedPreVote | Self::EndlessHandover)
     }
 
     /// Returns whether the defect concerns the active module.

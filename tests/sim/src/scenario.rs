@@ -50,6 +50,8 @@ pub enum Scenario {
     Slowness,
     /// No frontend can apply an entry, and the operator aborts its commands.
     Poison,
+    /// A majority must lead although cuts, dead voters, distance, full disks and transfers combine.
+    Liveness,
 }
 
 impl Scenario {
@@ -68,6 +70,7 @@ impl Scenario {
                 &["observers that reach only another observer", "feeds from another observer"]
             }
             Self::Availability => &super::availability::EVENTS,
+            Self::Liveness => &super::liveness::EVENTS,
             Self::Promptness => &super::promptness::EVENTS,
             Self::Slowness => &super::slowness::EVENTS,
             Self::Poison => &super::poison::EVENTS,
@@ -159,9 +162,11 @@ impl Scenario {
             Self::Promptness | Self::Slowness | Self::Poison if plan.has_changes() => {
                 Plan { observers: 2, turns: false, ..changes(plan) }
             }
-            Self::Availability | Self::Promptness | Self::Slowness | Self::Poison => {
-                Plan { chaos_ms: plan.chaos_ms / 4, ..plan }
-            }
+            Self::Availability
+            | Self::Liveness
+            | Self::Promptness
+            | Self::Slowness
+            | Self::Poison => Plan { chaos_ms: plan.chaos_ms / 4, ..plan },
             Self::Moves => Plan { moves: true, ..changes(plan) },
         }
     }

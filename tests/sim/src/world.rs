@@ -11,7 +11,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate::wasm::{Runtime, RuntimeOptions};
-use tokio::sync::oneshot::{self, error::TryRecvError};
 use tokio::time::Instant;
 
 use super::batch::Variant;
@@ -207,7 +206,8 @@ impl World {
         if self.plan.has_changes() && !self.hand_over_to_nobody() {
             return;
         }
-        if self.heal() && self.endure() && self.is_timely() && self.finish_maintenance() {
+        let is_well = self.heal() && self.endure() && self.stays_live();
+        if is_well && self.is_timely() && self.finish_maintenance() {
             self.check_at_the_end();
             self.check_maintenance();
             self.clean_the_warehouse();
@@ -424,32 +424,6 @@ impl World {
         self.running(at).is_some()
     }
 
-    /// Steps until a condition holds. A timeout is a violation. Returns false after a violation.
-    pub(super) fn until(
-        &mut self,
-        bound_ms: u64,
-        what: &str,
-        holds: impl Fn(&Self) -> bool,
-    ) -> bool {
-        let is_reached = self.happens(bound_ms, holds);
-        if !is_reached && self.context.violation().is_none() {
-            self.explain();
-            self.context.violate(format!("did not happen within {bound_ms} ms: {what}"));
-        }
-        is_reached
-    }
-
-    /// Steps until a condition holds. Returns false after a timeout or a violation.
-    pub(super) fn happens(&mut self, bound_ms: u64, holds: impl Fn(&Self) -> bool) -> bool {
-        let end = self.context.now_ms() + bound_ms;
-        while !holds(self) {
-            if self.context.now_ms() >= end || !self.step() {
-                return false;
-            }
-        }
-        true
-    }
-
     /// Adds the state of all frontends to the trace.
     pub(super) fn explain(&self) {
         for (at, host) in self.hosts.iter().enumerate() {
@@ -466,35 +440,5 @@ impl World {
             self.context.say(&format!("frontend {node} is at {address}, version '{version}'"));
         }
         self.explain_modules();
-    }
-
-    /// Runs a task on the runtime of a host and steps until the task ends. Returns `None` after a
-    /// violation, or if the frontend ends first.
-    pub(super) fn run_on<T, F>(&mut self, at: usize, work: impl FnOnce(Running) -> F) -> Option<T>
-    where
-        T: Send + 'static,
-        F: Future<Output = T> + Send + 'static,
-    {
-        let running = self.running(at)?;
-        let (done, mut result) = oneshot::channel();
-        let handle = running.handle().clone();
-        let future = work(running);
-        handle.spawn(async move {
-            let _ = done.send(future.await);
-        });
-        let end = self.context.now_ms() + FOUNDING_MS;
-        while self.context.now_ms() < end {
-            match result.try_recv() {
-                Ok(result) => return Some(result),
-                Err(TryRecvError::Closed) => return None,
-                Err(TryRecvError::Empty) => {}
-            }
-            if !self.step() {
-                return None;
-            }
-        }
-        self.explain();
-        self.context.violate(format!("a task on host {at} did not end within {FOUNDING_MS} ms"));
-        None
     }
 }

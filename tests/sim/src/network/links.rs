@@ -125,6 +125,11 @@ impl Network {
         ![(one, other), (other, one)].iter().any(is_faulty)
     }
 
+    /// Returns whether the small calls of one host to another, and their answers, arrive.
+    pub fn can_call(&self, caller: usize, callee: usize) -> bool {
+        !self.is_blocked((caller, callee))
+    }
+
     fn is_blocked(&self, ends: (usize, usize)) -> bool {
         let faults = &self.state.lock().faults;
         faults.holds_back(Way::up(ends)) || faults.holds_back(Way::down(ends))
