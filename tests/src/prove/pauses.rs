@@ -18,7 +18,7 @@ use rustix::process::Signal;
 
 use super::network::Loss;
 use super::network::site::Site;
-use crate::send_signal;
+use crate::{eventually, send_signal};
 use disks::SlowDisk;
 use load::Load;
 use systems::{Etcd, System};
@@ -37,6 +37,8 @@ const KILL_TIME: Duration = Duration::from_secs(3);
 const FAULT_TIME: Duration = Duration::from_secs(12);
 /// Time after a fault in which connections recover.
 const REST: Duration = Duration::from_secs(2);
+/// The round trip of [`Fault::FarUncalledLeader`], in milliseconds.
+const FAR_MS: u64 = 200;
 /// The round trips without writes, in milliseconds.
 const IDLE_ROUND_TRIPS_MS: [u64; 3] = [100, 200, 400];
 
@@ -53,6 +55,10 @@ enum Fault {
     Lossy,
     ClosedPort,
     CannotCall,
+    /// At a distance, one follower is cut off from the leader, and the other cannot call it.
+    FarUncalledLeader,
+    /// One follower is dead. The leader hands over to the other, which cannot call it.
+    FailedTransfer,
     Mtu,
     Distance(u64),
     /// The wall clock is ahead by this many hours.
@@ -65,7 +71,7 @@ enum Fault {
     SlowFollowerLink(u64),
 }
 
-const FAULTS: [(Fault, &str); 21] = [
+const FAULTS: [(Fault, &str); 23] = [
     (Fault::Kill, "`kill -9` of the leader"),
     (Fault::Stop, "`SIGSTOP` of the leader"),
     (Fault::CutOff, "the leader is cut off"),
@@ -76,6 +82,8 @@ const FAULTS: [(Fault, &str); 21] = [
     (Fault::Lossy, "10 % of all packets are lost"),
     (Fault::ClosedPort, "the leader's port for peers is closed"),
     (Fault::CannotCall, "the leader cannot open that port of the others"),
+    (Fault::FarUncalledLeader, "no follower can call the leader, which reaches one, at 200 ms"),
+    (Fault::FailedTransfer, "one follower is dead, and a transfer to the other fails"),
     (Fault::Mtu, "the leader's packets over 1,400 bytes are lost"),
     (Fault::Distance(100), "the round trip grows to 100 ms"),
     (Fault::Distance(400), "the round trip grows to 400 ms"),
@@ -184,7 +192,13 @@ fn measure(system: &mut impl System, fault: Fault) -> Result<Option<Outcome>> {
         return Ok(None);
     }
     let term = system.term();
-    let followers = if matches!(fault, Fault::Bridge | Fault::SlowFollowerLink(_)) { 1 } else { 2 };
+    prepare(system, fault, leader)?;
+    // The voters with clients, by their distance from the leader's position.
+    let steps = match fault {
+        Fault::Bridge | Fault::SlowFollowerLink(_) => 1..=1,
+        Fault::FailedTransfer => 0..=0,
+        _ => 1..=2,
+    };
     let start = |step| match fault {
         // More writes at once would only wait for the link.
         Fault::SlowLinks(_) => {
@@ -192,16 +206,21 @@ fn measure(system: &mut impl System, fault: Fault) -> Result<Option<Outcome>> {
         }
         _ => Load::start(system.writer((leader + step) % 3, WRITE_BYTES), PATIENCE),
     };
-    let loads = Vec::from_iter((1..=followers).map(start));
+    let loads = Vec::from_iter(steps.map(start));
     sleep(LEAD_IN);
     let began = Instant::now();
     let slow_disks = cause(system, fault, leader)?;
-    sleep(if matches!(fault, Fault::Kill) { KILL_TIME } else { FAULT_TIME });
+    let duration = if matches!(fault, Fault::Kill) { KILL_TIME } else { FAULT_TIME };
+    sleep(duration.saturating_sub(began.elapsed()));
     let ended = Instant::now();
     loads.iter().for_each(Load::stop);
     drop(slow_disks);
     match fault {
         Fault::Kill => system.restart(leader)?,
+        Fault::FailedTransfer => {
+            system.switch().set(&[], 0)?;
+            system.restart((leader + 2) % 3)?;
+        }
         Fault::Stop => send_signal(system.process(leader), Signal::CONT),
         Fault::Clock(_) => drop(system.set_clock(leader, 0)),
         _ => system.switch().set(&[], 0)?,
@@ -220,6 +239,21 @@ fn measure(system: &mut impl System, fault: Fault) -> Result<Option<Outcome>> {
     }))
 }
 
+/// Causes the first of two faults, which the cluster bears without a pause.
+fn prepare(system: &mut impl System, fault: Fault, leader: usize) -> Result<()> {
+    let far = (leader + 2) % 3;
+    match fault {
+        Fault::FarUncalledLeader => system.switch().set(&Loss::between(leader, far), FAR_MS)?,
+        Fault::FailedTransfer => send_signal(system.process(far), Signal::KILL),
+        _ => return Ok(()),
+    }
+
+    // That follower lacks an entry now, and cannot be elected.
+    eventually("the leader takes a write", || system.writer(leader, WRITE_BYTES)().then_some(()));
+    sleep(REST);
+    Ok(())
+}
+
 fn cause(system: &mut impl System, fault: Fault, leader: usize) -> Result<Vec<SlowDisk>> {
     let [near, far] = [1, 2].map(|step| (leader + step) % 3);
     let (from, to) = (Loss::from(leader), Loss::to(leader));
@@ -231,7 +265,8 @@ fn cause(system: &mut impl System, fault: Fault, leader: usize) -> Result<Vec<Sl
         Fault::Bridge => Loss::between(leader, far).into(),
         Fault::BlackHole => [from, to].map(|all| Loss { only_old: true, ..all }).into(),
         Fault::Lossy => vec![Loss { passing: 0.9, ..Loss::default() }],
-        Fault::ClosedPort => vec![closed(leader)],
+        Fault::ClosedPort | Fault::FailedTransfer => vec![closed(leader)],
+        Fault::FarUncalledLeader => [&Loss::between(leader, far)[..], &[closed(leader)]].concat(),
         Fault::CannotCall => [near, far].map(|at| Loss { from: Some(leader), ..closed(at) }).into(),
         Fault::Mtu => vec![Loss { over_bytes: 1400, ..from }],
         _ => Vec::new(),
@@ -241,6 +276,11 @@ fn cause(system: &mut impl System, fault: Fault, leader: usize) -> Result<Vec<Sl
         Fault::Stop => send_signal(system.process(leader), Signal::STOP),
         Fault::Clock(hours) => drop(system.set_clock(leader, hours)),
         Fault::Distance(round_trip_ms) => system.switch().set(&[], round_trip_ms)?,
+        Fault::FarUncalledLeader => system.switch().set(&losses, FAR_MS)?,
+        Fault::FailedTransfer => {
+            system.switch().set(&losses, 0)?;
+            system.transfer(leader, near);
+        }
         Fault::SlowDisks(ms) => {
             return (0..3).map(|at| SlowDisk::of(system.process(at), ms)).collect();
         }

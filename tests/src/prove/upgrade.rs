@@ -180,6 +180,16 @@ impl Proof {
         Ok(())
     }
 
+    /// Transfers the leadership from a new frontend to an old one, and back.
+    fn hand_over_and_back(&mut self, new: usize, old: usize) -> Result<()> {
+        self.lead(new)?;
+        self.lead(old)?;
+        self.agree("after a transfer from a new leader to an old one");
+        self.lead(new)?;
+        self.agree("after a transfer from an old leader to a new one");
+        Ok(())
+    }
+
     /// Gives each frontend the new program, the observer last.
     fn replace_programs(&mut self) -> Result<()> {
         let [leader, first, second] = self.cluster.leader_and_followers();
@@ -189,6 +199,7 @@ impl Proof {
         self.agree("after the kill of an old leader");
         self.lead(first)?;
         self.agree("with a new leader and old followers");
+        self.hand_over_and_back(first, second)?;
         self.check_level_refused(first, second);
         self.restart(first, Release::Old);
         self.agree("after the way back to the old program");
@@ -196,6 +207,7 @@ impl Proof {
         self.restart(second, Release::New);
         self.lead(second)?;
         self.agree("with a new leader and one old follower");
+        self.hand_over_and_back(second, leader)?;
         self.kill_leader(second)?;
         self.agree("after the kill of a new leader");
         self.restart(leader, Release::New);

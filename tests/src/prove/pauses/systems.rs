@@ -26,6 +26,8 @@ pub(super) trait System {
     fn process(&self, at: usize) -> u32;
     /// Starts a voter that was killed.
     fn restart(&mut self, at: usize) -> Result<()>;
+    /// Asks the leader to hand over to a voter. That may fail.
+    fn transfer(&self, leader: usize, to: usize);
     /// Sets the lead of a voter's wall clock. Returns false if that is not possible.
     fn set_clock(&self, at: usize, hours: i64) -> bool;
     /// Returns a function that writes a value of this size at a voter.
@@ -68,6 +70,14 @@ impl System for Site {
         self.cluster.frontends[at].wait_end();
         self.cluster.frontends[at].start_and_wait();
         Ok(())
+    }
+
+    fn transfer(&self, leader: usize, to: usize) {
+        let successor = self.cluster.frontends[to].address();
+        let statement = format!("ALTER SYSTEM TRANSFER LEADER TO \"{successor}\"");
+        if let Err(refusal) = self.cluster.frontends[leader].mariadb().run(&statement) {
+            eprintln!("{}", refusal.trim_end());
+        }
     }
 
     fn set_clock(&self, at: usize, hours: i64) -> bool {
@@ -151,6 +161,15 @@ impl System for Etcd {
     fn restart(&mut self, at: usize) -> Result<()> {
         self.members[at] = self.member(at)?;
         Ok(())
+    }
+
+    fn transfer(&self, leader: usize, to: usize) {
+        let status = eventually("the successor answers", || self.status(to));
+        let body = format!(r#"{{"targetID": {}}}"#, status["header"]["member_id"]);
+        let port = self.ports[leader];
+
+        // A transfer that fails gets no answer.
+        std::thread::spawn(move || post(port, "/v3/maintenance/transfer-leadership", &body));
     }
 
     fn set_clock(&self, _: usize, _: i64) -> bool {
