@@ -160,7 +160,8 @@ impl Members {
             // The end of a joint membership, or a change of learners only.
             [one] if before.contains(one) => one,
             [old, new] if old == last => new,
-            _ => return Err("the voters change without a joint configuration".to_owned()),
+            [one] if before.len() == 1 && majorities_overlap(last, one) => one,
+            _ => return Err("two disjoint majorities become possible".to_owned()),
         };
         for node in new.difference(last) {
             if !nodes_before.contains(node) {
@@ -188,4 +189,12 @@ impl Members {
         // An observer may become a follower again, so only dropped frontends are recorded.
         self.gone.extend(left.filter(|node| self.dropped.contains(node)));
     }
+}
+
+/// Returns whether each majority of one set of voters has a voter of each majority of the other.
+fn majorities_overlap(one: &BTreeSet<NodeId>, other: &BTreeSet<NodeId>) -> bool {
+    let shared = one.intersection(other).count();
+    let needed_of_shared =
+        |set: &BTreeSet<_>| (set.len() / 2 + 1).saturating_sub(set.len() - shared);
+    needed_of_shared(one) + needed_of_shared(other) > shared
 }

@@ -11,9 +11,9 @@
 //!   a live majority. Then it is removed.
 //! - A changed address is copied from the registry.
 //!
-//! The quorum is never reduced to admit a frontend. A change of the voters takes two log entries
-//! (joint consensus). If a change was interrupted between them, it is finished before any other
-//! step.
+//! The quorum is never reduced to admit a frontend. A change of one voter takes one log entry. A
+//! change of several may take two (joint consensus). If it was interrupted between them, it is
+//! finished before any other step.
 
 mod plan;
 
