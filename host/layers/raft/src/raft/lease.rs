@@ -50,7 +50,7 @@ pub(super) struct Lease {
     promised: AtomicU64,
     /// True if this follower's calls to its leader have failed for long.
     is_neglected: AtomicBool,
-    /// The last leader that this follower could not call, and the last time when it could not.
+    /// The last leader that this follower could not call, and the time of its last heartbeat.
     uncalled: Mutex<Option<(NodeId, Instant)>>,
     pub successors: Successors,
     /// Wakes the task that looks whether the leader's port is closed.
@@ -145,8 +145,11 @@ impl Lease {
     }
 
     /// Notes a heartbeat, which refutes that evidence.
-    pub fn note_heartbeat(&self) {
+    pub fn note_heartbeat(&self, leader: NodeId) {
         self.crashed.send_if_modified(|crashed| crashed.take().is_some());
+        if self.is_neglected() {
+            *self.uncalled.lock() = Some((leader, Instant::now()));
+        }
     }
 
     pub fn crashes(&self) -> watch::Receiver<Option<u64>> {
@@ -158,16 +161,12 @@ impl Lease {
         vote.committed && *self.crashed.borrow() == Some(vote.leader_id.term)
     }
 
-    /// Notes the leader that this follower has been unable to call for long. It then acts as if
+    /// Notes whether this follower has been unable to call its leader for long. It then acts as if
     /// it heard no heartbeats, because the leader cannot know of voters that it does not reach.
-    pub fn note_neglect(&self, by_leader: Option<NodeId>) {
+    pub fn note_neglect(&self, is_neglected: bool) {
         // Followers would also leave a leader that hears nothing, and so hide that defect.
         let is_off = lacks(Repair::UncalledLeaderYields) || has_defect(Defect::NoQuorumProbe);
-        let by_leader = by_leader.filter(|_| !is_off);
-        self.is_neglected.store(by_leader.is_some(), Ordering::Relaxed);
-        if let Some(leader) = by_leader {
-            *self.uncalled.lock() = Some((leader, Instant::now()));
-        }
+        self.is_neglected.store(is_neglected && !is_off, Ordering::Relaxed);
     }
 
     /// Returns whether a candidate has just been a leader that this follower could not call. Its

@@ -156,7 +156,7 @@ impl Probes {
         loop {
             let known = leadership.borrow_and_update().clone();
             self.findings.lock().following = Instant::now();
-            self.lease.note_neglect(None);
+            self.lease.note_neglect(false);
             let probing = async {
                 match &known.leader {
                     Some(_) if known.is_leader => self.lead(known.term).await,

@@ -308,7 +308,7 @@ impl Peer for Service {
         let request = append_in(&self.raft, sender, request)?;
         let arrived = Instant::now();
         self.called.note(arrived);
-        self.lease.note_heartbeat();
+        self.lease.note_heartbeat(sender);
         let (previous, last) =
             (request.prev_log_id, request.entries.last().map(|entry| entry.log_id));
         let (raft, heard, fence) = (self.raft.clone(), self.heard.clone(), self.fence.clone());

@@ -37,7 +37,7 @@ impl Probes {
                     next = Instant::now() + if votes { INTERVAL } else { 2 * INTERVAL };
                     under_way.push(self.try_leader(leader));
                     self.warn(leader, &mut warned);
-                    self.lease.note_neglect(self.is_neglected().then_some(leader.id));
+                    self.lease.note_neglect(self.is_neglected());
                 }
             }
         }
