@@ -19,6 +19,7 @@ use tonic::Status;
 use super::Raft;
 use super::config::{SILENT_TIME, Timing, WRITING_TIME};
 use super::pace::Paces;
+use super::probe::Petitioners;
 use super::read_index::read_state;
 use super::round_trips::RoundTrips;
 use super::service::stopped;
@@ -53,6 +54,7 @@ pub(super) struct Lease {
     /// The last leader that this follower could not call, and the time of its last heartbeat.
     uncalled: Mutex<Option<(NodeId, Instant)>>,
     pub successors: Successors,
+    pub petitioners: Petitioners,
     /// Wakes the task that looks whether the leader's port is closed.
     pub stream_ended: Notify,
     /// The term of a leader whose stream has ended, and whose port was closed then.
@@ -104,6 +106,7 @@ impl Lease {
             is_neglected,
             uncalled: Mutex::default(),
             successors: Successors::default(),
+            petitioners: Petitioners::default(),
             stream_ended: Notify::new(),
             crashed: watch::Sender::new(None),
         }

@@ -12,11 +12,13 @@
 //! | the entries of the leader do not commit | the leader says so in its answers | nobody is ready |
 //! | no majority of the voters is served | their answers to the leader | the leader hands over |
 //! | the leader does not even reach some of those | the probes of the others fail for seconds | they elect a leader |
+//! | one of the others is served, and so stays | its [`petitioners`] | the leader hands over to it |
 //! | the leader's process has ended | its port is closed ([`crash`]) | the others elect a leader at once |
 
 mod crash;
 mod follower;
 mod leader;
+mod petitioners;
 mod unanswered;
 
 use std::collections::BTreeMap;
@@ -25,6 +27,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+pub(super) use petitioners::Petitioners;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tonic::{Code, Request, Response, Status};
@@ -140,6 +143,8 @@ struct Answer {
     /// `None` from a release that knows no probes.
     reply: Option<ProbeReply>,
     took: Duration,
+    /// The number of voters that ask the other frontend for pre-votes.
+    petitioners: usize,
 }
 
 impl Answer {
@@ -157,6 +162,7 @@ impl Probes {
             let known = leadership.borrow_and_update().clone();
             self.findings.lock().following = Instant::now();
             self.lease.note_neglect(false);
+            self.lease.petitioners.clear();
             let probing = async {
                 match &known.leader {
                     Some(_) if known.is_leader => self.lead(known.term).await,
@@ -197,7 +203,8 @@ impl Probes {
         let took = began.elapsed();
         self.lease.round_trips.note(peer, took);
         self.lease.paces.note_report(peer, reply.as_ref().and_then(|it| Pace::read(it.metadata())));
-        Ok(Answer { reply: reply.map(Response::into_inner), took })
+        let petitioners = reply.as_ref().map_or(0, |it| Petitioners::read(it.metadata()));
+        Ok(Answer { reply: reply.map(Response::into_inner), took, petitioners })
     }
 
     pub(super) fn leader_lsn(&self) -> u64 {
@@ -274,6 +281,7 @@ impl ProbesService for Probes {
             agreed_us: self.clock.checked_us(),
         });
         self.lease.paces.own().attach(response.metadata_mut());
+        self.lease.petitioners.attach(response.metadata_mut());
         Ok(response)
     }
 }

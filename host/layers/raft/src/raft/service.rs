@@ -214,9 +214,9 @@ impl Service {
         Ok(VoteResponse::new(vote, last_log_id, is_current && is_free))
     }
 
-    /// Returns whether the answer to a heartbeat is known while openraft waits for room in the log's
-    /// queue. The answer only says that this frontend has granted no later vote, and has `previous`
-    /// on its disk. The log gets each vote before it is granted.
+    /// Returns whether the answer to a heartbeat is known while openraft waits for room in the
+    /// log's queue. The answer only says that this frontend has granted no later vote, and has
+    /// `previous` on its disk. The log gets each vote before it is granted.
     fn can_vouch(&self, vote: Vote, previous: Option<LogId>) -> bool {
         let log = &self.lease.paces.log;
         log.positions().vote <= Some(vote)
@@ -348,6 +348,7 @@ impl Peer for Service {
         // it sends entries again at once.
         let candidate = request.vote.leader_id.node_id;
         self.raft.trigger().reset_backoff([candidate]).await.map_err(stopped)?;
+        self.lease.petitioners.note(candidate);
         let mut response = self.would_vote(&request).await?;
         if response.vote_granted {
             self.lease.note_promise(request.vote.leader_id.term);

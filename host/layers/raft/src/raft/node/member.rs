@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use openraft::ChangeMembers;
-use openraft::errors::{ClientWriteError, InitializeError, RaftError};
+use openraft::errors::{ChangeMembershipError, ClientWriteError, InitializeError, RaftError};
 use tokio::time::timeout;
 
 use super::Node;
@@ -47,6 +47,10 @@ impl From<RaftError<TypeConfig, ClientWriteError<TypeConfig>>> for MemberError {
             RaftError::APIError(ClientWriteError::ForwardToLeader(to)) => {
                 Self::NotLeader(to.leader_id)
             }
+            // A new leader takes changes only after its first commit.
+            RaftError::APIError(ClientWriteError::ChangeMembershipError(
+                ChangeMembershipError::UncommittedLeaderLog(_),
+            )) => Self::NotLeader(None),
             RaftError::APIError(ClientWriteError::LogEntryDiscarded(_)) => Self::OutcomeUnknown,
             RaftError::APIError(error) => Self::Refused(error.to_string()),
             RaftError::Fatal(error) => Self::Stopped(error.to_string()),

@@ -33,14 +33,22 @@ struct Progress {
     last_receipt: Option<Instant>,
 }
 
-/// By voter, the time of its last answer, and whether it has complained in that answer.
-type Answers = BTreeMap<NodeId, (Instant, bool)>;
+/// The last answer of a voter.
+struct Opinion {
+    at: Instant,
+    /// True if this leader has not served the voter for long.
+    complains: bool,
+    /// The number of other voters that ask it for pre-votes.
+    petitioners: usize,
+}
+
+type Answers = BTreeMap<NodeId, Opinion>;
 
 impl Probes {
     /// Probes the other voters while this frontend leads in a term. Never returns.
     pub(super) async fn lead(&self, term: u64) {
         let (mut under_way, mut next) = (FuturesUnordered::new(), Instant::now());
-        let (mut waiting, mut answers) = (None, BTreeMap::new());
+        let (mut waiting, mut answers) = (None, Answers::new());
         let began = Instant::now();
         self.findings.lock().starved = None;
         self.findings.lock().voter_lsns.clear();
@@ -50,10 +58,11 @@ impl Probes {
                 Some((voter, answer)) = under_way.next() => {
                     self.note_applied(voter, Option::as_ref(&answer));
                     if let Some(answer) = answer {
+                        let (at, petitioners) = (Instant::now(), answer.petitioners);
                         let complains = self.complains(voter, term, answer);
-                        answers.insert(voter, (Instant::now(), complains));
+                        answers.insert(voter, Opinion { at, complains, petitioners });
                     }
-                    answers.retain(|_, (at, _)| at.elapsed() < TIMEOUT);
+                    answers.retain(|_, opinion| opinion.at.elapsed() < TIMEOUT);
                     self.hand_over(term, &answers).await;
                 }
                 () = sleep_until(next) => {
@@ -141,10 +150,10 @@ impl Probes {
         }
     }
 
-    /// Hands over if this leader serves no majority, and the others are one. If the successor
-    /// cannot take over, they elect a leader, because this one sends no more heartbeats.
+    /// Hands over if this leader serves no majority, and another voter might. If the successor
+    /// cannot take over, the voters elect a leader, because this one sends no more heartbeats.
     async fn hand_over(&self, term: u64, answers: &Answers) {
-        let voters = |complains| answers.iter().filter(move |(_, (_, it))| *it == complains);
+        let voters = |complains| answers.iter().filter(move |(_, it)| it.complains == complains);
         let complaining: BTreeSet<_> = voters(true).map(|(voter, _)| *voter).collect();
         if complaining.is_empty() || self.lease.is_handed_over(term) {
             return;
@@ -160,14 +169,28 @@ impl Probes {
             lacks(Repair::UncalledLeaderYields) || complaining.iter().copied().any(is_receiving)
         };
         let sets = metrics.membership_config.membership().get_joint_config();
-        let served = voters(false).map(|(voter, _)| *voter).chain([self.own]).collect();
+        let served: BTreeSet<_> =
+            voters(false).map(|(voter, _)| *voter).chain([self.own]).collect();
         // A leader that serves nobody loses nothing, and others may reach voters that it cannot.
         let others = answers.keys().copied().chain(is_stuck.then_some(self.own)).collect();
-        if is_excused || is_majority(&served, sets) || !is_majority(&others, sets) {
+        if is_excused || is_majority(&served, sets) {
             return;
         }
-        let matched = |voter: &&NodeId| metrics.replication.as_ref()?.get(voter).copied();
-        let Some(to) = complaining.iter().max_by_key(matched) else { return };
+
+        let successor = if is_majority(&others, sets) {
+            let matched = |voter: &&NodeId| metrics.replication.as_ref()?.get(voter).copied();
+            complaining.iter().max_by_key(matched)
+        } else {
+            // The voters that this leader does not reach may call one that it serves.
+            let voter_count = metrics.membership_config.voter_ids().count();
+            let is_better = |(voter, opinion): &(&NodeId, &Opinion)| {
+                2 * (served.len() + opinion.petitioners.min(voter_count)) > voter_count
+                    && !self.lease.successors.has_failed(**voter)
+            };
+            let best = voters(false).filter(is_better).max_by_key(|(_, it)| it.petitioners);
+            best.map(|(voter, _)| voter)
+        };
+        let Some(to) = successor else { return };
         let why = match is_stuck {
             true => "the entries of this frontend do not commit. Check its network and the MTU",
             false => "a majority cannot call this frontend. Check that its edit_log_port is open",
