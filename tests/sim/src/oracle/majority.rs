@@ -7,6 +7,7 @@ use quorate::types::{LeaderId, Membership, NodeId};
 
 use super::Oracle;
 use super::disk::Disk;
+use super::members::majorities_overlap;
 
 impl Oracle {
     /// Returns whether a record is durable on a majority. The membership that counts comes from the
@@ -26,7 +27,9 @@ impl Oracle {
                 |(at, all): (&u64, _)| self.in_log(disk, *at, all, seen).map(|own| (*at, own));
             let later = self.memberships.range(index + 1..).filter_map(newest);
             in_force.into_iter().chain(later).any(|(at, (by, all))| {
-                self.is_majority(all, holds) || self.may_be_over(at, by, all, holds)
+                self.is_majority(all, holds)
+                    || self.may_be_over(at, by, all, holds)
+                    || self.may_be_replaced(at, by, all, holds)
             })
         })
     }
@@ -44,6 +47,30 @@ impl Oracle {
         let [_, new] = change.get_joint_config().as_slice() else { return false };
         let Some(record) = self.records.get(&(at, by)) else { return false };
         self.is_majority(change, |disk| disk.kept(at, record)) && self.is_majority_of(new, counts)
+    }
+
+    /// Works like [`may_be_over`](Self::may_be_over) for a membership that is not joint. The next
+    /// one adds a learner to its voters, or takes voters away that must leave.
+    fn may_be_replaced(
+        &self,
+        at: u64,
+        by: LeaderId,
+        membership: &Membership,
+        counts: impl Fn(&Disk) -> bool,
+    ) -> bool {
+        let [voters] = membership.get_joint_config().as_slice() else { return false };
+        let Some(record) = self.records.get(&(at, by)) else { return false };
+        if !self.is_majority(membership, |disk| disk.kept(at, record)) {
+            return false;
+        }
+
+        let grown = membership.non_write_voter_ids().map(|learner| voters | &[learner].into());
+        let leaving: BTreeSet<_> =
+            voters.iter().copied().filter(|it| self.members.may_leave(*it)).collect();
+        let shrunk = leaving.iter().map(|voter| voters - &[*voter].into());
+        let mut next_voters = grown.chain(shrunk).chain([voters - &leaving]);
+        next_voters
+            .any(|next| majorities_overlap(voters, &next) && self.is_majority_of(&next, &counts))
     }
 
     /// Returns whether the disks that `counts` accepts are a majority of a membership.

@@ -178,7 +178,7 @@ impl Members {
     }
 
     /// Returns whether a voter may be removed: it was dropped or turned into an observer.
-    fn may_leave(&self, node: NodeId) -> bool {
+    pub fn may_leave(&self, node: NodeId) -> bool {
         self.dropped.contains(&node) || self.ever_observers.contains(&node)
     }
 
@@ -192,7 +192,7 @@ impl Members {
 }
 
 /// Returns whether each majority of one set of voters has a voter of each majority of the other.
-fn majorities_overlap(one: &BTreeSet<NodeId>, other: &BTreeSet<NodeId>) -> bool {
+pub(super) fn majorities_overlap(one: &BTreeSet<NodeId>, other: &BTreeSet<NodeId>) -> bool {
     let shared = one.intersection(other).count();
     let needed_of_shared =
         |set: &BTreeSet<_>| (set.len() / 2 + 1).saturating_sub(set.len() - shared);
