@@ -33,6 +33,8 @@ use crate::types::{LeaderId, LogId, NodeId, Vote};
 const SILENT_LEASES: std::ops::Range<u32> = 2..5;
 /// Time between two streams of such a leader. A follower at any distance stands for election in it.
 const HOLD_BACK_TIME: Duration = Duration::from_secs(3);
+/// The candidate that a leader votes for to step down. That vote is the last one of its term.
+pub(super) const NOBODY: NodeId = NodeId(u64::MAX);
 
 /// The facts by which this frontend judges a lease.
 pub(super) struct Lease {
@@ -138,6 +140,7 @@ impl Lease {
             }
             true => self.timing().lease(),
             false if Some(vote.leader_id) == self.loaded => Duration::ZERO,
+            false if vote.leader_id.node_id == NOBODY => Duration::ZERO,
             false => self.paces.election_time(),
         }
     }

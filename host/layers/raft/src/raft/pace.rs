@@ -162,6 +162,10 @@ impl Paces {
         self.reports.lock().insert(peer, report);
     }
 
+    pub fn has_reported_within(&self, peer: NodeId, limit: Duration) -> bool {
+        self.reports.lock().get(&peer).is_some_and(|report| report.at.elapsed() < limit)
+    }
+
     /// Returns the frontends that have just answered a probe, each with its disk if it tells.
     pub fn disks(&self) -> BTreeMap<NodeId, Option<DiskSpeed>> {
         let mut reports = self.reports.lock();

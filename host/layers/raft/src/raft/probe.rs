@@ -48,7 +48,7 @@ use crate::proto::peer::{ProbeReply, ProbeRequest};
 use crate::types::NodeId;
 
 /// Time between two probes of a voter. Other frontends probe half as often.
-const INTERVAL: Duration = Duration::from_millis(250);
+pub(super) const INTERVAL: Duration = Duration::from_millis(250);
 /// Time limit of a probe, which may have to connect first. The next probe does not wait for it.
 const TIMEOUT: Duration = Duration::from_secs(2);
 

@@ -30,6 +30,11 @@ impl Successors {
         self.0.lock().remove(&leader);
     }
 
+    /// Returns the voter that was chosen last, unless it has led since.
+    pub fn latest(&self) -> Option<NodeId> {
+        self.0.lock().iter().max_by_key(|(_, at)| **at).map(|(voter, _)| *voter)
+    }
+
     /// Returns whether a voter was chosen a short time ago, and has not led since.
     pub fn has_failed(&self, voter: NodeId) -> bool {
         self.0.lock().get(&voter).is_some_and(|at| at.elapsed() < RETRY_PAUSE)

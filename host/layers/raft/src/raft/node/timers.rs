@@ -30,10 +30,11 @@ use crate::faults::{Repair, lacks};
 use crate::raft::Raft;
 use crate::raft::config::Timing;
 use crate::raft::contact::MajorityContact;
-use crate::raft::lease::{Lease, Standing, adopt_vote};
+use crate::raft::lease::{Lease, NOBODY, Standing, adopt_vote};
 use crate::raft::network::{Network, Peers};
+use crate::raft::probe;
 use crate::raft::read_index::is_majority;
-use crate::types::{LeaderId, NodeId, TypeConfig, Vote};
+use crate::types::{LeaderId, TypeConfig, Vote};
 
 /// The time that a voter has for its pre-vote after a crash, beside the round trips.
 const TURN: Duration = Duration::from_millis(5);
@@ -42,8 +43,6 @@ const QUICK_ATTEMPTS_MAX: u32 = 7;
 /// The number of pre-votes that may wait for answers. A dead voter never answers, so the next
 /// pre-vote does not wait for the last one.
 const PRE_VOTES_MAX: usize = 64;
-/// The candidate that a leader votes for to step down. That vote is the last one of its term.
-const NOBODY: NodeId = NodeId(u64::MAX);
 
 /// The part of a frontend in finding out whether the leader is alive.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -175,12 +174,24 @@ impl Timers {
         self.lease.until_handed_over(term).await;
 
         // The other voters stand first: after one lease and their random timeout.
-        sleep(2 * self.timing().lease() + self.lease.paces.transfer_time()).await;
+        sleep(2 * self.timing().lease()).await;
+
+        // Slow disks only excuse a successor that still answers.
+        let latest = Instant::now() + self.lease.paces.transfer_time();
+        while Instant::now() < latest && self.does_successor_answer() {
+            sleep(self.timing().heartbeat()).await;
+        }
         if !lacks(Repair::FailedHandoverEnds) {
             crate::logging::warn!("stepping down: no other voter has taken over the leadership");
             adopt_vote(&self.raft, vote, LeaderId { term, node_id: NOBODY }).await.ok()?;
         }
         std::future::pending().await
+    }
+
+    fn does_successor_answer(&self) -> bool {
+        let limit = self.timing().lease() + probe::INTERVAL;
+        let successor = self.lease.successors.latest();
+        successor.is_some_and(|voter| self.lease.paces.has_reported_within(voter, limit))
     }
 
     fn has_receipts_of_majority(&self) -> bool {
