@@ -68,9 +68,18 @@ impl Keys {
     /// Reads the file, and returns warnings about it and about the environment. Blocks.
     pub fn check(&self) -> Result<Vec<String>, String> {
         let (Content { default, sections }, mut warnings) = self.load()?;
-        warnings.extend(doubts(&default));
+        let mut of_default = doubts(&default);
+        if of_default.is_empty() && self.file.is_some() {
+            let schemes = [Scheme::S3, Scheme::Google, Scheme::Azure].into_iter();
+            let mentioned = schemes.filter(|scheme| default.mention(*scheme));
+            of_default.extend(mentioned.filter_map(|scheme| refusal_of_client(&default, scheme)));
+        }
+        warnings.extend(of_default);
         for Section { folder, variables } in &sections {
             let mut own = doubts(variables);
+            if own.is_empty() {
+                own.extend(refusal_of_client(variables, folder.scheme()));
+            }
             let is_silent = variables.0.iter().all(|(name, _)| name != ENCRYPTION);
             if folder.scheme() == Scheme::S3 && is_silent && default.get(&[ENCRYPTION]).is_some() {
                 own.push(format!(
@@ -115,6 +124,21 @@ fn doubts(variables: &Variables) -> Vec<String> {
         warnings.extend(why.map(|why| format!("{name} is ignored: {why}")));
     }
     warnings
+}
+
+/// Creates a client as the first request would, and returns the reason if that fails. Connects to
+/// nothing. Blocks.
+fn refusal_of_client(variables: &Variables, scheme: Scheme) -> Option<String> {
+    let bucket = match scheme {
+        Scheme::File => return None,
+        Scheme::S3 => "s3://bucket",
+        Scheme::Google => "gs://bucket",
+        Scheme::Azure if azure::resolve(variables, "az://container").is_ok() => "az://container",
+        // The URL of a warehouse may name the account.
+        Scheme::Azure => "abfss://container@account.dfs.core.windows.net",
+    };
+    let error = variables.connect(scheme, bucket, 0).err()?;
+    Some(format!("each request to the store would fail: {}", variables.unusable(error).reason))
 }
 
 /// Reads a file on a thread that may block.
@@ -184,6 +208,35 @@ mod tests {
         assert_eq!(keys.read().await.unwrap().default.0, wanted("b"));
         std::fs::write(&file, "AWS_REGION='c'").unwrap();
         assert_eq!(keys.read().await.unwrap().default.0, wanted("c"));
+    }
+
+    #[test]
+    fn keys_that_the_client_of_their_store_refuses_get_a_warning() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("keys");
+        let check = |text: &str| {
+            std::fs::write(&file, format!("AWS_EC2_METADATA_DISABLED=true\n{text}")).unwrap();
+            Keys::new(std::iter::empty(), Some(file.clone())).check().unwrap().concat()
+        };
+        let s3 = "AWS_ENDPOINT_URL=https://127.0.0.1:1\nAWS_ACCESS_KEY_ID=a\n\
+                  AWS_SECRET_ACCESS_KEY=hidden-secret\n";
+        assert_eq!(check(s3), "");
+
+        let account = folder.path().join("account.json");
+        let key = r"-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
+        let json = format!(r#"{{"private_key":"{key}","private_key_id":"a","client_email":"b"}}"#);
+        std::fs::write(&account, json).unwrap();
+        for text in [
+            format!("{s3}AWS_SERVER_SIDE_ENCRYPTION=yes"),
+            format!("[store s3://other]\n{s3}AWS_TIMEOUT=soon"),
+            format!(
+                "GOOGLE_BASE_URL=https://127.0.0.1:1\nGOOGLE_SERVICE_ACCOUNT={}",
+                account.display()
+            ),
+        ] {
+            let warning = check(&text);
+            assert!(warning.contains("would fail") && !warning.contains("hidden"), "{warning}");
+        }
     }
 
     #[test]
