@@ -86,7 +86,7 @@ async fn respond(services: Arc<dyn FrontendServices>, peer: Peer, request: Reque
     let is_root = target.path() == "/";
     let hint = is_root.then(|| signpost::to_console(&*services, &peer, request.headers()));
     let origin = AllowedOrigin::of(&*services, request.headers());
-    let (mut reply, events) = match sessions.settings().trusted.refusal(peer.address) {
+    let (mut reply, events) = match sessions.refusal(peer.address) {
         // Strangers must not make the module work.
         Some(reason) => (HttpReply::text(FORBIDDEN, &reason), None),
         None => match reply(&*services, &peer, origin.as_ref(), request).await {

@@ -1,12 +1,16 @@
 //! Networks in CIDR notation, lists of networks, and the networks that clients may connect from.
 
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::str::FromStr;
 
 use ipnet::IpNet;
 
 use super::proxies::UNKNOWN;
+
+/// The address from which the sidecar of Istio passes on the calls of all other machines. Linux
+/// gives a program on this machine 127.0.0.1, whichever loopback address it calls.
+const SIDECAR: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 6));
 
 /// A network: an address and the number of its leading bits that count. `10.1.3.7/24` is the same
 /// as `10.1.3.0/24`. An address without a prefix length is a network of one address.
@@ -104,6 +108,20 @@ impl Trusted {
             }
             format!("{peer} is neither this machine nor in this frontend's trusted_networks")
         })
+    }
+
+    /// Returns the reason why a client that seems local may not act as a `root` without a password.
+    /// With a password it may connect, because its true address cannot be known.
+    #[doc(hidden)]
+    pub fn refusal_while_open(&self, peer: IpAddr) -> Option<String> {
+        let is_listed = self.networks.iter().any(|network| network.contains(peer));
+        if peer.to_canonical() != SIDECAR || is_listed {
+            return None;
+        }
+        Some(format!(
+            "{SIDECAR} is the sidecar of a service mesh, which hides the client's address, and root \
+             has no password; give root a password, or add {SIDECAR} to trusted_networks"
+        ))
     }
 
     /// Returns whether an address belongs to this machine.

@@ -117,7 +117,7 @@ async fn admit(
     let caller = head.extensions.get::<Caller>();
     let caller = caller.ok_or_else(|| Status::internal("the address of the client is unknown"))?;
     let address = caller.address.ip().to_canonical();
-    if let Some(reason) = services.sessions().settings().trusted.refusal(address) {
+    if let Some(reason) = services.sessions().refusal(address) {
         return Err(Status::unauthenticated(reason));
     }
     let client = credentials::checked_client(services.sessions(), caller, &head.headers).await;

@@ -128,6 +128,17 @@ impl Sessions {
         })
     }
 
+    /// Returns the reason why a client at this address is not served, or `None` if it may log in.
+    pub(crate) fn refusal(&self, address: IpAddr) -> Option<String> {
+        let trusted = &self.settings.trusted;
+        if let Some(reason) = trusted.refusal_while_open(address)
+            && self.logins().accounts().is_open()
+        {
+            return Some(reason);
+        }
+        trusted.refusal(address)
+    }
+
     /// Opens a session for a client at `address`. The session has no user until
     /// [`Session::authenticate`].
     ///
@@ -135,7 +146,7 @@ impl Sessions {
     /// 1045 if the address is not trusted, 1040 if there are too many sessions, 1053 after
     /// [`drain`](Self::drain).
     pub fn open(self: &Arc<Self>, address: IpAddr) -> Result<Session, Failure> {
-        if let Some(reason) = self.settings.trusted.refusal(address) {
+        if let Some(reason) = self.refusal(address) {
             crate::logging::warn!("access denied: {reason}");
             return Err(Failure::of(errors::ACCESS_DENIED, format!("Access denied: {reason}")));
         }

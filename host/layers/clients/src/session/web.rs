@@ -100,6 +100,9 @@ pub fn refusal(
         let registered = services.status().registered;
         registered.iter().any(|(_, frontend)| frontend.host.eq_ignore_ascii_case(host))
     };
+    if let Some(reason) = services.sessions().refusal(peer) {
+        return Some(reason);
+    }
     check(&services.config(), is_registered, peer, headers)
 }
 
