@@ -21,6 +21,7 @@ mod handover;
 mod identity;
 mod listeners;
 mod local;
+mod mounts;
 mod poison;
 mod preflight;
 mod protection;

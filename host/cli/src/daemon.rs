@@ -26,7 +26,7 @@ use tokio::sync::watch;
 
 use super::systemd::Systemd;
 use super::waiting::StartLimit;
-use super::{Exit, exit, lasting, log, start, table};
+use super::{Exit, exit, lasting, log, restart, start, table};
 
 /// Time limit for the start of the frontend, without compilations. If it does not serve clients by
 /// then, the parent exits with an error, and the frontend keeps running.
@@ -40,11 +40,13 @@ pub fn launch(arguments: &start::Arguments) -> Result<(), Exit> {
     // Report configuration errors here, before a process is started or a log file is opened.
     let (config, _) = start::configuration(arguments)?;
     let running = quorate::server::user(&config.meta_dir);
-    let running = running.map_err(|error| Exit::new(exit::code(error.ending()), error))?;
+    let running = running.map_err(|error| restart::after_start_error(error, &config))?;
     if let Some(process) = running {
-        return Err(Exit::usage(anyhow!("Frontend running as process {process}. Stop it first.")));
+        let error = anyhow!("Frontend running as process {process}. Stop it first.");
+        return Err(restart::beside_process(error, process, &config));
     }
-    let (socket, child) = spawn(&config).map_err(Exit::usage)?;
+    let (socket, child) =
+        spawn(&config).map_err(|error| restart::after_log_error(error, &config))?;
     follow(&config, socket, child)
 }
 

@@ -13,7 +13,7 @@ use futures_util::{StreamExt, stream};
 use quorate::config::secrets::shown_path;
 use quorate::config::{Config, has_data};
 use quorate::proto::client::{ExecuteRequest, execute_request};
-use quorate::server::doctor::{Finding, Verdict, check_warehouse, examine};
+use quorate::server::doctor::{Finding, Verdict, check_peers, check_warehouse, examine};
 use quorate::server::{RootPassword, stored_modules};
 use quorate_wire::contract::offers_lake;
 use quorate_wire::errors;
@@ -96,6 +96,7 @@ async fn findings(
     let mut found = vec![Verdict::Ok.of("configuration", "all values fit their keys")];
     found.extend(warnings.into_iter().map(|text| Verdict::Warning.of("configuration", text)));
     found.extend(examine(config, arguments.start.joins()));
+    found.extend(check_peers(config).await);
     found.extend(files_of_options(&arguments.start, config));
     match edition::check_worker(config) {
         Ok(warnings) if !warnings.is_empty() => {

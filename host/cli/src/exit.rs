@@ -3,7 +3,7 @@
 //! | code | means | a supervisor should |
 //! |---|---|---|
 //! | 0 | done, or stopped when asked to | leave it |
-//! | 1 | failed | start it again |
+//! | 1 | failed, also for a cause that can pass by itself (see `restart`) | start it again |
 //! | 2 | wrong usage, configuration, port or data directory | leave it: it needs an operator |
 //! | 3 | no frontend reachable | try again |
 //! | 4 | `status`: the cluster serves, but has a problem. `doctor`, `verify`: something was left out. A dry run has a finding. `diff --exit-code`: there are differences | tell an operator |
@@ -74,5 +74,9 @@ mod tests {
         let listed = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus="));
         assert_eq!(listed.unwrap().split(' ').collect::<Vec<_>>(), left);
         assert!(unit.contains("\nRestart=on-failure\n"));
+
+        // systemd gives up after five starts by default, and knows this key only in `[Unit]`.
+        let (of_unit, _) = unit.split_once("\n[Service]\n").unwrap();
+        assert!(of_unit.contains("\nStartLimitIntervalSec=0\n"));
     }
 }

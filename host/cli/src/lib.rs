@@ -32,6 +32,7 @@ mod recover;
 mod release_0_5;
 mod repair;
 mod replay;
+mod restart;
 mod settings;
 mod signals;
 mod snapshot;

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::daemon::Starter;
 use super::edition::{self, CATALOG, FrontendWorker, HAS_LAKE};
 use super::settings::Source;
-use super::{Exit, allocator, exit, first_module, log, table};
+use super::{Exit, allocator, exit, first_module, log, restart, table};
 
 /// The variable for `--module`, as a service manager or a container sets it.
 pub const MODULE_VARIABLE: &str = "QUORATE_MODULE";
@@ -108,7 +108,8 @@ async fn serve_with_log(
     warnings: Vec<String>,
     starter: &mut Starter,
 ) -> Result<(), Exit> {
-    let (set_log_level, lines, audit) = log::start(&config).map_err(Exit::usage)?;
+    let (set_log_level, lines, audit) =
+        log::start(&config).map_err(|error| restart::after_log_error(error, &config))?;
     let has_log_file = !config.sys_log_dir.as_os_str().is_empty();
     let secrets = config.secrets();
     let mut ended = serve(arguments, config, warnings, (set_log_level, audit), starter).await;
@@ -169,10 +170,11 @@ async fn serve(
         biased;
         () = stops.stop.cancelled() => return Ok(()),
         started = Frontend::start_telling(options, stops.stop.clone(), &notes).boxed_local() => {
-            started.map_err(|error| Exit::new(exit::code(error.ending()), error))?
+            started.map_err(|error| restart::after_start_error(error, &config))?
         }
         () = starter.relay(waits) => return Ok(()),
     };
+    restart::note_running(&config);
     if reset_from.is_some() {
         notes(
             "this start replaces the password of root in the whole cluster, as soon as a leader \
@@ -194,6 +196,7 @@ async fn serve(
         () = stops.stop.cancelled() => None,
         reason = frontend.failed() => Some(reason),
     };
+    restart::note_stopping(&config);
     worker.stop().await;
     match failed {
         None => {
@@ -236,8 +239,10 @@ fn root_password(
 pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
     let (config, mut warnings) = settings(arguments)?;
     let joins = arguments.joins();
-    warnings.extend(quorate::server::check_files(&config, joins).map_err(Exit::usage)?);
-    warnings.extend(edition::check_worker(&config).map_err(Exit::usage)?);
+    warnings
+        .extend(quorate::server::check_files(&config, joins).map_err(restart::after_config_error)?);
+    let of_worker = edition::check_worker(&config);
+    warnings.extend(of_worker.map_err(|error| restart::after_worker_error(error, &config))?);
     if first_module::may_found(&config, joins) {
         warnings.extend(first_module::check_start(&config, arguments.module.as_deref())?);
     }
@@ -252,7 +257,7 @@ pub fn configuration(arguments: &Arguments) -> Result<(Config, Vec<String>), Exi
 
 /// Returns the configuration that results from the arguments, and warnings about it.
 pub fn settings(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
-    let (mut settings, mut warnings) = arguments.source.read().map_err(Exit::usage)?;
+    let (mut settings, mut warnings) = arguments.source.read().map_err(restart::after_error)?;
     warnings.extend(edition::unused_settings(&settings));
     if let Some(host_type) = &arguments.host_type {
         let (value, source_name) = (host_type.to_ascii_uppercase(), "--host_type".to_owned());
@@ -262,9 +267,7 @@ pub fn settings(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
         let (value, source_name) = ("true".to_owned(), "--logconsole".to_owned());
         settings.insert("sys_log_to_console".to_owned(), Setting { value, source_name });
     }
-    let mut config = quorate::server::configure(&settings).map_err(|error| {
-        Exit::new(if error.transient { exit::FAILED } else { exit::USAGE }, error)
-    })?;
+    let mut config = quorate::server::configure(&settings).map_err(restart::after_config_error)?;
     warnings.extend(quorate::server::keep_short_name(&mut config));
     warnings.extend(config.ignored_values().iter().map(|wrong| format!("{wrong}; it is ignored")));
     let in_background = arguments.daemon || arguments.started_as_daemon;

@@ -19,7 +19,7 @@ pub use self::limits::check_limits;
 use super::{preflight, user};
 use crate::config::{Config, Port, TlsMode, has_data};
 use crate::documents::EngineKeys;
-use crate::security::{NODE, SECRET, Tls};
+use crate::security::{NODE, PeerAnswer, SECRET, Tls, TlsEffect};
 
 /// Number of days before the end of a certificate from which it should be replaced.
 const RENEWAL_DAYS: i64 = 30;
@@ -63,7 +63,7 @@ pub fn examine(config: &Config, joins: bool) -> Vec<Finding> {
     let doubts = EngineKeys::of_frontend(config).doubts();
     found.extend(doubts.into_iter().map(|text| Verdict::Warning.of("files", text)));
     found.extend(secrets(config));
-    found.extend(certificates(config));
+    found.extend(certificates(config, joins));
     found.extend(folders(config, joins));
     found.push(ports::address(config));
     let process = user(&config.meta_dir).unwrap_or_else(|error| {
@@ -123,7 +123,7 @@ fn secrets(config: &Config) -> Vec<Finding> {
     all.filter_map(|path| finding(&path)).collect()
 }
 
-fn certificates(config: &Config) -> Vec<Finding> {
+fn certificates(config: &Config, joins: bool) -> Vec<Finding> {
     let Ok(tls) = Tls::new(config) else {
         return vec![
             Verdict::Skipped.of("certificates", "they cannot be loaded; mend tls_dir first"),
@@ -135,6 +135,18 @@ fn certificates(config: &Config) -> Vec<Finding> {
                     else to reach it, or set tls_dir";
         found.push(Verdict::Warning.of("certificates", text));
     }
+
+    // The check of the files has the reasons. A start goes on in these cases, but fails others.
+    let has = |effect| tls.faults().iter().any(|fault| fault.effect == effect);
+    let may_be_isolated = has(TlsEffect::Isolated) || has(TlsEffect::ProbablyIsolated);
+    if may_be_isolated && (!has_data(&config.meta_dir) || preflight::has_peers(config, joins)) {
+        let text = "this frontend fails the handshake of frontends with itself; mend tls_dir";
+        found.push(Verdict::Failed.of("certificates", text));
+    } else if has(TlsEffect::RefusedByClients) {
+        let text = "this frontend fails the handshake of a client with itself; mend tls_dir";
+        found.push(Verdict::Failed.of("certificates", text));
+    }
+
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     let days = tls.status().expires.map(|end| (end - now.cast_signed()).div_euclid(24 * 3600));
     found.extend(days.map(|days| {
@@ -149,6 +161,38 @@ fn certificates(config: &Config) -> Vec<Finding> {
         verdict.of("certificates", text)
     }));
     found
+}
+
+/// Tries the files in `tls_dir` with the other frontends that the data directory knows.
+#[doc(hidden)]
+pub async fn check_peers(config: &Config) -> Vec<Finding> {
+    // The check of the files reports those that cannot be loaded.
+    let Ok(tls) = Tls::new(config) else { return Vec::new() };
+    let verdict = match tls.mode(Port::EditLog) {
+        TlsMode::Off => return Vec::new(),
+        TlsMode::Prefer => Verdict::Warning,
+        TlsMode::Require => Verdict::Failed,
+    };
+    let peers = preflight::stored_peers(&config.meta_dir);
+    let finding = |(peer, answer)| match answer {
+        PeerAnswer::Accepts => {
+            Verdict::Ok.of("certificates", format!("the frontend at {peer} accepts them"))
+        }
+        PeerAnswer::Refuses(reason) => verdict.of(
+            "certificates",
+            format!(
+                "they do not fit those of the frontend at {peer}: {reason}; compare tls_dir and \
+                 tls on both"
+            ),
+        ),
+        PeerAnswer::Silent => Verdict::Warning.of(
+            "certificates",
+            format!(
+                "not tried with the frontend at {peer}, which does not answer; check that it runs"
+            ),
+        ),
+    };
+    peers.iter().zip(tls.try_with(&peers).await).map(finding).collect()
 }
 
 /// Returns the path if it exists, or else the nearest folder above it.

@@ -1,10 +1,11 @@
 //! Errors that keep a frontend from starting or running, and the action that each one requires.
 
-use std::path::PathBuf;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 
 use crate::cluster::membership::bootstrap::JoinError;
 use crate::cluster::membership::standing::Expulsion;
-use crate::config::ConfigError;
+use crate::config::{ADDRESS_KEYS, Config, ConfigError};
 use crate::state_machine::{LoadError, OpenError};
 use crate::storage::{DirectoryError, LogError, SnapshotError, StateError, StorageErrorKind};
 
@@ -146,6 +147,21 @@ pub enum StartError {
 }
 
 impl StartError {
+    /// Returns whether a port or a path that seems to be a wrong setting can become usable by
+    /// itself, because the frontend has run with that setting.
+    #[doc(hidden)]
+    pub fn may_pass(&self, config: &Config) -> bool {
+        match self {
+            Self::Port { key, source, .. } => {
+                source.kind() != ErrorKind::PermissionDenied
+                    && config.has_run_with(&[*key])
+                    && config.has_run_with(&ADDRESS_KEYS)
+            }
+            Self::Directory(error) => may_become_usable(error, config),
+            _ => false,
+        }
+    }
+
     /// Returns the action that the error requires.
     pub fn ending(&self) -> RequiredAction {
         match self {
@@ -182,5 +198,26 @@ impl StartError {
             Self::NoRoom { .. } => RequiredAction::Full,
             _ => RequiredAction::Failed,
         }
+    }
+}
+
+fn may_become_usable(error: &DirectoryError, config: &Config) -> bool {
+    let is_data = |path: &Path| path.starts_with(&config.meta_dir);
+    match error {
+        // The folder of `fe.pid` is often in `/run`, where another service creates it at each boot.
+        DirectoryError::InUse { path, .. }
+        | DirectoryError::OtherOwner { path, .. }
+        | DirectoryError::Unwritable { path, .. }
+            if !is_data(path) =>
+        {
+            config.has_run_with(&["pid_dir"])
+        }
+        // The holder is no frontend, but a tool such as `quorate verify`.
+        DirectoryError::InUse { .. } => config.has_run_with(&[]),
+        // A volume can be read-only for a while. Rights change only by an operator.
+        DirectoryError::Unreadable { source, .. } | DirectoryError::Unwritable { source, .. } => {
+            source.kind() != ErrorKind::PermissionDenied && config.has_run_with(&[])
+        }
+        _ => false,
     }
 }

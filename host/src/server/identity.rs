@@ -19,7 +19,9 @@ use crate::cluster::membership::initial::entry::Entry;
 use crate::cluster::membership::initial::survey;
 use crate::cluster::membership::lobby::{LISTEN_TIME, Lobby};
 use crate::cluster::membership::standing::Expulsion;
-use crate::config::{self, Config, ConfigError, Port, Setting, Settings, TlsMode, networks};
+use crate::config::{
+    self, Config, ConfigError, Port, REGISTRY_SOURCE, Setting, Settings, TlsMode, networks,
+};
 use crate::documents::Stores;
 use crate::incoming::{ConnectionLimits, Origin, accept};
 use crate::raft::{self, Dial};
@@ -152,7 +154,9 @@ impl<'a> Arrival<'a> {
                        cluster: put cluster.secret or certificates into tls_dir, and let \
                        edit_log_port require TLS (docs/operate/secure.md)";
         let source_name = "initial_members".to_owned();
-        Err(ConfigError { source_name, message: message.to_owned(), transient: false })
+        // The secret or the CA may come later than the other files.
+        let transient = config.has_run_with(&["initial_members", "tls_dir", "tls"]);
+        Err(ConfigError { source_name, message: message.to_owned(), transient })
     }
 
     /// Waits for calls of a cluster that has this frontend as its member, if other machines can
@@ -248,7 +252,7 @@ fn with_registered_address(settings: &Settings) -> Result<Config, ConfigError> {
         return guessed;
     };
     let mut kept = settings.clone();
-    kept.insert(key.to_owned(), Setting { value, source_name: "the registry".to_owned() });
+    kept.insert(key.to_owned(), Setting { value, source_name: REGISTRY_SOURCE.to_owned() });
     // An initial member must have the name that the list gives it.
     let is_listed = |config: &Config| {
         let host = &config.frontend_address;

@@ -7,12 +7,12 @@ use std::path::Path;
 
 use quorate_wire::Description;
 
-use super::root_password;
+use super::{mounts, root_password};
 use crate::config::reader::{self, Entry};
 use crate::config::secrets::shown_path;
 use crate::config::{Config, ConfigError, has_data, text};
 use crate::documents::{EngineKeys, Stores};
-use crate::security::Tls;
+use crate::security::{Tls, TlsEffect};
 use crate::state_machine::StateSummary;
 use crate::storage::{StateDirectories, StateStore};
 use crate::types::{Address, NodeId};
@@ -49,7 +49,12 @@ pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked
                 shown_path(file)
             )
         });
-        of_key(key, warning.map_or(result, |warning| Ok(vec![warning])))
+        let (key, mut checked) = of_key(key, warning.map_or(result, |warning| Ok(vec![warning])));
+        if let (Err(error), Some(file)) = (&mut checked, file) {
+            // A wrong line stays wrong, but a program that brings a file may set its rights later.
+            error.transient = reader::read(file).is_err() && config.has_run_with(&[key]);
+        }
+        (key, checked)
     };
     let storage = config.storage_keys_file.as_deref();
     let engines = config.engine_keys_file.as_deref();
@@ -60,9 +65,47 @@ pub(super) fn checks(config: &Config, joins: bool) -> Vec<(&'static str, Checked
         of_key("root_password_file", first_password(config, joins)),
         of_keys("storage_keys_file", storage, Stores::of_frontend(config).check_keys()),
         of_keys("engine_keys_file", engines, EngineKeys::check(engines)),
-        ("tls_dir", Tls::new(config).map(|_| Vec::new())),
+        ("tls_dir", certificates(config, joins)),
     ];
-    all.map(hidden).into()
+    let unmounted = mounts::check(config).err().map(|error| ("meta_dir", Err(error)));
+    unmounted.into_iter().chain(all).map(hidden).collect()
+}
+
+/// Checks the files in `tls_dir` by a handshake. A frontend that is alone needs no certificate that
+/// others accept, so it gets a warning.
+fn certificates(config: &Config, joins: bool) -> Checked {
+    let faults = Tls::new(config)?.faults();
+    if let Some(fault) = faults.iter().find(|fault| fault.effect == TlsEffect::Isolated)
+        && has_peers(config, joins)
+    {
+        let (source_name, message) = ("tls_dir".to_owned(), fault.message.clone());
+        return Err(ConfigError { source_name, message, transient: false });
+    }
+    Ok(faults.into_iter().map(|fault| fault.message).collect())
+}
+
+/// Returns whether a frontend has other frontends to talk to, or is about to.
+pub(super) fn has_peers(config: &Config, joins: bool) -> bool {
+    joins || config.members.initial.len() > 1 || !stored_peers(&config.meta_dir).is_empty()
+}
+
+/// Returns the other frontends in the state, or else those that this one has found when it joined.
+pub(super) fn stored_peers(meta_dir: &Path) -> Vec<Address> {
+    let Some(own) = stored(&meta_dir.join("identity"), "node") else { return Vec::new() };
+    let state = StateDirectories::peek(&meta_dir.join("state"));
+    if let Some(summary) = state.and_then(|state| StateSummary::read(state.view()).ok())
+        && !summary.frontends.is_empty()
+    {
+        let others = summary.frontends.iter().filter(|(node, _)| node.0.to_string() != own);
+        return others.map(|(_, frontend)| Address::of(frontend)).collect();
+    }
+
+    let members = reader::read(&meta_dir.join("members")).unwrap_or_default();
+    let other = |(_, entry): (usize, Entry)| match entry {
+        Entry::Pair(node, address) if node != own => address.text.parse().ok(),
+        _ => None,
+    };
+    reader::entries(&members).into_iter().filter_map(other).collect()
 }
 
 /// Checks the first password of `root`. Once the cluster exists, the file may be gone.

@@ -43,7 +43,8 @@ pub(super) async fn check(options: &StartOptions, cluster: &Cluster) -> Result<(
         file.display()
     );
     let source_name = options.config.source_of("root_password_file").to_owned();
-    Err(ConfigError { source_name, message, transient: false }.into())
+    let transient = options.config.has_run_with(&["root_password_file"]);
+    Err(ConfigError { source_name, message, transient }.into())
 }
 
 /// Returns a token that is cancelled when statements of clients may be served. With

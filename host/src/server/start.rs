@@ -1,6 +1,7 @@
 //! Starts a frontend of this program: ports, data directory and identity first, then its parts, and
 //! the services for clients last. Stops it in the reverse order.
 
+mod certificates;
 mod clients;
 mod first_module;
 mod probes;
@@ -14,8 +15,8 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::AbortOnDropHandle;
 
+use self::certificates::{CertificateWatch, watched_tls};
 use self::clients::serve_clients;
 use self::first_module::{builtin, first_module};
 use self::probes::Probes;
@@ -352,14 +353,6 @@ fn cause(error: StartError, log: &Log, state: &watch::Receiver<Option<StateError
     }
 }
 
-/// Reads the certificates. The returned task reads them again when they change, also while this
-/// frontend waits to join.
-fn watched_tls(config: &Config) -> Result<(Arc<Tls>, AbortOnDropHandle<()>), StartError> {
-    let tls = Tls::new(config)?;
-    let watching = tokio::spawn(Arc::clone(&tls).watch());
-    Ok((tls, AbortOnDropHandle::new(watching)))
-}
-
 /// Returns the environment of this machine. Connections profit from its look-ups of names.
 fn environment(config: &Config, tls: &Tls) -> Environment {
     Environment::with_names(DynamicConfig::new(config.clone()), tls.names().clone())
@@ -371,7 +364,7 @@ fn add_tasks(
     health: &Health,
     log: &Log,
     access: PeerAccess,
-    certificates: AbortOnDropHandle<()>,
+    certificates: CertificateWatch,
     protected: CancellationToken,
     sessions: &Sessions,
 ) {
@@ -381,7 +374,7 @@ fn add_tasks(
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));
     tasks.add_loop("state-flush", flush_state(cluster.clone()));
-    tasks.add_loop("certificates", async move { certificates.await.expect("it never panics") });
+    tasks.add_loop("certificates", certificates.run_in(cluster.clone()));
 }
 
 /// Serves the other frontends until `stop` is cancelled. Returns the access control of the service.

@@ -20,6 +20,7 @@ mod file;
 mod forms;
 mod keys;
 mod lake;
+mod last_run;
 mod logs;
 mod members;
 mod names;
@@ -50,6 +51,8 @@ pub use file::{expand, parse, parse_option};
 pub use forms::is_unset;
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use lake::LakeWorkerConfig;
+#[doc(hidden)]
+pub use last_run::{ADDRESS_KEYS, REGISTRY_SOURCE};
 pub use logs::LogSettings;
 pub use members::MemberSettings;
 use networks::{Network, Trusted};
@@ -247,7 +250,7 @@ impl ConfigError {
 pub struct Setting {
     /// The value as the operator wrote it.
     pub value: String,
-    /// The source, such as `fe.conf:3`, `QUORATE_HTTP_PORT` or `--set:1`.
+    /// The source, such as `fe.conf:3`, `QUORATE_HTTP_PORT` or `--set`.
     pub source_name: String,
 }
 
@@ -291,8 +294,11 @@ impl Config {
                 _ => return Err(get("host_type").wrong("IP or FQDN")),
             },
         };
-        let chosen = address::choose(&wish, machine)
-            .map_err(|refusal| get(refusal.key).refused(refusal.message, refusal.transient))?;
+        let chosen = address::choose(&wish, machine).map_err(|refusal| {
+            // After a boot, the machine may get its addresses and its name later.
+            let transient = refusal.transient || last_run::has_run_with(settings, &ADDRESS_KEYS);
+            get(refusal.key).refused(refusal.message, transient)
+        })?;
         let bind_address = chosen.bind;
         let fallback = if bind_address.is_loopback() { "fast" } else { "lan" };
         let election_profile = settings.get("election_profile");

@@ -10,7 +10,8 @@
 //! | `server.crt`, `server.key` | optional: the certificate that clients see, for example of a public CA |
 //! | `cluster.secret` | a secret that all frontends share, if they have no certificates |
 //!
-//! [`Tls`] accepts and makes connections with them, and reads them again when they change.
+//! [`Tls`] accepts and makes connections with them, and reads them again when they change. Changed
+//! files must pass a handshake with this frontend (`faults`), and then with the others (`trial`).
 //!
 //! Frontends prove to each other who they are, on both sides of a connection: by a certificate that
 //! names the host of the frontend, or by the secret. `cluster::membership::peer_access` compares
@@ -19,7 +20,9 @@
 mod attempts;
 mod certificate;
 mod credentials;
+mod faults;
 mod files;
+mod handshake;
 pub mod issue;
 mod names;
 mod report;
@@ -27,17 +30,20 @@ mod secret;
 mod stream;
 #[cfg(test)]
 mod tests;
+mod trial;
 
 use std::io;
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwapOption;
 pub use certificate::PeerCertificate;
 use credentials::{Credentials, PEER_PROTOCOL};
+#[doc(hidden)]
+pub use faults::{TlsEffect, TlsFault};
 use files::Files;
 pub use files::{CA, NODE, SECRET};
 pub use names::Names;
@@ -50,24 +56,37 @@ use tokio::net::TcpStream;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
+#[doc(hidden)]
+pub use trial::PeerAnswer;
 
-use crate::config::{Config, ConfigError, Port, TlsMode, TlsSettings};
+use crate::config::{ADDRESS_KEYS, Config, ConfigError, Port, TlsMode, TlsSettings};
 use crate::types::Address;
 
 /// Interval at which the files are compared with those in use.
 const LOOK_INTERVAL: Duration = Duration::from_secs(30);
+/// The same while files wait for other frontends. Once one of them uses the new files, it cannot
+/// connect to those that do not yet.
+const PENDING_INTERVAL: Duration = Duration::from_secs(3);
 /// Time before the end of a certificate from which the log warns of it.
 const RENEWAL_TIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Interval of these warnings.
 const RENEWAL_WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
+/// Returns the addresses of the other frontends.
+#[doc(hidden)]
+pub type PeerList = dyn Fn() -> Vec<Address> + Send + Sync;
+
 /// The TLS of one frontend.
 pub struct Tls {
     settings: TlsSettings,
-    /// The address at which other frontends call this one.
-    host: String,
+    /// The address at which other frontends call this one, and then the further names for clients.
+    hosts: Vec<String>,
     /// `None` if `tls_dir` is not set.
     current: ArcSwapOption<Credentials>,
+    /// Changed files that the other frontends have not accepted yet.
+    pending: ArcSwapOption<Credentials>,
+    /// Weak, because the cluster that knows the frontends owns this value.
+    peers: Mutex<Option<Weak<PeerList>>>,
     /// The reason why changed files are not used.
     problem: Mutex<Option<String>>,
     /// The number of accepted connections without TLS, by port.
@@ -97,11 +116,16 @@ impl Tls {
     pub fn new(config: &Config) -> Result<Arc<Self>, ConfigError> {
         let wrong = |message: String| {
             let source_name = "tls_dir".to_owned();
-            ConfigError { source_name, message, transient: false }
+            // Another program may bring the files, and one after the other.
+            let transient =
+                config.has_run_with(&["tls_dir", "tls"]) && config.has_run_with(&ADDRESS_KEYS);
+            ConfigError { source_name, message, transient }
         };
-        let (settings, host) = (config.tls.clone(), config.frontend_address.clone());
+        let settings = config.tls.clone();
+        let mut hosts = vec![config.frontend_address.clone()];
+        hosts.extend_from_slice(&config.http_hosts);
         let current = match &settings.dir {
-            Some(dir) => Some(Arc::new(read(dir, &settings, &host).map_err(wrong)?)),
+            Some(dir) => Some(Arc::new(read(dir, &settings, &hosts).map_err(wrong)?)),
             None => None,
         };
         let is_required = |port: &Port| settings.chosen(*port) == Some(TlsMode::Require);
@@ -115,8 +139,10 @@ impl Tls {
         }
         Ok(Arc::new(Self {
             settings,
-            host,
+            hosts,
             current: ArcSwapOption::new(current),
+            pending: ArcSwapOption::empty(),
+            peers: Mutex::default(),
             problem: Mutex::default(),
             plain: Default::default(),
             names: Names::default(),
@@ -132,6 +158,23 @@ impl Tls {
         if is_possible { self.settings.mode(port) } else { TlsMode::Off }
     }
 
+    /// Returns whether a port answers a TLS handshake, if only to try pending files.
+    pub(crate) fn answers_handshakes(&self, port: Port) -> bool {
+        self.mode(port) != TlsMode::Off || (port == Port::EditLog && self.pending.load().is_some())
+    }
+
+    /// Returns the reasons for which others would refuse the files in use.
+    #[doc(hidden)]
+    pub fn faults(&self) -> Vec<TlsFault> {
+        self.current.load_full().map(|current| current.faults.clone()).unwrap_or_default()
+    }
+
+    /// Tries changed files with these frontends before it uses them, as long as the list exists.
+    #[doc(hidden)]
+    pub fn consult(&self, peers: &Arc<PeerList>) {
+        *self.peers.lock() = Some(Arc::downgrade(peers));
+    }
+
     /// Answers the TLS handshake of a client or of another frontend. Returns the connection and the
     /// verified certificate of the other side, if it has sent one. The caller limits the time.
     ///
@@ -145,16 +188,23 @@ impl Tls {
     ) -> io::Result<(Stream, Option<Arc<PeerCertificate>>)> {
         let current = self.current.load_full();
         let config = current.as_ref().and_then(|current| current.servers[port as usize].clone());
-        let (Some(current), Some(config)) = (current, config) else {
-            return Err(io::Error::other("there is no certificate for this port"));
-        };
-        let mut stream = TlsAcceptor::from(config).accept(stream).await?;
-        let session = stream.get_ref().1;
+        let config =
+            config.ok_or_else(|| io::Error::other("there is no certificate for this port"));
         let is_frontend = port == Port::EditLog;
+        let mut stream = match self.pending.load_full() {
+            Some(pending) if is_frontend => {
+                // The future is large, and rarely needed.
+                let begun = Box::pin(trial::answer(&pending, stream)).await?;
+                begun.into_stream(config?).await?
+            }
+            _ => TlsAcceptor::from(config?).accept(stream).await?,
+        };
+        let session = stream.get_ref().1;
         let waits = session.alpn_protocol() == Some(PEER_PROTOCOL);
         let shown = session.peer_certificates().and_then(|chain| chain.first());
         let certificate = shown.and_then(|shown| {
-            let knows_secret = is_frontend && current.secrets.accept(shown);
+            let knows_secret = is_frontend
+                && current.as_ref().is_some_and(|current| current.secrets.accept(shown));
             PeerCertificate::read(shown, knows_secret).map(Arc::new)
         });
         if !is_frontend {
@@ -248,15 +298,18 @@ impl Tls {
                     None => std::future::pending().await,
                 }
             };
-            let _ = timeout(LOOK_INTERVAL, hung_up).await;
+            let is_pending = self.pending.load().is_some();
+            let interval = if is_pending { PENDING_INTERVAL } else { LOOK_INTERVAL };
+            let _ = timeout(interval, hung_up).await;
             let tls = Arc::clone(&self);
             // Fails only while the runtime shuts down.
             let _ = tokio::task::spawn_blocking(move || tls.reload()).await;
+            self.settle_pending().await;
         }
     }
 
-    /// Uses the files if they have changed. If they cannot be used, keeps the old ones and logs the
-    /// reason once.
+    /// Reads the files if they have changed. If they cannot be used, keeps the old ones. Otherwise
+    /// uses them at once, or leaves them pending if other frontends must accept them first.
     fn reload(&self) {
         let Some(dir) = &self.settings.dir else { return };
         let old = self.current.load_full();
@@ -264,27 +317,64 @@ impl Tls {
             if old.as_ref().is_some_and(|old| old.digest == files.digest()) {
                 return Ok(None);
             }
-            let new = Credentials::new(&files, &self.settings, &self.host)?;
+            let new = Credentials::new(&files, &self.settings, &self.hosts)?;
             if let Some(old) = &old {
-                check_replacement(old, &new)?;
+                check_replacement(old, &new, &self.hosts)?;
             }
-            Ok(Some(new))
+            Ok(Some(Arc::new(new)))
         });
-        let mut problem = self.problem.lock();
         match changed {
-            Ok(None) => *problem = None,
-            Ok(Some(new)) => {
-                *problem = None;
-                self.current.store(Some(Arc::new(new)));
-                crate::logging::info!("uses the changed files in {} from now on", dir.display());
+            Ok(None) => {
+                self.pending.store(None);
+                *self.problem.lock() = None;
             }
+            Ok(Some(new)) if self.peers().is_empty() => self.adopt(new),
+            Ok(Some(new)) => self.pending.store(Some(new)),
             Err(reason) => {
-                if problem.as_ref() != Some(&reason) {
-                    crate::logging::error!("keeps the old certificates and keys: {reason}");
-                }
-                *problem = Some(reason);
+                self.pending.store(None);
+                self.keep_old(reason);
             }
         }
+    }
+
+    /// Uses the pending files if the other frontends accept them.
+    async fn settle_pending(&self) {
+        let Some(new) = self.pending.load_full() else { return };
+        let Some(old) = self.current.load_full() else { return };
+        match self.check_with_peers(&old, &new, &self.peers()).await {
+            Ok(()) => self.adopt(new),
+            Err(reason) => self.keep_old(reason),
+        }
+    }
+
+    /// Returns the frontends that must accept changed files.
+    fn peers(&self) -> Vec<Address> {
+        let list = self.peers.lock().as_ref().and_then(Weak::upgrade);
+        match list {
+            Some(list) if self.settings.mode(Port::EditLog) != TlsMode::Off => list(),
+            _ => Vec::new(),
+        }
+    }
+
+    fn adopt(&self, new: Arc<Credentials>) {
+        for fault in &new.faults {
+            crate::logging::warn!("{}", fault.message);
+        }
+        self.current.store(Some(new));
+        self.pending.store(None);
+        *self.problem.lock() = None;
+        if let Some(dir) = &self.settings.dir {
+            crate::logging::info!("uses the changed files in {} from now on", dir.display());
+        }
+    }
+
+    /// Notes why changed files are not used, and logs each reason once.
+    fn keep_old(&self, reason: String) {
+        let mut problem = self.problem.lock();
+        if problem.as_ref() != Some(&reason) {
+            crate::logging::error!("keeps the old certificates and keys: {reason}");
+        }
+        *problem = Some(reason);
     }
 
     /// Warns if a certificate expires soon or has expired. Returns whether it did.
@@ -310,17 +400,17 @@ impl Tls {
 }
 
 /// Reads the files in a folder for the first time.
-fn read(dir: &Path, settings: &TlsSettings, host: &str) -> Result<Credentials, String> {
+fn read(dir: &Path, settings: &TlsSettings, hosts: &[String]) -> Result<Credentials, String> {
     let files = Files::read(dir)?;
     for file in files.exposed() {
         crate::logging::warn!("other users of this machine can read {file}: run chmod 600 on it");
     }
-    Credentials::new(&files, settings, host)
+    Credentials::new(&files, settings, hosts)
 }
 
-/// Checks that changed files are no step back: each port keeps its TLS, and no certificate that has
-/// expired replaces a valid one.
-fn check_replacement(old: &Credentials, new: &Credentials) -> Result<(), String> {
+/// Checks that changed files are no step back: each port keeps its TLS, no certificate that has
+/// expired replaces a valid one, and nobody has a new reason to refuse them.
+fn check_replacement(old: &Credentials, new: &Credentials, hosts: &[String]) -> Result<(), String> {
     let has_lost = |port: &&Port| {
         let number = **port as usize;
         old.servers[number].is_some() && new.servers[number].is_none()
@@ -332,7 +422,10 @@ fn check_replacement(old: &Credentials, new: &Credentials) -> Result<(), String>
     if is_valid(old.expires) && !is_valid(new.expires) {
         return Err("the new certificate has expired".to_owned());
     }
-    Ok(())
+    if let (Some(old), Some(new)) = (&old.presented, &new.presented) {
+        faults::check_names_kept(old, new, hosts)?;
+    }
+    faults::check_none_added(old, new)
 }
 
 /// Returns the present time in seconds since 1970.

@@ -71,7 +71,7 @@ fn is_of_script(name: &str) -> bool {
 /// # Errors
 /// If it is not `key=value` with a key that a frontend can have.
 pub fn parse_option(option: &str) -> Result<(String, Setting), ConfigError> {
-    let source_name = "--set:1".to_owned();
+    let source_name = "--set".to_owned();
     let wrong =
         |message| ConfigError { source_name: source_name.clone(), message, transient: false };
     let pair = option.split_once('=').map(|(name, value)| (name.trim(), value.trim()));

@@ -38,7 +38,7 @@ pub(super) async fn secured(
         Err(error) => return Some(Err(error)),
     };
     // MySQL clients wait for a greeting before they send anything.
-    if port == Port::Query || tls.mode(port) == TlsMode::Off {
+    if port == Port::Query || !tls.answers_handshakes(port) {
         return Some(Ok(connection(plain(admitted))));
     }
     let is_stranger = admitted.place.is_stranger();

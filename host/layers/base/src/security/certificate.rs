@@ -1,5 +1,7 @@
 //! The certificate of the other side of a connection.
 
+use std::net::IpAddr;
+
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
@@ -66,6 +68,22 @@ pub(super) fn is_for(certificate: &CertificateDer<'_>, host: &str) -> bool {
         return false;
     };
     verify_server_name(&parsed, &name).is_ok()
+}
+
+/// Returns the names and IP addresses that a certificate is for. A name may begin with `*`.
+pub(super) fn hosts(certificate: &CertificateDer<'_>) -> Vec<String> {
+    let Ok((_, parsed)) = parse_x509_certificate(certificate) else { return Vec::new() };
+    let Ok(Some(names)) = parsed.subject_alternative_name() else { return Vec::new() };
+    let host = |name: &GeneralName<'_>| match name {
+        GeneralName::DNSName(name) => Some((*name).to_owned()),
+        GeneralName::IPAddress(bytes) => {
+            let version_4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
+            let address = version_4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from));
+            address.ok().map(|address| address.to_string())
+        }
+        _ => None,
+    };
+    names.value.general_names.iter().filter_map(host).collect()
 }
 
 /// Returns the time from which a certificate is invalid, in seconds since 1970, or `None` if it is

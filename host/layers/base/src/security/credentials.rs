@@ -24,6 +24,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::certificate::{expiry, is_for};
+use super::faults::{self, TlsFault};
 use super::files::{CA, CLIENT_CA, Files, NODE, SECRET, SERVER};
 use super::secret::{SecretKey, SecretVerifier, Secrets};
 use crate::config::{Port, TlsMode, TlsSettings};
@@ -50,15 +51,30 @@ pub(super) struct Credentials {
     pub secrets: Arc<Secrets>,
     /// The time at which the first of the own certificates expires, in seconds since 1970.
     pub expires: Option<i64>,
+    /// The certificates that other frontends see.
+    pub node_chain: Vec<CertificateDer<'static>>,
+    /// The certificates that clients see.
+    pub presented: Option<PresentedChain>,
+    /// The reasons for which others would have refused the files when they were read.
+    pub faults: Vec<TlsFault>,
+}
+
+/// A certificate with those of its issuers, and the name of their file.
+#[derive(PartialEq, Eq)]
+pub(super) struct PresentedChain {
+    pub file: &'static str,
+    pub chain: Vec<CertificateDer<'static>>,
 }
 
 impl Credentials {
-    /// Creates the configurations. `host` is the address at which other frontends call this one.
+    /// Creates the configurations. `hosts` has the address at which other frontends call this one,
+    /// and then the further names by which clients call it.
     ///
     /// # Errors
     /// If a file cannot be used, does not fit to the others, or is missing for a port that requires
     /// TLS.
-    pub fn new(files: &Files, settings: &TlsSettings, host: &str) -> Result<Self, String> {
+    pub fn new(files: &Files, settings: &TlsSettings, hosts: &[String]) -> Result<Self, String> {
+        let host = hosts.first().map_or("", String::as_str);
         let provider = Arc::new(aws_lc_rs::default_provider());
         let secrets = files.secrets()?.into_iter();
         let secrets = secrets.map(|secret| SecretKey::derive(&secret, &provider));
@@ -83,7 +99,7 @@ impl Credentials {
             return Err(format!("{} requires TLS, but {needed} are missing", port.key()));
         }
         let callers = maker.callers(node.as_ref())?;
-        let speaks_for_itself = callers.iter().any(|caller| caller.name.is_none());
+        let speaks_for_itself = callers.iter().any(Caller::has_certificate);
         if let Some(node) = node.as_ref().filter(|_| speaks_for_itself && peer_mode != TlsMode::Off)
             && !node.cert.first().is_some_and(|own| is_for(own, host))
         {
@@ -93,9 +109,17 @@ impl Credentials {
             );
             return Err(files.wrong(NODE.0, reason));
         }
+        let file = if shown.is_some() { SERVER.0 } else { NODE.0 };
+        let presented = shown.as_ref().or(node.as_ref());
+        let presented = presented.map(|own| PresentedChain { file, chain: own.cert.clone() });
+        let node_chain = files.listed(NODE.0);
         let own = [node, shown].into_iter().flatten();
         let expires = own.filter_map(|own| own.cert.iter().filter_map(expiry).min()).min();
-        Ok(Self { digest: files.digest(), servers, callers, secrets, expires })
+        let (digest, faults) = (files.digest(), Vec::new());
+        let mut made =
+            Self { digest, servers, callers, secrets, expires, node_chain, presented, faults };
+        made.faults = faults::find(&made, files, settings, hosts);
+        Ok(made)
     }
 }
 
@@ -232,6 +256,22 @@ impl Caller {
         config.alpn_protocols = vec![PEER_PROTOCOL.to_vec()];
         config.resumption = Resumption::disabled();
         Self { connector: Arc::new(config).into(), name }
+    }
+
+    /// Returns whether the proof is the certificate of this frontend, and not a secret.
+    pub fn has_certificate(&self) -> bool {
+        self.name.is_none()
+    }
+
+    pub fn config(&self) -> Arc<ClientConfig> {
+        Arc::clone(self.connector.config())
+    }
+
+    /// Returns the same caller, which also names another protocol.
+    pub fn naming(&self, protocol: &[u8]) -> Self {
+        let mut config = ClientConfig::clone(self.connector.config());
+        config.alpn_protocols.push(protocol.to_vec());
+        Self { connector: Arc::new(config).into(), name: self.name.clone() }
     }
 
     /// Begins TLS on a connection to `host`. Returns after the other side has accepted the

@@ -119,6 +119,11 @@ impl Files {
         Ok(Some(Arc::new(store)))
     }
 
+    /// Returns the certificates in a file, or none if it is missing or cannot be used.
+    pub fn listed(&self, name: &str) -> Vec<CertificateDer<'static>> {
+        self.certificates(name).ok().flatten().unwrap_or_default()
+    }
+
     fn certificates(&self, name: &str) -> Result<Option<Vec<CertificateDer<'static>>>, String> {
         let Some(pem) = self.contents.get(name) else { return Ok(None) };
         let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
@@ -165,7 +170,12 @@ impl Files {
 
     /// Describes a file that cannot be used.
     pub fn wrong(&self, name: &str, reason: impl std::fmt::Display) -> String {
-        format!("{} cannot be used: {reason}", self.dir.join(name).display())
+        format!("{} cannot be used: {reason}", self.path(name))
+    }
+
+    /// Returns the path of a file, for messages.
+    pub fn path(&self, name: &str) -> String {
+        self.dir.join(name).display().to_string()
     }
 }
 

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod changes;
+
 use std::fs;
 
 use rustls::HandshakeKind;
