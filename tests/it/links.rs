@@ -52,6 +52,39 @@ fn a_leader_gives_way_if_its_port_is_closed_or_its_large_packets_are_lost() {
 }
 
 #[test]
+fn distant_followers_elect_a_leader_although_one_hears_a_leader_that_it_cannot_call() {
+    let Some((mut site, _dir)) = start() else { return };
+    let [leader, near, far] = site.cluster.leader_and_followers();
+    let mut losses = Vec::from(Loss::between(leader, far));
+    site.switch.set(&losses, 200).expect("the switch runs");
+
+    // `far` lacks this entry, so only `near` can be elected.
+    await_writes(&site, [leader]);
+    let port = Some(site.cluster.frontends[leader].edit_log_port());
+    losses.push(Loss { port, ..Loss::to(leader) });
+    site.switch.set(&losses, 200).expect("the switch runs");
+    await_writes(&site, [near, far]);
+    assert_eq!(site.cluster.leader(near), near);
+}
+
+#[test]
+fn writes_go_on_after_a_transfer_to_a_voter_that_cannot_call_a_majority() {
+    let Some((mut site, _dir)) = start() else { return };
+    let [leader, successor, dead] = site.cluster.leader_and_followers();
+    site.cluster.frontends[dead].kill();
+    let port = Some(site.cluster.frontends[leader].edit_log_port());
+    site.switch.set(&[Loss { port, ..Loss::to(leader) }], 0).expect("the switch runs");
+    await_writes(&site, [leader]);
+
+    let address = site.cluster.frontends[successor].address();
+    let transfer = format!("ALTER SYSTEM TRANSFER LEADER TO \"{address}\"");
+    let refusal = site.cluster.frontends[leader].mariadb().run(&transfer).err();
+    assert!(refusal.is_some_and(|text| text.contains("did not take over")));
+    await_writes(&site, [leader]);
+    assert_eq!(site.cluster.leader(leader), leader);
+}
+
+#[test]
 fn a_frontend_that_cannot_call_the_leader_is_not_ready_and_loses_its_subscribers() {
     let Some((mut site, _dir)) = start() else { return };
     let [leader, follower, _] = site.cluster.leader_and_followers();
