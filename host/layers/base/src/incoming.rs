@@ -25,6 +25,8 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use entry::TLS_REQUIRED;
 use entry::secured;
 use futures_util::{Stream, StreamExt};
 use handshakes::Handshakes;

@@ -253,6 +253,12 @@ impl Tls {
         }
     }
 
+    /// Returns why the last attempt to use TLS with another frontend has failed, if it has.
+    #[doc(hidden)]
+    pub fn call_problem(&self, to: &Address) -> Option<String> {
+        self.calls.problem(to)
+    }
+
     /// Returns the addresses of the frontends that [`connect`](Self::connect) has called by name.
     pub fn names(&self) -> &Names {
         &self.names

@@ -5,7 +5,7 @@
 
 #![warn(missing_docs)]
 
-use quorate_base::{faults, logging, proto, security, types};
+use quorate_base::{faults, incoming, logging, proto, security, types};
 use quorate_storage::storage;
 
 pub mod raft;

@@ -18,8 +18,8 @@ use crate::security::{PeerCertificate, Stream as Socket, Tls};
 const TLS_HANDSHAKE: u8 = 0x16;
 /// The answer to clients without TLS if the port requires it. gRPC clients do not understand it and
 /// report that the port speaks another protocol.
-const TLS_REQUIRED: &[u8] = b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n\
-                              Connection: close\r\n\r\nThis port requires TLS.\n";
+pub const TLS_REQUIRED: &[u8] = b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\n\
+                                  Connection: close\r\n\r\nThis port requires TLS.\n";
 /// Time for a refused client to read the answer.
 const LINGER: Duration = Duration::from_secs(1);
 

@@ -57,6 +57,11 @@ pub fn problem_of(error: &(dyn Error + 'static)) -> Option<String> {
 pub(super) struct Calls(Mutex<BTreeMap<String, String>>);
 
 impl Calls {
+    /// Returns why the last attempt to use TLS with a frontend has failed, if it has.
+    pub fn problem(&self, to: &Address) -> Option<String> {
+        self.0.lock().get(&to.to_string()).cloned()
+    }
+
     /// Records whether a call to a frontend has TLS. Logs each change.
     pub fn note(&self, to: &Address, mode: TlsMode, problem: Option<&str>) {
         let (mut problems, to) = (self.0.lock(), to.to_string());

@@ -7,6 +7,7 @@
 //! makes openraft pause before the next attempt. A failed call never counts as a reply.
 
 mod append;
+mod call_error;
 mod early_vote;
 mod granted;
 mod peers;
@@ -193,11 +194,12 @@ impl Sender {
 /// Converts a gRPC error. openraft pauses before the next call after `Unreachable`, but not after
 /// `Network`, which stands for a call that broke off.
 pub(super) fn failed(status: &Status) -> Error {
+    let reason = status.message();
     match status.code() {
         Code::Cancelled | Code::DeadlineExceeded => {
-            Error::Network(NetworkError::from_string(status))
+            Error::Network(NetworkError::from_string(reason))
         }
-        _ => Error::Unreachable(Unreachable::from_string(status)),
+        _ => Error::Unreachable(Unreachable::from_string(reason)),
     }
 }
 
@@ -247,11 +249,17 @@ impl RaftNetworkV2<TypeConfig> for Sender {
                     given_up: Notify::new(),
                 });
                 let requests = Arc::clone(&shortcut).requests(input);
-                let replies =
-                    append::open(&shortcut.remote, requests, self.transfer.holds.clone()).await?;
+                let remote = Arc::clone(&shortcut.remote);
+                let replies = append::open(&shortcut.remote, requests, self.transfer.holds.clone());
+                let replies = replies.await.inspect_err(|error| remote.note_failure(error))?;
                 let (fence, ends) = (self.fence.clone(), self.ends());
                 let checked =
                     replies.map(move |reply| fence.check_reply(ends.peer, ends.in_append(reply?)));
+                let checked = checked.inspect(move |reply| match reply {
+                    Ok(Ok(_)) => *remote.replication_failure.lock() = None,
+                    Ok(Err(_conflict)) => {}
+                    Err(error) => remote.note_failure(error),
+                });
                 Ok(shortcut.replies(checked) as BoxStream<'s, _>)
             }),
         }
@@ -300,7 +308,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let remote = self.remote()?;
         let sent = snapshot::send(&remote, &self.transfer, vote, snapshot.snapshot, cancel);
-        let mut response = sent.await?;
+        let mut response = sent.await.inspect_err(|error| remote.note_failure(error))?;
         self.ends().disown(&mut response.vote, vote.leader_id.term + 1);
         Ok(response)
     }

@@ -61,6 +61,8 @@ pub(in crate::raft) struct Remote {
     pub flow: Flow,
     /// True if `fe.log` says that no snapshot can be sent to this peer.
     pub is_outage_logged: AtomicBool,
+    /// The last error in sending entries or a snapshot, unless the peer has stored entries since.
+    pub replication_failure: Mutex<Option<String>>,
 }
 
 impl Remote {
@@ -87,6 +89,7 @@ impl Remote {
             read_calls: Arc::new(Semaphore::new(READ_CALLS_MAX)),
             flow: Flow::default(),
             is_outage_logged: AtomicBool::new(false),
+            replication_failure: Mutex::default(),
         })
     }
 
@@ -96,6 +99,13 @@ impl Remote {
         let mut request = Request::new(message);
         request.metadata_mut().insert(ROUTE_KEY, self.route.clone());
         request
+    }
+
+    /// Records why entries or a snapshot have not reached this peer.
+    pub fn note_failure(&self, error: &impl std::error::Error) {
+        // openraft would call each error of the peer "unreachable".
+        let reason = error.source().map_or_else(|| error.to_string(), ToString::to_string);
+        *self.replication_failure.lock() = Some(reason);
     }
 
     /// Creates a call whose replies have [receipts](crate::raft::receipts) among them.

@@ -8,6 +8,7 @@
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -21,6 +22,7 @@ use tonic::codegen::{Service, StdError, http};
 use tonic::transport::{Channel, Endpoint};
 use tower::service_fn;
 
+use super::call_error::{TLS_IS_REQUIRED, explained};
 use super::peers::WINDOW_BYTES;
 use super::watchdog::Watched;
 use crate::raft::receipts::Arrivals;
@@ -96,6 +98,8 @@ struct Target {
     tls: Option<Arc<Tls>>,
     /// The IP address of the latest connection.
     reached: Mutex<Option<IpAddr>>,
+    /// True if the peer has refused the latest connection, because that had no TLS.
+    demands_tls: Arc<AtomicBool>,
 }
 
 impl Line {
@@ -105,7 +109,8 @@ impl Line {
         tls: Option<Arc<Tls>>,
     ) -> Result<Arc<dyn Transport>, String> {
         let to = address.parse().map_err(|_| format!("'{address}' is no address"))?;
-        let target = Arc::new(Target { to, names, tls, reached: Mutex::default() });
+        let (reached, demands_tls) = (Mutex::default(), Arc::default());
+        let target = Arc::new(Target { to, names, tls, reached, demands_tls });
         let endpoint = endpoint(address)?;
         let channel = Mutex::new(channel(&endpoint, Arc::clone(&target)));
         Ok(Arc::new(Self { endpoint, target, channel }))
@@ -119,25 +124,39 @@ impl Transport for Line {
         if reached.lock().take_if(|ip| names.has_left(&to.host, *ip)).is_some() {
             *current = channel(&self.endpoint, Arc::clone(&self.target));
         }
-        Transport::call(&*current, request)
+        let target = Arc::clone(&self.target);
+        let called = Transport::call(&*current, request);
+        called.map_err(move |error| explained(error, target.tls_problem())).boxed()
     }
 }
 
 impl Target {
+    /// Returns why the latest connection had no TLS, if the peer has refused it for that.
+    fn tls_problem(&self) -> Option<String> {
+        if !self.demands_tls.load(Ordering::Relaxed) {
+            return None;
+        }
+        // In the mode `prefer`, a connection without TLS follows a failed handshake.
+        let handshake = self.tls.as_ref().and_then(|tls| tls.call_problem(&self.to));
+        Some(handshake.unwrap_or_else(|| TLS_IS_REQUIRED.to_owned()))
+    }
+
     async fn connect(self: Arc<Self>) -> io::Result<TokioIo<Watched<Stream>>> {
         let Address { host, port } = &self.to;
         let began = Instant::now();
-        let stream = match &self.tls {
-            Some(tls) => tls.connect(&self.to).await?,
-            None => Stream::Plain(self.names.connect_to_peer(host, *port).await?),
+        let connected = match &self.tls {
+            Some(tls) => tls.connect(&self.to).await,
+            None => self.names.connect_to_peer(host, *port).await.map(Stream::Plain),
         };
+        let stream = connected.inspect_err(|_| self.demands_tls.store(false, Ordering::Relaxed))?;
         let peer = match &stream {
             Stream::Plain(socket) => socket.peer_addr().ok(),
             Stream::Tls(session) => session.get_ref().0.peer_addr().ok(),
             Stream::Closed => None,
         };
         *self.reached.lock() = peer.map(|address| address.ip());
-        Ok(TokioIo::new(Watched::new(stream, began.elapsed())))
+        let watched = Watched::new(stream, began.elapsed());
+        Ok(TokioIo::new(watched.noting_tls_demand(Arc::clone(&self.demands_tls))))
     }
 }
 

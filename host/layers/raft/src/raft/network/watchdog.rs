@@ -5,6 +5,8 @@
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -12,6 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
 use super::transport::KEEPALIVE;
+use crate::incoming::TLS_REQUIRED;
 
 /// The silence after which hyper has sent a ping, and a near peer has answered it.
 const PINGED: Duration = KEEPALIVE.saturating_add(Duration::from_millis(100));
@@ -31,6 +34,8 @@ pub(super) struct Watched<S> {
     pinged: Option<Instant>,
     is_full: bool,
     congested: Option<Instant>,
+    /// Learns whether the first bytes of the peer demand TLS. hyper would take them for garbage.
+    demands_tls: Option<Arc<AtomicBool>>,
 }
 
 impl<S> Watched<S> {
@@ -42,7 +47,13 @@ impl<S> Watched<S> {
             pinged: None,
             is_full: false,
             congested: (connect_time >= LATE).then(Instant::now),
+            demands_tls: None,
         }
+    }
+
+    /// Sets `flag` if the peer answers that it requires TLS.
+    pub fn noting_tls_demand(self, flag: Arc<AtomicBool>) -> Self {
+        Self { demands_tls: Some(flag), ..self }
     }
 
     fn note_life(&mut self) {
@@ -96,6 +107,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
         let read = Pin::new(&mut self.stream).poll_read(context, buffer);
         if read.is_pending() {
             return self.poll_silence(context);
+        }
+        if let Some(flag) = self.demands_tls.take() {
+            flag.store(buffer.filled().starts_with(TLS_REQUIRED), Ordering::Relaxed);
         }
         self.note_life();
         read

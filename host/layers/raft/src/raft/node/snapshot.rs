@@ -9,7 +9,7 @@ use tokio::time::{Instant, interval, sleep, timeout};
 use super::Node;
 use crate::raft::snapshot::{Needs, blocking};
 use crate::storage::SnapshotError;
-use crate::types::Lsn;
+use crate::types::{Lsn, NodeId};
 
 /// Longest wait for the end of another snapshot that is being built.
 const TURN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -83,6 +83,29 @@ impl Node {
     pub fn needs_of_others(&self) -> Needs {
         let applied = self.applying.applied.borrow().map_or(0, |last| last.index);
         self.transfer.holds.needs(Lsn(applied))
+    }
+
+    /// Describes a snapshot that this frontend has failed to receive, unless it has got on since.
+    #[doc(hidden)]
+    pub fn snapshot_failure(&self) -> Option<String> {
+        let reason = self.service.receiver.failure()?;
+        Some(format!("it cannot receive a snapshot: {reason}"))
+    }
+
+    /// Returns, on a leader, the members that entries or a snapshot have last failed to reach.
+    #[doc(hidden)]
+    pub fn replication_failures(&self) -> Vec<(NodeId, String)> {
+        let known = self.leadership.borrow().clone();
+        if !known.is_leader {
+            return Vec::new();
+        }
+        let others = known.voters.union(&known.learners).filter(|member| **member != self.id);
+        let failure = |member: &NodeId| {
+            let remote = self.peers.member(*member).ok()?;
+            let reason = remote.replication_failure.lock().clone()?;
+            Some((*member, reason))
+        };
+        others.filter_map(failure).collect()
     }
 
     /// Tells openraft to purge the log up to an LSN, but only entries that the newest snapshot

@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::{IDLE_TIMEOUT, blocking, described};
 use crate::proto::peer::snapshot_part::Part;
@@ -54,6 +54,8 @@ pub(in crate::raft) struct Receiver {
     bytes: AtomicU64,
     /// Bytes held and total bytes of the running transfer.
     progress: Mutex<Option<(u64, u64)>>,
+    /// The error of the last transfer that has failed, and the last applied entry at that time.
+    failure: Mutex<Option<(String, Option<LogId>)>>,
 }
 
 /// The messages of a sender.
@@ -74,7 +76,18 @@ impl Receiver {
     ) -> Self {
         let (current, bytes, progress) = (Mutex::default(), AtomicU64::new(0), Mutex::default());
         let wants_to_skip = AtomicBool::new(false);
-        Self { raft, applying, wants_to_skip, snapshots, identity, current, bytes, progress }
+        let failure = Mutex::default();
+        Self {
+            raft,
+            applying,
+            wants_to_skip,
+            snapshots,
+            identity,
+            current,
+            bytes,
+            progress,
+            failure,
+        }
     }
 
     /// Returns the number of bytes received since start.
@@ -87,6 +100,12 @@ impl Receiver {
         *self.progress.lock()
     }
 
+    /// Returns why a transfer has failed, unless this frontend has applied anything since.
+    pub fn failure(&self) -> Option<String> {
+        let (reason, applied) = self.failure.lock().clone()?;
+        (applied == *self.applying.applied.borrow()).then_some(reason)
+    }
+
     /// Serves a transfer. Cancels the previous one if the new one is accepted.
     pub fn serve(self: &Arc<Self>, parts: Parts) -> Replies {
         let (replies, queue) = mpsc::channel(REPLIES_QUEUED_MAX);
@@ -97,6 +116,11 @@ impl Receiver {
                 .map(|vote| SnapshotReply { reply: Some(Reply::Vote(wire::vote_out(&vote))) });
             if let Err(status) = &reply {
                 crate::logging::warn!(%status, "cannot receive a snapshot");
+                // A transfer that gives way to a newer one has not failed.
+                if status.code() != Code::Aborted {
+                    let applied = *receiver.applying.applied.borrow();
+                    *receiver.failure.lock() = Some((status.message().to_owned(), applied));
+                }
             }
             // If the stream is closed, the sender learns the vote from a later message.
             let _ = replies.send(reply).await;
