@@ -10,6 +10,7 @@ use wasmtime::component::Linker;
 
 use super::artefact;
 use super::artefact::limit::Cache;
+use super::attempts;
 use super::call::{Call, EntryContext, Mode};
 use super::call_error::{CallError, Fault};
 use super::commit_rule::CommitRule;
@@ -109,8 +110,10 @@ pub enum LoadError {
     Description(String),
     /// The process ended several times while it compiled the component.
     #[error(
-        "this program has ended {times} times while it compiled the module, probably because \
-         memory ran out; to try again, make more memory available, delete '{}' and restart",
+        "this program has ended {times} times while it compiled the module, because it was killed \
+         or memory ran out. It compiles the module again after a pause of {} s; check its memory, \
+         and delete '{}' to end the pause",
+        attempts::pause(*.times).as_secs(),
         .count.display()
     )]
     EndsProcess {

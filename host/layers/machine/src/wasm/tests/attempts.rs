@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 use crate::wasm::testing::{guest, runtime};
 use crate::wasm::{LoadError, Runtime};
@@ -46,6 +47,35 @@ fn a_module_whose_compilation_ends_the_process_is_refused_after_some_times() {
     fs::remove_file(count).unwrap();
     files(directory.path(), "ended").iter().for_each(|path| fs::remove_file(path).unwrap());
     runtime().with_artefact_directory(directory.path()).load(&guest()).unwrap();
+}
+
+#[test]
+fn a_refused_module_is_compiled_again_after_a_pause_that_grows_with_each_end() {
+    let (minute, now) = (Duration::from_mins(1), SystemTime::now());
+    for (ends, counted_at, refusal) in [
+        (3, now - minute, None),
+        (5, now - minute, Some("a pause of 160 s")),
+        (5, now - 3 * minute, None),
+        (40, now - 600 * minute, Some("a pause of 86400 s")),
+        // The clock was set back.
+        (40, now + 600 * minute, None),
+    ] {
+        let directory = tempfile::tempdir().unwrap();
+        runtime().with_artefact_directory(directory.path()).load(&guest()).unwrap();
+        for artefact in files(directory.path(), "module") {
+            fs::remove_file(&artefact).unwrap();
+            let count = artefact.with_extension("ended");
+            fs::write(&count, ends.to_string()).unwrap();
+            fs::File::open(count).unwrap().set_modified(counted_at).unwrap();
+        }
+
+        let loaded = runtime().with_artefact_directory(directory.path()).load(&guest());
+        match (loaded.err(), refusal) {
+            (None, None) => assert_eq!(files(directory.path(), "ended"), Vec::<PathBuf>::new()),
+            (Some(error), Some(text)) => assert!(error.to_string().contains(text), "{error}"),
+            (error, _) => panic!("after {ends} ends: {error:?}"),
+        }
+    }
 }
 
 #[test]
