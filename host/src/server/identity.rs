@@ -131,6 +131,9 @@ impl<'a> Arrival<'a> {
         let entrant =
             Entrant { nonce, token: options.join_token.clone(), documents: Some(documents) };
         if !members.is_set() {
+            // The others can then tell a frontend that waits from one whose TLS does not fit. They
+            // may have no proof here, so the nonce stays secret.
+            let _serving = self.serve(&Lobby::new(frontend, members, 0))?;
             let joined =
                 bootstrap::join(dial, helpers, frontend, environment, &tell, entrant, stop);
             return Ok(Some(joined.await?));

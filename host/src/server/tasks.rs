@@ -33,6 +33,7 @@ use crate::cluster::health::digest_barriers::confirm_digest_barriers;
 use crate::cluster::health::report::{HealthReport, report_health};
 use crate::cluster::membership::announce::{AddressRecord, Announcement};
 use crate::cluster::membership::founding::Founding;
+use crate::cluster::membership::helper_watch::HelperWatch;
 use crate::cluster::membership::initial::further::tend_further;
 use crate::cluster::membership::keeper::keep_membership;
 use crate::cluster::membership::standing::{Expulsion, RemovalWatch};
@@ -81,6 +82,7 @@ pub struct Tasks {
 impl Tasks {
     pub(super) fn of(parts: TaskParts) -> Self {
         let TaskParts { cluster, health, log, record, members, mut helpers, .. } = parts;
+        let helper_watch = HelperWatch::new(cluster.clone(), &helpers, parts.expelled.clone());
         let own = cluster.identity().node;
         let others = members.iter().filter(|(node, _)| *node != own);
         helpers.extend(others.map(|(_, address)| address.clone()));
@@ -96,6 +98,7 @@ impl Tasks {
         let removal =
             RemovalWatch { cluster: cluster.clone(), helpers, record, expelled: parts.expelled };
         tasks.add_loop("removal", removal.run());
+        tasks.add_loop("helpers", helper_watch.run());
         tasks.add_loop("membership", keep_membership(health.clone()));
         tasks.add_loop("further", tend_further(health.clone()));
         tasks.add_loop("commits", watch_commits(cluster.clone(), parts.timeline));

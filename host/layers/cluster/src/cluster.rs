@@ -15,6 +15,7 @@
 //! | [`Founding`](membership::founding::Founding) | founder: initialises the log, installs the first module |
 //! | [`Announcement`](membership::announce::Announcement) | registers this frontend's address, ports and version |
 //! | [`RemovalWatch`](membership::standing::RemovalWatch) | detects that this frontend was dropped |
+//! | `membership::helper_watch` | asks silent helpers again; stops a lone frontend that finds its copy there |
 //! | [`keep_membership`](membership::keeper::keep_membership) | leader: changes Raft's membership until it matches the registry |
 //! | [`tend_further`](membership::initial::further::tend_further) | takes a vote again that a stop gave back; leader: drops absent frontends |
 //! | [`Subscription`](membership::subscription::Subscription) | observer: receives the committed log from another frontend |
@@ -64,6 +65,7 @@ use connections::Connections;
 pub use environment::{Clock, Environment, Resolver};
 use futures_util::FutureExt;
 pub use health::Health;
+use health::causes::Causes;
 pub use kill::KillConnection;
 pub use membership::Operations;
 use membership::dispute::Dispute;
@@ -115,6 +117,7 @@ struct Inner {
     environment: Environment,
     started_us: u64,
     start_number: u64,
+    causes: Causes,
     dispute: Dispute,
     turns: Turns,
     shares: Shares,
@@ -136,6 +139,7 @@ impl Cluster {
             started_us: environment.now_us(),
             start_number: rand::random_range(1..=u64::MAX),
             connections: Connections::default(),
+            causes: Causes::default(),
             dispute: Dispute::default(),
             turns: Turns::default(),
             shares: Shares::default(),
@@ -194,6 +198,10 @@ impl Cluster {
     /// for example on a copied data directory.
     pub(in crate::cluster) fn start_number(&self) -> u64 {
         self.inner.start_number
+    }
+
+    fn causes(&self) -> &Causes {
+        &self.inner.causes
     }
 
     fn dispute(&self) -> &Dispute {

@@ -28,6 +28,7 @@ mod location;
 mod marker;
 mod memory;
 mod optional;
+mod outage;
 mod own_places;
 mod parts;
 mod ranges;

@@ -53,6 +53,14 @@ pub enum FrontendProblemKind {
     SlowDisk = 17,
     /// Entries and snapshots reach it slowly.
     SlowLink,
+    /// It stays behind, because entries or a snapshot cannot be sent to it or stored by it.
+    ReplicationFailed,
+    /// It cannot compile or load a module, but still applies entries.
+    ModuleFailed,
+    /// Its last access to a store of external files has failed.
+    StoreFailed,
+    /// Its helper, or the frontend at its former address, belongs to another cluster or to a copy.
+    ForeignHelper,
     /// A kind of a later release, or a text of an earlier one.
     // Serde needs it last, and its number is released.
     #[serde(other)]

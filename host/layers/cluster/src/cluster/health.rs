@@ -1,6 +1,7 @@
 //! Health of the frontends: their status, their lag, and whether their states are equal.
 
 pub mod agreement;
+pub(super) mod causes;
 pub mod commits;
 pub mod digest_barriers;
 mod disk;

@@ -7,6 +7,8 @@ pub mod bootstrap;
 pub(super) mod confirm;
 pub(super) mod dispute;
 pub mod founding;
+#[doc(hidden)]
+pub mod helper_watch;
 pub mod initial;
 pub mod keeper;
 pub mod lobby;

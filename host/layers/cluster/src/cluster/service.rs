@@ -14,6 +14,7 @@ use crate::cluster::health::status::Offset;
 use crate::cluster::membership::admission::Newcomer;
 use crate::cluster::membership::announce::is_reachable;
 use crate::cluster::membership::confirm;
+use crate::cluster::membership::helper_watch::attach_leader;
 use crate::cluster::membership::initial::{survey, welcome};
 use crate::cluster::membership::peer_access::PeerCaller;
 use crate::cluster::membership::standing;
@@ -266,7 +267,15 @@ impl Service for Answering {
         let caller = caller(&request);
         let (mut request, mut is_denied) = (request.into_inner(), false);
         if request.initial_members.is_empty() || !self.cluster().config().get().members.is_set() {
-            return self.enter(request, (caller, clock_us), &mut is_denied).await;
+            let port = u16::try_from(request.edit_log_port).unwrap_or_default();
+            let registered = self.registered_at(&Address { host: request.host.clone(), port });
+            let entered = self.enter(request, (caller, clock_us), &mut is_denied).await;
+            if let Some((node, _)) = registered
+                && let Some(obstacle) = join_obstacle(&entered)
+            {
+                self.cluster().causes().note_join(node, obstacle, &self.cluster().machine().view());
+            }
+            return entered;
         }
         if let Some(caller) = caller {
             caller.check_entitled(&request.host)?;
@@ -300,7 +309,8 @@ impl Service for Answering {
         &self,
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusResponse>, Status> {
-        let is_frontend = caller(&request).is_none_or(|caller| caller.is_frontend());
+        let stranger = caller(&request).filter(|caller| !caller.is_frontend());
+        let is_frontend = stranger.is_none();
         let request = request.into_inner();
         let route = (request.cluster, request.generation, request.target);
         standing::check_route(self.cluster().identity(), route)?;
@@ -323,6 +333,7 @@ impl Service for Answering {
         if let Some(sender) = view.frontend(sender) {
             response.sender_address = sender.address();
         }
+        let has_registry = view.frontend(self.cluster().identity().node).is_some();
         drop(view);
         if request.digest_lsn > 0 && is_frontend {
             response.digest_at = self.digest_at(Lsn(request.digest_lsn)).await;
@@ -337,6 +348,16 @@ impl Service for Answering {
             self.cluster().node().pace().attach(response.metadata_mut());
             self.health().attach_disk(response.metadata_mut());
         }
+        // A frontend that lacks the registry knows no caller. Its problem is why it lacks that.
+        match stranger {
+            Some(stranger) if has_registry => {
+                self.health().attach_refusal(stranger.refusal().message(), response.metadata_mut());
+            }
+            _ => self.health().attach_causes(response.metadata_mut()),
+        }
+        if request.sender != 0 {
+            attach_leader(self.cluster(), response.metadata_mut());
+        }
         Ok(response)
     }
 
@@ -344,11 +365,27 @@ impl Service for Answering {
         &self,
         request: Request<AnnounceRequest>,
     ) -> Result<Response<AnnounceResponse>, Status> {
-        if let Some(caller) = caller(&request) {
-            caller.check_announced(&request.get_ref().host)?;
+        let (caller, request) = (caller(&request), request.into_inner());
+        let mut recorded = caller.map_or(Ok(()), |caller| caller.check_announced(&request.host));
+        if recorded.is_ok() {
+            recorded = self.record_address(request.clone()).await;
         }
-        self.record_address(request.into_inner()).await?;
-        Ok(Response::new(AnnounceResponse {}))
+
+        // The others call such a frontend at its old address, and see only that nobody is there.
+        let cluster = self.cluster();
+        let route = (request.cluster, request.generation, 0);
+        if let Err(refusal) = &recorded
+            && standing::check_route(cluster.identity(), route).is_ok()
+        {
+            let problem = format!(
+                "it has announced the new address {}:{}, which is refused: {}",
+                request.host,
+                request.edit_log_port,
+                refusal.message()
+            );
+            cluster.causes().note_move(NodeId(request.node), problem, &cluster.machine().view());
+        }
+        recorded.map(|()| Response::new(AnnounceResponse {}))
     }
 
     async fn transfer_leader(
@@ -393,6 +430,20 @@ impl Service for Answering {
         let content = self.health().documents().marker(&folder, number, deadline).await;
         let content = content.map_err(|failure| Status::unavailable(failure.message))?;
         Ok(Response::new(ReadMarkerResponse { content }))
+    }
+}
+
+/// Returns what keeps the receiver of this answer from joining, if anything does.
+fn join_obstacle(answer: &Result<Response<JoinResponse>, Status>) -> Option<String> {
+    match answer.as_ref().map(|response| &response.get_ref().answer) {
+        Err(refusal) => Some(refusal.message().to_owned()),
+        // A frontend that sees the folders asks again at once.
+        Ok(Some(Answer::Folders(Folders { markers }))) => {
+            let files: Vec<_> = markers.iter().map(|marker| marker.location.as_str()).collect();
+            let files = files.join(", ");
+            Some(format!("it has not confirmed that it sees {files}: mount each folder there"))
+        }
+        Ok(_) => None,
     }
 }
 

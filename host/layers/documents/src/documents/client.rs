@@ -19,6 +19,7 @@ use super::claims::Peers;
 use super::counts::{Counter, DocumentCounts};
 use super::folders::{Folder, Folders, OWNER_FRESH, failed};
 use super::marker::Marker;
+use super::outage::Outage;
 use super::{Claim, DOCUMENT_BYTES_MAX, DocumentStore, Location, StoreError, StoreErrorKind};
 use crate::types::{ClusterId, Generation};
 
@@ -58,6 +59,7 @@ pub(super) struct Inner {
     /// The documents that are being deleted. Each token is cancelled when the deletion has ended.
     pub discards: Mutex<BTreeMap<Location, CancellationToken>>,
     pub counters: Counters,
+    outage: Outage,
 }
 
 #[derive(Default)]
@@ -119,6 +121,7 @@ impl Documents {
             cache: Cache::with_options(options, Bytewise, hasher, lifecycle),
             discards: Mutex::default(),
             counters: Counters::default(),
+            outage: Outage::default(),
         };
         Self { inner: Arc::new(inner), peers: None, backups: None, charge: None }
     }
@@ -248,6 +251,7 @@ impl Documents {
             Err(Unread::Missing) => Ok(None),
             Err(Unread::Failed(failure)) => {
                 counters.failed.add(1);
+                self.inner.outage.note(&failure);
                 Err(failure)
             }
         }
@@ -264,6 +268,7 @@ impl Documents {
             return Err(seen.map_or_else(Unread::Failed, |_| Unread::Missing));
         };
         counters.read.add(1);
+        self.inner.outage.end();
         Ok(self.charged(content))
     }
 
@@ -314,8 +319,12 @@ impl Documents {
         }
         if let Some(failure) = failure {
             self.inner.counters.failed.add(1);
+            self.inner.outage.note(&failure);
             self.discard(own);
             return Err(failure);
+        }
+        if !documents.is_empty() {
+            self.inner.outage.end();
         }
         self.inner.counters.written.add(documents.len());
         for (location, content) in documents {
@@ -447,6 +456,12 @@ impl Documents {
     pub fn problem(&self) -> Option<String> {
         let unseen = self.inner.folders.unseen()?;
         Some(format!("it does not see the folder of the documents in {unseen}: mount it there"))
+    }
+
+    /// Returns the error of the last access to a store, if that has failed lately.
+    #[doc(hidden)]
+    pub fn outage(&self) -> Option<String> {
+        self.inner.outage.reason()
     }
 
     /// Returns the counters of this frontend.

@@ -8,9 +8,9 @@ use quorate_wire::{Column, ColumnType, Rows, Value};
 
 use crate::cluster::Health;
 use crate::cluster::health::commits::CommitAges;
-use crate::cluster::health::problems::{Progress, Rules, problems};
+use crate::cluster::health::problems::{Progress, Rules, problems, with_causes};
 use crate::cluster::health::status::Asked;
-use crate::cluster::upgrade::Waiting;
+use crate::cluster::upgrade::{Waiting, compare_release};
 use crate::proto::cluster::StatusResponse;
 use crate::state_machine::MachineView;
 use crate::types::{FrontendKind, FrontendProblem, NodeId, StateDigest, format_time};
@@ -79,7 +79,9 @@ impl Health {
         let joined = report.joined(one);
         let lag = status.map_or(Duration::ZERO, |status| report.lag(status));
         let progress = Progress { joined, newest: report.newest, lag };
-        let mut problems = problems(one, report.asked, report.leader, &progress, &report.rules);
+        let found = problems(one, report.asked, report.leader, &progress, &report.rules);
+        let causes = self.causes_of(one.node, report.asked);
+        let mut problems = with_causes(one, &progress, causes, found);
         for full in
             problems.iter_mut().filter(|it| it.kind == crate::types::FrontendProblemKind::DiskFull)
         {
@@ -117,7 +119,7 @@ impl Health {
             text(&one.node),
             text(&view.level()),
             text(&view.levels_of(one.node).newest),
-            upgrade(one.node, &view).into(),
+            upgrade(one, &view).into(),
             text(&serde_json::json!(problems)),
         ]
     }
@@ -155,14 +157,22 @@ impl ClusterReport<'_> {
 }
 
 /// Returns what an upgrade to this program still needs, in the row of a frontend.
-fn upgrade(node: NodeId, view: &MachineView) -> Option<String> {
+fn upgrade(one: &Asked, view: &MachineView) -> Option<String> {
     let waiting = Waiting::of(view);
-    match waiting.level.filter(|level| view.lacking(*level).contains(&node)) {
-        Some(level) => {
-            Some(format!("cluster version {level} waits for a newer release on this frontend"))
-        }
-        None => waiting.text(),
+    let Some(level) = waiting.level else { return waiting.text() };
+    if !view.lacking(level).contains(&one.node) {
+        return waiting.text();
     }
+
+    // A frontend announces its levels only after it has compiled the active module for them.
+    let release = one.status.as_ref().map_or(&one.frontend.version, |status| &status.version);
+    if compare_release(release).is_some_and(|order| order.is_ge()) {
+        let name = one.name();
+        return Some(format!(
+            "cluster version {level} waits until {name} has compiled the active module"
+        ));
+    }
+    Some(format!("cluster version {level} waits for a newer release on this frontend"))
 }
 
 /// Returns the leader of the highest term in the answers.

@@ -84,9 +84,11 @@ pub(in crate::cluster) fn problems(
 ) -> Vec<FrontendProblem> {
     let status = match &one.status {
         Ok(status) => status,
-        Err(_) if !one.frontend.has_joined() => {
-            let problem = "it has not joined the cluster yet: start it with --helper HOST:PORT, \
-                           the address of a running frontend";
+        Err(error) if !one.frontend.has_joined() => {
+            let problem = format!(
+                "it has not joined the cluster yet: start it with --helper HOST:PORT, the address \
+                 of a running frontend ({error})"
+            );
             return vec![Kind::NotJoined.of(problem)];
         }
         Err(problem) => return vec![Kind::Unreachable.of(problem)],
@@ -147,6 +149,48 @@ pub(in crate::cluster) fn problems(
         found.push(Kind::SharedMachine.of(format!("on the same machine as {}", beside.join(", "))));
     }
     found
+}
+
+/// Puts the causes that frontends know about `one` before the problems that were found. A cause
+/// replaces a problem that only guesses or repeats it.
+pub(in crate::cluster) fn with_causes(
+    one: &Asked,
+    progress: &Progress,
+    mut causes: Vec<FrontendProblem>,
+    mut found: Vec<FrontendProblem>,
+) -> Vec<FrontendProblem> {
+    let Ok(status) = &one.status else {
+        let first_of = |kind| causes.iter().find(|cause| cause.kind == kind).cloned();
+        if !one.frontend.has_joined()
+            && let Some(refusal) = first_of(Kind::NotJoined)
+        {
+            return vec![refusal];
+        }
+        return first_of(Kind::Moved).into_iter().chain(found).collect();
+    };
+
+    // An attempt that has failed is no problem unless the frontend lacks something. The first
+    // report is the frontend's own, and those of others only echo it.
+    let is_behind =
+        !progress.joined || progress.lag >= FOLLOWS_WITHIN || !status.contact_problem.is_empty();
+    let mut needs_explanation = is_behind && status.stalled.is_empty();
+    causes.retain(|cause| match cause.kind {
+        Kind::ReplicationFailed => std::mem::take(&mut needs_explanation),
+        Kind::NotJoined | Kind::Moved => false,
+        _ => true,
+    });
+
+    // The status of a frontend that refuses the caller is empty, and shows nothing.
+    if causes.iter().any(|cause| cause.kind == Kind::Unreachable) {
+        return causes;
+    }
+    for problem in &mut found {
+        if problem.kind == Kind::NoMajority && causes.iter().any(|it| it.text == problem.text) {
+            "the log does not arrive".clone_into(&mut problem.text);
+        }
+    }
+    causes.append(&mut found);
+    causes
 }
 
 /// Compares a clock with that of the [`reference`], or with the agreed time if that clock is wrong.
@@ -266,6 +310,23 @@ mod tests {
         let names = "shutting_down module_not_loaded no_majority moved catching_up disk_full \
                      folder_unseen http_port_differs clock_differs shared_machine";
         assert_eq!(kinds, names.split(' ').collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn the_first_failure_of_replication_is_told_and_only_of_a_frontend_that_is_behind() {
+        let mut asked = cluster();
+        let told = |one: &Asked, lag_ms| {
+            let progress = Progress { joined: true, newest: 9, lag: Duration::from_millis(lag_ms) };
+            let causes = ["own", "echo"].map(|text| Kind::ReplicationFailed.of(text));
+            let found = vec![Kind::DiskFull.of("full")];
+            FrontendProblem::joined(&with_causes(one, &progress, causes.into(), found))
+        };
+        assert_eq!(told(&asked[2], 999), "full");
+        assert_eq!(told(&asked[2], 1000), "own; full");
+        status(&mut asked, 2).stalled = "module trapped".to_owned();
+        assert_eq!(told(&asked[2], 1000), "full");
+        asked[2].status = Err("not reachable".to_owned());
+        assert_eq!(told(&asked[2], 1000), "full");
     }
 
     #[test]

@@ -13,6 +13,7 @@ use crate::cluster::health::commits::{CommitAges, CommitTimeline, micros};
 use crate::cluster::health::disk::Disks;
 use crate::cluster::health::last_seen::LastSeen;
 use crate::cluster::membership::announce::AddressRecord;
+use crate::cluster::membership::standing::is_of_other_cluster;
 use crate::cluster::{Cluster, VERSION};
 use crate::documents::Documents;
 use crate::proto::cluster::{StatusRequest, StatusResponse};
@@ -147,11 +148,7 @@ impl Health {
         let quarantine = cluster.machine().quarantine();
         let stalled = raft.stopped.clone().or(quarantine).or_else(|| raft.stalled.clone());
         let stalled = stalled.or_else(|| cluster.machine().hang());
-        let contact =
-            cluster.node().leader_problem().map(|problem| match cluster.awaited_votes() {
-                Some(advice) => format!("{problem}. {advice}"),
-                None => problem,
-            });
+        let contact = self.contact_problem();
         StatusResponse {
             term: raft.term,
             leader: raft.leader.map_or(0, |node| node.0),
@@ -189,6 +186,24 @@ impl Health {
             contact_problem: contact.unwrap_or_default(),
             document_problem: self.inner.documents.problem().unwrap_or_default(),
             is_leaving: self.inner.is_leaving.load(Ordering::Acquire),
+        }
+    }
+
+    /// Returns the reason why a request that needs the leader would fail here, if there is one.
+    fn contact_problem(&self) -> Option<String> {
+        let node = self.cluster().node();
+        let problem = node.leader_problem()?;
+
+        // The probes only see that no log arrives, and suspect the network.
+        if node.contact().is_recent()
+            && node.log_problem().is_some()
+            && let Some(failure) = node.snapshot_failure()
+        {
+            return Some(failure);
+        }
+        match self.cluster().awaited_votes() {
+            Some(advice) => Some(format!("{problem}. {advice}")),
+            None => Some(problem),
         }
     }
 
@@ -231,6 +246,7 @@ impl Health {
         let is_registered = |node: &NodeId| frontends.iter().any(|(known, _)| known == node);
         self.inner.paces.lock().retain(|node, _| is_registered(node));
         self.inner.disks.others.lock().retain(|node, _| is_registered(node));
+        cluster.causes().retain(is_registered);
         join_all(frontends.into_iter().map(|(node, frontend)| async move {
             if node == cluster.identity().node {
                 let status = self.status();
@@ -298,7 +314,10 @@ impl Health {
         };
         let silent = |symptom: String| {
             let cause = self.cluster().node().dial().name_problem(&frontend.address());
-            cause.map_or(symptom.clone(), |cause| format!("{symptom}: {cause}"))
+            match cause {
+                Some(cause) if !symptom.ends_with(cause.as_str()) => format!("{symptom}: {cause}"),
+                _ => symptom,
+            }
         };
         let limit = self.cluster().node().patience(self.cluster().at_distance(STATUS_TIMEOUT));
         match tokio::time::timeout(limit, client.status(request)).await {
@@ -306,13 +325,21 @@ impl Health {
                 let pace = Pace::read(response.metadata()).unwrap_or_default();
                 self.cluster().node().note_link(pace);
                 self.read_disk(node, response.metadata());
+                self.cluster().causes().read(node, response.get_ref(), response.metadata());
                 self.inner.paces.lock().insert(node, pace);
                 Ok(response.into_inner())
             }
+            Ok(Err(status)) if is_of_other_cluster(&status) => Err(format!(
+                "another frontend runs at its address, and answers: {}",
+                status.message()
+            )),
             Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition => {
                 Err(status.message().to_owned())
             }
-            Ok(Err(_)) => Err(silent("not reachable".to_owned())),
+            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
+                Err("its address answers, but not as the edit_log_port of a frontend".to_owned())
+            }
+            Ok(Err(status)) => Err(silent(status.message().to_owned())),
             Err(_) => Err(silent(format!("no answer within {} ms", limit.as_millis()))),
         }
     }

@@ -351,9 +351,8 @@ async fn ask(
         Code::FailedPrecondition => Asked::Refused(status.message().to_owned()),
         Code::PermissionDenied => Asked::Dropped(status.message().to_owned()),
         Code::Unimplemented => Asked::Foreign,
-        // A status with a source comes from the failed connection, not from the helper.
-        Code::Unavailable if status.source().is_some() => Asked::Silent("not reachable".to_owned()),
-        // The helper does not speak gRPC. A timeout or a reset has other codes.
+        // A status with a source comes from the failed connection: the helper does not speak gRPC.
+        // A timeout or a reset has other codes.
         Code::Internal | Code::Unknown if status.source().is_some() => Asked::Foreign,
         _ => Asked::Silent(status.message().to_owned()),
     }
@@ -361,7 +360,8 @@ async fn ask(
 
 /// Asks the helpers whether this frontend still belongs to the cluster. A start calls this if the
 /// data directory already has an identity. The first answer decides. If no helper answers, the
-/// identity counts as valid, so that all frontends of a cluster can start at once.
+/// identity counts as valid, so that all frontends of a cluster can start at once. The running
+/// frontend then goes on asking them (`helper_watch`).
 ///
 /// # Errors
 /// [`JoinError::Refused`] or [`JoinError::Dropped`].

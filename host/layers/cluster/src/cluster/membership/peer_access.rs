@@ -211,7 +211,10 @@ impl PeerAccess {
     /// Admits an unknown caller if this frontend may lack the latest registry. `sender` is the id
     /// in the route of the call, if that is right.
     fn admits_provisionally(&self, caller: &PeerCaller, sender: Option<NodeId>) -> bool {
-        let may = sender.is_some() && !self.shared.cluster.hears_leader();
+        let cluster = &self.shared.cluster;
+        // A new observer hears the leader through its upstream before that can send it a snapshot.
+        let lacks_registry = || cluster.machine().view().frontends().is_empty();
+        let may = sender.is_some() && (!cluster.hears_leader() || lacks_registry());
         may && self.shared.known.lock().admit(caller.id(), Instant::now())
     }
 

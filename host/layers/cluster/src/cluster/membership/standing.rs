@@ -115,13 +115,15 @@ pub enum Expulsion {
     /// Another process runs with the id of this frontend, and is registered.
     #[error(
         "frontend {node} already runs at {address}, and this data directory (meta_dir) is a copy of \
-         the one that it uses there. To run one more frontend, start it with an empty data \
-         directory and --helper; to move frontend {node}, stop it at {address} first"
+         the one that it uses there, or a second restore of the same cluster. Nothing was deleted. \
+         To run one more frontend, move the content of meta_dir elsewhere (it has what clients \
+         wrote here), run ALTER SYSTEM ADD FOLLOWER on that cluster, and start this one with \
+         --helper. To go on with this data instead, stop the frontend at {address} first"
     )]
     Copied {
-        /// The id of both.
+        /// The id of the other frontend.
         node: NodeId,
-        /// The registered address.
+        /// The address of the other frontend.
         address: String,
     },
 }
@@ -320,8 +322,16 @@ pub(in crate::cluster) fn check_route(
 
 /// Returns whether a call was refused because the frontend that answered belongs to another cluster
 /// or generation, or has another id than the call names.
-pub(super) fn is_of_other_cluster(status: &Status) -> bool {
+pub(in crate::cluster) fn is_of_other_cluster(status: &Status) -> bool {
     stranger(status) != PeerAnswer::Nothing
+}
+
+/// Returns the generation of a frontend of this cluster that has refused the route of a call.
+pub(super) fn generation_of(status: &Status) -> Option<Generation> {
+    match stranger(status) {
+        PeerAnswer::Generation(generation) => Some(generation),
+        _ => None,
+    }
 }
 
 /// Reads the cluster and generation of the answering frontend from a refused call.

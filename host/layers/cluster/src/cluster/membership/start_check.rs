@@ -119,7 +119,7 @@ pub(super) async fn ask(cluster: &Cluster, mut client: Client, limit: Duration) 
     }
 }
 
-fn question(cluster: &Cluster, target: NodeId, sender: NodeId) -> StatusRequest {
+pub(super) fn question(cluster: &Cluster, target: NodeId, sender: NodeId) -> StatusRequest {
     let identity = cluster.identity();
     StatusRequest {
         cluster: identity.cluster.0,

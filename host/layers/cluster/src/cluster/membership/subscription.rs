@@ -75,6 +75,8 @@ impl Subscription {
                         }
                         end = self.follow(id, &address) => end,
                     };
+                    let applied = self.cluster.machine().lsn();
+                    self.cluster.causes().note_feed(id, format!("{end} (at {address})"), applied);
                     match end {
                         FeedEnd::Stopped(_) => return,
                         FeedEnd::Diverged { .. } => crate::logging::error!("{end}"),

@@ -30,6 +30,8 @@ const CHUNK_BYTES: usize = 256 << 10;
 pub const MODULE_BYTES_MAX: usize = 16 << 20;
 /// Pause before a module is loaded again after a fault of this frontend.
 const FAULT_PAUSE: Duration = Duration::from_secs(1);
+/// The same while the runtime pauses, because the module's compilation has ended the process.
+const ENDED_PAUSE: Duration = Duration::from_secs(2);
 /// Maximum time that an installation waits for the acknowledgements of the voters.
 const ACKNOWLEDGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// If a majority has answered and no further voter answers for this long, the others count as down.
@@ -334,18 +336,48 @@ impl ModuleCheck {
     /// or the pause before the next attempt.
     async fn acknowledge(&mut self, module: &ModuleStatus) -> Result<Level, Duration> {
         let (machine, digest) = (self.cluster.machine().clone(), module.manifest.digest);
-        let (node, level) = (self.cluster.identity().node, machine.view().level());
+        let level = machine.view().level();
         let tried = self.cluster.blocking(move || machine.load_module(digest)).await;
-        let refusal = match tried {
-            Ok(Ok(_)) => None,
-            // This frontend failed, and another attempt may succeed. The module is not at fault.
-            Err(_)
-            | Ok(Err(LoadError::State(_) | LoadError::Runtime(wasm::LoadError::Fault(_)))) => {
-                return Err(FAULT_PAUSE);
-            }
-            Ok(Err(error)) => Some(error.to_string()),
-        };
+        let Ok(error) = tried.map(Result::err) else { return Err(FAULT_PAUSE) };
+        let refusal = error.as_ref().map(ToString::to_string);
         self.tried.report(module, &refusal);
+
+        // This frontend failed, and another attempt may succeed. The module is not at fault.
+        let is_fault = matches!(
+            error,
+            Some(LoadError::State(_) | LoadError::Runtime(wasm::LoadError::Fault(_)))
+        );
+        // The module may be at fault. It is refused, so that no activation counts on this frontend.
+        let is_paused =
+            matches!(error, Some(LoadError::Runtime(wasm::LoadError::EndsProcess { .. })));
+        self.note_problem(module, refusal.as_deref(), is_fault || is_paused);
+        if is_fault {
+            return Err(FAULT_PAUSE);
+        }
+
+        self.record(digest, refusal).await?;
+        if is_paused { Err(ENDED_PAUSE) } else { Ok(level) }
+    }
+
+    /// Puts a refusal into the status of this frontend, if its cause is local or it holds back an
+    /// upgrade. `SHOW MODULES` is enough for a file that is unusable and not active.
+    fn note_problem(&self, module: &ModuleStatus, refusal: Option<&str>, is_local: bool) {
+        let (digest, description) = (module.manifest.digest, &module.description);
+        let is_active = self.cluster.machine().active().is_some_and(|(_, it)| it == digest);
+        let mut problem = None;
+        if let Some(refusal) = refusal
+            && (is_local || is_active)
+        {
+            let (name, version) = (&description.name, &description.version);
+            problem = Some(format!("it cannot load module {name}@{version}: {refusal}"));
+        }
+        self.cluster.causes().note_module(digest, problem);
+    }
+
+    /// Records in the log whether this frontend can run a module, unless the log says so already.
+    /// The error is the pause before the next attempt.
+    async fn record(&self, digest: ModuleDigest, refusal: Option<String>) -> Result<(), Duration> {
+        let node = self.cluster.identity().node;
         if self.cluster.catch_up().await.is_err() {
             return Err(LOOK_INTERVAL);
         }
@@ -353,7 +385,7 @@ impl ModuleCheck {
         let known = view.modules().into_iter().find(|known| known.manifest.digest == digest);
         drop(view);
         if known.is_none_or(|known| said(&known, node) == Some(&refusal)) {
-            return Ok(level);
+            return Ok(());
         }
         let command = HostCommand::AcknowledgeModule { node, digest, refusal };
         if let Err(failure) = self.cluster.propose(command).await {
@@ -361,6 +393,6 @@ impl ModuleCheck {
             crate::logging::debug!("cannot acknowledge module {digest}, trying again: {failure}");
             return Err(LOOK_INTERVAL);
         }
-        Ok(level)
+        Ok(())
     }
 }

@@ -1,6 +1,5 @@
 //! Asks frontends whether they belong to a cluster, and answers that question on a member.
 
-use std::error::Error as _;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -37,7 +36,6 @@ pub(super) async fn ask(
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(match problem_of(&status) {
             Some(problem) => format!("TLS failed: {problem}"),
-            None if status.source().is_some() => "not reachable".to_owned(),
             None if status.message().is_empty() => {
                 "its release does not know initial_members".to_owned()
             }
