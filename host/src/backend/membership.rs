@@ -58,7 +58,8 @@ impl Services {
         let frontend = |address: Address| Frontend::new(kind, address.host, address.port);
         let frontends: Vec<_> = addresses.into_iter().map(frontend).collect();
         if self.cluster.machine().view().accounts().is_open() {
-            return self.alter(&context, MembershipChange::Add(frontends), kind).await;
+            let answer = self.alter(&context, MembershipChange::Add(frontends), kind).await?;
+            return Ok(self.with_dead_followers(answer, kind).await);
         }
         let token: String = rand::random::<[u8; 16]>().map(|byte| format!("{byte:02x}")).concat();
         let valid = JOIN_TOKEN_TIME;
@@ -73,7 +74,30 @@ impl Services {
         let change = MembershipChange::AddWithToken { frontends, sha256, valid_seconds };
         let mut answer = self.alter(&context, change, kind).await?;
         answer.reply.body = Body::Rows(Rows { columns: columns.into(), rows });
-        Ok(answer)
+        Ok(self.with_dead_followers(answer, kind).await)
+    }
+
+    /// Warns of followers that do not answer, if a follower was added. The new one raises the
+    /// majority, and the dead one still counts.
+    async fn with_dead_followers(&self, mut answer: Answer, added: FrontendKind) -> Answer {
+        if added != FrontendKind::Follower {
+            return answer;
+        }
+        for one in self.health.ask_all().await {
+            if let Err(reason) = &one.status
+                && one.frontend.kind == FrontendKind::Follower
+                && one.frontend.has_joined()
+            {
+                let dead = one.name();
+                let message = format!(
+                    "follower {dead} does not answer ({reason}), and still counts for the majority. \
+                     If it is gone for good, drop it first, before you start the new one: ALTER \
+                     SYSTEM DROP FOLLOWER \"{dead}\""
+                );
+                answer.reply = answer.reply.with_warning(errors::OTHER.number, message);
+            }
+        }
+        answer
     }
 
     pub(super) async fn drop_frontends(
