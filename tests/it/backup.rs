@@ -100,6 +100,10 @@ fn every_lsn_in_a_backup_is_restored_exactly_and_the_rest_is_refused() {
     let range = format!("it can restore LSN {first} to {last}");
     snapshot(&[&arguments[..], &["--lsn", &beyond]].concat()).expect(2, &[&range]);
 
+    let once = dir.path().join("once");
+    snapshot(&[&arguments[..4], &["--meta-dir", text(&once)]].concat())
+        .expect(0, &["restore on this one machine only"]);
+
     // Without `--lsn`, everything is restored; the test under load does that.
     for (at, (lsn, digest)) in known.iter().enumerate().take(2) {
         assert!((first..last).contains(lsn), "the backup has the entries after the snapshot");

@@ -15,10 +15,10 @@ use quorate_tests::guide::SecondTerminal;
 use quorate_tests::{Cluster, Frontend, binary, free_dev_ports, modules, run_program};
 
 /// A command whose output is read while it runs.
-struct Running(Child, Lines<BufReader<PipeReader>>);
+pub struct Running(Child, Lines<BufReader<PipeReader>>);
 
 impl Running {
-    fn start(mut command: Command) -> Self {
+    pub fn start(mut command: Command) -> Self {
         let (reader, writer) = std::io::pipe().expect("a test may create pipes");
         command.stderr(writer.try_clone().expect("a pipe can be shared")).stdout(writer);
         Self(command.spawn().expect("the program starts"), BufReader::new(reader).lines())
@@ -26,7 +26,7 @@ impl Running {
 
     /// Reads up to the first line that fits.
     #[track_caller]
-    fn read_until(&mut self, fits: impl Fn(&str) -> bool) {
+    pub fn read_until(&mut self, fits: impl Fn(&str) -> bool) {
         let mut seen = String::new();
         for line in self.1.by_ref().map_while(Result::ok) {
             if fits(&line) {

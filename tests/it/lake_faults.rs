@@ -121,6 +121,8 @@ fn a_warehouse_that_is_read_only_full_or_gone_refuses_commits_until_it_is_back()
 
     disk.set_read_only(true);
     shop.assert_refused(&cluster);
+    let problems = cluster.frontends[0].mariadb().ok("SHOW FRONTENDS").column("Problems").concat();
+    assert!(problems.contains("store_failed") && problems.contains("Read-only"), "{problems}");
     disk.set_read_only(false);
     shop.assert_works();
 

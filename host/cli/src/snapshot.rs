@@ -109,7 +109,7 @@ enum Verb {
         #[command(flatten)]
         keys: Keys,
     },
-    /// Restore a backup into a new data directory, as a new epoch of the cluster
+    /// Restore a backup into a new data directory on one machine, as a new epoch of the cluster
     Restore {
         /// Backup (file, URL, or - for standard input), or a directory for its newest backup
         file: PathBuf,
@@ -339,6 +339,10 @@ fn restored(options: &RestoreOptions) -> Result<(), Exit> {
     if let Some(digest) = begun.kept_digest {
         table::print(&format!("the state at LSN {} has digest {digest}", begun.kept))?;
     }
+    table::print_error(
+        "note: restore on this one machine only. Each further restore becomes a cluster of its \
+         own; the other frontends start with an empty meta_dir",
+    );
     table::print_error(&format!(
         "next: start a frontend with meta_dir={} and edit_log_port={}, and add other frontends \
          with ALTER SYSTEM ADD FOLLOWER; frontends of the old epoch cannot join. With \

@@ -3,6 +3,7 @@
 mod ask;
 mod judge;
 mod show;
+mod split;
 
 use std::time::Duration;
 
@@ -49,7 +50,7 @@ pub async fn run(arguments: Arguments) -> Result<(), Exit> {
     };
     let mut report =
         judge::judge(&answers.views, &can_stop).map_err(|it| Exit::usage(anyhow!(it)))?;
-    report.notes.append(&mut answers.silent);
+    report.add_silent(std::mem::take(&mut answers.silent));
     let backup = answers.backup(&report.asked).await;
     print(if json { show::json(&report, &backup) } else { show::text(&report, &backup) });
     let (code, reason) = match (report.state, &report.can_stop) {

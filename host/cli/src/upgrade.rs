@@ -5,6 +5,7 @@
 
 mod carried;
 mod plan;
+mod problems;
 
 use std::io::{IsTerminal, stdin};
 use std::path::PathBuf;
@@ -17,6 +18,7 @@ use quorate::types::Level;
 use quorate_sql::quote_string;
 
 use self::plan::{Catalog, Plan};
+use self::problems::Problems;
 use crate::client::{Client, Endpoints, execute};
 use crate::edition::{self, CATALOG, HAS_LAKE};
 use crate::module::plan::ActivationPlan;
@@ -129,16 +131,17 @@ fn is_confirmed(plan: &Plan) -> std::io::Result<bool> {
 /// Raises the level. A frontend announces its levels a moment after its start.
 async fn raise_level(client: &mut Client) -> Result<(), Exit> {
     let level = Level::NEWEST;
-    waiting::for_frontends(
-        &format!("announce cluster version {level}"),
-        ANNOUNCE_TIMEOUT,
-        async || {
-            let frontends = plan::frontends(client).await?;
-            let silent = frontends.into_iter().filter(|frontend| frontend.newest < level);
-            Ok(silent.map(|frontend| frontend.address).collect::<Vec<_>>().join(", "))
-        },
-    )
-    .await?;
+    let (task, mut problems) = (format!("announce cluster version {level}"), Problems::default());
+    let announced = waiting::for_frontends(&task, ANNOUNCE_TIMEOUT, async || {
+        let mut silent = plan::frontends(client).await?;
+        silent.retain(|frontend| frontend.newest < level);
+        problems.tell(&silent);
+        Ok(silent.into_iter().map(|frontend| frontend.address).collect::<Vec<_>>().join(", "))
+    })
+    .await;
+    let advice = "nothing was changed; remove the cause and run `quorate upgrade` again";
+    announced.map_err(|error| problems.explain(error).context(advice))?;
+
     let statement = format!("ALTER SYSTEM SET LEVEL {level}");
     let lsn = execute(client, &statement, TIMEOUT).await?.lsn;
     lasting::of_statement(&statement).inspect(|note| lasting::tell(note));
@@ -160,14 +163,20 @@ async fn replace(
     if let Some(token) = &arguments.breaking {
         statement = format!("{statement} BREAKING {}", quote_string(token));
     }
-    waiting::for_frontends(&format!("compile {to}"), COMPILE_TIMEOUT, async || {
+    let mut problems = Problems::default();
+    let compiled = waiting::for_frontends(&format!("compile {to}"), COMPILE_TIMEOUT, async || {
         let plan = ActivationPlan::of(client, &statement, TIMEOUT).await?;
         match table::property(&plan.rows, "RefusedBy") {
             Some(refusal) => Err(anyhow!("{to} cannot run on {refusal}")),
-            None => Ok(plan.facts.missing_voters.join(", ")),
+            None if plan.facts.missing_voters.is_empty() => Ok(String::new()),
+            None => {
+                problems.tell(&plan::frontends(client).await?);
+                Ok(plan.facts.missing_voters.join(", "))
+            }
         }
     })
-    .await?;
+    .await;
+    compiled.map_err(|error| problems.explain(error))?;
     let plan = ActivationPlan::of(client, &statement, TIMEOUT).await?;
     if let Some(token) = plan.token()
         && arguments.breaking.as_ref() != Some(&token)

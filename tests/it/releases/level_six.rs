@@ -1,9 +1,19 @@
 //! The cluster that release 0.3.0 has founded, at level 6. Rows that end with time, such as those
 //! of finished restores, are only compared by the replay.
 
-use quorate::cluster::VERSION;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::process::Command;
 
-use super::{FIRST, Release, password};
+use quorate::cluster::VERSION;
+use quorate::compile_cache::COMPILED_MODULES;
+use quorate_tests::files::files;
+use quorate_tests::{Cluster, binary, eventually_within, modules};
+
+use super::{COMPILE_LIMIT, FIRST, Release, password};
+use crate::causes::interrupt_compilations;
+use crate::compiling::Running;
 
 /// Returns the tables of a catalog that have rows, with their numbers.
 pub(super) fn rows(release: &Release, catalog: &str) -> Vec<String> {
@@ -43,6 +53,64 @@ fn the_plan_of_an_upgrade_names_the_tables_whose_next_append_is_refused_or_chang
     assert_eq!(release.sql("root", "SELECT Version FROM quorate.modules"), modules);
     let analyst = release.frontend.mariadb().login("analyst", &password("analyst"));
     analyst.error("SHOW PROC '/upgrade'", "PLUGIN");
+}
+
+#[test]
+fn an_upgrade_names_the_kills_that_keep_a_frontend_from_compiling_and_goes_on_afterwards() {
+    let mut release = Release::with_archive(&FIRST, "0.3.0/data.tar.xz");
+    let folder = release.frontend.meta_dir().join("modules");
+    release.frontend.start_and_wait();
+    eventually_within(COMPILE_LIMIT, "the catalog is compiled for the newest level", || {
+        let shown = release.frontend.mariadb().ok("SHOW FRONTENDS");
+        shown.column("Upgrade")[0].contains("quorate upgrade").then_some(())
+    });
+    release.frontend.kill();
+
+    // The name of a compiled module ends with the settings of its engine.
+    let settings = |path: &PathBuf| path.to_string_lossy().rsplit('-').next().map(str::to_owned);
+    let newest = Cluster::start_with(1, Some(modules::KV));
+    let newest = files(&newest.frontends[0].meta_dir().join("modules"), ".module");
+    let mut artefacts = files(&folder, ".module");
+    artefacts.retain(|path| newest.iter().any(|other| settings(other) == settings(path)));
+    // All levels share the engine for reads. The file for the newest level alone has come last.
+    artefacts.sort_by_key(|path| path.metadata().map(|it| (it.ctime(), it.ctime_nsec())).ok());
+    let artefacts = Vec::from_iter(artefacts.pop());
+
+    // The same data again, whose frontend has not announced the newest level.
+    let [kept, aside] = [crate::folder(), crate::folder()];
+    quorate_tests::files::copy(&folder, &kept.path().join("modules"));
+    drop(release);
+    let mut release = Release::with_archive(&FIRST, "0.3.0/data.tar.xz");
+    fs::create_dir_all(&folder).expect("a test may create folders");
+    quorate_tests::files::remove(&folder);
+    quorate_tests::files::copy(&kept.path().join("modules"), &folder);
+    interrupt_compilations(&artefacts, aside.path());
+    release.frontend.set_environment(COMPILED_MODULES, "");
+    release.frontend.start_and_wait();
+
+    let (frontend, cause) = (&release.frontend, "this program has ended 8 times");
+    let shown = frontend.mariadb().ok("SHOW FRONTENDS");
+    assert!(
+        shown.column("Upgrade")[0].ends_with("has compiled the active module"),
+        "{}",
+        shown.text
+    );
+    eventually_within(COMPILE_LIMIT, "status gives the cause", || {
+        let ended = release.quorate(&["status", "--json"]);
+        (ended.code == Some(4) && ended.out.contains(cause)).then_some(())
+    });
+    let mut command = Command::new(binary());
+    command.args(["upgrade", "--yes", "--endpoints", &frontend.rpc()]);
+    command.env("QUORATE_PASSWORD", password("root"));
+    let mut upgrade = Running::start(command);
+    upgrade.read_until(|line| line.starts_with("problem: ") && line.contains(cause));
+
+    // The compiled files come back, which saves the test a minute.
+    for artefact in &artefacts {
+        let name = artefact.file_name().expect("a file has a name");
+        fs::rename(aside.path().join(name), artefact).expect("a test may move files");
+    }
+    upgrade.read_until(|line| line.contains("is in force"));
 }
 
 /// Replays the log of an archive, and starts its frontend with today's level and catalog. The plan

@@ -20,7 +20,8 @@ use super::judge::{Doubt, Frontend, Role, View};
 use crate::client::{Client, Connector, Endpoints, address, call_error};
 use crate::{Exit, exit, release_0_5, table};
 
-/// The time for which other endpoints are awaited after an answer that a majority has confirmed.
+/// The time for which other endpoints are awaited after an answer that a majority has confirmed, if
+/// that shows a frontend as down. Otherwise an endpoint that is merely slow would count as silent.
 const STRAGGLER_TIME: Duration = Duration::from_secs(1);
 /// Time limit for the list of backups.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -61,7 +62,7 @@ pub async fn all(endpoints: &Endpoints, limit: Duration) -> Result<Answers, Exit
         open.remove(endpoint);
         match answer {
             Ok((view, client)) => {
-                if view.doubt.is_none() {
+                if view.doubt.is_none() && view.frontends.iter().any(|one| !one.alive) {
                     deadline = deadline.min(Instant::now() + STRAGGLER_TIME);
                 }
                 answers.views.push(view);
@@ -165,6 +166,8 @@ fn frontend(rows: &Rows, row: &Row) -> Option<Frontend> {
     let port = |column: &str| cell(column).and_then(|port| port.parse().ok()).unwrap_or(0_u16);
     Some(Frontend {
         name: cell("Name")?,
+        node: number(rows, row, "NodeId"),
+        started: cell("StartTime"),
         host: cell("IP")?,
         host_name: cell("HostName"),
         edit_log_port: port("EditLogPort"),

@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use quorate::types::FrontendProblem;
 use serde::Serialize;
 
+use super::split;
+
 /// A frontend has caught up if it lacks no entry that is older than this, in milliseconds.
 const LAG_MS_MAX: u64 = 2000;
 /// The number of entries that it may lack. A new leader does not know the age of old entries.
@@ -48,6 +50,11 @@ pub enum Role {
 #[derive(Clone, Default, Serialize)]
 pub struct Frontend {
     pub name: String,
+    #[serde(skip)]
+    pub node: Option<u64>,
+    /// The time at which its process has started, if it answers.
+    #[serde(skip)]
+    pub started: Option<String>,
     pub host: String,
     pub host_name: Option<String>,
     pub edit_log_port: u16,
@@ -144,9 +151,11 @@ impl Frontend {
 
     fn is_healthy_voter(&self) -> bool {
         // The leader reports the cluster's time, which is no fault of its own. A slow disk
-        // still votes, and stores entries unless it lags.
-        use quorate::types::FrontendProblemKind::{SlowDisk, TimeAhead};
-        let is_own = |it: &FrontendProblem| !matches!(it.kind, TimeAhead | SlowDisk);
+        // still votes, and stores entries unless it lags. So do frontends with the other kinds.
+        use quorate::types::FrontendProblemKind::{ModuleFailed, SlowDisk, StoreFailed, TimeAhead};
+        let is_own = |it: &FrontendProblem| {
+            !matches!(it.kind, TimeAhead | SlowDisk | ModuleFailed | StoreFailed)
+        };
         self.votes && self.trouble_of(is_own).is_none()
     }
 
@@ -236,6 +245,23 @@ impl View {
     }
 }
 
+impl Report {
+    /// Adds the reasons of endpoints that have given no view. Such an endpoint may serve another
+    /// cluster, so the state is not healthy. Beside another problem, it is mostly the same one.
+    pub fn add_silent(&mut self, mut reasons: Vec<String>) {
+        if self.state != State::Healthy {
+            self.notes.append(&mut reasons);
+        }
+        for reason in reasons {
+            self.state = State::Degraded;
+            self.problems.push(format!(
+                "an endpoint cannot be checked, although all frontends answer: {reason}. Correct \
+                 it, or take it out of --endpoints"
+            ));
+        }
+    }
+}
+
 /// Judges the most reliable view. `stopping` names frontends that are to stop together.
 ///
 /// # Errors
@@ -244,13 +270,20 @@ pub fn judge(views: &[View], stopping: &[String]) -> Result<Report, String> {
     let view = views.iter().max_by_key(|view| view.rank()).ok_or("no frontend has answered")?;
     let mut problems = view.dropped_voters.clone();
     problems.extend(view.doubt.iter().map(|doubt| format!("{}: {}", view.endpoint, doubt.reason)));
-    for other in views.iter().filter(|other| other.cluster != view.cluster) {
-        problems.push(format!("{} is of another cluster, {}", other.endpoint, other.cluster));
+    problems.extend(views.iter().filter_map(|other| split::between(view, other)));
+
+    // If all frontends are well, an endpoint that no leader serves is none of them.
+    let is_troubled = view.count(|one| one.trouble().is_some()) > 0;
+    if problems.is_empty() && !is_troubled {
+        for other in views {
+            let doubt = other.doubt.iter();
+            problems.extend(doubt.map(|doubt| format!("{}: {}", other.endpoint, doubt.reason)));
+        }
     }
     let can_stop = (!stopping.is_empty()).then(|| view.stop(stopping, problems.first()));
     let state = if !view.has_majority() {
         State::NoMajority
-    } else if problems.is_empty() && view.count(|one| one.trouble().is_some()) == 0 {
+    } else if problems.is_empty() && !is_troubled {
         State::Healthy
     } else {
         State::Degraded
@@ -410,6 +443,18 @@ mod tests {
             let found = report(&views, &["fe1"]).unwrap();
             assert_eq!((found.state, found.can_stop.unwrap().allowed), (State::Degraded, false));
         }
+    }
+
+    #[test]
+    fn an_endpoint_that_is_silent_or_unconfirmed_beside_healthy_frontends_is_a_problem() {
+        let mut found = report(&[cluster(3)], &[]).unwrap();
+        found.add_silent(vec!["fe9 did not answer".to_owned()]);
+        assert_eq!((found.state, found.problems.len()), (State::Degraded, 1));
+
+        let doubt = Doubt { lacks_majority: true, reason: "alone".to_owned() };
+        let outsider = View { endpoint: "fe9".to_owned(), doubt: Some(doubt), ..cluster(3) };
+        let found = report(&[cluster(3), outsider], &[]).unwrap();
+        assert_eq!((found.state, found.problems), (State::Degraded, vec!["fe9: alone".to_owned()]));
     }
 
     #[test]

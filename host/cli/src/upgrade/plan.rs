@@ -6,7 +6,7 @@ use anyhow::Context;
 use quorate::cluster::VERSION;
 use quorate::cluster::upgrade::compare_release;
 use quorate::proto::client::Row;
-use quorate::types::{Level, ModuleDigest};
+use quorate::types::{FrontendProblem, Level, ModuleDigest};
 
 use super::carried;
 use crate::client::{Client, latest_rows};
@@ -36,6 +36,7 @@ pub struct Frontend {
     level: Level,
     /// The highest level that it has announced.
     pub newest: Level,
+    pub problems: Vec<FrontendProblem>,
 }
 
 /// The active module.
@@ -162,10 +163,13 @@ impl Plan {
     pub fn rows(&self) -> Vec<[String; 2]> {
         let mut rows = vec![["Release".to_owned(), VERSION.to_owned()]];
         let mut add = |property: &str, value: String| rows.push([property.to_owned(), value]);
-        for Frontend { address, version, .. } in &self.frontends {
+        for frontend @ Frontend { address, version, .. } in &self.frontends {
             let state =
                 version.as_ref().map_or("does not answer".into(), |it| format!("runs {it}"));
             add("Frontend", format!("{address} {state}"));
+            for problem in frontend.troubles() {
+                add("Problem", format!("{address}: {}", problem.text));
+            }
         }
         let (level, newest, active) = (self.level, Level::NEWEST, &self.active);
         if level < newest {
@@ -194,6 +198,11 @@ impl Plan {
 }
 
 impl Frontend {
+    /// Returns the problems that need a repair.
+    pub fn troubles(&self) -> impl Iterator<Item = &FrontendProblem> {
+        self.problems.iter().filter(|problem| !problem.kind.is_note())
+    }
+
     fn is_upgraded(&self) -> bool {
         self.version.as_deref() == Some(VERSION)
     }
@@ -213,6 +222,10 @@ pub async fn frontends(client: &mut Client) -> anyhow::Result<Vec<Frontend>> {
             version: cell("Version"),
             level: level("Level"),
             newest: level("NewestLevel"),
+            problems: FrontendProblem::from_cells(
+                cell("Problems").as_deref(),
+                cell("ErrMsg").as_deref(),
+            ),
         })
     });
     Ok(frontends.collect())
