@@ -52,7 +52,7 @@ fn restores_that_started_before_their_helper_stop_when_it_answers_and_keep_their
     eventually("one endpoint alone is healthy", || {
         (status(&[&twin]).code == Some(0)).then_some(())
     });
-    status(&[&twin, &helper]).expect(DEGRADED, &["an endpoint cannot be checked"]);
+    status(&[&twin, &helper]).expect(0, &["an endpoint was not checked"]);
 
     helper.start_and_wait();
     let runs = format!("already runs at {}", helper.address());

@@ -151,11 +151,9 @@ impl Frontend {
 
     fn is_healthy_voter(&self) -> bool {
         // The leader reports the cluster's time, which is no fault of its own. A slow disk
-        // still votes, and stores entries unless it lags. So do frontends with the other kinds.
-        use quorate::types::FrontendProblemKind::{ModuleFailed, SlowDisk, StoreFailed, TimeAhead};
-        let is_own = |it: &FrontendProblem| {
-            !matches!(it.kind, TimeAhead | SlowDisk | ModuleFailed | StoreFailed)
-        };
+        // still votes, and stores entries unless it lags. So does a frontend whose module has failed.
+        use quorate::types::FrontendProblemKind::{ModuleFailed, SlowDisk, TimeAhead};
+        let is_own = |it: &FrontendProblem| !matches!(it.kind, TimeAhead | SlowDisk | ModuleFailed);
         self.votes && self.trouble_of(is_own).is_none()
     }
 
@@ -246,18 +244,18 @@ impl View {
 }
 
 impl Report {
-    /// Adds the reasons of endpoints that have given no view. Such an endpoint may serve another
-    /// cluster, so the state is not healthy. Beside another problem, it is mostly the same one.
-    pub fn add_silent(&mut self, mut reasons: Vec<String>) {
-        if self.state != State::Healthy {
-            self.notes.append(&mut reasons);
-        }
+    /// Adds the reasons of endpoints that have given no view. Such an endpoint may be an address
+    /// that is no longer used, so it does not change the state.
+    pub fn add_silent(&mut self, reasons: Vec<String>) {
         for reason in reasons {
-            self.state = State::Degraded;
-            self.problems.push(format!(
-                "an endpoint cannot be checked, although all frontends answer: {reason}. Correct \
-                 it, or take it out of --endpoints"
-            ));
+            if self.state == State::Healthy {
+                self.notes.push(format!(
+                    "an endpoint was not checked, and may serve another cluster: {reason}. \
+                     Correct it, or take it out of --endpoints"
+                ));
+            } else {
+                self.notes.push(reason);
+            }
         }
     }
 }
@@ -446,10 +444,11 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_that_is_silent_or_unconfirmed_beside_healthy_frontends_is_a_problem() {
+    fn beside_healthy_frontends_a_silent_endpoint_is_noted_and_an_unconfirmed_one_is_a_problem() {
         let mut found = report(&[cluster(3)], &[]).unwrap();
         found.add_silent(vec!["fe9 did not answer".to_owned()]);
-        assert_eq!((found.state, found.problems.len()), (State::Degraded, 1));
+        assert_eq!((found.state, found.problems.len()), (State::Healthy, 0));
+        assert!(found.notes.concat().contains("not checked"), "{:?}", found.notes);
 
         let doubt = Doubt { lacks_majority: true, reason: "alone".to_owned() };
         let outsider = View { endpoint: "fe9".to_owned(), doubt: Some(doubt), ..cluster(3) };

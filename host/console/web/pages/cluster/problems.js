@@ -32,7 +32,7 @@ const CURES = {
   ],
   stalled: ["bad", SEE_LOG],
   folder_unseen: ["bad", "All frontends need this location at the same path."],
-  store_failed: ["bad", ""],
+  store_failed: ["warn", ""],
   module_failed: ["warn", ""],
   not_joined: ["warn", ""],
   moved: ["warn", ""],

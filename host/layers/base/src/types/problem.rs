@@ -77,7 +77,11 @@ impl FrontendProblemKind {
     pub fn is_note(self) -> bool {
         matches!(
             self,
-            Self::HttpPortDiffers | Self::SharedMachine | Self::DeletionPaused | Self::SlowLink
+            Self::HttpPortDiffers
+                | Self::SharedMachine
+                | Self::DeletionPaused
+                | Self::SlowLink
+                | Self::StoreFailed
         )
     }
 }
