@@ -86,7 +86,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The disk of {{ $labels.instance }} is almost full
-          action: Free some space. Writes are refused if it is the disk of the leader.
+          action: Free some space. This frontend still stores all writes, and ends if its disk runs out. Writes are refused if no frontend with room can lead.
           runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratelowondisk
       - alert: QuorateLag
         expr: quorate_lag_seconds > 10

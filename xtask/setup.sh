@@ -5,7 +5,7 @@
 #   guest      a Rust compiler with the target wasm32-unknown-unknown, and rustup's wasm32-wasip1
 #   arm64      the tools of `host`, and RocksDB for arm64. On x86-64 also the Rust target, the cross
 #              compiler and qemu-aarch64. Prints the folder of RocksDB
-#   client     tools for tests: the mariadb client, xz, mkfs.ext4, curl, patch, minisign, ip
+#   client     tools for tests: the mariadb client, xz, mkfs.ext4, btrfs, curl, patch, minisign, ip
 #   tests      cargo-nextest, which runs the tests, and git, mount and strace, which some call
 #   package    tools that make Debian packages
 #   profdata   llvm-profdata for the LLVM of the Rust compiler, for xtask/pgo.sh. Prints its path

@@ -10,6 +10,8 @@ const FULL: i32 = 75;
 /// Error numbers of the kernel for a disk failure and a full disk.
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
+/// The same for a quota that is used up.
+const EDQUOT: i32 = 122;
 /// Number of elections within which another frontend must lead after the leader was killed. A
 /// candidate that does not wait for slow votes begins about eight in a second.
 const ELECTIONS_MAX: f64 = 8.0;
@@ -51,9 +53,38 @@ fn a_failed_write_of_the_log_ends_the_frontend() {
 }
 
 #[test]
-fn a_log_without_room_ends_the_frontend_with_a_code_of_its_own() {
+fn a_log_that_stays_without_room_ends_the_frontend_with_a_code_of_its_own() {
     let said = ["log/db", "no space left", "make room on that disk"];
     ends("meta/log/db", &format!("write {ENOSPC}"), FULL, &said);
+}
+
+#[test]
+fn a_log_whose_writes_are_refused_waits_for_room_and_loses_nothing() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, None);
+    expose(dir.path(), &mut frontend, "meta/log/db");
+    frontend.start_and_wait();
+    let client = frontend.mariadb();
+    let mut acknowledged = Vec::new();
+    for call in ["write", "sync"] {
+        switch_on(dir.path(), &format!("{call} {EDQUOT}"));
+        let name = format!("w_{call}");
+        std::thread::scope(|scope| {
+            scope.spawn(|| client.ok(&format!("CREATE DATABASE {name}")));
+            eventually("the frontend has seen the refusal", || {
+                (frontend.metric("quorate_low_on_disk") == Some(1.0)).then_some(())
+            });
+            client.error("CREATE DATABASE refused", "probably a quota");
+            switch_off(dir.path());
+        });
+        eventually("writes are accepted again", || {
+            client.run(&format!("CREATE DATABASE {name}_after")).ok()
+        });
+        acknowledged.extend([format!("{name}_after"), name]);
+    }
+    frontend.kill();
+    frontend.start_and_wait();
+    assert_present(&client, &acknowledged);
 }
 
 #[test]

@@ -104,9 +104,9 @@ fn a_leader_without_room_hands_over_and_then_still_votes_and_replicates() {
     let small = cluster.frontends[0].mariadb();
     small.ok("CREATE DATABASE before");
     disk.leave(LOW_BYTES / 2);
-    let error = refusal(&small);
-    assert!(error.contains("ERROR 1021"), "{error}");
     let leader = eventually("another frontend leads", || {
+        // A client of the full frontend notices nothing, also during the transfer.
+        small.ok("CREATE DATABASE IF NOT EXISTS meanwhile");
         let leader = cluster.leader(1);
         (leader != 0).then_some(leader)
     });
@@ -128,17 +128,14 @@ fn a_leader_without_room_hands_over_and_then_still_votes_and_replicates() {
     eventually("the frontend with free space leads", || {
         (cluster.leader(survivor) == survivor).then_some(())
     });
-    // The frontend may have had free space for a moment, after it purged its log.
-    eventually("writes through the frontend with the full disk are refused", || {
-        let error = small.run("CREATE DATABASE IF NOT EXISTS refused").err()?;
-        error.contains("ERROR 1021").then_some(())
+    eventually("the frontend with the full disk passes a write on", || {
+        small.run("CREATE DATABASE IF NOT EXISTS passed").ok()?;
+        (cluster.frontends[0].metric("quorate_low_on_disk") == Some(1.0)).then_some(())
     });
     assert_eq!(small.databases("elected").len(), 1);
 
     disk.clear();
-    eventually("writes through that frontend are accepted again", || {
-        small.run("CREATE DATABASE after").ok()
-    });
+    small.ok("CREATE DATABASE after");
     assert!(cluster.frontends[0].runs());
     cluster.frontends[leader].start();
     cluster.wait_whole();
@@ -166,6 +163,7 @@ fn rights_and_state_can_be_taken_away_while_all_disks_are_full() {
     for (at, frontend) in cluster.frontends.iter().enumerate() {
         let client = frontend.mariadb();
         client.error("CREATE DATABASE more", "ERROR 1021");
+        assert_eq!(frontend.metric("quorate_ready"), Some(1.0));
         client.ok(&format!("/* cure */ revoke USAGE ON CATALOG `lake@b{at}` FROM box"));
         client.ok(&format!("DROP BRANCH b{at} ON CATALOG lake"));
     }

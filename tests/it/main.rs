@@ -37,6 +37,7 @@ mod damage;
 mod deploy_guide;
 mod disk_faults;
 mod disk_full;
+mod disk_limits;
 mod divergence;
 mod documents;
 mod dump;

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_tests::disk_faults::{expose, switch_off, switch_on};
+use quorate_tests::writes::create_databases_during;
 use quorate_tests::{Cluster, Frontend, eventually};
 use rustix::process::Signal;
 
@@ -103,6 +105,51 @@ fn an_election_leaves_the_other_frontends_ready() {
             assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
         }
         (killed.elapsed() > Duration::from_secs(5)).then_some(())
+    });
+}
+
+#[test]
+fn a_follower_whose_reads_would_wait_for_its_disk_is_not_ready_until_it_keeps_up() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_prepared(dir.path(), 3, None, |at, frontend| {
+        if at == 2 {
+            expose(dir.path(), frontend, "fe3/meta/log/db");
+        }
+    });
+    let leader = &cluster.frontends[0];
+    let term = leader.metric("quorate_term");
+    create_databases_during(&leader.mariadb(), |_| {
+        switch_on(dir.path(), "slow 3000");
+        wait_probe(&cluster.frontends[2], 503, "catching up");
+        for healthy in &cluster.frontends[..2] {
+            assert_eq!(healthy.metric("quorate_ready"), Some(1.0));
+        }
+        switch_off(dir.path());
+        wait_all_ready(&cluster);
+    });
+    assert_eq!(leader.metric("quorate_term"), term);
+}
+
+#[test]
+fn all_frontends_stay_ready_if_all_disks_are_slow() {
+    let dir = crate::folder();
+    let cluster = Cluster::start_prepared(dir.path(), 3, None, |_, frontend| {
+        expose(dir.path(), frontend, "meta/log/db");
+    });
+    wait_all_ready(&cluster);
+    let client = cluster.frontends[0].mariadb();
+    switch_on(dir.path(), "slow 1500");
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(|| {
+            (0..6).for_each(|number| drop(client.ok(&format!("CREATE DATABASE d{number}"))));
+        });
+        eventually("the writes have ended", || {
+            for frontend in &cluster.frontends {
+                let answer = frontend.get("/readyz");
+                assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+            }
+            writer.is_finished().then_some(())
+        });
     });
 }
 

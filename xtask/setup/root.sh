@@ -12,7 +12,7 @@ install_build_packages() {
     command -v clang++ >/dev/null || install_packages clang
 }
 install_rocksdb_packages() { install_packages cmake ninja-build procps; }
-install_client_packages() { install_packages mariadb-client xz-utils e2fsprogs curl patch minisign iproute2; }
+install_client_packages() { install_packages mariadb-client xz-utils e2fsprogs btrfs-progs curl patch minisign iproute2; }
 install_python_packages() { install_packages python3 python3-venv; }
 # Only if rustup cannot provide the target wasm32-unknown-unknown.
 install_debian_rust_packages() { install_packages rustc-web cargo-web rust-web-src lld-22; }

@@ -53,7 +53,7 @@ pub fn launch(arguments: &start::Arguments) -> Result<(), Exit> {
 /// Starts this program again without `--daemon`. Returns the parent's end of the socket, and the
 /// child process.
 fn spawn(config: &Config) -> anyhow::Result<(UnixStream, Child)> {
-    let out = log::append(&config.sys_log_dir, "fe.out").context("cannot use sys_log_dir")?;
+    let out = log::open_output(&config.sys_log_dir).context("cannot use sys_log_dir")?;
     let (mine, theirs) = UnixStream::pair().context("cannot create a socket")?;
     let program = std::env::current_exe().context("cannot find the path of this program")?;
     let child = Command::new(program)

@@ -28,6 +28,9 @@ pub const FOLDER: &str = "log";
 /// The names of the files.
 const PROGRAM: &str = "fe.log";
 const AUDIT: &str = "fe.audit.log";
+const OUTPUT: &str = "fe.out";
+/// The size of `fe.out` from which a start begins a new file. One old file is kept.
+const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 /// Maximum size of the lines that wait for the program's log, in bytes. Further ones are left out.
 const WAITING_BYTES_MAX: usize = 8 << 20;
 /// Maximum time for which the end of the program waits for the last lines of its log.
@@ -85,12 +88,13 @@ fn outputs(config: &Config) -> anyhow::Result<(Output, bool, Option<Output>)> {
     if folder.as_os_str().is_empty() {
         return Ok((Box::new(io::stderr()), io::stderr().is_terminal(), None));
     }
-    let open = |name, kept| -> anyhow::Result<Output> {
-        let file = Rolling::open(folder, name, settings.file_bytes, kept);
+    let open = |name, file_bytes, kept| -> anyhow::Result<Output> {
+        let file = Rolling::open(folder, name, file_bytes, kept);
         let file = file.context("cannot use sys_log_dir")?.reopened_at_hangup();
         Ok(Box::new(file.context("cannot handle the signal SIGHUP")?))
     };
-    Ok((open(PROGRAM, settings.program_files)?, false, Some(open(AUDIT, settings.audit_files)?)))
+    let program = open(PROGRAM, config.program_log_file_bytes(), settings.program_files)?;
+    Ok((program, false, Some(open(AUDIT, settings.file_bytes, settings.audit_files)?)))
 }
 
 /// Parses a log filter, in which `quorate::cli` names this crate.
@@ -120,6 +124,11 @@ fn write_to(mut file: Output, Form { is_json, secrets }: Form) -> io::Result<Lin
         file.write_all(&lines.concat())
     };
     LineQueue::start("program-log", WAITING_BYTES_MAX, Duration::ZERO, write)
+}
+
+/// Opens the file for the standard output and error of a frontend in the background.
+pub fn open_output(folder: &Path) -> anyhow::Result<File> {
+    Rolling::open(folder, OUTPUT, OUTPUT_BYTES_MAX, 1).map(Rolling::into_file)
 }
 
 /// Opens a file in a folder for appending. Creates both if they are absent.

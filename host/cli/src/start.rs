@@ -267,18 +267,19 @@ pub fn settings(arguments: &Arguments) -> Result<(Config, Vec<String>), Exit> {
         let (value, source_name) = ("true".to_owned(), "--logconsole".to_owned());
         settings.insert("sys_log_to_console".to_owned(), Setting { value, source_name });
     }
+    let in_background = arguments.daemon || arguments.started_as_daemon;
+    if in_background && quorate::config::text(&settings, "sys_log_dir").is_empty() {
+        let (value, source_name) = (log::FOLDER.to_owned(), "--daemon".to_owned());
+        settings.insert("sys_log_dir".to_owned(), Setting { value, source_name });
+    }
     let mut config = quorate::server::configure(&settings).map_err(restart::after_config_error)?;
     warnings.extend(quorate::server::keep_short_name(&mut config));
     warnings.extend(config.ignored_values().iter().map(|wrong| format!("{wrong}; it is ignored")));
-    let in_background = arguments.daemon || arguments.started_as_daemon;
     if in_background && config.logs.to_console {
         return Err(Exit::usage(anyhow!(
             "a frontend in the background has no console: leave out --daemon, or --logconsole and \
              sys_log_to_console"
         )));
-    }
-    if in_background && config.sys_log_dir.as_os_str().is_empty() {
-        config.sys_log_dir = PathBuf::from(log::FOLDER);
     }
     Ok((config, warnings))
 }

@@ -14,9 +14,9 @@ pub use self::memory::{child_exceeds_memory, release_memory};
 pub(super) use self::metrics::metrics;
 use super::tasks::Tasks;
 use crate::cluster::Cluster;
-use crate::config::{Budget, DynamicConfig, Limit};
+use crate::config::{Budget, DynamicConfig, Limit, Settings, text};
 use crate::query::Memory;
-use crate::storage::space::DiskUse;
+use crate::storage::space::{DiskUse, is_same_disk};
 
 /// The mappings of memory that do not belong to threads: modules, their instances and large blocks.
 const OTHER_MAPPINGS: u64 = 4096;
@@ -24,7 +24,7 @@ const OTHER_MAPPINGS: u64 = 4096;
 const THREAD_MAPPINGS: u64 = 4;
 
 /// Returns the budget of a frontend in this process. Blocks.
-pub(super) fn measure(meta_dir: &Path) -> Budget {
+pub(super) fn measure(settings: &Settings) -> Budget {
     let groups = cgroup::Groups::of_process();
     let mappings = number("/proc/sys/vm/max_map_count");
     let threads = lowest([
@@ -39,8 +39,12 @@ pub(super) fn measure(meta_dir: &Path) -> Budget {
             mappings.map(|all| all.saturating_sub(OTHER_MAPPINGS) / THREAD_MAPPINGS),
         ),
     ]);
-    let disk_bytes = DiskUse::measure(meta_dir).map(DiskUse::budget_bytes);
-    Budget { disk_bytes, memory: memory_limit(&groups), threads }
+
+    let [meta_dir, log_dir] = ["meta_dir", "sys_log_dir"].map(|key| Path::new(text(settings, key)));
+    let disk_bytes = DiskUse::measure(meta_dir, log_dir).map(DiskUse::budget_bytes);
+    let to_console = text(settings, "sys_log_to_console").eq_ignore_ascii_case("true");
+    let has_log_files = !to_console && is_same_disk(meta_dir, log_dir);
+    Budget { disk_bytes, has_log_files, memory: memory_limit(&groups), threads }
 }
 
 fn memory_limit(groups: &cgroup::Groups) -> Option<Limit> {

@@ -12,6 +12,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::poison::open_crash_marker;
+use super::space::Disk;
 use crate::cluster::Cluster;
 use crate::maintenance::catch_up_marked;
 use crate::state_machine::CrashMarker;
@@ -47,16 +48,23 @@ pub(super) fn recover_state(
 }
 
 /// Flushes the state whenever it has changed. Never returns while the state machine exists.
-pub(super) async fn flush_state(cluster: Cluster) {
+pub(super) async fn flush_state(cluster: Cluster, disk: Arc<Disk>) {
     let mut applied = cluster.machine().subscribe();
     // Frontends must not all flush at the same time, because writes wait for a majority of disks.
     let pause = Duration::from_millis(cluster.identity().node.stagger(PAUSE_MS));
     // Also flushes what was applied before this task began.
     applied.mark_changed();
     while applied.changed().await.is_ok() {
-        let machine = cluster.machine().clone();
-        if let Ok(Err(error)) = cluster.blocking(move || machine.flush()).await {
-            tracing::error!("cannot flush the state: {error}");
+        let (machine, disk) = (cluster.machine().clone(), Arc::clone(&disk));
+        let low_bytes = cluster.config().get().min_free_disk_bytes;
+        // A flush that the disk refuses would end the frontend, and the log has the same changes.
+        let flush = move || {
+            disk.prepare_write(low_bytes, machine.backlog_room_bytes()).then(|| machine.flush())
+        };
+        match cluster.blocking(flush).await {
+            Ok(Some(Err(error))) => tracing::error!("cannot flush the state: {error}"),
+            Ok(None) => applied.mark_changed(),
+            _ => {}
         }
         sleep(pause).await;
     }

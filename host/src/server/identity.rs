@@ -234,7 +234,7 @@ fn set_aside(directory: &DataDirectory, tell: &dyn Fn(&str)) -> Result<(), Start
 /// # Errors
 /// As [`Config::from_settings`].
 pub fn configure(settings: &Settings) -> Result<Config, ConfigError> {
-    let budget = super::budget::measure(Path::new(config::text(settings, "meta_dir")));
+    let budget = super::budget::measure(settings);
     let mut config = with_registered_address(&budget.fit(settings))?;
     config.budget = budget;
     Ok(config)

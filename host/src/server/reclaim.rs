@@ -13,7 +13,7 @@ use super::DiskSpace;
 use crate::cluster::Cluster;
 use crate::storage::Log;
 use crate::storage::snapshots::OUTDATED_BYTES_MIN;
-use crate::storage::space::DiskUse;
+use crate::storage::space::{DiskUse, HiddenLimit};
 use crate::types::{LogId, Lsn};
 
 /// The pause between two passes over the state. It doubles after each pass that frees nothing.
@@ -28,6 +28,8 @@ const FEED_BYTES_MAX: u64 = 32 << 20;
 /// The size of replaced files in snapshots at which a pass waits. While a backup or a transfer
 /// reads such a snapshot, each merge would take room instead of freeing it.
 const HELD_BYTES_MAX: u64 = 3 * OUTDATED_BYTES_MIN;
+/// The room that a slice needs below a limit that the free space does not show.
+const HIDDEN_ROOM_BYTES_MIN: u64 = 128 << 20;
 
 pub(super) struct Reclaimer {
     cluster: Cluster,
@@ -59,6 +61,10 @@ impl Reclaimer {
 
     /// Does a part of the work. Returns true if more can be done at once.
     pub async fn step(&mut self, is_tight: bool, retained_bytes: u64) -> bool {
+        // A merge judges its room by the free space, and one that fails ends the frontend.
+        if self.disk.hidden_limit().is_some_and(|it| it.room_bytes() < HIDDEN_ROOM_BYTES_MIN) {
+            return false;
+        }
         let begins = self.pass.is_none() && is_tight && !self.rests();
         let purged = self.log.positions().purged;
         if std::mem::replace(&mut self.merged, purged) != purged || begins {
@@ -81,6 +87,11 @@ impl Reclaimer {
         let pass = self.pass.take().unwrap_or(first);
         self.merge_slice(pass).await;
         self.pass.is_some()
+    }
+
+    /// Returns false while the disk refuses even the small writes that would free its space.
+    pub fn is_disk_writable(&self) -> bool {
+        self.disk.hidden_limit() != Some(HiddenLimit::Reached)
     }
 
     /// Removes the data of the change feed for purged entries.

@@ -40,6 +40,8 @@ const TIGHT_LOG_BYTES: u64 = 32 << 20;
 const PINNED_BYTES_MAX: u64 = 1 << 30;
 /// A snapshot is taken for a frontend that is about to join, if it saves at least so many entries.
 const JOIN_ENTRIES_MIN: u64 = 10_000;
+/// After so many snapshots in a row that have freed no room, none is taken for that alone.
+const FUTILE_SNAPSHOTS_MAX: u32 = 3;
 
 /// Takes the snapshots of one frontend.
 pub(super) struct SnapshotKeeper {
@@ -54,13 +56,21 @@ impl SnapshotKeeper {
     pub async fn run(self, mut reclaimer: Reclaimer, stop: CancellationToken) {
         let (mut last_taken, mut age) = (Instant::now(), self.age());
         let mut settled = Lsn::default();
+        let mut futile_snapshots = 0;
         while !stop.is_cancelled() {
             let mut pause = LOOK_INTERVAL;
-            if self.is_due(age + last_taken.elapsed(), &mut settled) || self.frees_room().await {
+            if !reclaimer.is_disk_writable() {
+                stop.run_until_cancelled(sleep(pause)).await;
+                continue;
+            }
+            if self.is_due(age + last_taken.elapsed(), &mut settled)
+                || (futile_snapshots < FUTILE_SNAPSHOTS_MAX && self.frees_room().await)
+            {
                 match self.cluster.node().take_snapshot().await {
                     Ok(lsn) => {
                         tracing::info!(%lsn, "took a snapshot");
                         (last_taken, age) = (Instant::now(), Duration::ZERO);
+                        futile_snapshots = self.count_futile(futile_snapshots, lsn).await;
                     }
                     Err(error) => {
                         tracing::error!("cannot take a snapshot: {error}");
@@ -111,6 +121,23 @@ impl SnapshotKeeper {
         node.outdated_snapshot_bytes().await >= allowed_bytes.max(OUTDATED_BYTES_MIN)
             && self.may_keep(self.cluster.machine().lsn())
             && !self.is_being_sent(node.status().snapshot_lsn.unwrap_or_default())
+    }
+
+    /// Counts the snapshot at `lsn` if it shares no files with a state that has not changed since.
+    /// So it is on a file system without hard links, where each snapshot is a copy.
+    async fn count_futile(&self, before: u32, lsn: Lsn) -> u32 {
+        if !self.frees_room().await {
+            return 0;
+        }
+        if self.cluster.machine().lsn() != lsn {
+            return before;
+        }
+        if before + 1 == FUTILE_SNAPSHOTS_MAX {
+            tracing::warn!(
+                "new snapshots free no room; check that the file system of meta_dir has hard links"
+            );
+        }
+        before.saturating_add(1)
     }
 
     /// A state that a majority may still outvote must not be kept or sent to others.

@@ -142,9 +142,7 @@ impl Frontend {
         let directory = entered.keep();
 
         probes.step("opening the databases");
-        let disk = Disk::new(config);
-        disk.look(config.min_free_disk_bytes);
-        let (log, state) = open_databases(&directory, identity.node)?;
+        let (disk, log, state) = open_databases(&directory, identity.node, config)?;
         let state_failure = state.failure();
         let snapshots = open_snapshots(&directory, &log, &state)?;
         let runtime = engine::runtime(config, &directory.modules())?;
@@ -160,7 +158,7 @@ impl Frontend {
             snapshots: Arc::clone(&snapshots),
             runtime,
             documents: Arc::new(Stores::of_frontend(config)),
-            disk: Arc::new(disk),
+            disk: Arc::clone(&disk) as Arc<dyn DiskSpace>,
             check_folders: Some(check_folders(&directory)),
             members: directory.members()?,
             helpers,
@@ -198,6 +196,8 @@ impl Frontend {
         let ports = [listeners.query, listeners.rpc, listeners.rest];
         serve_clients(&clients, ports, &services, [&protected, &draining]);
         add_tasks(&mut tasks, &health, &log, access, watching, protected, &sessions);
+        tasks.add_loop("state-flush", flush_state(cluster.clone(), disk));
+        tasks.add_loop("readiness", readiness.clone().watch());
         probes.open(services, &mut tasks);
         Ok(Self {
             directory,
@@ -373,7 +373,6 @@ fn add_tasks(
     super::budget::watch(tasks, cluster, &sessions.settings().memory);
     tasks.add_loop("peer access", access.run());
     tasks.add_loop("open access", warn_of_open_access(cluster.clone(), protected));
-    tasks.add_loop("state-flush", flush_state(cluster.clone()));
     tasks.add_loop("certificates", certificates.run_in(cluster.clone()));
 }
 
@@ -410,7 +409,10 @@ fn serve_peers(
 fn open_databases(
     directory: &DataDirectory,
     node: NodeId,
-) -> Result<(Log, Arc<StateDirectories>), StartError> {
+    config: &Config,
+) -> Result<(Arc<Disk>, Log, Arc<StateDirectories>), StartError> {
+    let disk = Arc::new(Disk::new(config));
+    disk.prepare_write(config.min_free_disk_bytes, 0);
     let [log_buffer_bytes, write_buffer_bytes] =
         [LOG_BUFFER_BYTES, STATE_BUFFER_BYTES].map(|bytes| node.stagger(bytes as u64) as usize);
     let options = RocksStateOptions { write_buffer_bytes, ..RocksStateOptions::default() };
@@ -420,7 +422,9 @@ fn open_databases(
             RocksLogDevice::open_with(&directory.log(), &directory.fence(), log_buffer_bytes);
         (device, state.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
     });
-    Ok((Log::open(device?, LogOptions::default())?, Arc::new(state?)))
+    let (device, reserve) = (device?, Arc::clone(&disk));
+    device.on_lack_of_room(move || reserve.make_room());
+    Ok((disk, Log::open(device, LogOptions::default())?, Arc::new(state?)))
 }
 
 /// Opens the snapshots. Rebuilds the state from one of them if an operator has removed it.

@@ -121,10 +121,10 @@ impl Tasks {
         let reclaimer = Reclaimer::new(cluster.clone(), log.clone(), Arc::clone(&parts.disk));
         tasks.add("snapshots", |stop| snapshots.run(reclaimer, stop));
         tasks.add_loop("time", keep_time(health.clone()));
-        tasks.add_loop("backlog", watch_backlog(health.clone(), log));
+        tasks.add_loop("backlog", watch_backlog(health.clone(), log.clone()));
         tasks.add_loop("moved", watch_address(health.clone()));
         tasks.add_loop("slow-log", watch_pace(health.clone()));
-        tasks.add("disk-space", |stop| watch_space(health, parts.disk, tells_tight, stop));
+        tasks.add("disk-space", |stop| watch_space(health, (parts.disk, log), tells_tight, stop));
         let (sessions, set_log_level) = (parts.sessions, parts.set_log_level);
         tasks.add_loop("providers", Arc::clone(sessions.logins().providers()).keep());
         tasks.add_loop("tuning", Tuning { cluster, sessions, set_log_level }.run());

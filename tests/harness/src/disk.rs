@@ -22,12 +22,20 @@ impl Disk {
     /// # Panics
     /// If the disk cannot be mounted, for example because the test does not run as root.
     pub fn mount(path: &Path, bytes: u64) -> Self {
+        Self::mount_made(path, bytes, &["mkfs.ext4", "-q", "-m", "0"])
+    }
+
+    /// Works as [`mount`](Self::mount), with the file system that this command makes.
+    ///
+    /// # Panics
+    /// As [`mount`](Self::mount).
+    pub fn mount_made(path: &Path, bytes: u64, mkfs: &[&str]) -> Self {
         let image = tempfile::tempdir().expect("a test may create folders");
         let file = image.path().join("disk.img");
         let made = File::create(&file).and_then(|file| file.set_len(bytes));
         made.expect("a test may write files");
         fs::create_dir_all(path).expect("a test may create folders");
-        Ended::of(Command::new("mkfs.ext4").args(["-q", "-m", "0"]).arg(&file)).expect(0, &[]);
+        Ended::of(Command::new(mkfs[0]).args(&mkfs[1..]).arg(&file)).expect(0, &[]);
         let mounted = Ended::of(Command::new("mount").args(["-o", "loop"]).arg(&file).arg(path));
         assert_eq!(
             mounted.code,

@@ -78,6 +78,26 @@ impl Rolling {
         Ok(shared)
     }
 
+    /// Returns the file for another process to write. Begins a new one if it is full.
+    pub fn into_file(mut self) -> File {
+        self.make_room();
+        self.file
+    }
+
+    fn make_room(&mut self) {
+        if self.room == 0 {
+            // Another program may have shortened the file.
+            let bytes = self.file.metadata().map_or(0, |found| found.len());
+            self.room = self.bytes_max.saturating_sub(bytes);
+        }
+        if self.room == 0 {
+            // If the rotation fails, the file keeps growing. The next attempt follows after another
+            // `bytes_max`.
+            let _ = self.put_aside();
+            self.room = self.bytes_max;
+        }
+    }
+
     fn reopen(&mut self) -> anyhow::Result<()> {
         (self.file, self.room) = (append(&self.folder, self.name)?, 0);
         Ok(())
@@ -102,17 +122,15 @@ impl Rolling {
 
 impl Write for Rolling {
     fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
-        if self.room == 0 {
-            // Another program may have shortened the file.
-            let bytes = self.file.metadata().map_or(0, |found| found.len());
-            self.room = self.bytes_max.saturating_sub(bytes);
-        }
-        if self.room == 0 {
-            // If the rotation fails, the file keeps growing. The next attempt follows after another
-            // `bytes_max`.
-            let _ = self.put_aside();
-            self.room = self.bytes_max;
-        }
+        self.make_room();
+
+        // The lines of one write can fill several files. A file ends with the line that fills it.
+        let last = usize::try_from(self.room.saturating_sub(1)).unwrap_or(usize::MAX);
+        let rest = lines.get(last..).unwrap_or_default();
+        let lines = match rest.iter().position(|byte| *byte == b'\n') {
+            Some(end) => &lines[..=last + end],
+            None => lines,
+        };
         self.file.write_all(lines)?;
         self.room = self.room.saturating_sub(lines.len() as u64);
         Ok(lines.len())
@@ -147,5 +165,15 @@ mod tests {
         File::create(folder.join("fe.log")).unwrap();
         log.write_all(b"truncated").unwrap();
         assert_eq!(text("fe.log.1"), "line 00005", "an emptied file is not put aside");
+    }
+
+    #[test]
+    fn many_lines_in_one_write_make_no_file_larger_than_single_ones() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = Rolling::open(dir.path(), "fe.log", 10, 2).unwrap();
+        log.write_all(b"line 1\nline 2\nline 3\nline 4\nline 5\n").unwrap();
+        let texts = ["fe.log.2", "fe.log.1", "fe.log"]
+            .map(|name| fs::read_to_string(dir.path().join(name)).unwrap());
+        assert_eq!(texts, ["line 1\nline 2\n", "line 3\nline 4\n", "line 5\n"]);
     }
 }

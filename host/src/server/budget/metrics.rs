@@ -14,7 +14,7 @@ pub(in crate::server) fn metrics(health: &Health) -> String {
     for (name, help, value) in [
         (
             "quorate_disk_budget_bytes",
-            "Size of meta_dir plus the free space.",
+            "Size of meta_dir and of the log files on its disk, plus the free space.",
             disk.map(DiskUse::budget_bytes),
         ),
         (
@@ -34,7 +34,7 @@ pub(in crate::server) fn metrics(health: &Health) -> String {
         }
     }
     let name = "quorate_disk_used_bytes";
-    text.metric(name, "gauge", "Size of a part of meta_dir.");
+    text.metric(name, "gauge", "Size of a part of meta_dir, or of the log files on its disk.");
     for (part, bytes) in disk.into_iter().flat_map(DiskUse::parts) {
         text.value(name, &[("part", part)], bytes);
     }

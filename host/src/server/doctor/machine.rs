@@ -4,11 +4,12 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use rustix::fs::{statfs, statvfs};
+use rustix::fs::statfs;
 
 use super::{Finding, Verdict, existing};
 use crate::config::Config;
 use crate::storage::log::DiskSpeed;
+use crate::storage::space::HiddenLimit;
 use crate::storage::{Space, SpaceLevel, Watermarks};
 
 /// Number of fsyncs that are measured, unless they take longer than [`SYNC_PATIENCE`] together.
@@ -42,11 +43,17 @@ pub fn check(config: &Config) -> [Finding; 4] {
 }
 
 fn space(config: &Config, folder: &Path) -> io::Result<(Verdict, String)> {
-    let found = statvfs(folder)?;
-    let (free, low) = (found.f_bavail.saturating_mul(found.f_frsize), config.min_free_disk_bytes);
+    let room = Space::new(folder, Watermarks::new(0)).check().map_err(io::Error::other)?;
+    let (free, low) = (room.free_bytes, config.min_free_disk_bytes);
     let text = format!("{} MiB are free for meta_dir", free >> 20);
-    if Space::new(folder, Watermarks::new(0)).check().is_ok_and(|it| it.level > SpaceLevel::Ample) {
+    if room.level > SpaceLevel::Ample {
         return Ok((Verdict::Failed, format!("{text}, but almost no inodes; remove files")));
+    }
+    if free >= low && HiddenLimit::probe(folder, low.min(free / 2)).is_some() {
+        return Ok((
+            Verdict::Failed,
+            format!("{text}, but the disk refuses them; raise its quota"),
+        ));
     }
     let verdict = match free {
         _ if free < low => Verdict::Failed,

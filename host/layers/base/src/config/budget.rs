@@ -3,7 +3,7 @@
 //! A disk of 1 GiB makes the default of `log_retention_bytes` 64 MiB. Each such key gets a share of
 //! its budget, but never more than its default in the table of keys.
 
-use super::{Config, Setting, Settings, forms, keys};
+use super::{Config, Setting, Settings, Value, forms, keys};
 
 const MIB: u64 = 1 << 20;
 /// The source of a derived setting, for messages.
@@ -18,6 +18,11 @@ const SHARED_DISK_BYTES_MIN: u64 = 512 * MIB;
 const OWN_DISK_BYTES: u64 = 128 * MIB;
 /// The copies of a retained entry: in the log, in the change feed, and once more until a merge.
 const LOG_COPIES: u64 = 3;
+/// Log files on the disk of the data directory get its budget divided by this number.
+const LOG_FILES_DIVISOR: u64 = 16;
+const ROLL_SIZE: &str = "log_roll_size_mb";
+const AUDIT_FILES: &str = "audit_log_roll_num";
+const PROGRAM_FILES: &str = "sys_log_roll_num";
 
 /// The default of `key` is its budget divided by `divisor`.
 struct Share {
@@ -50,8 +55,10 @@ pub struct Limit {
 /// The limits of the machine at the start of a frontend. `None` stands for an unknown limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Budget {
-    /// The free space of the disk plus the size of the data directory.
+    /// The free space of the disk plus the size of the data directory and of the log files on it.
     pub disk_bytes: Option<u64>,
+    /// True if the log files are on the disk of the data directory.
+    pub has_log_files: bool,
     /// The memory, in bytes.
     pub memory: Option<Limit>,
     /// The number of threads.
@@ -70,41 +77,95 @@ impl Budget {
         for (bytes, shares) in [(disk, DISK_SHARES), (memory, MEMORY_SHARES)] {
             let Some(bytes) = bytes else { continue };
             for Share { key, divisor } in shares {
-                let is_set = settings.get(key).is_some_and(|it| !forms::is_unset(key, &it.value));
                 let default: u64 = keys::find(key).default.parse().expect("it is a size");
                 let share = bytes / divisor / MIB * MIB;
-                if !is_set && share < default {
+                if !is_set(settings, key) && share < default {
                     let setting = Setting { value: share.to_string(), source_name: SOURCE.into() };
                     fitted.insert(key.to_owned(), setting);
                 }
             }
         }
+
+        // Smaller files would delete audit events sooner than an operator has asked for.
+        if let Some(mebibytes) = self.log_file_mebibytes(settings)
+            && !is_set(settings, AUDIT_FILES)
+        {
+            let setting = Setting { value: mebibytes.to_string(), source_name: SOURCE.into() };
+            fitted.insert(ROLL_SIZE.to_owned(), setting);
+        }
         fitted
     }
+
+    /// Returns the size at which all log files fit their share, unless the size is set or the
+    /// default fits.
+    fn log_file_mebibytes(self, settings: &Settings) -> Option<u64> {
+        if !self.has_log_files || is_set(settings, ROLL_SIZE) {
+            return None;
+        }
+        let default = |key| keys::find(key).default.parse::<u16>().expect("it is a number");
+        let number = |key| Value::of(settings, key).text().parse().unwrap_or_else(|_| default(key));
+
+        // Each log has the file that is being written, and its old ones.
+        let files = u64::from(number(PROGRAM_FILES)) + u64::from(number(AUDIT_FILES)) + 2;
+        let share_bytes = self.disk_bytes?.max(SHARED_DISK_BYTES_MIN) / LOG_FILES_DIVISOR;
+        let mebibytes = (share_bytes / files / MIB).max(1);
+        (mebibytes < u64::from(default(ROLL_SIZE))).then_some(mebibytes)
+    }
+}
+
+fn is_set(settings: &Settings, key: &str) -> bool {
+    settings.get(key).is_some_and(|it| !forms::is_unset(key, &it.value))
 }
 
 #[doc(hidden)]
 impl Config {
+    /// Returns the size of a file of `fe.log`. It follows the budget also if the audit log does
+    /// not.
+    pub fn program_log_file_bytes(&self) -> u64 {
+        let mebibytes = self.budget.log_file_mebibytes(&self.settings);
+        mebibytes.map_or(self.logs.file_bytes, |mebibytes| mebibytes * MIB)
+    }
+
+    /// Returns the size that the log files can reach on the disk of the data directory.
+    fn log_files_bytes(&self) -> u64 {
+        if !self.budget.has_log_files {
+            return 0;
+        }
+        let all = |file_bytes: u64, old: u16| file_bytes.saturating_mul(u64::from(old) + 1);
+        let program_bytes = all(self.program_log_file_bytes(), self.logs.program_files);
+        program_bytes.saturating_add(all(self.logs.file_bytes, self.logs.audit_files))
+    }
+
     /// Returns a warning if the settings need more than the budget for the disk.
     pub fn disk_excess(&self) -> Option<String> {
         let budget = self.budget.disk_bytes?;
         let log = self.snapshots.keep_bytes.max(self.snapshots.log_bytes);
+        let log_files_bytes = self.log_files_bytes();
         let parts = [
+            log_files_bytes,
             OWN_DISK_BYTES,
             self.min_free_disk_bytes,
             self.ballast_bytes,
             log.saturating_mul(LOG_COPIES),
         ];
         let needed = parts.into_iter().fold(0, u64::saturating_add);
-        (needed > budget).then(|| {
-            format!(
-                "the settings need {} MiB of disk besides the state, but meta_dir can have only {} \
-                 MiB; make room{}",
-                needed / MIB,
-                budget / MIB,
-                self.or_lower(&DISK_SHARES)
-            )
-        })
+        if needed <= budget {
+            return None;
+        }
+
+        let mut keys = Vec::from(DISK_SHARES.map(|share| share.key));
+        let mut of_logs = String::new();
+        if log_files_bytes > 0 {
+            keys.extend([ROLL_SIZE, PROGRAM_FILES, AUDIT_FILES]);
+            of_logs = format!(", {} MiB of it for the logs in sys_log_dir", log_files_bytes / MIB);
+        }
+        Some(format!(
+            "the settings need {} MiB of disk besides the state{of_logs}, but meta_dir can have \
+             only {} MiB; make room{}",
+            needed / MIB,
+            budget / MIB,
+            self.or_lower(&keys)
+        ))
     }
 
     /// Returns a warning if the settings need more than the budget for memory.
@@ -120,14 +181,14 @@ impl Config {
                  more{}",
                 needed / MIB,
                 value / MIB,
-                self.or_lower(&MEMORY_SHARES)
+                self.or_lower(&MEMORY_SHARES.map(|share| share.key))
             )
         })
     }
 
     /// Names the keys that an operator has set.
-    fn or_lower(&self, shares: &[Share]) -> String {
-        let keys = shares.iter().map(|share| share.key);
+    fn or_lower(&self, keys: &[&str]) -> String {
+        let keys = keys.iter().copied();
         let set: Vec<_> =
             keys.filter(|key| self.is_set(key) && self.source_of(key) != SOURCE).collect();
         if set.is_empty() { String::new() } else { format!(", or lower {}", set.join(" or ")) }
@@ -143,7 +204,8 @@ mod tests {
 
     fn on(mebibytes: u64, pairs: &[(&str, &str)]) -> Config {
         let memory = Some(Limit { value: mebibytes * MIB, name: "the limit" });
-        let budget = Budget { disk_bytes: Some(mebibytes * MIB), memory, threads: None };
+        let disk_bytes = Some(mebibytes * MIB);
+        let budget = Budget { disk_bytes, has_log_files: true, memory, threads: None };
         Config { budget, ..Config::from_settings(&budget.fit(&settings(pairs))).unwrap() }
     }
 
@@ -153,8 +215,27 @@ mod tests {
             let config = on(mebibytes, &[]);
             assert_eq!([config.disk_excess(), config.memory_excess()], [None, None]);
         }
-        assert_eq!(on(8192, &[]).settings, Settings::new());
+        assert_eq!(on(80 << 10, &[]).settings, Settings::new());
         assert!(on(256, &[]).memory_excess().unwrap().ends_with("256 MiB; give the frontend more"));
+    }
+
+    #[test]
+    fn log_files_get_a_share_unless_an_operator_has_chosen_what_to_keep() {
+        let sizes = |pairs: &[(&str, &str)]| {
+            let config = on(1024, pairs);
+            [config.program_log_file_bytes() / MIB, config.logs.file_bytes / MIB]
+        };
+        assert_eq!(sizes(&[]), [3, 3]);
+        assert_eq!(sizes(&[("sys_log_roll_num", "20")]), [2, 2]);
+        assert_eq!(sizes(&[("log_roll_size_mb", "100")]), [100, 100]);
+        assert_eq!(sizes(&[("audit_log_roll_num", "8")]), [3, 256]);
+
+        let warning = on(1024, &[("audit_log_roll_num", "8")]).disk_excess().unwrap();
+        assert!(warning.contains("2331 MiB of it for the logs in sys_log_dir"), "{warning}");
+        assert!(warning.ends_with("or lower audit_log_roll_num"), "{warning}");
+
+        let elsewhere = Budget { has_log_files: false, ..on(1024, &[]).budget };
+        assert_eq!(elsewhere.fit(&Settings::new()).get(ROLL_SIZE), None);
     }
 
     #[test]

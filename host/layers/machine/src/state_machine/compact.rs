@@ -20,6 +20,12 @@ impl Machine {
         self.shared.state.backlog_room_bytes()
     }
 
+    /// Returns a counter of the bytes that were written to the state. A snapshot resets it.
+    #[doc(hidden)]
+    pub fn written_bytes(&self) -> u64 {
+        self.shared.state.written_bytes()
+    }
+
     /// Replaces the published view, which keeps all changes that were forgotten after the last
     /// entry. If another entry is being applied, that entry brings a new view.
     fn renew_view(&self) {

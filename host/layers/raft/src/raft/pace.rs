@@ -17,6 +17,8 @@ use crate::storage::log::DiskSpeed;
 use crate::types::{FrontendProblem, FrontendProblemKind, NodeId};
 
 const PACE_KEY: &str = "quorate-pace-bin";
+/// The metadata key of [`Pace::write_limit`], from release 0.6.0 on.
+const WRITE_LIMIT_KEY: &str = "quorate-write-limit";
 /// The time for which the report of another frontend counts.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(2);
 /// The fsyncs until an entry is durable: those of earlier entries, of the fence file, and its own.
@@ -41,6 +43,8 @@ pub struct Pace {
     pub disk: DiskSpeed,
     /// The bytes per second at which entries and snapshots arrive, if that is slow.
     pub slow_link: Option<u64>,
+    /// The bytes of commands per second that its disk has room for, if that is little.
+    pub write_limit: Option<u64>,
 }
 
 impl Pace {
@@ -75,6 +79,9 @@ impl Pace {
             slow_link_bytes_per_second: self.slow_link,
         };
         metadata.insert_bin(PACE_KEY, MetadataValue::from_bytes(&message.encode_to_vec()));
+        if let Some(write_limit) = self.write_limit {
+            metadata.insert(WRITE_LIMIT_KEY, write_limit.into());
+        }
     }
 
     /// Reads the pace of an answer. Releases before 0.5.0 send none.
@@ -86,7 +93,9 @@ impl Pace {
             writing: Duration::from_micros(message.writing_us),
             is_slow: message.is_disk_slow,
         };
-        Some(Self { disk, slow_link: message.slow_link_bytes_per_second })
+        let write_limit =
+            metadata.get(WRITE_LIMIT_KEY).and_then(|it| it.to_str().ok()?.parse().ok());
+        Some(Self { disk, slow_link: message.slow_link_bytes_per_second, write_limit })
     }
 }
 
@@ -97,11 +106,13 @@ pub(super) struct Paces {
     pub inflow: Flow,
     round_trips: Arc<RoundTrips>,
     slow_link: Mutex<Option<SlowLink>>,
+    pub write_limit: Mutex<Option<u64>>,
     reports: Mutex<BTreeMap<NodeId, Report>>,
 }
 
 struct Report {
     disk: Option<DiskSpeed>,
+    write_limit: Option<u64>,
     at: Instant,
 }
 
@@ -119,6 +130,7 @@ impl Paces {
             round_trips,
             inflow: Flow::default(),
             slow_link: Mutex::default(),
+            write_limit: Mutex::default(),
             reports: Mutex::default(),
         }
     }
@@ -127,7 +139,8 @@ impl Paces {
         let disk = self.log.speed();
         let link = self.slow_link.lock();
         let link = link.as_ref().filter(|it| it.took >= SLOW_TIME && it.at.elapsed() < LINK_MEMORY);
-        Pace { disk, slow_link: link.map(|link| link.bytes_per_second) }
+        let write_limit = *self.write_limit.lock();
+        Pace { disk, slow_link: link.map(|link| link.bytes_per_second), write_limit }
     }
 
     /// Measures the link by a message with entries or with a part of a snapshot.
@@ -158,7 +171,8 @@ impl Paces {
 
     pub fn note_report(&self, peer: NodeId, pace: Option<Pace>) {
         self.note_link(pace.unwrap_or_default());
-        let report = Report { disk: pace.map(|pace| pace.disk), at: Instant::now() };
+        let write_limit = pace.and_then(|pace| pace.write_limit);
+        let report = Report { disk: pace.map(|pace| pace.disk), write_limit, at: Instant::now() };
         self.reports.lock().insert(peer, report);
     }
 
@@ -171,6 +185,13 @@ impl Paces {
         let mut reports = self.reports.lock();
         reports.retain(|_, report| report.at.elapsed() < REPORT_AGE_MAX);
         reports.iter().map(|(peer, report)| (*peer, report.disk)).collect()
+    }
+
+    /// Returns the lowest write limit of the frontends that have just answered a probe.
+    pub fn others_write_limit(&self) -> Option<u64> {
+        let reports = self.reports.lock();
+        let recent = reports.values().filter(|report| report.at.elapsed() < REPORT_AGE_MAX);
+        recent.filter_map(|report| report.write_limit).min()
     }
 
     /// Returns the time that the slowest of these disks may need for an entry.

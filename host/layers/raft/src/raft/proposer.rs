@@ -13,6 +13,7 @@ mod batcher;
 mod queue;
 mod removals;
 mod returning;
+mod throttle;
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -24,11 +25,11 @@ pub(super) use batcher::Batcher;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use parking_lot::Mutex;
-use queue::Admission;
+use queue::{Admission, Ticket};
 pub(super) use queue::{Answer, ProposalBatch, ProposalClass, Queue};
 use quorate_wire::{Codec, Failure, errors};
 use removals::Removals;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 
 use super::leadership::Leadership;
@@ -85,14 +86,14 @@ impl Proposer {
         }
     }
 
-    /// Sets whether module commands are refused because this frontend's disk is nearly full. This
-    /// affects the commands of its clients and, if it leads, forwarded commands too. Commands of
-    /// the host are still accepted, and those that a module declares to free space.
+    /// Sets whether this frontend's disk is nearly full. While it leads, it then refuses the
+    /// commands of modules, except those that a module declares to free space. Otherwise it still
+    /// forwards them, because it stores the commands of all frontends anyway.
     pub fn set_full(&self, is_full: bool) {
         self.shared.queue.set_full(is_full);
     }
 
-    /// Returns whether module commands are refused.
+    /// Returns whether this frontend's disk is nearly full.
     pub fn is_full(&self) -> bool {
         self.shared.queue.is_full()
     }
@@ -101,6 +102,12 @@ impl Proposer {
     #[doc(hidden)]
     pub fn note_space(&self, free_bytes: u64, low_bytes: u64) {
         self.shared.removals.note_space(free_bytes, low_bytes);
+    }
+
+    /// Limits the bytes of modules' commands that this frontend logs per second while it leads.
+    #[doc(hidden)]
+    pub fn limit_writes(&self, bytes_per_second: Option<u64>) {
+        self.shared.queue.limit_writes(bytes_per_second);
     }
 
     /// Returns the least time between two commands that remove state, if the disk allows any.
@@ -146,11 +153,6 @@ impl Proposer {
     ) -> Result<(Lsn, Outcome), ProposeError> {
         let mut class = ProposalClass::of(&action, true);
         let frees_room = !class.is_of_module() || room != Room::Takes;
-        let removals = &self.shared.removals;
-        let removes = room == Room::Removes;
-        if self.is_full() && (!frees_room || (removes && !removals.admit(deadline).await)) {
-            return Err(ProposeError::NoSpace);
-        }
         let mut give_up = pin!(give_up.fuse());
         let mut request = Request::open(&self.shared);
         let mut command = request.command(caller, &action);
@@ -161,11 +163,11 @@ impl Proposer {
         let mut leadership = self.shared.leadership.clone();
         let mut unknown = false;
         let mut backoff = RETRY_PAUSE;
-        let patient_until = Instant::now() + NO_SPACE_PATIENCE;
+        let patient_until = deadline.min(Instant::now() + NO_SPACE_PATIENCE);
         loop {
             leadership.mark_unchanged();
             class.first_attempt = !unknown;
-            let answer = self.shared.queue.push_own(command.clone(), class, &ticket);
+            let answer = self.submit(command.clone(), class, &ticket);
             let mut answer = pin!(timeout_at(deadline, answer));
             let answer = tokio::select! {
                 biased;
@@ -192,16 +194,17 @@ impl Proposer {
                 Ok(Ok(Answer::NotAppended)) => {}
                 Ok(Ok(Answer::Unconfirmed)) => return Err(ProposeError::OutcomeUnknown),
                 Ok(Ok(Answer::NoSpace)) if frees_room => {
-                    // A disk with room says nothing about the room that the leader has left.
-                    let is_slowed = removes && !class.insists && !self.is_full();
-                    if is_slowed && !removals.admit_slowly(deadline).await {
-                        return Err(ProposeError::LeaderNoSpace.or_unknown(unknown));
+                    let is_slowed = room == Room::Removes && !class.insists;
+                    if is_slowed && !self.admit_removal(deadline).await {
+                        return Err(self.lack_of_space().or_unknown(unknown));
                     }
                     class.insists = class.is_of_module();
                 }
-                Ok(Ok(Answer::NoSpace)) if Instant::now() < patient_until => {}
                 Ok(Ok(Answer::NoSpace)) => {
-                    return Err(ProposeError::LeaderNoSpace.or_unknown(unknown));
+                    let has_successor = leadership.borrow().voters.len() > 1;
+                    if !has_successor || Instant::now() + backoff.pause() >= patient_until {
+                        return Err(self.lack_of_space().or_unknown(unknown));
+                    }
                 }
                 Ok(Err(_unanswered)) if ticket.is_taken() => unknown = true,
                 // The queue is closed and does not open again.
@@ -219,6 +222,36 @@ impl Proposer {
                 return Err(ProposeError::NoLeader.or_unknown(unknown));
             }
         }
+    }
+
+    /// Queues a command. A leader without room answers as it answers forwarded commands.
+    fn submit(
+        &self,
+        command: Bytes,
+        class: ProposalClass,
+        ticket: &Arc<Ticket>,
+    ) -> oneshot::Receiver<Answer> {
+        let needs_space = class.is_of_module() && !class.insists;
+        if needs_space && self.is_full() && self.shared.leadership.borrow().is_leader {
+            let (reply, answer) = oneshot::channel();
+            let _ = reply.send(Answer::NoSpace);
+            return answer;
+        }
+        self.shared.queue.push_own(command, class, ticket)
+    }
+
+    /// Waits until a removal may run that a full leader has refused. Returns false if it may not.
+    async fn admit_removal(&self, deadline: Instant) -> bool {
+        if self.is_full() {
+            return self.shared.removals.admit(deadline).await;
+        }
+        // A disk with room says nothing about the room that the leader has left.
+        self.shared.removals.admit_slowly(deadline).await
+    }
+
+    /// Returns the error for a command that a full leader has refused.
+    fn lack_of_space(&self) -> ProposeError {
+        if self.is_full() { ProposeError::NoSpace } else { ProposeError::LeaderNoSpace }
     }
 }
 
@@ -274,7 +307,8 @@ pub enum ProposeError {
     /// Too many commands are in flight on this frontend. The command did not run and will not.
     #[error("too many statements are under way")]
     Overloaded,
-    /// This frontend's disk is nearly full. The command did not run and will not.
+    /// This frontend's disk is nearly full, and no frontend with room leads. The command did not
+    /// run and will not.
     #[error("the disk is nearly full")]
     NoSpace,
     /// The leader's disk is nearly full, and no other frontend took over leadership. The command
@@ -320,8 +354,8 @@ impl ProposeError {
             ),
             Self::NoSpace => Failure::of(
                 errors::DISK_FULL,
-                "the disk of this frontend is nearly full; nothing was changed. Make room, or run \
-                 the statement on another frontend",
+                "the disk of this frontend is nearly full, and no frontend with room can lead; \
+                 nothing was changed. Make room, then run the statement again",
             ),
             Self::LeaderNoSpace => Failure::of(
                 errors::DISK_FULL,

@@ -34,15 +34,17 @@ impl DiskError {
 
     /// Converts an error of the operating system.
     pub fn from_io(path: &Path, error: &io::Error) -> Self {
-        let is_full = error.kind() == io::ErrorKind::StorageFull;
+        let is_full = is_lack_of_room(error);
         let kind = if is_full { StorageErrorKind::Full } else { StorageErrorKind::Disk };
         Self::new(kind, path, error.to_string())
     }
 
     /// Converts an error of RocksDB.
     pub fn from_rocks(path: &Path, error: &rocksdb::Error) -> Self {
-        // RocksDB's binding passes on only the error's text. This is strerror(ENOSPC).
-        let kind = if error.as_ref().contains("No space left on device") {
+        // RocksDB's binding passes on only the error's text. These are strerror(ENOSPC) and the
+        // part of strerror(EDQUOT) that glibc and musl share.
+        let texts = ["No space left on device", "uota exceeded"];
+        let kind = if texts.iter().any(|text| error.as_ref().contains(text)) {
             StorageErrorKind::Full
         } else if error.kind() == rocksdb::ErrorKind::Corruption {
             StorageErrorKind::Damage
@@ -51,6 +53,11 @@ impl DiskError {
         };
         Self::new(kind, path, error.as_ref())
     }
+}
+
+/// Returns whether a write has failed because a disk is full or a quota is used up.
+pub(super) fn is_lack_of_room(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
 impl fmt::Display for DiskError {

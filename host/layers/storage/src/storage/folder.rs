@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 
 use tokio::runtime::Handle;
 
+use super::disk_error::is_lack_of_room;
 use super::sync_directory;
 
 /// Prefix of a folder that is being built or removed. No program reads such a folder.
@@ -98,7 +99,7 @@ pub fn discard(path: &Path) -> io::Result<()> {
         Ok(()) => sync_directory(parent).and_then(|()| remove(&remains)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         // A disk without room for one more name needs the space most.
-        Err(error) if error.kind() == io::ErrorKind::StorageFull => remove(path),
+        Err(error) if is_lack_of_room(&error) => remove(path),
         Err(error) => Err(error),
     }
 }

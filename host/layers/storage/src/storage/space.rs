@@ -1,19 +1,24 @@
 //! Free disk space, and the ballast: a file that reserves disk space and is deleted when the disk
 //! is almost full.
 //!
-//! RocksDB does not recover from a full disk without a restart, and openraft stops at any storage
-//! error. A frontend must therefore refuse writes before the disk is full. The caller of this
-//! module checks the free space from time to time.
+//! The state's database does not recover from a full disk without a restart, and openraft stops at
+//! any storage error. A frontend must therefore refuse writes before the disk is full. The caller
+//! of this module checks the free space from time to time.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 mod ballast;
+mod btrfs;
+mod probe;
 mod usage;
 
 pub use ballast::Ballast;
+use btrfs::Subvolume;
 #[doc(hidden)]
-pub use usage::DiskUse;
+pub use probe::HiddenLimit;
+#[doc(hidden)]
+pub use usage::{DiskUse, is_same_disk};
 
 /// The number of free inodes below which a disk counts as nearly full. Merges and snapshots need
 /// new files.
@@ -22,6 +27,15 @@ const INODES_MIN: u64 = 256;
 /// Some file systems, such as btrfs, report no inodes at all.
 fn lacks_inodes(disk: &rustix::fs::StatVfs) -> bool {
     disk.f_files > 0 && disk.f_favail < INODES_MIN
+}
+
+/// Returns the bytes that can be written at `path`, and whether a quota is what limits them.
+fn writable_bytes(path: &Path, disk: &rustix::fs::StatVfs) -> (u64, bool) {
+    let free_bytes = disk.f_bavail.saturating_mul(disk.f_frsize);
+    match Subvolume::of(path).and_then(|subvolume| subvolume.room_bytes()) {
+        Some(room_bytes) if room_bytes < free_bytes => (room_bytes, true),
+        _ => (free_bytes, false),
+    }
 }
 
 /// Amounts of free space below which writes are restricted.
@@ -85,7 +99,7 @@ impl Space {
         self.watermarks = watermarks;
     }
 
-    /// Measures the free space. Blocks only for one system call.
+    /// Measures the free space. A quota of btrfs counts. Blocks only for a few system calls.
     ///
     /// # Errors
     /// When the system call fails.
@@ -94,9 +108,20 @@ impl Space {
             path: self.path.display().to_string(),
             source: error.into(),
         })?;
-        let free_bytes = found.f_bavail.saturating_mul(found.f_frsize);
+        let (free_bytes, _) = writable_bytes(&self.path, &found);
         let by_inodes = if lacks_inodes(&found) { SpaceLevel::Low } else { SpaceLevel::Ample };
         Ok(FreeSpace { free_bytes, level: self.watermarks.level(free_bytes).max(by_inodes) })
+    }
+
+    /// Makes a quota of btrfs give back the room of deleted files, which it otherwise does every 30
+    /// seconds. Blocks.
+    #[doc(hidden)]
+    pub fn settle_quota(&self) {
+        if let Some(subvolume) = Subvolume::of(&self.path)
+            && subvolume.room_bytes().is_some()
+        {
+            subvolume.commit();
+        }
     }
 }
 

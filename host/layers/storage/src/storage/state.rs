@@ -71,6 +71,12 @@ pub trait StateStore: Send + Sync + 'static {
         0
     }
 
+    /// Returns the size of all commits since the store was opened.
+    #[doc(hidden)]
+    fn written_bytes(&self) -> u64 {
+        0
+    }
+
     /// Writes a durable copy of the current state to the new directory `dir`. The same kind of
     /// store can open it. The copy shares files with the store where possible, so both should be on
     /// one disk.

@@ -43,6 +43,14 @@ impl Health {
             _ => None,
         };
         let mut failure = error.failure();
+        let lacks_room_to_compact =
+            self.disk_use().is_some_and(|used| used.lacking_backlog_bytes.is_some());
+        if *error == ProposeError::NoSpace && lacks_room_to_compact {
+            failure.message = "the disk of this frontend has too little room to compact the \
+                               state; nothing was changed. Run the statement again later, or make \
+                               room"
+                .to_owned();
+        }
         failure.message.extend(node.and_then(|node| self.disk_remark(node)));
         failure
     }

@@ -125,7 +125,7 @@ pub(in crate::cluster) fn problems(
         found.push(Kind::CatchingUp.of(progress));
     }
     if status.low_on_disk {
-        found.push(Kind::DiskFull.of("disk nearly full: writes are refused"));
+        found.push(Kind::DiskFull.of("disk nearly full: writes are refused while it leads"));
     }
     if !status.document_problem.is_empty() {
         found.push(Kind::FolderUnseen.of(&status.document_problem));

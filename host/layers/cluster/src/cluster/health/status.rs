@@ -229,7 +229,8 @@ impl Health {
     }
 
     /// Returns the pace of a frontend that was just asked.
-    pub(in crate::cluster) fn pace(&self, one: &Asked) -> Option<Pace> {
+    #[doc(hidden)]
+    pub fn pace(&self, one: &Asked) -> Option<Pace> {
         if one.node == self.cluster().identity().node {
             return Some(self.cluster().node().pace());
         }

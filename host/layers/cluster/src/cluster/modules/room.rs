@@ -81,7 +81,7 @@ async fn own_lack(cluster: &Cluster, file_bytes: u64) -> Option<String> {
         let room = Space::new(&config.meta_dir, marks).check().ok()?;
         let free_bytes = room.free_bytes + machine.spare_code_bytes();
         let after = marks.level(free_bytes.saturating_sub(file_bytes.saturating_mul(DISK_FACTOR)));
-        let used = DiskUse::measure(&config.meta_dir)?;
+        let used = DiskUse::measure(&config.meta_dir, &config.sys_log_dir)?;
         (after > room.level || after == SpaceLevel::Critical).then(|| {
             format!(
                 "room for {} MiB, and stops writes below {} MiB; {used}",

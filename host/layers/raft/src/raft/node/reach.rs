@@ -113,6 +113,24 @@ impl Node {
         self.service.lease.paces.disks()
     }
 
+    /// Sets the bytes of commands per second that this frontend asks its leader not to exceed.
+    #[doc(hidden)]
+    pub fn ask_for_write_limit(&self, bytes_per_second: Option<u64>) {
+        *self.service.lease.paces.write_limit.lock() = bytes_per_second;
+    }
+
+    /// Returns, on a leader, the lowest write limit that another voter asks for.
+    #[doc(hidden)]
+    pub fn others_write_limit(&self) -> Option<u64> {
+        self.service.lease.paces.others_write_limit()
+    }
+
+    /// Returns the last LSN that a leader had applied when it answered a probe of this frontend.
+    #[doc(hidden)]
+    pub fn leader_lsn(&self) -> u64 {
+        self.probes.leader_lsn()
+    }
+
     /// Returns the time that slow disks may add to a transfer of leadership.
     #[doc(hidden)]
     pub fn transfer_time(&self) -> Duration {

@@ -17,8 +17,9 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
+use super::throttle::Throttle;
 use crate::raft::stages::WriteStages;
 use crate::types::timekeeping::ClockCommand;
 use crate::types::{
@@ -261,6 +262,7 @@ struct State {
     /// Number of commands with which the queue wakes the batcher.
     wanted: usize,
     closed: bool,
+    throttle: Throttle,
 }
 
 /// The number of commands that the batcher expects soon, and the time until which it waits for
@@ -278,13 +280,17 @@ impl Queue {
         Self { awaits_time, ..Self::default() }
     }
 
-    /// Returns whether module commands are refused because this frontend's disk is nearly full.
+    /// Returns whether this frontend's disk is nearly full.
     pub fn is_full(&self) -> bool {
         self.is_full.load(Ordering::Relaxed)
     }
 
     pub(super) fn set_full(&self, is_full: bool) {
         self.is_full.store(is_full, Ordering::Relaxed);
+    }
+
+    pub(super) fn limit_writes(&self, bytes_per_second: Option<u64>) {
+        self.groups.lock().throttle.set_limit(bytes_per_second);
     }
 
     /// Queues a command of this frontend. The receiver closes without an answer if the queue is
@@ -339,6 +345,11 @@ impl Queue {
     /// Waits until the expected commands are queued, or their time is over and at least one command
     /// is queued. Returns whether all expected commands came in time. At most one task may wait.
     pub(super) async fn ready(&self, expected: Option<Expected>) -> bool {
+        let pause_end = self.groups.lock().throttle.pause_end();
+        if let Some(pause_end) = pause_end {
+            sleep_until(pause_end).await;
+        }
+
         if let Some(Expected { commands, until }) = expected
             && timeout_at(until, self.holds(commands)).await.is_ok()
         {
@@ -397,6 +408,9 @@ impl Queue {
             }
             self.stages.queue.record(now.saturating_duration_since(group.since));
             bytes += group.bytes;
+            if origin != Origin::Here && group.class.is_of_module() {
+                state.throttle.charge(group.bytes, now);
+            }
             (kind, batch.insists) = (Some(own_kind), group.class.insists);
             batch.first_attempt &= group.class.first_attempt;
             batch.replies.push((group.commands.len(), group.reply));

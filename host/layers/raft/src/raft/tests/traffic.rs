@@ -214,6 +214,16 @@ async fn too_many_commands_are_refused_and_the_rest_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_without_room_passes_commands_on() {
+    let cluster = Cluster::start(2, Profile::Lan).await;
+    let follower = cluster.members[1 - cluster.leader()].node.proposer();
+    follower.set_full(true);
+    follower.propose(&Caller::HOST, note("passed on"), soon()).await.unwrap();
+    assert_eq!(cluster.agreed().await, 1);
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_without_room_refuses_what_others_forward_until_it_has_some() {
     let cluster = Cluster::start(2, Profile::Lan).await;
     let leader = cluster.leader();

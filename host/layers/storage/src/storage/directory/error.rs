@@ -109,7 +109,7 @@ impl DirectoryError {
             Self::Damaged { .. } => Some(StorageErrorKind::Damage),
             Self::Unreadable { source, .. } | Self::Unwritable { source, .. } => {
                 match Errno::from_io_error(source)? {
-                    Errno::NOSPC => Some(StorageErrorKind::Full),
+                    Errno::NOSPC | Errno::DQUOT => Some(StorageErrorKind::Full),
                     Errno::IO => Some(StorageErrorKind::Disk),
                     // The path is wrong, or permissions are missing.
                     _ => None,

@@ -6,15 +6,20 @@
 //! There is one column family, because RocksDB keeps a WAL file until every column family with data
 //! in it was flushed. So the write buffers limit the size of the WAL. An entry is written to the
 //! WAL, and again to a table file unless it is purged before its write buffer is flushed.
+//!
+//! RocksDB takes no write after one has failed. If the disk has lacked room, the device opens the
+//! database again, as after a crash, and repeats all changes since the last fsync.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use rocksdb::properties::ESTIMATE_LIVE_DATA_SIZE as LIVE_DATA_SIZE;
 use rocksdb::{
     BlockBasedOptions, Cache, DB, DBCompressionType, Env, IteratorMode, Options, ReadOptions,
@@ -50,11 +55,19 @@ const FLUSH_THREADS: i32 = 2;
 /// Number of table files in level 0 at which RocksDB delays or stops writes. It is so high that
 /// this never happens.
 const LEVEL0_FILES_MAX: i32 = 10_000;
+/// The time for which a write is repeated while the disk lacks room, and the pause in between.
+const ROOM_PATIENCE: Duration = Duration::from_secs(20);
+const ROOM_PAUSE: Duration = Duration::from_millis(500);
 
 /// The log's device on disk. The database is in `db/` in the log's directory.
 pub struct RocksLogDevice {
-    db: DB,
+    /// `None` if it could not be opened again.
+    db: RwLock<Option<DB>>,
     path: PathBuf,
+    write_buffer_bytes: usize,
+    /// The changes since the last fsync, which a failed write may lose.
+    unsynced: Mutex<Vec<Change>>,
+    make_room: OnceLock<Box<dyn Fn() + Send + Sync>>,
     fence: File,
     fence_path: PathBuf,
 }
@@ -87,7 +100,99 @@ impl RocksLogDevice {
             DB::open(&options(write_buffer_bytes), &path)
         });
         let db = opened.map_err(|e| DiskError::from_rocks(&path, &e))?;
-        Ok(Arc::new(Self { db, path, fence, fence_path }))
+        let (db, unsynced, make_room) = (RwLock::new(Some(db)), Mutex::default(), OnceLock::new());
+        Ok(Arc::new(Self { db, path, write_buffer_bytes, unsynced, make_room, fence, fence_path }))
+    }
+
+    /// Sets the function that is called whenever the disk refuses a write for lack of room. Only
+    /// with such a function is the write repeated.
+    #[doc(hidden)]
+    pub fn on_lack_of_room(&self, make_room: impl Fn() + Send + Sync + 'static) {
+        self.make_room.get_or_init(|| Box::new(make_room));
+    }
+
+    fn db(&self) -> Result<MappedRwLockReadGuard<'_, DB>, DiskError> {
+        RwLockReadGuard::try_map(self.db.read(), Option::as_ref)
+            .map_err(|_| DiskError::new(StorageErrorKind::Full, &self.path, "the log is closed"))
+    }
+
+    /// Calls `attempt` while the last write has failed for lack of room, but not for ever.
+    fn repeat_for_room(
+        &self,
+        mut result: Result<(), DiskError>,
+        mut attempt: impl FnMut() -> Result<(), DiskError>,
+    ) -> Result<(), DiskError> {
+        let Some(make_room) = self.make_room.get() else { return result };
+        let began = Instant::now();
+        while let Err(error) = &result
+            && error.kind == StorageErrorKind::Full
+            && began.elapsed() < ROOM_PATIENCE
+        {
+            crate::logging::warn!("the log waits for room: {}", error.reason);
+            make_room();
+            std::thread::sleep(ROOM_PAUSE);
+            result = attempt();
+        }
+        result
+    }
+
+    /// Opens the database again after `error`, and makes `changes` durable. It may have the first
+    /// of them already, which does no harm. Readers wait meanwhile.
+    fn write_again(&self, error: DiskError, changes: &[Change]) -> Result<(), DiskError> {
+        let mut db = self.db.write();
+        self.repeat_for_room(Err(error), || {
+            *db = None;
+            let mut options = options(self.write_buffer_bytes);
+            options.create_if_missing(false);
+            let opened = DB::open(&options, &self.path).map_err(|e| self.rocks(e))?;
+            self.write_to(&opened, changes, true)?;
+            *db = Some(opened);
+            Ok(())
+        })
+    }
+
+    fn write_to(&self, db: &DB, changes: &[Change], sync: bool) -> Result<(), DiskError> {
+        if changes.is_empty() && sync {
+            // RocksDB may skip the WAL for an empty batch.
+            return db.flush_wal(true).map_err(|e| self.rocks(e));
+        }
+        let mut batch = WriteBatch::default();
+        let mut purged = None;
+        for change in changes {
+            match change {
+                Change::Put { index, record } => batch.put(entry_key(*index), record),
+                Change::Set { slot, record } => batch.put(slot.key(), record),
+                Change::Remove(range) => {
+                    let (from, to) = (*range.start(), *range.end());
+                    batch.delete_range(entry_key(from), entry_key(to.saturating_add(1)));
+                    // A truncation of the whole log also begins at 0. New entries may follow it in
+                    // the same batch, so the files in its range must stay.
+                    let is_purge = from == 0 && to != u64::MAX;
+                    purged = if is_purge { Some(to) } else { purged };
+                }
+            }
+        }
+        for (point, is_reached) in [("log-written", sync), ("purge-written", purged.is_some())] {
+            if is_reached && faults::is_planned(point) {
+                // Write and fsync are one call below. Here they are two, because a test makes the
+                // process crash between them.
+                db.write(batch).map_err(|e| self.rocks(e))?;
+                faults::crash_point(point);
+                return db.flush_wal(true).map_err(|e| self.rocks(e));
+            }
+        }
+        let mut options = WriteOptions::default();
+        // The purge must be durable before files are deleted.
+        options.set_sync(sync || purged.is_some());
+        db.write_opt(batch, &options).map_err(|e| self.rocks(e))?;
+        if let Some(upto) = purged {
+            faults::crash_point("purge-synced");
+            // Deletes files that contain only purged entries, without a compaction.
+            let files = db.delete_file_in_range(entry_key(0), entry_key(upto));
+            files.map_err(|e| self.rocks(e))?;
+            faults::crash_point("purge-done");
+        }
+        Ok(())
     }
 
     fn rocks(&self, error: rocksdb::Error) -> DiskError {
@@ -102,13 +207,14 @@ impl RocksLogDevice {
     /// [`IteratorMode::Start`], in descending order with [`IteratorMode::End`].
     fn entries(
         &self,
+        db: &DB,
         range: Range<u64>,
         mode: IteratorMode<'static>,
     ) -> impl Iterator<Item = Result<(u64, Bytes), DiskError>> {
         let mut reads = ReadOptions::default();
         reads.set_iterate_lower_bound(entry_key(range.start));
         reads.set_iterate_upper_bound(entry_key(range.end));
-        self.db.iterator_opt(mode, reads).map(|found| {
+        db.iterator_opt(mode, reads).map(|found| {
             let (key, record) = found.map_err(|e| self.rocks(e))?;
             let index = key[1..].try_into().map_err(|_| {
                 let reason = format!("unexpected key {key:02x?}");
@@ -145,78 +251,57 @@ impl LogDevice for RocksLogDevice {
     }
 
     fn load(&self) -> Result<LoadedRecords, DiskError> {
-        let mut slots = Vec::new();
+        let (db, mut slots) = (self.db()?, Vec::new());
         for slot in Slot::ALL {
-            if let Some(record) = self.db.get(slot.key()).map_err(|e| self.rocks(e))? {
+            if let Some(record) = db.get(slot.key()).map_err(|e| self.rocks(e))? {
                 slots.push((slot, record.into()));
             }
         }
-        let first = self.entries(0..u64::MAX, IteratorMode::Start).next().transpose()?;
-        let last = self.entries(0..u64::MAX, IteratorMode::End).next().transpose()?;
+        let first = self.entries(&db, 0..u64::MAX, IteratorMode::Start).next().transpose()?;
+        let last = self.entries(&db, 0..u64::MAX, IteratorMode::End).next().transpose()?;
         // Opening has moved all entries from the WAL to table files, so the size covers them all.
-        let bytes = self.db.property_int_value(LIVE_DATA_SIZE).map_err(|e| self.rocks(e))?;
+        let bytes = db.property_int_value(LIVE_DATA_SIZE).map_err(|e| self.rocks(e))?;
         let first = first.map(|(index, _)| index);
         Ok(LoadedRecords { slots, first, last, bytes: bytes.unwrap_or(0) })
     }
 
-    fn write(&self, changes: Vec<Change>, sync: bool) -> Result<(), DiskError> {
-        if changes.is_empty() && sync {
-            // RocksDB may skip the WAL for an empty batch.
-            return self.db.flush_wal(true).map_err(|e| self.rocks(e));
-        }
-        let mut batch = WriteBatch::default();
-        let mut purged = None;
-        for change in changes {
-            match change {
-                Change::Put { index, record } => batch.put(entry_key(index), record),
-                Change::Set { slot, record } => batch.put(slot.key(), record),
-                Change::Remove(range) => {
-                    let (from, to) = range.into_inner();
-                    batch.delete_range(entry_key(from), entry_key(to.saturating_add(1)));
-                    // A truncation of the whole log also begins at 0. New entries may follow it in
-                    // the same batch, so the files in its range must stay.
-                    let is_purge = from == 0 && to != u64::MAX;
-                    purged = if is_purge { Some(to) } else { purged };
-                }
+    fn write(&self, mut changes: Vec<Change>, sync: bool) -> Result<(), DiskError> {
+        let written = self.db().and_then(|db| self.write_to(&db, &changes, sync));
+
+        // Only the latest value of a named record counts, so commit positions do not pile up.
+        let mut unsynced = self.unsynced.lock();
+        for change in &changes {
+            if let Change::Set { slot: new, .. } = change {
+                unsynced.retain(|old| !matches!(old, Change::Set { slot, .. } if slot == new));
             }
         }
-        for (point, is_reached) in [("log-written", sync), ("purge-written", purged.is_some())] {
-            if is_reached && faults::is_planned(point) {
-                // Write and fsync are one call below. Here they are two, because a test makes the
-                // process crash between them.
-                self.db.write(batch).map_err(|e| self.rocks(e))?;
-                faults::crash_point(point);
-                return self.db.flush_wal(true).map_err(|e| self.rocks(e));
-            }
+        unsynced.append(&mut changes);
+
+        match written {
+            Ok(()) if !sync => return Ok(()),
+            Ok(()) => {}
+            Err(error) => self.write_again(error, &unsynced)?,
         }
-        let mut options = WriteOptions::default();
-        // The purge must be durable before files are deleted.
-        options.set_sync(sync || purged.is_some());
-        self.db.write_opt(batch, &options).map_err(|e| self.rocks(e))?;
-        if let Some(upto) = purged {
-            faults::crash_point("purge-synced");
-            // Deletes files that contain only purged entries, without a compaction.
-            let files = self.db.delete_file_in_range(entry_key(0), entry_key(upto));
-            files.map_err(|e| self.rocks(e))?;
-            faults::crash_point("purge-done");
-        }
+        unsynced.clear();
         Ok(())
     }
 
     fn reclaim(&self, kept_bytes: u64, allowed_bytes: u64) {
-        let stored = self.db.property_int_value(rocksdb::properties::TOTAL_SST_FILES_SIZE);
+        let Ok(db) = self.db() else { return };
+        let stored = db.property_int_value(rocksdb::properties::TOTAL_SST_FILES_SIZE);
         let worth_bytes = 2 * kept_bytes + RECLAIM_BYTES_MIN;
         // RocksDB refuses all writes after a merge has filled the disk.
-        let room = Space::new(self.db.path(), Watermarks::default()).check();
+        let room = Space::new(db.path(), Watermarks::default()).check();
         if stored.is_ok_and(|bytes| bytes > Some(worth_bytes.max(allowed_bytes)))
             && room.is_ok_and(|room| room.free_bytes > kept_bytes + 2 * RECLAIM_BYTES_MIN)
         {
-            self.db.compact_range(None::<&[u8]>, None::<&[u8]>);
+            db.compact_range(None::<&[u8]>, None::<&[u8]>);
         }
     }
 
     fn read(&self, range: Range<u64>, bytes_max: usize) -> Result<Vec<(u64, Bytes)>, DiskError> {
-        collect_bytes(self.entries(range, IteratorMode::Start), bytes_max)
+        let db = self.db()?;
+        collect_bytes(self.entries(&db, range, IteratorMode::Start), bytes_max)
     }
 
     fn read_fence(&self) -> Result<Vec<u8>, DiskError> {
@@ -224,10 +309,13 @@ impl LogDevice for RocksLogDevice {
     }
 
     fn write_fence(&self, offset: u64, bytes: &[u8]) -> Result<(), DiskError> {
-        self.fence
-            .write_all_at(bytes, offset)
-            .and_then(|()| self.fence.sync_data())
-            .map_err(|e| self.fence_error(e))
+        let write = || {
+            self.fence
+                .write_all_at(bytes, offset)
+                .and_then(|()| self.fence.sync_data())
+                .map_err(|e| self.fence_error(e))
+        };
+        self.repeat_for_room(write(), write)
     }
 }
 

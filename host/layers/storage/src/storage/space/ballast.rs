@@ -4,17 +4,20 @@
 //! writes are small and fit into the space that the deleted file frees. The file is not sparse: the
 //! file system has allocated all of its blocks.
 
-use std::fs::{self, OpenOptions};
-use std::io;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{FallocateFlags, fallocate, fstatvfs};
 
+use crate::storage::disk_error::is_lack_of_room;
 use crate::storage::sync_directory;
 
 /// Size of the blocks that `stat` counts, in bytes. It does not depend on the file system.
 const STAT_BLOCK_BYTES: u64 = 512;
+/// Size of one write on a file system that cannot allocate blocks in advance.
+const CHUNK_BYTES: u64 = 1 << 20;
 
 /// The ballast file of one data directory.
 #[derive(Debug, Clone)]
@@ -57,21 +60,32 @@ impl Ballast {
     /// Creates the file, or replaces it if it is too small, for example after a crash.
     ///
     /// # Errors
-    /// When there is not enough free space, or the file system cannot allocate blocks in advance.
-    /// No file is left then.
+    /// When there is not enough free space, or the disk fails. No file is left then.
     pub fn put(&self) -> io::Result<()> {
         if self.is_in_place()? {
             return Ok(());
         }
         let file = OpenOptions::new().write(true).create(true).truncate(true).open(&self.path)?;
-        let allocated = fallocate(&file, FallocateFlags::empty(), 0, self.bytes)
-            .map_err(io::Error::from)
-            .and_then(|()| file.sync_all());
-        if let Err(error) = allocated {
+        if let Err(error) = self.fill(&file).and_then(|()| file.sync_all()) {
             self.release()?;
             return Err(error);
         }
         Ok(())
+    }
+
+    fn fill(&self, file: &File) -> io::Result<()> {
+        match fallocate(file, FallocateFlags::empty(), 0, self.bytes).map_err(io::Error::from) {
+            Ok(()) if self.is_in_place()? => Ok(()),
+            Err(error) if is_lack_of_room(&error) => Err(error),
+            _ if !self.fits(file)? => Err(io::ErrorKind::StorageFull.into()),
+            // ext3 and NFS 3 refuse the call. ZFS accepts it, and makes a sparse file.
+            _ => write_noise(file, self.bytes),
+        }
+    }
+
+    fn fits(&self, file: &File) -> io::Result<bool> {
+        let disk = fstatvfs(file)?;
+        Ok(self.bytes < disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
     /// Deletes the file, which frees its space.
@@ -85,6 +99,22 @@ impl Ballast {
         }
         self.path.parent().map_or(Ok(()), sync_directory)
     }
+}
+
+/// Writes bytes that a file system can neither compress nor share between blocks.
+fn write_noise(mut file: &File, bytes: u64) -> io::Result<()> {
+    let mut xorshift: u64 = 0x9e37_79b9_7f4a_7c15;
+    let mut chunk = vec![0; CHUNK_BYTES as usize];
+    for offset in (0..bytes).step_by(chunk.len()) {
+        for word in chunk.chunks_exact_mut(size_of::<u64>()) {
+            xorshift ^= xorshift << 13;
+            xorshift ^= xorshift >> 7;
+            xorshift ^= xorshift << 17;
+            word.copy_from_slice(&xorshift.to_le_bytes());
+        }
+        file.write_all(&chunk[..CHUNK_BYTES.min(bytes - offset) as usize])?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -200,6 +200,10 @@ impl StateStore for StateDirectories {
         self.current.load_full().state.backlog_room_bytes()
     }
 
+    fn written_bytes(&self) -> u64 {
+        self.current.load_full().state.written_bytes()
+    }
+
     fn checkpoint(&self, dir: &Path) -> Result<(), StateError> {
         self.with_current(|state| state.checkpoint(dir))
     }

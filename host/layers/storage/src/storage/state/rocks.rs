@@ -6,6 +6,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -96,6 +97,7 @@ pub struct RocksState {
     view: Mutex<Option<Arc<RocksView>>>,
     rows: Arc<RowCache>,
     failure: Arc<Failures>,
+    written_bytes: AtomicU64,
 }
 
 /// The first failure of a state database, published to the task that stops the frontend.
@@ -128,8 +130,8 @@ impl RocksState {
     fn new(db: DB, path: &Path) -> Self {
         let (database, path) = (Arc::new(Folder::new(path.to_owned(), db)), path.to_owned());
         let failure = Arc::new(watch::Sender::new(None));
-        let (view, rows) = Default::default();
-        Self { database, path, view, rows, failure }
+        let (view, rows, written_bytes) = Default::default();
+        Self { database, path, view, rows, failure, written_bytes }
     }
 
     /// Publishes failures through `failure`, which all databases of a `StateDirectories` share.
@@ -191,6 +193,7 @@ impl StateStore for RocksState {
     fn commit(&self, writes: Writes) -> Result<(), StateError> {
         let committing = self.rows.begin(&writes);
         let size = size_of_writes(&writes, RECORD_BYTES);
+        self.written_bytes.fetch_add(size as u64, Ordering::Relaxed);
         let longest = writes.values().flatten().map(Bytes::len).max().unwrap_or_default();
         let mut batch = WriteBatch::with_capacity_bytes(size);
         let mut record = Vec::with_capacity(longest + RECORD_BYTES);
@@ -273,6 +276,10 @@ impl StateStore for RocksState {
         // The buffers become files of level 0. One merge then writes all files of that level and
         // of the next one again, before it deletes any.
         buffered_bytes + (buffered_bytes + new_bytes + BASE_LEVEL_BYTES)
+    }
+
+    fn written_bytes(&self) -> u64 {
+        self.written_bytes.load(Ordering::Relaxed)
     }
 
     fn checkpoint(&self, dir: &Path) -> Result<(), StateError> {
