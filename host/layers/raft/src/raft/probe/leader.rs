@@ -28,7 +28,7 @@ const PATIENCE_ROUND_TRIPS: u32 = 4;
 #[derive(PartialEq, Eq)]
 struct Progress {
     committed: Option<LogId>,
-    /// The last entry that each voter has.
+    /// The last entry that each other voter has. The leader's own log grows with each new command.
     matched: Vec<Option<LogId>>,
     last_receipt: Option<Instant>,
 }
@@ -128,12 +128,11 @@ impl Probes {
     fn commits(&self, waiting: &mut Option<(Instant, Progress)>) -> Result<(), Cause> {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let matched = |voter| *metrics.replication.as_ref()?.get(&voter)?;
-        let voters = || metrics.membership_config.voter_ids();
-        let others = voters().filter(|voter| *voter != self.own);
+        let others = || metrics.membership_config.voter_ids().filter(|voter| *voter != self.own);
         let progress = Progress {
             committed: metrics.local_committed,
-            matched: voters().map(matched).collect(),
-            last_receipt: others.filter_map(|it| self.peers.member(it).ok()?.flow.last()).max(),
+            matched: others().map(matched).collect(),
+            last_receipt: others().filter_map(|it| self.peers.member(it).ok()?.flow.last()).max(),
         };
         let is_open = metrics.last_log_index > metrics.local_committed.map(|last| last.index);
         let since = waiting.take().filter(|(_, before)| *before == progress).map(|(at, _)| at);
