@@ -151,7 +151,7 @@ impl Frontend {
 
     fn is_healthy_voter(&self) -> bool {
         // The leader reports the cluster's time, which is no fault of its own. A slow disk
-        // still votes, and stores entries unless it lags. So does a frontend whose module has failed.
+        // still votes, and stores entries unless it lags. A failed module stops neither.
         use quorate::types::FrontendProblemKind::{ModuleFailed, SlowDisk, TimeAhead};
         let is_own = |it: &FrontendProblem| !matches!(it.kind, TimeAhead | SlowDisk | ModuleFailed);
         self.votes && self.trouble_of(is_own).is_none()
