@@ -319,7 +319,7 @@ impl RaftNetworkV2<TypeConfig> for Sender {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, Error> {
         self.lease.note_handover(req.from_leader());
-        self.lease.successors.note_chosen(*req.to_node_id());
+        self.lease.successors.note_chosen(*req.to_node_id(), req.from_leader().leader_id.term);
         let remote = self.remote()?;
         let mut client = remote.control.clone();
         let call = client.transfer_leader(remote.request(wire::transfer_out(&req)));

@@ -94,8 +94,8 @@ impl Timers {
                 (Duty::of(&server), server.current_leader.map(|_| server.vote))
             };
             self.lease.note_term(leader.map_or(0, |vote| vote.leader_id.term));
-            if let Some(vote) = leader {
-                self.lease.successors.note_leader(vote.leader_id.node_id);
+            if leader.is_some_and(|vote| vote.leader_id.node_id != *self.raft.node_id()) {
+                self.lease.successors.note_other_leader();
             }
             let changed = async {
                 loop {
