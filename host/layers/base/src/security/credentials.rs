@@ -26,6 +26,7 @@ use tokio_rustls::client::TlsStream;
 use super::certificate::{expiry, is_for};
 use super::faults::{self, TlsFault};
 use super::files::{CA, CLIENT_CA, Files, NODE, SECRET, SERVER};
+use super::handshake::shake_hands;
 use super::secret::{SecretKey, SecretVerifier, Secrets};
 use crate::config::{Port, TlsMode, TlsSettings};
 
@@ -265,6 +266,12 @@ impl Caller {
 
     pub fn config(&self) -> Arc<ClientConfig> {
         Arc::clone(self.connector.config())
+    }
+
+    /// Returns whether a handshake in memory succeeds with a server that is called as `host`.
+    pub fn fits(&self, server: &Arc<ServerConfig>, host: &str) -> bool {
+        let name = self.name.clone().or_else(|| ServerName::try_from(host.to_owned()).ok());
+        name.is_some_and(|name| shake_hands(self.config(), Arc::clone(server), name).is_ok())
     }
 
     /// Returns the same caller, which also names another protocol.

@@ -238,6 +238,14 @@ fn explain(error: &Error, judge: Judge) -> (FaultKind, String) {
         Some(Refusal::NotValidForName | Refusal::NotValidForNameContext { .. }) => {
             (FaultKind::Name, "it is for another host; make one for this frontend")
         }
+        Some(
+            Refusal::UnsupportedSignatureAlgorithmContext { .. }
+            | Refusal::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
+        ) => (
+            FaultKind::Other,
+            "the algorithm of its signature is not supported; get one that is signed with ECDSA, \
+             Ed25519 or RSA with SHA-2",
+        ),
         _ => {
             let reason = format!("a handshake with it fails ({error}); get another certificate");
             return (FaultKind::Other, reason);
@@ -252,6 +260,10 @@ pub(super) fn check_none_added(old: &Credentials, new: &Credentials) -> Result<(
     let file = |credentials: &Credentials| credentials.presented.as_ref().map(|one| one.file);
     // An operator who gives clients another file means other names, and often another CA.
     let is_other_file = file(old) != file(new);
+    let issuer = |credentials: &Credentials| {
+        let own = parse(credentials.presented.as_ref()?.chain.first()?)?;
+        Some(own.issuer().as_raw().to_vec())
+    };
     let is_tolerated = |fault: &TlsFault| {
         let is_same = |known: &TlsFault| {
             let is_worse = fault.effect != known.effect && fault.effect != TlsEffect::Doubtful;
@@ -264,6 +276,10 @@ pub(super) fn check_none_added(old: &Credentials, new: &Credentials) -> Result<(
             // Clients have copies of their own, which may be newer.
             (_, FaultKind::IssuerValidity) => true,
             (Judge::Clients, FaultKind::Issuer | FaultKind::Name) if is_other_file => true,
+            // Clients may know another issuer, although this frontend does not.
+            (Judge::Clients, FaultKind::Issuer) if issuer(old) != issuer(new) => true,
+            // Most clients accept more than rustls does, such as a CA's certificate for a server.
+            (Judge::Clients, FaultKind::Other) => true,
             _ => old.faults.iter().any(is_same),
         }
     };

@@ -54,29 +54,46 @@ impl Tls {
         stream::iter(trials).buffered(TRIALS_MAX).collect().await
     }
 
-    /// Checks that new files cut this frontend off from no other one that it reaches now. One that
-    /// is down cannot object: it reads its own files at its start, and a mismatch shows at once.
+    /// Checks that new files cut this frontend off from no other one that it reaches now. If no
+    /// other frontend answers, the files in use stand in for theirs.
     pub(super) async fn check_with_peers(
         &self,
         old: &Credentials,
         new: &Credentials,
         peers: &[Address],
     ) -> Result<(), String> {
-        let trials: Vec<_> = peers.iter().map(|peer| self.objection(old, new, peer)).collect();
-        let objections: Vec<_> = stream::iter(trials).buffered(TRIALS_MAX).collect().await;
-        match objections.into_iter().flatten().next() {
-            Some(objection) => Err(objection),
-            None => Ok(()),
+        let trials: Vec<_> = peers.iter().map(|peer| self.try_files(new, peer)).collect();
+        let answers: Vec<_> = stream::iter(trials).buffered(TRIALS_MAX).collect().await;
+        for (peer, answer) in peers.iter().zip(&answers) {
+            if let PeerAnswer::Refuses(reason) = answer
+                && let Some(objection) = self.objection(old, peer, reason).await
+            {
+                return Err(objection);
+            }
         }
+
+        let are_all_silent = answers.iter().all(|answer| *answer == PeerAnswer::Silent);
+        if are_all_silent && !peers.is_empty() && !self.fits_old_files(old, new) {
+            return Err(
+                "the changed files do not fit those in use, and no other frontend answers. \
+                        They are used as soon as one accepts them, or after a restart"
+                    .to_owned(),
+            );
+        }
+        Ok(())
     }
 
-    async fn objection(
-        &self,
-        old: &Credentials,
-        new: &Credentials,
-        peer: &Address,
-    ) -> Option<String> {
-        let PeerAnswer::Refuses(reason) = self.try_files(new, peer).await else { return None };
+    /// Returns whether this frontend could call a copy of itself that has kept the old files.
+    fn fits_old_files(&self, old: &Credentials, new: &Credentials) -> bool {
+        let (Some(server), Some(host)) = (&old.servers[Port::EditLog as usize], self.hosts.first())
+        else {
+            return true;
+        };
+        old.callers.is_empty() || new.callers.iter().any(|caller| caller.fits(server, host))
+    }
+
+    /// Returns the problem if a frontend that refuses the new files has accepted the old ones.
+    async fn objection(&self, old: &Credentials, peer: &Address, reason: &str) -> Option<String> {
         let is_step_back = if old.callers.is_empty() {
             // Calls have no TLS so far. They go on without it, unless it is required.
             self.settings.mode(Port::EditLog) == TlsMode::Require

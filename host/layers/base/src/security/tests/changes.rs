@@ -128,6 +128,20 @@ async fn files_that_clients_would_refuse_are_not_used() {
 }
 
 #[tokio::test]
+async fn a_certificate_that_only_some_clients_would_refuse_is_used_with_a_warning() {
+    let (made, public) = (Certificates::new(), authority("Public CA", 1).unwrap());
+    let of_other_ca = issued(&authority("Other CA", 1).unwrap(), |_| {});
+    let marked_as_ca = issued(&made.ca, |it| it.is_ca = IsCa::Ca(BasicConstraints::Unconstrained));
+    for own in [of_other_ca, marked_as_ca] {
+        put(&made, "server", &chained(&public, as_intermediate)[0]);
+        let running = made.tls("");
+        put(&made, "server", &own);
+        assert_eq!(reloaded(&running).await, "");
+        assert_eq!(running.faults()[0].effect, TlsEffect::Doubtful);
+    }
+}
+
+#[tokio::test]
 async fn a_renewal_keeps_the_names_in_http_hosts() {
     let made = Certificates::new();
     put(&made, "node", &made.ca.issue_for_frontend(&["catalog".to_owned()], 1).unwrap());
@@ -223,8 +237,11 @@ async fn a_new_secret_is_used_once_all_running_frontends_have_it() {
 
     drop(other);
     tokio::task::yield_now().await;
-    one.made.write("cluster.secret", &secret());
-    assert_eq!(reloaded(&one.tls).await, "", "a frontend that is down does not object");
+    let next = secret();
+    one.made.write("cluster.secret", &next);
+    assert!(reloaded(&one.tls).await.contains("no other frontend answers"));
+    one.made.write("cluster.secret", &format!("{new}\n{next}"));
+    assert_eq!(reloaded(&one.tls).await, "", "a frontend that is down still has one of them");
 }
 
 #[tokio::test]
