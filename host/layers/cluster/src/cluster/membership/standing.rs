@@ -116,9 +116,10 @@ pub enum Expulsion {
     #[error(
         "frontend {node} already runs at {address}, and this data directory (meta_dir) is a copy of \
          the one that it uses there, or a second restore of the same cluster. Nothing was deleted. \
-         To run one more frontend, move the content of meta_dir elsewhere (it has what clients \
-         wrote here), run ALTER SYSTEM ADD FOLLOWER on that cluster, and start this one with \
-         --helper. To go on with this data instead, stop the frontend at {address} first"
+         The other frontend lacks what clients have written here. To go on with this data, stop \
+         the frontend at {address}, and start this one again. To go on with the other data, move \
+         the content of meta_dir elsewhere, run ALTER SYSTEM ADD FOLLOWER on that cluster, and \
+         start this one with --helper"
     )]
     Copied {
         /// The id of the other frontend.
