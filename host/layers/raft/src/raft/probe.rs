@@ -51,6 +51,9 @@ use crate::types::NodeId;
 pub(super) const INTERVAL: Duration = Duration::from_millis(250);
 /// Time limit of a probe, which may have to connect first. The next probe does not wait for it.
 const TIMEOUT: Duration = Duration::from_secs(2);
+/// After a leader whose entries did not commit, the next one counts only when it has seemed well
+/// for this long. It needs that time to notice that its own entries make no progress either.
+const PROBATION: Duration = Duration::from_secs(1);
 
 /// The gRPC service that answers probes.
 pub(crate) type ProbeService = ProbesServer<Probes>;
@@ -79,10 +82,15 @@ pub(super) struct Findings {
     following: Instant,
     /// The reason why the last probe that has ended was no success.
     cause: Option<Cause>,
+    /// The time of the last bad answer, if a leader's entries have failed to commit and no
+    /// [`PROBATION`] has passed since.
+    probation: Option<Instant>,
     /// The time since which the log does not arrive, and the progress up to then.
     starved: Option<(Instant, follower::Progress)>,
     /// The last LSN that the leader has applied.
     leader_lsn: u64,
+    /// On a leader, true while an entry of its first seconds makes no progress.
+    stalls_early: bool,
     /// On a leader, the last LSN that each voter has applied, if it has answered its last probe.
     voter_lsns: BTreeMap<NodeId, u64>,
 }
@@ -118,13 +126,24 @@ impl Findings {
             was_served: false,
             following: now,
             cause: None,
+            probation: None,
             starved: None,
             leader_lsn: 0,
+            stalls_early: false,
             voter_lsns: BTreeMap::new(),
         }
     }
 
-    fn note(&mut self, result: Result<Service, Cause>) {
+    fn note(&mut self, mut result: Result<Service, Cause>) {
+        match (&result, self.probation) {
+            (Ok(Service::Proven), Some(since)) if since.elapsed() < PROBATION => {
+                result = Ok(Service::Unproven);
+            }
+            (Ok(Service::Proven), _) => self.probation = None,
+            (Err(Cause::DoesNotCommit), _) | (_, Some(_)) => self.probation = Some(Instant::now()),
+            (_, None) => {}
+        }
+
         match result {
             // Leaders that all fail to commit would take turns, and each would count at first.
             Ok(Service::Unproven) if self.was_served => {
@@ -265,16 +284,16 @@ impl ProbesService for Probes {
             (known.term, known.is_leader)
         };
         let unfed = self.unfed();
-        let (unserved, is_stuck) = {
+        let (unserved, is_stuck, stalls_early) = {
             let findings = self.findings.lock();
             let unserved = findings.served.elapsed().max(unfed).min(findings.following.elapsed());
-            (unserved, findings.cause == Some(Cause::DoesNotCommit))
+            (unserved, findings.cause == Some(Cause::DoesNotCommit), findings.stalls_early)
         };
         let mut response = Response::new(ProbeReply {
             term,
             leads,
             is_stuck,
-            is_unproven: self.is_unproven(term),
+            is_unproven: stalls_early || self.is_unproven(term),
             applied_lsn: self.applied_lsn(),
             unserved_ms: u64::try_from(unserved.as_millis()).unwrap_or(u64::MAX),
             clock_us: self.clock.machine_us(),

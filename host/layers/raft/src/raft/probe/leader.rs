@@ -51,6 +51,7 @@ impl Probes {
         let (mut waiting, mut answers) = (None, Answers::new());
         let began = Instant::now();
         self.findings.lock().starved = None;
+        self.findings.lock().stalls_early = false;
         self.findings.lock().voter_lsns.clear();
         loop {
             tokio::select! {
@@ -70,7 +71,11 @@ impl Probes {
                     let commits = self.commits(&mut waiting);
                     // The first entry is small. The next leader may come before a large one fails.
                     let is_doubtful = waiting.is_some() && began.elapsed() < COMMIT_TIME_MIN;
-                    let service = Service::of(is_doubtful || self.is_unproven(term));
+                    let stalls_early = waiting.as_ref().is_some_and(|(since, _)| {
+                        *since < began + COMMIT_TIME_MIN && since.elapsed() >= INTERVAL / 2
+                    });
+                    self.findings.lock().stalls_early = stalls_early;
+                    let service = Service::of(is_doubtful || stalls_early || self.is_unproven(term));
                     self.findings.lock().note(commits.map(|()| service));
                     let others = self.other_voters().into_iter();
                     under_way.extend(others.map(|(voter, address)| self.ask(voter, address)));
