@@ -188,11 +188,12 @@ impl Node {
         let stopped = |error: &dyn ToString| MemberError::Stopped(error.to_string());
         self.raft.trigger().transfer_leader(id).await.map_err(|error| stopped(&error))?;
         let mut leadership = self.leadership.clone();
-        let taken = leadership.wait_for(|now| now.leader.as_ref().is_some_and(|at| at.id == id));
-        match timeout(TRANSFER_TIMEOUT + self.transfer_time(), taken).await {
-            Ok(Ok(_)) => Ok(()),
+        // Any new leader ends the transfer, also this frontend in a later term.
+        let ended = leadership.wait_for(|now| now.leader.is_some() && !now.same_leader(&known));
+        match timeout(TRANSFER_TIMEOUT + self.transfer_time(), ended).await {
+            Ok(Ok(now)) if now.leader.as_ref().is_some_and(|leader| leader.id == id) => Ok(()),
             Ok(Err(error)) => Err(stopped(&error)),
-            Err(_elapsed) => Err(MemberError::NotTakenOver(id)),
+            Ok(Ok(_)) | Err(_) => Err(MemberError::NotTakenOver(id)),
         }
     }
 }
