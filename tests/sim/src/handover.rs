@@ -2,6 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
+use quorate::storage::log::DiskSpeed;
+
 use super::disk::DiskCondition;
 use super::scenario::Scenario;
 use super::world::World;
@@ -19,6 +21,22 @@ const WRITTEN_MS: u64 = 10_000;
 const REPLACED_MS: u64 = 4_000;
 
 impl World {
+    /// Waits until no frontend remembers a slow or full disk. A leader rightly stays if the other
+    /// disks seem no better. Returns false after a violation.
+    fn disks_seem_well(&mut self) -> bool {
+        let seems_well = |world: &Self, at: usize| {
+            let Some(running) = world.running(at) else { return true };
+            // Ages must be read by the clock of that host.
+            let _runtime = running.handle().enter();
+            running.cluster.node().pace().disk.worst() < DiskSpeed::SLOW
+                && !running.health.status().low_on_disk
+        };
+        let all_seem_well =
+            |world: &Self| world.followers().iter().all(|at| seems_well(world, *at));
+        self.happens(WRITTEN_MS, all_seem_well);
+        self.context.violation().is_none()
+    }
+
     /// Makes the leader's disk hang or nearly full while clients write, and waits for another
     /// leader. Returns false after a violation.
     pub(super) fn replace_a_leader(&mut self) -> bool {
@@ -27,7 +45,7 @@ impl World {
             return true;
         }
         self.quieten();
-        if !self.agree() {
+        if !self.agree() || !self.disks_seem_well() || !self.agree() {
             return false;
         }
         let Some((leader, _)) = self.agreed_leader() else { return true };
