@@ -160,7 +160,12 @@ impl Sending<'_> {
         let progress = Notify::new();
         let held = match self.next(&mut replies, &progress).await? {
             Reply::Held(held) => held.bytes,
-            Reply::Vote(voted) => return answered(voted, &vote),
+            Reply::Vote(voted) => {
+                // The receiver may have installed an earlier transfer, whose reply was lost.
+                let response = answered(voted, &vote)?;
+                self.transfer.holds.note_end(self.remote.node, response.vote == vote);
+                return Ok(response);
+            }
         };
         self.remote.is_outage_logged.store(false, Ordering::Relaxed);
         progress.notify_one();
