@@ -121,6 +121,10 @@ fn a_follower_that_gets_a_snapshot_recovers_wherever_it_is_killed() {
                 ["snapshot", "purged"].map(|kind| frontend.metric(&format!("quorate_{kind}_lsn")));
             (snapshot? >= purged?).then_some(())
         });
+
+        // The leader keeps its log for a minute after a broken transfer, unless it reaches the
+        // frontend again before the next kill.
+        writer.write(&cluster.frontends[others[0]]);
         assert_present(&cluster.frontends[away].mariadb(), &writer.acknowledged);
         cluster.assert_agreement(others[0]);
     }
