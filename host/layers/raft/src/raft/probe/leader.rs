@@ -75,7 +75,8 @@ impl Probes {
                         *since < began + COMMIT_TIME_MIN && since.elapsed() >= INTERVAL / 2
                     });
                     self.findings.lock().stalls_early = stalls_early;
-                    let service = Service::of(is_doubtful || stalls_early || self.is_unproven(term));
+                    let is_unproven = is_doubtful || stalls_early || self.is_unproven(term);
+                    let service = Service::of(is_unproven);
                     self.findings.lock().note(commits.map(|()| service));
                     let others = self.other_voters().into_iter();
                     under_way.extend(others.map(|(voter, address)| self.ask(voter, address)));
