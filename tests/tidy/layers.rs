@@ -58,7 +58,7 @@ const ALL: [Layered; 7] = [
         module: &["crate", "state"],
         binds_tests: false,
         layers: "overlay Place model keys records command owners outcome history appends sql_names \
-                 access_of removal rules publication webhooks changes maintenance given steering \
+                 access_of removal rules publication webhooks changes maintenance given client_settings \
                  moments branches holds restore readable lifecycle times creators delegation \
                  answer merge",
     },

@@ -314,7 +314,7 @@ impl<'a> Alive<'a> {
             (at, file, fault.to_string(), matches!(fault, Fault::Failed(_)))
         });
         for (folder, file, reason, is_everywhere) in unlisted.chain(unread) {
-            if self.life_of(folder).is_some() {
+            if self.incarnation_of(folder).is_some() {
                 holds.hold([folder.clone()], Kept::Doubt);
             } else if !survey.is_foreign(folder) {
                 self.branches.is_unsure |= self.owners.table_folder(folder).is_none();
@@ -397,8 +397,8 @@ impl<'a> Alive<'a> {
         if let Some(reason) = held.max() {
             return Some(reason);
         }
-        if let Some(life) = self.unmerged(file) {
-            return self.keeps_unmerged(life);
+        if let Some(incarnation) = self.unmerged(file) {
+            return self.keeps_unmerged(incarnation);
         }
         let is_sure = self.doubts(true).next().is_none();
         let (known, role) = self.owners.nearest(file).unwrap_or((self.warehouse, Role::Database));
@@ -407,7 +407,7 @@ impl<'a> Alive<'a> {
             Some((folder, true)) if is_sure => (folder, Role::Table),
             Some(_) => return Some(Kept::UnknownTable),
             // No property can name the folder of a branch, so it counts as a location.
-            None if self.life_of(file).is_some() => (known, Role::Table),
+            None if self.incarnation_of(file).is_some() => (known, Role::Table),
             None => (known, role),
         };
         let mut inside = file.ancestors().take_while(|place| place.len() >= folder.as_str().len());

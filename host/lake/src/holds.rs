@@ -6,7 +6,7 @@ use anyhow::Context;
 use quorate_holds::{Columns, Hold};
 
 use crate::Place;
-use crate::branches::{self, Lives};
+use crate::branches::{self, Incarnations};
 
 /// The holds of all catalogs of a cluster. The default stands for a catalog that has no such list.
 #[derive(Debug, Clone, Default)]
@@ -33,9 +33,9 @@ pub(crate) struct OwnerHolds {
     pub forks: Vec<Fork>,
     /// The folder of a warehouse that was taken over, until somebody has decided.
     pub taken_over: Option<Place>,
-    /// The folder of a warehouse that has `lives`.
+    /// The folder of a warehouse that has `incarnations`.
     pub branched: Option<Place>,
-    pub lives: Lives,
+    pub incarnations: Incarnations,
 }
 
 /// The files that a streaming writer may still commit.
@@ -69,10 +69,11 @@ impl HoldList {
     }
 
     /// Returns the branches of a warehouse, unless there may be others.
-    pub(crate) fn lives(&self, warehouse: &Place) -> Option<Lives> {
+    pub(crate) fn incarnations(&self, warehouse: &Place) -> Option<Incarnations> {
         let is_own = |owner: &&OwnerHolds| owner.branched.as_ref() == Some(warehouse);
-        let lives = self.owners.values().find(is_own).map(|owner| owner.lives.clone());
-        (self.is_known && !self.is_taken_over(warehouse)).then(|| lives.unwrap_or_default())
+        let incarnations =
+            self.owners.values().find(is_own).map(|owner| owner.incarnations.clone());
+        (self.is_known && !self.is_taken_over(warehouse)).then(|| incarnations.unwrap_or_default())
     }
 
     /// Adds a hold of the table, view or warehouse with this id and name.
@@ -118,26 +119,26 @@ impl OwnerHolds {
                 fork.registered.push(document.clone());
                 self.documents.push(document);
             }
-            Hold::Life { root, name, earlier_ms } => {
-                self.lives_in(&root)?.keep(&name, us(earlier_ms))?
+            Hold::Incarnation { root, name, earlier_ms } => {
+                self.incarnations_in(&root)?.keep(&name, us(earlier_ms))?
             }
-            Hold::EndedLife { root, name, time_ms } => {
-                self.lives_in(&root)?.end(name, us(time_ms))?
+            Hold::EndedIncarnation { root, name, time_ms } => {
+                self.incarnations_in(&root)?.end(name, us(time_ms))?
             }
             Hold::Erasure { folder, number, is_dropped, .. } => {
-                self.lives_in(&folder)?.erase(place(folder)?, number, is_dropped);
+                self.incarnations_in(&folder)?.erase(place(folder)?, number, is_dropped);
             }
-            Hold::LaterLives { root, number, earlier_ms } => {
-                self.lives_in(&root)?.cut_at(number, us(earlier_ms));
+            Hold::LaterIncarnations { root, number, earlier_ms } => {
+                self.incarnations_in(&root)?.cut_at(number, us(earlier_ms));
             }
         }
         Ok(())
     }
 
-    /// Notes the warehouse of a folder of branches, and returns its lives.
-    fn lives_in(&mut self, folder: &str) -> anyhow::Result<&mut Lives> {
+    /// Notes the warehouse of a folder of branches, and returns its incarnations.
+    fn incarnations_in(&mut self, folder: &str) -> anyhow::Result<&mut Incarnations> {
         self.branched = Some(branches::warehouse(&Place::parse(folder)?)?);
-        Ok(&mut self.lives)
+        Ok(&mut self.incarnations)
     }
 }
 

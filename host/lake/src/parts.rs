@@ -34,7 +34,7 @@ use futures_util::TryStreamExt;
 
 use self::index::{Index, NeedsAll, Owners, Plan, View};
 use self::reach::Examiner;
-use crate::branches::{self, Life, Lives};
+use crate::branches::{self, Incarnation, Incarnations};
 use crate::{Entry, Place, Store};
 
 /// The number of tables that one part reads if no limit on memory is lower.
@@ -80,22 +80,22 @@ pub struct Parts<'a> {
     branches: BTreeSet<Place>,
 }
 
-/// The ended lives and the erasures whose garbage a task deletes.
+/// The ended incarnations and the erasures whose garbage a task deletes.
 #[derive(Default)]
 pub struct Remains {
-    pub lives: Lives,
+    pub incarnations: Incarnations,
     /// The numbers of those that have no garbage after the task, if it succeeds.
     pub swept: BTreeSet<u64>,
 }
 
 impl Remains {
-    pub fn new(lives: Lives, before_us: i64) -> Self {
-        Self { swept: lives.due(before_us), lives }
+    pub fn new(incarnations: Incarnations, before_us: i64) -> Self {
+        Self { swept: incarnations.due(before_us), incarnations }
     }
 
     /// Notes that a file stays for now.
     pub fn pass_over(&mut self, file: &Place) {
-        for number in self.lives.causes(file) {
+        for number in self.incarnations.causes(file) {
             self.swept.remove(&number);
         }
     }
@@ -128,8 +128,8 @@ impl<'a> Parts<'a> {
         let view = View::of(plan.rows.clone())?;
         // The commits that the catalog lacks can be anywhere, and can name any file.
         ensure!(!view.holds.is_taken_over(warehouse), NeedsAll);
-        let lives = view.holds.lives(warehouse).unwrap_or_default();
-        let examiner = Examiner::new(index, store, &view.inventory.warehouses, lives).await;
+        let incarnations = view.holds.incarnations(warehouse).unwrap_or_default();
+        let examiner = Examiner::new(index, store, &view.inventory.warehouses, incarnations).await;
         examiner.strays(warehouse, &plan.strays).await?;
         let has_searched = plan.covered_us.is_none() || plan.visits_all();
         if has_searched {
@@ -152,7 +152,7 @@ impl<'a> Parts<'a> {
         store: &dyn Store,
         before_us: i64,
     ) -> anyhow::Result<Remains> {
-        let mut remains = Remains::new(self.examiner.lives.clone(), before_us);
+        let mut remains = Remains::new(self.examiner.incarnations.clone(), before_us);
         let (due, root) = (remains.swept.clone(), branches::root(self.warehouse)?);
         if due.is_empty() {
             return Ok(remains);
@@ -160,14 +160,16 @@ impl<'a> Parts<'a> {
         let (mut entries, listing) = (store.list(&root), || format!("cannot list {root}"));
         while let Some(entry) = entries.try_next().await.with_context(listing)? {
             let Entry::File(file) = entry else { continue };
-            let is_due = remains.lives.causes(&file.place).iter().any(|it| due.contains(it));
-            let Some(life) = Life::of(&file.place).filter(|_| is_due) else { continue };
+            let is_due = remains.incarnations.causes(&file.place).iter().any(|it| due.contains(it));
+            let Some(incarnation) = Incarnation::of(&file.place).filter(|_| is_due) else {
+                continue;
+            };
             let is_full =
-                self.branches.len() >= FOLDERS_MAX && !self.branches.contains(life.folder);
-            if is_full || remains.lives.keeps(life, &file, before_us) {
+                self.branches.len() >= FOLDERS_MAX && !self.branches.contains(incarnation.folder);
+            if is_full || remains.incarnations.keeps(incarnation, &file, before_us) {
                 remains.pass_over(&file.place);
             } else {
-                self.branches.insert(Place::parse(life.folder)?);
+                self.branches.insert(Place::parse(incarnation.folder)?);
             }
         }
         Ok(remains)

@@ -10,7 +10,7 @@ use anyhow::Context;
 use futures_util::{StreamExt, stream};
 
 use crate::alive::LastLists;
-use crate::branches::Life;
+use crate::branches::Incarnation;
 use crate::copies::is_copy;
 use crate::forks::LostCommits;
 use crate::holds::{Fork, HoldList};
@@ -177,7 +177,7 @@ impl Survey {
                 survey.other_formats.extend(other_format(place, warehouse));
                 see(&file)?;
                 // That of a branch or moment is neither an unknown table nor a newer version.
-                let is_of_lake = || Life::of(place).is_none() && !is_copy(place);
+                let is_of_lake = || Incarnation::of(place).is_none() && !is_copy(place);
                 if is_document(place.name()) && !heads.names(place) && is_of_lake() {
                     let is_young = file.created_us >= young_us;
                     documents.push((file, is_young));

@@ -1,7 +1,7 @@
 //! The frozen types at the root of the crate. The catalog itself uses twins with the same bytes.
 
 use catalog_iceberg::released::twin::twin;
-use catalog_iceberg::state::holds::Care;
+use catalog_iceberg::state::holds::PinCommand;
 use quorate_guest::{Codec, DecodeError, Reader, Writer};
 
 pub use self::catalog::Catalog;
@@ -72,8 +72,8 @@ impl AnyCommand {
             Any::Family(Family::Batch(batch)) => {
                 <[_; 1]>::try_from(batch.commands).map(|[only]| only).ok()?
             }
-            Any::Family(Family::Care(care)) => match *care {
-                Care::Observed { command, .. } => command.into(),
+            Any::Family(Family::PinCommand(pin_command)) => match *pin_command {
+                PinCommand::Observed { command, .. } => command.into(),
                 _ => return None,
             },
             Any::Family(_) | Any::Invalid(_) => return None,

@@ -99,7 +99,7 @@ pub fn run_job(
         return Ok(());
     }
     if iceberg::apply::branches::run_job(context, store, key)
-        || iceberg::apply::lives::run_job(context, store, key, payload)
+        || iceberg::apply::incarnations::run_job(context, store, key, payload)
     {
         return Ok(());
     }

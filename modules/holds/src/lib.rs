@@ -27,14 +27,14 @@ pub enum Hold {
     TakeOverBase { base: String, uuid: String, first: Option<String>, time_ms: i64 },
     /// A client has registered this document after the last [`TakeOverBase`](Self::TakeOverBase).
     Registered { document: String },
-    /// The files of a life of a branch stay. `root` is the folder of all branches.
-    Life { root: String, name: String, earlier_ms: i64 },
-    /// The files of a life have become garbage.
-    EndedLife { root: String, name: String, time_ms: i64 },
+    /// The files of an incarnation of a branch stay. `root` is the folder of all branches.
+    Incarnation { root: String, name: String, earlier_ms: i64 },
+    /// The files of an incarnation have become garbage.
+    EndedIncarnation { root: String, name: String, time_ms: i64 },
     /// The files that branches have of an erased or purged table have become garbage.
     Erasure { folder: String, number: u64, is_dropped: bool, time_ms: i64 },
-    /// The list lacks the lives from a number on. Their files stay.
-    LaterLives { root: String, number: u64, earlier_ms: i64 },
+    /// The list lacks the incarnations from a number on. Their files stay.
+    LaterIncarnations { root: String, number: u64, earlier_ms: i64 },
 }
 
 /// The columns `Kind`, `Location`, `Detail` and `TimeMs` of a hold. Their values are released.
@@ -63,13 +63,13 @@ impl Hold {
                 ("FORK", base, format!("{uuid} {}", first.unwrap_or_default()), time_ms)
             }
             Self::Registered { document } => ("REGISTERED", document, none, 0),
-            Self::Life { root, name, earlier_ms } => ("BRANCH", root, name, earlier_ms),
-            Self::EndedLife { root, name, time_ms } => ("BRANCH-END", root, name, time_ms),
+            Self::Incarnation { root, name, earlier_ms } => ("BRANCH", root, name, earlier_ms),
+            Self::EndedIncarnation { root, name, time_ms } => ("BRANCH-END", root, name, time_ms),
             Self::Erasure { folder, number, is_dropped, time_ms } => {
                 let kind = if is_dropped { "BRANCH-PURGE" } else { "BRANCH-ERASURE" };
                 (kind, folder, number.to_string(), time_ms)
             }
-            Self::LaterLives { root, number, earlier_ms } => {
+            Self::LaterIncarnations { root, number, earlier_ms } => {
                 ("BRANCH-CUT", root, number.to_string(), earlier_ms)
             }
         };
@@ -98,14 +98,14 @@ impl Hold {
                 Self::TakeOverBase { base: location, uuid: uuid.to_owned(), first, time_ms }
             }
             "REGISTERED" => Self::Registered { document: location },
-            "BRANCH" => Self::Life { root: location, name: detail, earlier_ms: time_ms },
-            "BRANCH-END" => Self::EndedLife { root: location, name: detail, time_ms },
+            "BRANCH" => Self::Incarnation { root: location, name: detail, earlier_ms: time_ms },
+            "BRANCH-END" => Self::EndedIncarnation { root: location, name: detail, time_ms },
             "BRANCH-ERASURE" | "BRANCH-PURGE" => {
                 let is_dropped = kind == "BRANCH-PURGE";
                 Self::Erasure { folder: location, number: number()?, is_dropped, time_ms }
             }
             "BRANCH-CUT" => {
-                Self::LaterLives { root: location, number: number()?, earlier_ms: time_ms }
+                Self::LaterIncarnations { root: location, number: number()?, earlier_ms: time_ms }
             }
             _ => bail!("the catalog has the unknown pin '{kind}'; use a newer program"),
         })

@@ -70,7 +70,7 @@ impl<'l> Sightings<'l> {
         }
         if is_checkpoint(place.name())
             && !alive.contains(place)
-            && alive.life_of(place).is_none()
+            && alive.incarnation_of(place).is_none()
             && let Some(folder) = alive.owners.table_folder(place)
         {
             let times = self.checkpoints.entry(folder.clone()).or_insert((i64::MAX, i64::MIN));
@@ -108,7 +108,8 @@ impl Alive<'_> {
             self.await_commits(&owner.folders, &owner.writers);
         }
         self.heads.add_forks(list);
-        (self.branches.lives, self.branches.before_us) = (list.lives(self.warehouse), before_us);
+        (self.branches.incarnations, self.branches.before_us) =
+            (list.incarnations(self.warehouse), before_us);
         self.holds[2] = holds;
     }
 

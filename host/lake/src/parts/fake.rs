@@ -36,7 +36,7 @@ pub struct Indexes {
     /// True if the rows of folders lack the scheme of their URLs.
     pub is_respelled: bool,
     /// The kind, detail and milliseconds of each hold of a branch, by number.
-    pub lives: BTreeMap<usize, (&'static str, &'static str, i64)>,
+    pub incarnations: BTreeMap<usize, (&'static str, &'static str, i64)>,
     /// The number of rows that were sent.
     pub rows: usize,
 }
@@ -93,8 +93,13 @@ impl Indexes {
         let root = format!("{warehouse}/quorate.branches");
         let part = if self.ordered.is_none() { "CLEANED" } else { "FOLDER" };
         let folder = format!("{part}|0|BRANCHES|{root}|lake|TABLE|STAGED|lake");
-        let hold = |(kind, life, ms): &_| format!("HOLD|0|{life}|{root}|lake|{kind}|{ms}");
-        self.lives.values().map(hold).chain((!self.lives.is_empty()).then_some(folder)).collect()
+        let hold =
+            |(kind, incarnation, ms): &_| format!("HOLD|0|{incarnation}|{root}|lake|{kind}|{ms}");
+        self.incarnations
+            .values()
+            .map(hold)
+            .chain((!self.incarnations.is_empty()).then_some(folder))
+            .collect()
     }
 
     fn read(&self, warehouse: &Place, what: &str, items: &[Vec<&str>]) -> Vec<String> {
@@ -145,7 +150,7 @@ impl Indexes {
             ("CLEANED", _) => self.littered.insert(id()),
             ("STRAYS", [url]) => self.strays.remove(*url),
             ("STRAYS", _) => self.strays.insert(item[0].to_owned()),
-            ("SWEPT", _) => self.lives.remove(&id()).is_some(),
+            ("SWEPT", _) => self.incarnations.remove(&id()).is_some(),
             ("SEARCHED", _) => self.searched.insert(warehouse.clone()),
             _ => false,
         }

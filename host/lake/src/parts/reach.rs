@@ -12,7 +12,7 @@ use quorate_sql::quote_string;
 
 use super::index::{ITEMS_MAX, Index, Row, View};
 use super::{TABLES_MAX, TOO_MANY, again};
-use crate::branches::{Life, Lives, table_folder};
+use crate::branches::{Incarnation, Incarnations, table_folder};
 use crate::copies::is_copy;
 use crate::metadata::{Metadata, is_document};
 use crate::owners::Owners;
@@ -45,17 +45,22 @@ pub struct Examiner<'a> {
     /// The versions that were read and are not confined, by id.
     refused: BTreeMap<u64, String>,
     /// The branches of the task's warehouse.
-    pub lives: Lives,
+    pub incarnations: Incarnations,
 }
 
 impl<'a> Examiner<'a> {
-    pub async fn new(index: Index<'a>, store: &'a dyn Store, all: &[Place], lives: Lives) -> Self {
+    pub async fn new(
+        index: Index<'a>,
+        store: &'a dyn Store,
+        all: &[Place],
+        incarnations: Incarnations,
+    ) -> Self {
         let (reader, mut warehouses) = (Reader::new(store, all).await, Vec::new());
         for warehouse in all {
             let real = reader.real_folder(warehouse).await;
             warehouses.extend(real.map(|real| [warehouse.clone(), real]));
         }
-        Self { index, reader, warehouses, refused: BTreeMap::new(), lives }
+        Self { index, reader, warehouses, refused: BTreeMap::new(), incarnations }
     }
 
     /// Reads the unconfined tables of all catalogs. Returns the number of those that stay so.
@@ -229,16 +234,16 @@ impl<'a> Examiner<'a> {
         Ok(found)
     }
 
-    /// Returns the folder of a file that a table has from a life which the catalog has forgotten.
-    /// No worker deletes there unless the folder has an owner. So the tables that daily merges
-    /// replace do not fill the list of strays.
+    /// Returns the folder of a file that a table has from an incarnation which the catalog has
+    /// forgotten. No worker deletes there unless the folder has an owner. So the tables that daily
+    /// merges replace do not fill the list of strays.
     fn swept_folder(&self, table: &Place, path: &str) -> Option<Place> {
         let is_plain = !percent_decode_str(path).decode_utf8_lossy().contains("/..");
         let file = Place::parse(path).ok().filter(|_| is_plain)?;
         let [warehouse, real] = self.warehouses.iter().find(|[it, _]| table.is_in(it))?;
         let file = file.moved(real, warehouse).unwrap_or(file);
-        Life::of(&file)
-            .filter(|it| it.warehouse == warehouse.as_str() && !self.lives.knows(*it))?;
+        Incarnation::of(&file)
+            .filter(|it| it.warehouse == warehouse.as_str() && !self.incarnations.knows(*it))?;
         table_folder(&file)
     }
 
@@ -258,7 +263,7 @@ impl<'a> Examiner<'a> {
         while let Some(entry) = entries.try_next().await.with_context(listing)? {
             if let Entry::File(file) = entry
                 && is_document(file.place.name())
-                && Life::of(&file.place).is_none()
+                && Incarnation::of(&file.place).is_none()
                 && !is_copy(&file.place)
                 && !known.contains(file.place.as_str())
                 && let Some(folder) = file.place.parent()

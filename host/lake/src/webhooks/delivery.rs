@@ -92,12 +92,12 @@ impl Sender<'_> {
         );
         let edges = uncut(self.cluster, &query, ["FROM_ROLE", "Heir", "Holder"]).await;
         let (mut next, mut inherited) = (vec!["public".to_owned()], BTreeMap::<_, Vec<_>>::new());
-        for [role, heir, holder] in edges.context("cannot read the owner's roles")? {
+        for [role, successor, holder] in edges.context("cannot read the owner's roles")? {
             // The comparison in the query may ignore case.
             if holder == account {
                 next.push(role);
-            } else if !heir.is_empty() {
-                inherited.entry(heir).or_default().push(role);
+            } else if !successor.is_empty() {
+                inherited.entry(successor).or_default().push(role);
             }
         }
         let mut roles = BTreeSet::new();

@@ -107,7 +107,7 @@ pub async fn run(
         Err(error) => (Ending::Failed, format!("{error:#}")),
         Ok(Some(problem)) => (Ending::Failed, problem),
     };
-    let end_us = found.remains.lives.last_end_us().filter(|end_us| *end_us >= before_us);
+    let end_us = found.remains.incarnations.last_end_us().filter(|end_us| *end_us >= before_us);
     let again_after = found.youngest_us.max(end_us).map(|youngest_us| {
         let left_us = youngest_us.saturating_sub(before_us).min(age_us);
         Duration::from_micros(left_us.saturating_add(PRECISION_US).unsigned_abs())
@@ -188,7 +188,7 @@ impl Sweep<'_> {
         self.clean(store, wanted).await
     }
 
-    /// Lets the catalog forget the lives of branches whose garbage a clean has deleted.
+    /// Lets the catalog forget the incarnations of branches whose garbage a clean has deleted.
     async fn note_swept(&self, summary: anyhow::Result<Summary>) -> anyhow::Result<Summary> {
         let summary = summary?;
         if summary.doubts.is_empty() && summary.failures.is_empty() {
@@ -289,8 +289,10 @@ impl Catalog for &Sweep<'_> {
         let holds = self.patiently(|| rows::holds(&*self.worker.parts.cluster)).await?;
         let mut found = self.found.lock();
         found.is_undecided = holds.is_taken_over(self.warehouse);
-        if let Some(lives) = holds.lives(self.warehouse).filter(|_| self.task.table.is_none()) {
-            found.remains = Remains::new(lives, self.before_us);
+        if let Some(incarnations) =
+            holds.incarnations(self.warehouse).filter(|_| self.task.table.is_none())
+        {
+            found.remains = Remains::new(incarnations, self.before_us);
         }
         Ok(holds)
     }

@@ -2,8 +2,8 @@
 //!
 //! | folder in `quorate.branches` | content |
 //! |---|---|
-//! | `tables/<table>/<life>` | the files that a branch adds to a table or view of the lake |
-//! | `new/<life>` | the databases of a branch, with the tables and views that the branch creates |
+//! | `tables/<table>/<incarnation>` | the files that a branch adds to a table or view of the lake |
+//! | `new/<incarnation>` | the databases of a branch, with the tables and views that the branch creates |
 
 use std::collections::BTreeMap;
 
@@ -25,26 +25,27 @@ pub fn of_table(warehouse: &str, id: u64, uuid: &str) -> String {
     format!("{}/tables/{id}-{}", root(warehouse), name_digest(uuid))
 }
 
-/// Returns the folder for the tables and views that a branch creates in one life.
-pub fn of_new(warehouse: &str, life: &str) -> String {
-    format!("{}/new/{life}", root(warehouse))
+/// Returns the folder for the tables and views that a branch creates in one incarnation.
+pub fn of_new(warehouse: &str, incarnation: &str) -> String {
+    format!("{}/new/{incarnation}", root(warehouse))
 }
 
-/// Returns the name of the folders that a branch has in one life.
-pub fn life(name: &str, number: u64, entropy: &str) -> String {
+/// Returns the name of the folders that a branch has in one incarnation.
+pub fn incarnation(name: &str, number: u64, entropy: &str) -> String {
     format!("{}-{number}-{entropy}", name_digest(name))
 }
 
-/// Returns the number of the life in whose folder a file lies, if the branch `name` had that life.
-pub fn life_of(name: &str, url: &str) -> Option<u64> {
+/// Returns the number of the incarnation in whose folder a file lies, if the branch `name` had that
+/// incarnation.
+pub fn incarnation_of(name: &str, url: &str) -> Option<u64> {
     let (_, rest) = url.split_once(FOLDER)?.1.split_once(&format!("/{}-", name_digest(name)))?;
     rest.split_once('-')?.0.parse().ok()
 }
 
-/// Returns the beginning that the location of a fork has in all lives of its branch.
+/// Returns the beginning that the location of a fork has in all incarnations of its branch.
 pub fn start_of_forks(location: &str) -> Option<&str> {
-    let life = location.rfind('/').filter(|_| is_in_fork(location))?;
-    location[life..].find('-').map(|end| &location[..=life + end])
+    let incarnation = location.rfind('/').filter(|_| is_in_fork(location))?;
+    location[incarnation..].find('-').map(|end| &location[..=incarnation + end])
 }
 
 /// Returns the warehouse of main, from the warehouse of main or of a branch.

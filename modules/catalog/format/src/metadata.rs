@@ -19,8 +19,6 @@
 #[doc(hidden)]
 pub mod accepted;
 mod additions;
-#[doc(hidden)]
-pub mod annex;
 mod append;
 mod branches;
 mod change;
@@ -54,16 +52,18 @@ pub mod properties;
 pub mod proven;
 mod replace;
 mod requirement;
+#[doc(hidden)]
+pub mod retained_snapshots;
 mod schema;
 mod shapes;
 mod snapshot;
-#[doc(hidden)]
-pub mod stayed;
 mod streaming;
 #[doc(hidden)]
 pub mod structure;
 #[doc(hidden)]
 pub mod summary;
+#[doc(hidden)]
+pub mod summary_extension;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -73,7 +73,7 @@ mod view;
 
 pub use append::{Append, Rebased, rebased_request};
 #[doc(hidden)]
-pub use change::graft;
+pub use change::table_merge;
 pub use change::{FORMAT_VERSION_DEFAULT, Restored};
 pub use columns::{Column, Extent};
 #[doc(hidden)]

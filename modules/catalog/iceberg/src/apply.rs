@@ -37,11 +37,12 @@ mod authors;
 pub mod branches;
 mod commit;
 mod creators;
+mod folder_sharing;
 mod folders;
 #[doc(hidden)]
 pub mod holds;
 #[doc(hidden)]
-pub mod lives;
+pub mod incarnations;
 mod maintenance;
 #[doc(hidden)]
 pub mod merge;
@@ -58,7 +59,6 @@ mod replacements;
 pub mod restore;
 mod returns;
 mod rules;
-mod tenure;
 #[doc(hidden)]
 pub mod times;
 mod warnings;

@@ -34,8 +34,6 @@ mod expiry;
 mod finish;
 mod foreign;
 #[doc(hidden)]
-pub mod graft;
-#[doc(hidden)]
 pub mod holds;
 mod load;
 mod meaning;
@@ -47,6 +45,8 @@ pub(crate) mod restore;
 mod rows;
 mod source;
 mod staging;
+#[doc(hidden)]
+pub mod table_merge;
 mod transaction;
 pub(crate) mod unchecked;
 mod vectors;

@@ -12,6 +12,7 @@ pub mod appends;
 #[doc(hidden)]
 pub mod branches;
 pub mod changes;
+pub(crate) mod client_settings;
 pub(crate) mod creators;
 pub mod delegation;
 pub mod given;
@@ -34,7 +35,6 @@ pub mod removal;
 pub mod restore;
 pub mod rules;
 pub mod sql_names;
-pub(crate) mod steering;
 pub(crate) mod times;
 #[doc(hidden)]
 pub mod webhooks;

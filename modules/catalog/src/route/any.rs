@@ -2,7 +2,7 @@
 
 use catalog_iceberg as iceberg;
 use catalog_iceberg::state::branches::command::BranchCommand;
-use catalog_iceberg::state::holds::Care;
+use catalog_iceberg::state::holds::PinCommand;
 use catalog_iceberg::state::merge::SmallMerge;
 use catalog_iceberg::state::restore::large::LargeStep;
 use catalog_iceberg::state::rules::counts::RefusalCount;
@@ -35,7 +35,7 @@ pub(crate) enum Any {
 /// Never change or reuse a tag.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Family {
-    Care(Box<Care>),
+    PinCommand(Box<PinCommand>),
     Restore(Box<LargeStep>),
     Merge(Box<SmallMerge>),
     Branch(BranchCommand),
@@ -49,7 +49,7 @@ pub(crate) enum Family {
     Webhook(Box<WebhookCommand>),
 }
 codec!(enum Family {
-    128 = Care(care),
+    128 = PinCommand(pin_command),
     140 = Restore(step),
     141 = Merge(merge),
     150 = Branch(command),
@@ -102,7 +102,9 @@ pub fn apply(
         Any::Family(family) => family,
     };
     match family {
-        Family::Care(care) => iceberg::apply::holds::apply(context, store, *care),
+        Family::PinCommand(pin_command) => {
+            iceberg::apply::holds::apply(context, store, *pin_command)
+        }
         Family::Branch(command) => iceberg::apply::branches::apply(context, store, command)
             .map_err(iceberg::apply::conflict),
         Family::Webhook(command) => iceberg::apply::webhooks::apply(context, store, *command),

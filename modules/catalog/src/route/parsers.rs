@@ -6,7 +6,7 @@ use catalog_iceberg::front::restore::large;
 use catalog_iceberg::front::rules::admission;
 use catalog_iceberg::front::sql::rollback;
 use catalog_iceberg::front::{branches, holds, merge, pairs, webhooks};
-use catalog_iceberg::state::holds::Care;
+use catalog_iceberg::state::holds::PinCommand;
 use catalog_iceberg::state::restore::large::LargeStep;
 use catalog_iceberg::state::rules::refusals::Refused;
 use quorate_guest::contract::HostStatement;
@@ -39,7 +39,7 @@ const PARSERS: [Parser; 14] = [
     Parser {
         keywords: &["HOLD", "RELEASE", "ALTER CATALOG"],
         forms: || holds::statements::forms().map(|form| StatementKind::writes(&form)).into(),
-        evaluate: |scope, text| of_family(holds::statements::evaluate(scope, text)?, care),
+        evaluate: |scope, text| of_family(holds::statements::evaluate(scope, text)?, pin_command),
     },
     Parser { keywords: &["ALTER TABLE"], forms: Vec::new, evaluate: procedure },
     Parser {
@@ -87,12 +87,12 @@ const PARSERS: [Parser; 14] = [
     Parser {
         keywords: &["READ TASK", "NOTE TASK"],
         forms: || parts::forms().into(),
-        evaluate: |scope, text| of_family(parts::evaluate(scope, text)?, care),
+        evaluate: |scope, text| of_family(parts::evaluate(scope, text)?, pin_command),
     },
     Parser {
         keywords: &["OFFER ENGINE"],
         forms: || vec![StatementKind::writes("OFFER ENGINE ..")],
-        evaluate: |scope, text| of_family(engines::offer(scope, text)?, care),
+        evaluate: |scope, text| of_family(engines::offer(scope, text)?, pin_command),
     },
     Parser {
         keywords: &["APPLY TASK"],
@@ -146,8 +146,8 @@ fn of_plain(evaluation: Option<Evaluation<impl Into<Command>>>) -> Parsed {
     Ok(evaluation.map(|it| converted(it, AnyCommand::plain)))
 }
 
-fn care(care: Care) -> Family {
-    Family::Care(Box::new(care))
+fn pin_command(pin_command: PinCommand) -> Family {
+    Family::PinCommand(Box::new(pin_command))
 }
 
 fn large_step(step: LargeStep) -> Family {
@@ -158,7 +158,7 @@ fn large_step(step: LargeStep) -> Family {
 fn procedure(scope: &Scope<'_>, text: &str) -> Parsed {
     match holds::statements::evaluate(scope, text)? {
         None => of_plain(rollback::evaluate(scope, text)?),
-        evaluation => of_family(evaluation, care),
+        evaluation => of_family(evaluation, pin_command),
     }
 }
 

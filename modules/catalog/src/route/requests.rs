@@ -4,7 +4,7 @@ use catalog_iceberg as iceberg;
 use catalog_iceberg::front::rules::{admission, doubts};
 use catalog_iceberg::front::{http, sql};
 use catalog_iceberg::prepare::holds::observe;
-use catalog_iceberg::state::holds::{Care, Observed};
+use catalog_iceberg::state::holds::{Observed, PinCommand};
 use quorate_guest::{Evaluation, Failure, Request, Then, Writing};
 
 use super::any::{AnyCommand, Family};
@@ -83,7 +83,10 @@ fn plain(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyComman
     }
     Ok(converted(evaluation, |command| match command {
         Command::Iceberg(command) if seen != Observed::default() => {
-            AnyCommand::of(Family::Care(Box::new(Care::Observed { command: *command, seen })))
+            AnyCommand::of(Family::PinCommand(Box::new(PinCommand::Observed {
+                command: *command,
+                seen,
+            })))
         }
         command => AnyCommand::plain(command),
     }))

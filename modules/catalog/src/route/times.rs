@@ -171,7 +171,8 @@ impl<'a> Table<'a> {
         let branched = Branched::new(scope.store, branch);
         let on_branch = prepare::Scope { store: &branched, ..lake };
         // A fork lies outside of the folder that a branch shows as its warehouse.
-        let warehouse = Warehouse { location: branch.home.clone(), ..branched.warehouse.clone() };
+        let warehouse =
+            Warehouse { location: branch.warehouse_location.clone(), ..branched.warehouse.clone() };
         let Some(commit) = on_branch.redate(&warehouse, object)? else { return Ok(None) };
         let Branch { id, number, .. } = *branch;
         Ok(Some(converted(commit, |swap| Mending::OnBranch { id, number, swap: Box::new(swap) })))

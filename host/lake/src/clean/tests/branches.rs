@@ -154,8 +154,9 @@ fn a_cut_list_does_not_make_an_earlier_life_known() {
 #[test]
 fn only_an_end_that_is_old_and_a_later_erasure_make_garbage() {
     let erasures = [6, 7, 8].map(|number| format!("BRANCH-ERASURE {OF_T} 0 {number}"));
-    let lives = |holds: &[&str]| listing(&branched(), holds).1.lives(&at("")).unwrap();
-    assert_eq!(lives(&erasures.each_ref().map(|it| &**it)).causes(&at(FORK)), [8]);
-    let due = [50, 51].map(|seconds| lives(&[ENDED]).due(seconds * SECOND_US).len());
+    let incarnations =
+        |holds: &[&str]| listing(&branched(), holds).1.incarnations(&at("")).unwrap();
+    assert_eq!(incarnations(&erasures.each_ref().map(|it| &**it)).causes(&at(FORK)), [8]);
+    let due = [50, 51].map(|seconds| incarnations(&[ENDED]).due(seconds * SECOND_US).len());
     assert_eq!(due, [0, 1]);
 }

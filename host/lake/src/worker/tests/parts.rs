@@ -194,23 +194,24 @@ async fn a_merge_is_refused_for_a_namesake_and_for_a_neighbour_in_its_folder() {
     assert!(site.work(Kind::Merge, Some(0)).await.end.contains("another table"));
 }
 
-const LIFE: &str = "0000000a-7-x";
+const INCARNATION: &str = "0000000a-7-x";
 const OF_T: &str = "quorate.branches/tables/t";
 
 #[tokio::test(start_paused = true)]
 async fn the_catalog_forgets_a_life_when_its_last_garbage_is_gone() {
     let mut site = Site::with_tables(0).await;
-    let (merged, unmerged) = (format!("{OF_T}/{LIFE}/data/m"), format!("{OF_T}/{LIFE}/data/u"));
-    let late = format!("quorate.branches/new/{LIFE}/db/n/data/late");
+    let (merged, unmerged) =
+        (format!("{OF_T}/{INCARNATION}/data/m"), format!("{OF_T}/{INCARNATION}/data/u"));
+    let late = format!("quorate.branches/new/{INCARNATION}/db/n/data/late");
     site.commit(0, 4, &merged);
     site.lake.own("lake.a.b.t", Live, crate::Role::Further, OF_T);
     site.lake.put(&unmerged, "");
-    site.indexes().lives.insert(7, ("BRANCH-END", LIFE, HOUR_US / 1000));
+    site.indexes().incarnations.insert(7, ("BRANCH-END", INCARNATION, HOUR_US / 1000));
     let waiting = site.clean(None).await;
     assert!(site.lake.has(&unmerged) && waiting.end.contains("'1000ms'"), "{waiting:?}");
     assert!(site.work(Kind::Merge, Some(0)).await.end.contains("'done', 'message' = ''"));
 
-    site.indexes().lives.insert(7, ("BRANCH-END", LIFE, 0));
+    site.indexes().incarnations.insert(7, ("BRANCH-END", INCARNATION, 0));
     site.lake.store.lock().now_us = HOUR_US;
     site.lake.put(&late, "");
     assert_eq!(site.clean(None).await.deleted, [at(&unmerged)]);
@@ -218,19 +219,19 @@ async fn the_catalog_forgets_a_life_when_its_last_garbage_is_gone() {
     site.lake.put(&late, "");
     assert_eq!(site.clean(Some(0)).await.deleted, []);
     assert_eq!(site.clean(None).await.deleted, [at(&late)]);
-    assert!(site.indexes().lives.is_empty());
+    assert!(site.indexes().incarnations.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_forgotten_table_with_merged_files_is_a_stray_only_while_a_worker_may_delete_there() {
     for is_owned in [false, true] {
         let mut site = Site::with_tables(0).await;
-        site.commit(1, 4, &format!("{OF_T}/{LIFE}/data/m"));
+        site.commit(1, 4, &format!("{OF_T}/{INCARNATION}/data/m"));
         site.lake.inventory.tables.pop();
         if is_owned {
             site.lake.own("lake.a.b.t", Live, crate::Role::Further, OF_T);
         }
-        site.indexes().lives.insert(7, ("BRANCH-END", LIFE, 0));
+        site.indexes().incarnations.insert(7, ("BRANCH-END", INCARNATION, 0));
         site.indexes().visits_all = true;
         for strays in [1, usize::from(is_owned)] {
             assert_eq!(site.clean(None).await.deleted, []);
@@ -241,10 +242,10 @@ async fn a_forgotten_table_with_merged_files_is_a_stray_only_while_a_worker_may_
 
 #[tokio::test(start_paused = true)]
 async fn the_files_of_a_merge_that_was_never_logged_go_after_the_next_commit() {
-    let (mut site, file) = (Site::with_tables(0).await, format!("{OF_T}/{LIFE}/data/m"));
+    let (mut site, file) = (Site::with_tables(0).await, format!("{OF_T}/{INCARNATION}/data/m"));
     site.lake.store.lock().now_us = COVERED_US;
     site.lake.write(("t", "t"), 4, &[(&file, 1)]);
-    site.indexes().lives.insert(7, ("BRANCH-END", LIFE, 0));
+    site.indexes().incarnations.insert(7, ("BRANCH-END", INCARNATION, 0));
     assert_eq!(site.clean(None).await.deleted, []);
     site.commit(0, 6, "t/data/t2");
     assert!(site.clean(None).await.deleted.contains(&at(&file)));
@@ -252,15 +253,15 @@ async fn the_files_of_a_merge_that_was_never_logged_go_after_the_next_commit() {
 
 #[tokio::test(start_paused = true)]
 async fn a_life_stays_in_the_catalog_after_a_doubt_or_a_failed_deletion() {
-    let garbage = format!("quorate.branches/new/{LIFE}/db/n/data/x");
+    let garbage = format!("quorate.branches/new/{INCARNATION}/db/n/data/x");
     for failing in [&garbage, "t/metadata/t-3-m.avro"] {
         let mut site = Site::with_tables(0).await;
         site.lake.put(&garbage, "");
-        site.indexes().lives.insert(7, ("BRANCH-END", LIFE, 0));
+        site.indexes().incarnations.insert(7, ("BRANCH-END", INCARNATION, 0));
         site.indexes().visits_all = true;
         site.lake.fail(failing, u32::MAX);
         assert!(site.clean(None).await.end.contains("'failed'"), "{failing}");
-        assert_eq!(site.indexes().lives.len(), 1, "{failing}");
+        assert_eq!(site.indexes().incarnations.len(), 1, "{failing}");
     }
 }
 

@@ -15,13 +15,13 @@ use crate::random::parse_uuid;
 
 mod dates;
 mod files;
-#[doc(hidden)]
-pub mod graft;
 mod history;
 mod layout;
 mod races;
 mod restore;
 mod reuse;
+#[doc(hidden)]
+pub mod table_merge;
 
 pub use restore::Restored;
 use reuse::Base;

@@ -8,13 +8,13 @@ use quorate_guest::{Codec, DecodeError};
 
 use super::Summary;
 use super::accepted::Accepted;
-use super::annex::Annex;
 use super::checked::Checked;
 use super::evidence::Evidence;
 use super::long_values::LongValues;
 use super::proven::Proven;
-use super::stayed::Stayed;
+use super::retained_snapshots::RetainedSnapshots;
 use super::structure::Structure;
+use super::summary_extension::SummaryExtension;
 use crate::rows::Findings;
 
 /// A type of facts. Each type limits its own size.
@@ -65,10 +65,10 @@ macro_rules! facts {
 
 // Never change or reuse a mark.
 facts! {
-    b'a' = Annex,
+    b'a' = SummaryExtension,
     b'c' = Checked,
     b'e' = Evidence,
-    b'h' = Stayed,
+    b'h' = RetainedSnapshots,
     b'j' = Accepted,
     b'p' = Proven,
     b'r' = Findings,
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn facts_have_the_sections_of_the_release_that_brought_them() {
-        let facts = [Stayed { ids: vec![64] }.into(), Checked::without(&[]).into()];
+        let facts = [RetainedSnapshots { ids: vec![64] }.into(), Checked::without(&[]).into()];
         let text = "h4:\u{1}\u{80}\u{1}c2:\u{1}\0";
         assert_eq!((encode(&facts), decode(text)), (text.to_owned(), Ok(facts.to_vec())));
     }

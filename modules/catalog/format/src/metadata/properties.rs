@@ -9,11 +9,11 @@ use super::schema::{Index, Schema};
 use super::table::Table;
 use crate::maintenance::resembled;
 
-mod steering;
+mod client_settings;
 mod values;
 
 #[doc(hidden)]
-pub use steering::steers;
+pub use client_settings::is_client_setting;
 pub use values::check_value;
 
 type Properties = BTreeMap<String, String>;

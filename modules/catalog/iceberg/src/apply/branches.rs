@@ -5,7 +5,7 @@ use quorate_guest::{Context, Job, Key, ReadStore, Reply, WriteStore, errors};
 use quorate_sql::ObjectPrivilege::Usage;
 
 use super::Change;
-use crate::format::branches::{life, root};
+use crate::format::branches::{incarnation, root};
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::versions::check_name;
@@ -69,11 +69,11 @@ pub fn apply(
         }
         BranchCommand::Returning(creation) => return returning(context, store, *creation),
         BranchCommand::Run { id, number, command } => {
-            let branch = in_life(store, id, number)?;
+            let branch = in_incarnation(store, id, number)?;
             return run::logged(context, store, branch, *command, None);
         }
         BranchCommand::RunSigned { id, number, command, asked } => {
-            let branch = in_life(store, id, number)?;
+            let branch = in_incarnation(store, id, number)?;
             return run::logged(context, store, branch, *command, Some(asked));
         }
     }
@@ -106,7 +106,7 @@ pub fn redate(
     (id, number): (u64, u64),
     swap: Swap,
 ) -> Result<(), Refusal> {
-    let (branch, seen) = (in_life(store, id, number)?, Observed::default());
+    let (branch, seen) = (in_incarnation(store, id, number)?, Observed::default());
     run::on_layer(store, branch, |branched| {
         branched.branch.check_unfrozen(branched.past.present, context.time_us)?;
         let mut draft = Draft::new(&branched);
@@ -115,7 +115,7 @@ pub fn redate(
     })
 }
 
-fn in_life(store: &dyn ReadStore, id: u64, number: u64) -> Result<Branch, Refusal> {
+fn in_incarnation(store: &dyn ReadStore, id: u64, number: u64) -> Result<Branch, Refusal> {
     branches::by_id(store, id).filter(|branch| branch.number == number).ok_or_else(ended)
 }
 
@@ -172,14 +172,14 @@ impl Change<'_> {
         self.check_branch_share(&lake)?;
         self.note_name(&lake, &name);
         let (caller, now) = (&self.context.caller, self.stamp);
-        let branch = self.begin_life(Branch {
+        let branch = self.begin_incarnation(Branch {
             id: 0,
             number: 0,
             previous: None,
             warehouse,
             name,
-            home: lake.location,
-            life: String::new(),
+            warehouse_location: lake.location,
+            incarnation: String::new(),
             at: at.unwrap_or(now),
             user: caller.name.clone(),
             creator: caller.id,
@@ -238,14 +238,22 @@ impl Change<'_> {
     }
 
     /// Stores a branch with an empty layer and new folders, and keeps its moment. The number of the
-    /// first life is the id of the branch.
-    fn begin_life(&mut self, branch: Branch) -> Branch {
+    /// first incarnation is the id of the branch.
+    fn begin_incarnation(&mut self, branch: Branch) -> Branch {
         let (number, now) = (keys::new_id(self.store), self.stamp);
-        let life = life(&branch.name, number, &Random::new(&self.context.seed()).id());
+        let incarnation =
+            incarnation(&branch.name, number, &Random::new(&self.context.seed()).id());
         let id = if branch.previous.is_some() { branch.id } else { number };
         let file_age_us = Settings::of_catalog(&branch.lake(self.store)).file_age_us();
-        let branch =
-            Branch { id, number, life, began: now, file_age_us, used_us: now.time_us, ..branch };
+        let branch = Branch {
+            id,
+            number,
+            incarnation,
+            began: now,
+            file_age_us,
+            used_us: now.time_us,
+            ..branch
+        };
         BRANCHES.put(self.store, &branch.key(), &branch);
         let tag = Tag { at: branch.at, user: branch.user.clone(), created: now };
         TAGS.put(self.store, &branch.key(), &tag);
@@ -253,8 +261,8 @@ impl Change<'_> {
         branch
     }
 
-    /// Gives up the moment of a life. A job removes the layer at `due_us`.
-    fn end_life(&mut self, branch: &Branch, due_us: u64) {
+    /// Gives up the moment of an incarnation. A job removes the layer at `due_us`.
+    fn end_incarnation(&mut self, branch: &Branch, due_us: u64) {
         self.outlive(branch);
         TAGS.delete(self.store, &branch.key());
         self.give_up_moment(branch.warehouse, &branch.name, branch.at.lsn);
@@ -264,14 +272,14 @@ impl Change<'_> {
     /// Lets a branch begin again at a moment that has all its undo rows. The old layer stays for as
     /// long as clients repeat requests.
     pub(super) fn renew_branch(&mut self, branch: &Branch, at: Stamp) -> Branch {
-        self.end_life(branch, self.stamp.time_us + LIFETIME_US);
+        self.end_incarnation(branch, self.stamp.time_us + LIFETIME_US);
         let (previous, version) = (Some(branch.number), branch.version + 1);
-        self.begin_life(Branch { at, previous, version, merging: None, ..branch.clone() })
+        self.begin_incarnation(Branch { at, previous, version, merging: None, ..branch.clone() })
     }
 
     /// Removes a branch. Its expiry finds nothing to do later.
     pub(super) fn end_branch(&mut self, branch: &Branch) {
-        self.end_life(branch, 0);
+        self.end_incarnation(branch, 0);
         BRANCHES.delete(self.store, &branch.key());
         REVOKED.delete(self.store, &branch.id);
         grants::removal::begin(self.store, &branch.securable().content());

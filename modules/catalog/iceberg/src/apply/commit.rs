@@ -9,6 +9,7 @@ use crate::format::metadata::{Effects, PropertyChange, SnapshotSummary, Summary}
 use crate::format::names::{self, dotted};
 use crate::format::refusal::{Reason, Refusal};
 use crate::state::changes::Details;
+use crate::state::client_settings;
 use crate::state::command::{Swap, Target};
 use crate::state::delegation::Keys;
 use crate::state::holds::ledger::CommitChange;
@@ -18,9 +19,8 @@ use crate::state::maintenance::{registration, settings};
 use crate::state::model::{Definition, Kind, Object, Pointer};
 use crate::state::owners::Holder;
 use crate::state::removal::{self, Removal, STAGED_US};
-use crate::state::rules::portrait::Portrait;
+use crate::state::rules::object_facts::ObjectFacts;
 use crate::state::rules::{self, FullCase, Operation, Side, Switches, provenance};
-use crate::state::steering;
 
 /// The size of the properties in a definition, in bytes, from which only essential ones are added.
 const PROPERTIES_BYTES_MAX: usize = 300_000;
@@ -49,8 +49,8 @@ impl Change<'_> {
         if let Some(dropped) = returning {
             let back = self.bring_back(dropped, &place, &object)?;
             let (version, metadata) = (object.version.max(back.version + 1), object.metadata);
-            last =
-                (metadata.digest != back.metadata.digest).then(|| Portrait::of(self.store, &back));
+            last = (metadata.digest != back.metadata.digest)
+                .then(|| ObjectFacts::of(self.store, &back));
             before = Some(keys::definition(self.store, &back));
             object = Object { version, metadata, ..back.clone() };
             (old, is_replaced) = (Some(back), true);
@@ -158,7 +158,8 @@ impl Change<'_> {
             None => Operation::Create,
             Some(_) => Operation::Commit,
         };
-        let own = before.and_then(|before| steering::writers_change(warehouse, before, summary));
+        let own =
+            before.and_then(|before| client_settings::writers_change(warehouse, before, summary));
         let (before, summary) =
             own.as_ref().map_or((before, summary), |own| (Some(&own.before), &own.summary));
         let side = |definition| Side::of(&namespace.levels, object, definition);

@@ -7,7 +7,7 @@
 
 use quorate_sql::ObjectPrivilege;
 
-use super::{Change, Place, tenure};
+use super::{Change, Place, folder_sharing};
 use crate::format::branches::check_outside;
 use crate::format::folders::{self, is_in};
 use crate::format::metadata::properties::PATHS;
@@ -92,7 +92,7 @@ impl Change<'_> {
             owner.folders.retain(|one| !matches!(one.role, Role::Earlier | Role::EarlierPath));
         }
         if let Some(old) = old.as_ref().filter(|_| who.kind == Kind::Table) {
-            tenure::fit_keys(who, old, &mut owner)?;
+            folder_sharing::fit_keys(who, old, &mut owner)?;
         }
         who.check_count(&owner)?;
         assert_eq!(owner.location(), location, "a table owns the folder of its files");
@@ -212,15 +212,15 @@ impl Change<'_> {
         if is_given {
             return Ok(false);
         }
-        let mut home = None;
+        let mut containing_warehouse = None;
         for (_, warehouse) in WAREHOUSES.iter(self.store) {
             if is_in(url, &warehouse.location) {
-                home = Some(warehouse);
+                containing_warehouse = Some(warehouse);
             } else if is_in(&format!("{}/", warehouse.location), url) {
                 self.check_all_tables(&warehouse, url, "it contains a warehouse")?;
             }
         }
-        let Some(warehouse) = home else { return Ok(false) };
+        let Some(warehouse) = containing_warehouse else { return Ok(false) };
         self.check_choice(&warehouse, &who.place.namespace, url)?;
         self.check_no_database(url)?;
         let mut others = owners::within(self.store, Part::Locations, url);

@@ -11,9 +11,9 @@ use super::{Change, Event};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
-use crate::state::holds::sharing::{Sharing, TENURES};
+use crate::state::holds::sharing::{FOLDER_SHARINGS, Sharing};
 use crate::state::holds::{
-    BACKUP_MOMENT, BACKUPS, BackupHold, Care, Observed, WAREHOUSE_HOLDS, WarehouseHolds,
+    BACKUP_MOMENT, BACKUPS, BackupHold, Observed, PinCommand, WAREHOUSE_HOLDS, WarehouseHolds,
 };
 use crate::state::keys::{OWNERS, WAREHOUSES};
 use crate::state::maintenance::leases::check_worker;
@@ -33,25 +33,31 @@ const TAKE_OVERS_MAX: usize = 32;
 ///
 /// # Errors
 /// Fails if the caller lacks a privilege, or if the state does not allow the command.
-pub fn apply(context: &Context, store: &mut dyn WriteStore, care: Care) -> Result<Reply, Failure> {
+pub fn apply(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    pin_command: PinCommand,
+) -> Result<Reply, Failure> {
     let nothing = Observed::default();
     let mut change = Change::new(context, store, &nothing);
-    match care {
-        Care::Observed { command, seen } => {
+    match pin_command {
+        PinCommand::Observed { command, seen } => {
             return super::observed(context, change.store, command, &seen);
         }
-        Care::HoldBackup { for_us } => return Ok(change.hold_backup(for_us)?),
-        Care::ReleaseBackups { lsns } => change.release_backups(&lsns)?,
-        Care::HoldWarehouse { warehouse, is_held } => change.hold_warehouse(warehouse, is_held)?,
-        Care::Share { object, sharing } => change.share_folders(object, sharing)?,
-        Care::Note { lease, note } => change.note_finding(lease, note)?,
-        Care::Offer { worker, offer } => {
+        PinCommand::HoldBackup { for_us } => return Ok(change.hold_backup(for_us)?),
+        PinCommand::ReleaseBackups { lsns } => change.release_backups(&lsns)?,
+        PinCommand::HoldWarehouse { warehouse, is_held } => {
+            change.hold_warehouse(warehouse, is_held)?
+        }
+        PinCommand::Share { object, sharing } => change.share_folders(object, sharing)?,
+        PinCommand::Note { lease, note } => change.note_finding(lease, note)?,
+        PinCommand::Offer { worker, offer } => {
             check_worker(&change.access())?;
             if offers::save(change.store, context.time_us, &worker, offer) {
                 jobs::offered(change.store);
             }
         }
-        Care::TrustNames { warehouse, trusts } => {
+        PinCommand::TrustNames { warehouse, trusts } => {
             change.check_administrator()?;
             let action = if trusts { "own folders" } else { "share folders" };
             change.amend_holds(warehouse, action, |held| held.trusts_names = trusts)?;
@@ -63,7 +69,7 @@ pub fn apply(context: &Context, store: &mut dyn WriteStore, care: Care) -> Resul
 /// Plans the end of the hold of a backup, if it has one.
 pub(super) fn plan_release(store: &mut dyn WriteStore, lsn: u64, until_us: Option<u64>) {
     if let Some(due_us) = until_us {
-        let payload = Care::ReleaseBackups { lsns: vec![lsn] }.pack();
+        let payload = PinCommand::ReleaseBackups { lsns: vec![lsn] }.pack();
         store.put_job(&Job { key: BACKUPS.stored_key(&lsn), due_us, payload });
     }
 }
@@ -74,8 +80,10 @@ pub fn run_job(
     store: &mut dyn WriteStore,
     payload: &[u8],
 ) -> Option<Result<(), Failure>> {
-    let care = Care::unpack(payload).ok().filter(|it| matches!(it, Care::ReleaseBackups { .. }))?;
-    Some(apply(context, store, care).map(drop))
+    let pin_command = PinCommand::unpack(payload)
+        .ok()
+        .filter(|it| matches!(it, PinCommand::ReleaseBackups { .. }))?;
+    Some(apply(context, store, pin_command).map(drop))
 }
 
 /// Checks that the caller may hold and release backups.
@@ -131,7 +139,7 @@ impl Change<'_> {
                 }
             }
         }
-        released.into_iter().for_each(|id| self.review_saved_lives(id));
+        released.into_iter().for_each(|id| self.review_saved_incarnations(id));
         Ok(())
     }
 
@@ -196,7 +204,11 @@ impl Change<'_> {
         let warehouse = self.warehouse(namespace.warehouse)?;
         self.pass_lock_of(warehouse.id)?;
         let folders = OWNERS.get(self.store, &id).expect("a table has folders").folders;
-        TENURES.put(self.store, &id, &folders.into_iter().map(|one| (one.url, sharing)).collect());
+        FOLDER_SHARINGS.put(
+            self.store,
+            &id,
+            &folders.into_iter().map(|one| (one.url, sharing)).collect(),
+        );
         due::table_littered(self.store, self.stamp.time_us, warehouse.id, id);
         let action = if sharing == Sharing::Own { "own folders" } else { "share folders" };
         let (on, event) = (object.securable(warehouse.id), Event { action, ..Event::default() });

@@ -4,7 +4,7 @@ use quorate_guest::{Context, ReadStore, Reply, WriteStore};
 
 use super::folders::Claimant;
 use super::publication::edits::Mode;
-use super::{Change, Event, tenure};
+use super::{Change, Event, folder_sharing};
 use crate::format::metadata::Effects;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::draft::Draft;
@@ -138,7 +138,12 @@ impl Change<'_> {
         self.verdicts.get_mut().is_merge = true;
         let (reach, user) = (Reach::Below(levels), self.context.caller.id);
         let restore = Restore { warehouse, reach, at, user, repeats: 0 };
-        self.begin_large(number, Some(restore), Some(Covers::Life(branch.number)), lease_us)?;
+        self.begin_large(
+            number,
+            Some(restore),
+            Some(Covers::Incarnation(branch.number)),
+            lease_us,
+        )?;
         MERGES.put(self.store, &number, merge);
         BRANCHES.put(self.store, &branch.key(), &Branch { merging: Some(number), ..branch });
         Ok(())
@@ -194,7 +199,7 @@ impl Change<'_> {
             self.pass_gate(&Action::Commit(Box::new(swap.clone())))?;
         }
         let object = match predecessor.and_then(|id| bindings::locate(self.store, warehouse, id)) {
-            Some(predecessor) => self.commit_heir(swap, predecessor.on)?,
+            Some(predecessor) => self.commit_successor(swap, predecessor.on)?,
             None => self.commit_for_caller(swap)?,
         };
         self.adopt_folders(object, folders)
@@ -202,7 +207,7 @@ impl Change<'_> {
 
     /// Creates a table or view with the grants and bindings of another one. The bindings already
     /// judge the creation.
-    fn commit_heir(&mut self, swap: Swap, from: Securable) -> Result<Object, Refusal> {
+    fn commit_successor(&mut self, swap: Swap, from: Securable) -> Result<Object, Refusal> {
         let id = NEXT_ID.get(self.store, &ID_COUNTER).unwrap_or(FIRST_ID);
         inherited_bindings::pass_on(self.store, from.catalog, from.object, id);
         let object = self.commit(swap)?;
@@ -226,7 +231,7 @@ impl Change<'_> {
         let (place, effects) = (&self.place(object.namespace)?, &Effects::default());
         let Object { id, kind, ref name, ref uuid, .. } = object;
         let who = Claimant { id, kind, place, name, uuid, effects, is_empty: false };
-        tenure::fit_keys(&who, &old, &mut owner)?;
+        folder_sharing::fit_keys(&who, &old, &mut owner)?;
         who.check_count(&owner)?;
         lifecycle::adopted(self.store, &object, &owner);
         self.save_sharing(id, &owner, urls.into_iter().map(|url| (url, Sharing::Own)).collect());

@@ -114,7 +114,7 @@ impl Change<'_> {
         force: bool,
     ) -> Result<(), Refusal> {
         self.end_branches(warehouse, force)?;
-        self.forget_lives(warehouse.id);
+        self.forget_incarnations(warehouse.id);
         WAREHOUSE_HOLDS.delete(self.store, &warehouse.id);
         let Some(journal) = JOURNALS.get(self.store, &warehouse.id) else { return Ok(()) };
         if journal.tags > 0 && !force {

@@ -1,4 +1,4 @@
-//! The life of a [publication](crate::state::publication).
+//! The incarnation of a [publication](crate::state::publication).
 
 use quorate_guest::store::{JOB_CHANGES_MAX, prefix_end};
 use quorate_guest::{Context, Failure, Job, Key, ReadStore, Reply, WriteStore};

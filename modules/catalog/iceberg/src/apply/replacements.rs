@@ -4,28 +4,28 @@
 use super::{Change, Place};
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::{Findings, Verdict};
+use crate::state::client_settings;
 use crate::state::keys::{self, OBJECTS};
 use crate::state::model::{Kind, Object};
 use crate::state::removal::RECOVERABLE_US;
 use crate::state::rules::json::Further;
-use crate::state::rules::portrait::{DEPARTURES, Portrait};
+use crate::state::rules::object_facts::{DEPARTURES, ObjectFacts};
 use crate::state::rules::rows::ROWS;
 use crate::state::rules::{FullCase, Operation, Side, Switches, bindings};
-use crate::state::steering;
 
 /// The number of databases with rules that one table or view has left.
 const DEPARTURES_MAX: usize = 64;
 
 impl Change<'_> {
     /// Judges the table or view that a merge has given the name of `predecessor`, which is the
-    /// record from before the merge. The heir has just been judged, by no fewer rules.
-    pub(super) fn hear_of_heir(&self, predecessor: &Object) -> Result<(), Refusal> {
+    /// record from before the merge. The successor has just been judged, by no fewer rules.
+    pub(super) fn hear_of_successor(&self, predecessor: &Object) -> Result<(), Refusal> {
         if !self.verdicts.borrow().judge.has_rules {
             return Ok(());
         }
-        let heir = keys::object(self.store, predecessor.namespace, &predecessor.name);
-        let before = &Portrait::of(self.store, predecessor);
-        heir.map_or(Ok(()), |heir| self.compare(Operation::Commit, before, &heir))
+        let successor = keys::object(self.store, predecessor.namespace, &predecessor.name);
+        let before = &ObjectFacts::of(self.store, predecessor);
+        successor.map_or(Ok(()), |successor| self.compare(Operation::Commit, before, &successor))
     }
 
     /// Warns if a table or view takes the name of one that an earlier command has dropped, and the
@@ -40,7 +40,7 @@ impl Change<'_> {
         let Some(dropped) = recent else { return Ok(()) };
         self.verdicts.borrow_mut().only_warns = true;
         let heard =
-            self.compare(Operation::Commit, &Portrait::of(self.store, &dropped.object), new);
+            self.compare(Operation::Commit, &ObjectFacts::of(self.store, &dropped.object), new);
         self.verdicts.borrow_mut().only_warns = false;
         heard
     }
@@ -77,9 +77,9 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::Argument, message));
         }
-        let mut portrait = Portrait::of(self.store, old);
-        portrait.definition.properties.clear();
-        DEPARTURES.put(self.store, &(old.id, old.namespace), &portrait);
+        let mut object_facts = ObjectFacts::of(self.store, old);
+        object_facts.definition.properties.clear();
+        DEPARTURES.put(self.store, &(old.id, old.namespace), &object_facts);
         Ok(())
     }
 
@@ -87,20 +87,20 @@ impl Change<'_> {
     pub(super) fn compare(
         &self,
         operation: Operation,
-        before: &Portrait,
+        before: &ObjectFacts,
         new: &Object,
     ) -> Result<(), Refusal> {
         let Place { warehouse, namespace } = self.place(new.namespace)?;
         let levels = &namespace.levels.clone();
         let switches = Switches::of(self.store, &warehouse, Some(namespace));
-        let after = Portrait::of(self.store, new);
+        let after = ObjectFacts::of(self.store, new);
         let Object { current, history, .. } = before.object;
         let (object, summary) =
             (&Object { current, history, ..new.clone() }, before.summary(&after));
         let side = Side::of(levels, new, &after.definition);
         // No successor can have a client setting, so its absence is not the writer's change.
         let mut earlier = before.definition.clone();
-        for name in steering::found(&warehouse, &earlier.properties) {
+        for name in client_settings::found(&warehouse, &earlier.properties) {
             if !after.definition.properties.contains_key(&name) {
                 earlier.properties.remove(&name);
             }

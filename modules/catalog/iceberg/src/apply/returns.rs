@@ -39,10 +39,10 @@ impl Change<'_> {
         Place { warehouse, namespace }: &Place,
         kind: Kind,
         uuid: &str,
-        ((home, levels, ..), Dropped { object, .. }): (&DroppedKey, &Dropped),
+        ((warehouse_id, levels, ..), Dropped { object, .. }): (&DroppedKey, &Dropped),
     ) -> bool {
         let access = self.access();
-        *home == warehouse.id
+        *warehouse_id == warehouse.id
             && object.uuid.eq_ignore_ascii_case(uuid)
             && (levels.0 == namespace.levels || self.uses_tables(warehouse.id, ALL))
             && access.may(kind.creation(), Securable::database(warehouse.id, namespace.id))

@@ -14,7 +14,7 @@ use crate::state::keys::{
 };
 use crate::state::maintenance::settings::is_registered;
 use crate::state::model::{Namespace, Object, Warehouse};
-use crate::state::owners::homes::{Home, Homes};
+use crate::state::owners::path_owners::{PathOwner, PathOwners};
 use crate::state::owners::{self, Holder, Owner, Part, Role};
 use crate::state::publication::Warning;
 use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
@@ -195,10 +195,14 @@ impl Change<'_> {
                 .find(|id| OWNERS.get(self.store, id).as_ref().is_some_and(is_staging))
         });
         let owner = id.and_then(|id| OWNERS.get(self.store, &id));
-        let homes = Homes::of_owner(self.store, id, owner.clone());
-        let is_own = |url: &str| match homes.of_folder(url) {
-            Home::Exclusive | Home::Inherited => true,
-            Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => false,
+        let path_owners = PathOwners::of_owner(self.store, id, owner.clone());
+        let is_own = |url: &str| match path_owners.of_folder(url) {
+            PathOwner::Exclusive | PathOwner::Inherited => true,
+            PathOwner::Claimed
+            | PathOwner::Shared
+            | PathOwner::Unowned
+            | PathOwner::Unknown
+            | PathOwner::Foreign => false,
         };
         let folders = owner.map(|owner| owner.folders).unwrap_or_default();
         let path = match effects {

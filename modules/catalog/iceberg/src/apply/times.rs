@@ -9,7 +9,7 @@ use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 use crate::shared::times::Redating;
 use crate::state::command::{Action, Swap};
-use crate::state::holds::{BackupHold, Care, Observed};
+use crate::state::holds::{BackupHold, Observed, PinCommand};
 use crate::state::keys::{DEFINITIONS, Levels, OUTCOMES};
 use crate::state::maintenance::model::TASKS;
 use crate::state::model::Dropped;
@@ -22,17 +22,17 @@ use crate::state::times::mended;
 /// Returns whether a job deletes something because of its age.
 pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
     let is_of = |tag: u8| key.len() == 9 && key[0] == tag;
-    if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_LIVES) {
+    if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_INCARNATIONS) {
         return true;
     }
     // The payloads of these jobs are cursors, which could be read as anything.
-    if is_of(tag::SAVED_LIVES) || is_of(tag::PUBLICATIONS) {
+    if is_of(tag::SAVED_INCARNATIONS) || is_of(tag::PUBLICATIONS) {
         return false;
     }
     use Removal::{Dropped, Moments, Staged};
     matches!(Removal::unpack(payload), Ok(Dropped { .. } | Staged { .. } | Moments { .. }))
         || matches!(Ending::unpack(payload), Ok(Ending::Undo { .. }))
-        || matches!(Care::unpack(payload), Ok(Care::ReleaseBackups { .. }))
+        || matches!(PinCommand::unpack(payload), Ok(PinCommand::ReleaseBackups { .. }))
 }
 
 /// Mends a row of the Iceberg catalog, and plans its job anew. Leaves any other row. No moment

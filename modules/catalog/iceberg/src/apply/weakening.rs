@@ -8,7 +8,7 @@ use crate::format::refusal::Refusal;
 use crate::state::keys::OWNERS;
 use crate::state::model::{Definition, Object, Place, Properties};
 use crate::state::owners::Role;
-use crate::state::owners::homes::{Home, Homes};
+use crate::state::owners::path_owners::{PathOwner, PathOwners};
 use crate::state::rules::Switches;
 use crate::state::rules::blinding::{Blinded, METRICS};
 use crate::state::rules::rows::{NOT_NULL, ROWS};
@@ -41,10 +41,10 @@ impl Change<'_> {
         }
         // Only an administrator can choose a folder that other tables may use.
         let folders = OWNERS.get(self.store, &table.id).map(|it| it.folders).unwrap_or_default();
-        let homes = Homes::of_table(self.store, table);
-        let is_shared = folders
-            .iter()
-            .any(|it| it.role == Role::Metadata && homes.of_folder(&it.url) == Home::Shared);
+        let path_owners = PathOwners::of_table(self.store, table);
+        let is_shared = folders.iter().any(|it| {
+            it.role == Role::Metadata && path_owners.of_folder(&it.url) == PathOwner::Shared
+        });
         let rule = [ROWS, NOT_NULL]
             .into_iter()
             .find(|it| it.value_for(&switches, &after.properties).is_some());

@@ -19,7 +19,7 @@ pub fn confined(
     evaluation: Evaluation<Command>,
     asked: Option<Ways>,
 ) -> Result<Evaluation<BranchCommand>, Refusal> {
-    let Branch { id, number, ref home, .. } = branched.branch;
+    let Branch { id, number, ref warehouse_location, .. } = branched.branch;
     let wrap = |command: Command| {
         admit(branched, &command.action)?;
         let command = Box::new(command);
@@ -39,7 +39,7 @@ pub fn confined(
                 Then::Command(command) => Then::Command(wrap(command)?),
             };
             // The host knows only the folder of the lake.
-            owned.fill(home.clone());
+            owned.fill(warehouse_location.clone());
             Evaluation::Write(Writing { claims, owned, documents, then })
         }
     })

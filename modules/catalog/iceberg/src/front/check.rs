@@ -8,6 +8,7 @@ use crate::shared::check::{Audit, Verdict, decoded, decoded_key, ensure, unknown
 use crate::shared::keys::tag;
 use crate::shared::names::fold;
 use crate::state::appends::Counts;
+use crate::state::client_settings::Mark;
 use crate::state::history::notes::{Branches, Note};
 use crate::state::keys::{
     DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
@@ -19,7 +20,6 @@ use crate::state::model::{
 use crate::state::outcome::Outcome;
 use crate::state::restore::model::{RESTORES, Restore, Stored};
 use crate::state::rules::refusals::Kept;
-use crate::state::steering::Mark;
 use crate::state::webhooks::Webhook;
 use crate::state::webhooks::parts::Run;
 
@@ -107,8 +107,8 @@ impl<'a> Check<'a> {
             tag::TABLE_REFS => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
             tag::BACKUPS..=tag::RETIRED
             | tag::UNREGISTERED
-            | tag::ENDED_LIVES
-            | tag::SAVED_LIVES => self.row_of_holds(tag, key, value),
+            | tag::ENDED_INCARNATIONS
+            | tag::SAVED_INCARNATIONS => self.row_of_holds(tag, key, value),
             _ => unknown_tag(tag),
         }
     }

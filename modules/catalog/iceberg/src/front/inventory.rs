@@ -18,7 +18,7 @@ use crate::shared::calendar::timestamp_text;
 use crate::shared::changes::DATABASE;
 use crate::shared::draft::Draft;
 use crate::shared::grants::Access;
-use crate::state::holds::{UNREGISTERED, lives, sharing};
+use crate::state::holds::{UNREGISTERED, incarnations, sharing};
 use crate::state::keys::{
     DEFINITIONS, DROPPED, DROPPED_PLACES, Levels, NAMESPACES, OBJECTS, OWNERS, WAREHOUSES,
     is_attached,
@@ -137,7 +137,7 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
 /// Returns the row of `warehouse_folders` for the folder of all branches of a catalog. The row is
 /// that of a staged table, so a clean that knows no branches deletes nothing there.
 pub(crate) fn folder_of_branches(store: &dyn ReadStore, of: &Warehouse) -> Option<Vec<Value>> {
-    lives::exist(store, of.id).then(|| {
+    incarnations::exist(store, of.id).then(|| {
         let names = [&*of.name, &of.name, "TABLE", "STAGED", "BRANCHES", &root(&of.location)];
         let rest = [Value::Null, Value::Int(cleans_catalog(store, of).into()), "OWN".into()];
         names.into_iter().map(Value::from).chain(rest).collect()

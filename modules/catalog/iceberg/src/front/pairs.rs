@@ -137,7 +137,7 @@ impl Comparison<'_> {
             (None, None) => return None,
             (None, Some(_)) => "created",
             (Some(was), None) => match after.namesake(was) {
-                Some(heir) if before.find(heir.object.id).is_none() => return None,
+                Some(successor) if before.find(successor.object.id).is_none() => return None,
                 _ => "dropped",
             },
             (Some(was), Some(new)) if is_same(was, new) => return None,

@@ -8,13 +8,13 @@ use crate::format::metadata::checked::short;
 use crate::format::metadata::columns;
 use crate::format::names::dotted;
 use crate::shared::grants::Access;
+use crate::state::client_settings::{self, CHECKED};
 use crate::state::keys::{DEFINITIONS, OBJECTS, WAREHOUSES, live_namespace};
 use crate::state::model::{Kind, Object};
 use crate::state::rules::judge::plain;
 use crate::state::rules::{
     CHANGED_BYTES_MAX, CHANGED_MAX, FullCase, FullRule, Judge, Operation, Side, Switches, rows,
 };
-use crate::state::steering::{self, CHECKED};
 
 /// The name of the list. Its columns are the table, the effect and the reason.
 pub const NAME: &str = quorate_guest::contract::table::UPGRADE_EFFECTS.1;
@@ -68,7 +68,7 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<Tried> {
     if may_have_more && !CHECKED.contains(store, &table.id) {
         add("not checked", "only its metadata file has all its properties");
     }
-    for setting in steering::remove(&warehouse, properties) {
+    for setting in client_settings::remove(&warehouse, properties) {
         add("changed", &format!("the next append removes the client setting {}", short(&setting)));
     }
 

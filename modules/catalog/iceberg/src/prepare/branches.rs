@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::Scope;
 use super::metadata::Metadata;
 use crate::apply::branches::run::check_properties;
-use crate::format::branches::life_of;
+use crate::format::branches::incarnation_of;
 use crate::format::folders;
 use crate::format::metadata::Commit;
 use crate::format::metadata::properties::PATHS;
@@ -45,15 +45,16 @@ impl<'a> Scope<'a> {
     pub(super) fn was_merged(&self, branch: &Branch, table: &Object, commit: &Commit<'_>) -> bool {
         let added = commit.valid_snapshots();
         let is_known = |id| SNAPSHOTS.contains(self.store, &(table.history.0, id));
-        let is_earlier = |list: &String| !list.contains(&branch.life);
+        let is_earlier = |list: &String| !list.contains(&branch.incarnation);
         let list = added.first().and_then(|(_, list)| list.as_deref());
-        let life = list.and_then(|it| life_of(&branch.name, it)).filter(|it| *it != branch.number);
-        // A replay gives the rows another snapshot, so only the life of the commit can tell.
-        let requests = life.and_then(|number| layer::requests(self.store, number, table.id));
+        let incarnation =
+            list.and_then(|it| incarnation_of(&branch.name, it)).filter(|it| *it != branch.number);
+        // A replay gives the rows another snapshot, so only the incarnation of the commit can tell.
+        let requests = incarnation.and_then(|number| layer::requests(self.store, number, table.id));
         if requests.is_some_and(|all| all.contains(&commit.fingerprint(self.context.caller.id))) {
             return true;
         }
-        branch.previous.or(life).is_some()
+        branch.previous.or(incarnation).is_some()
             && !added.is_empty()
             && added.iter().all(|(one, list)| list.iter().any(is_earlier) && is_known(one.id))
     }

@@ -20,7 +20,7 @@ use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 use super::appends::{self, Appends, Checked, Company, Halt, Merged};
 use super::branches::{deletes, fence, no_removal};
 use super::evidence::Cause;
-use super::expiry::stayed;
+use super::expiry::retained_snapshots;
 use super::finish::{Finished, Results};
 use super::metadata::Metadata;
 use super::rows::RowChange;
@@ -36,13 +36,13 @@ use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
 use crate::state::branches::{self, Branch};
+use crate::state::client_settings;
 use crate::state::command::Action;
 use crate::state::holds::former::pinned;
 use crate::state::holds::list::Hold;
 use crate::state::keys::RECENT;
 use crate::state::maintenance::settings::{self, SWITCH};
 use crate::state::model::{Kind, Object, Properties, Warehouse};
-use crate::state::steering;
 use crate::state::{holds, keys, moments, owners};
 
 /// The privileges of which a caller needs one for any update.
@@ -135,7 +135,7 @@ impl Scope<'_> {
         let mut warehouse = self.warehouse(warehouse)?;
         let branch = branches::of(self.store, &warehouse);
         // A fork lies outside of the folder that a branch shows as its warehouse.
-        branch.iter().for_each(|branch| warehouse.location.clone_from(&branch.home));
+        branch.iter().for_each(|branch| warehouse.location.clone_from(&branch.warehouse_location));
         let (warehouse, branch) = (&warehouse, branch.as_ref());
         let table = (kind == Kind::Table).then(|| Appends::of(self, (warehouse, object), company));
         let appends = table.as_ref();
@@ -309,7 +309,11 @@ impl<'r> Committing<'r> {
         let (mut new, needs) = self.change(source.metadata).map_err(|stop| {
             if self.is_repetition(source.metadata, &stop) { CommitStop::Repeated } else { stop }
         })?;
-        steering::check(self.warehouse, Some(source.metadata.properties()), new.properties())?;
+        client_settings::check(
+            self.warehouse,
+            Some(source.metadata.properties()),
+            new.properties(),
+        )?;
         if let Some(branch) = self.branch {
             fence((branch, self.object), source.metadata, &mut new)?;
         }
@@ -334,11 +338,13 @@ impl<'r> Committing<'r> {
         let findings = self.scope.check_rows(&change)?;
         lists.extend(self.copy_deletes(old, table, random)?);
         let earlier = self.keep(old, table)?;
-        let stayed = stayed(self.object, self.commit, table)?;
+        let retained_snapshots = retained_snapshots(self.object, self.commit, table)?;
         let effects = Effects { appended, earlier, warnings, ..common };
         let results = Results { effects, findings, deletes: checked.deletes, documents: lists };
         let mut finished = self.write(source, &new, results, random)?;
-        stayed.iter().for_each(|stayed| finished.swap.summary.carry(stayed));
+        retained_snapshots
+            .iter()
+            .for_each(|retained_snapshots| finished.swap.summary.carry(retained_snapshots));
         Ok(finished.into())
     }
 

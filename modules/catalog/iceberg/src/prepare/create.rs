@@ -9,11 +9,11 @@ use crate::format::metadata::{Effects, NewTable, NewView, Origin, Table};
 use crate::format::names::check_name;
 use crate::format::random::Random;
 use crate::format::refusal::Refusal;
+use crate::state::client_settings;
 use crate::state::command::{Action, Swap, Target};
 use crate::state::given::{given, with_given};
 use crate::state::model::Kind;
 use crate::state::owners::databases;
-use crate::state::steering;
 
 /// The size of the metadata of a staged table that its command contains, in bytes. Longer metadata
 /// is a document beside the folder of the table, which Trino wants empty.
@@ -82,7 +82,7 @@ impl Scope<'_> {
         let effects = with_origin(request.location.as_ref());
         let location = self.new_location(place, request.location.take(), &name, &mut random)?;
         let view = Metadata::View(request.build(&location, &random.uuid(), self.now_ms())?);
-        steering::check(&place.warehouse, None, view.properties())?;
+        client_settings::check(&place.warehouse, None, view.properties())?;
         let next = created(self, place, name, &view, Cause::Document, &mut random)?;
         Ok(next.commit(effects, Vec::new()))
     }
@@ -98,9 +98,9 @@ impl Scope<'_> {
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
         request.properties = with_given(given(&place.warehouse), request.properties);
         let mut table = request.build(&location, &random.uuid(), self.now_ms())?;
-        steering::check(&place.warehouse, None, &table.properties)?;
+        client_settings::check(&place.warehouse, None, &table.properties)?;
         // The answer to a staging is not made from a document.
-        steering::remove(&place.warehouse, &mut table.properties);
+        client_settings::remove(&place.warehouse, &mut table.properties);
         let folders = folders::empty_folders(&table.location);
         Ok((table, folders))
     }

@@ -10,7 +10,7 @@ use super::metadata::Metadata;
 use super::source::Source;
 use super::{Place, Scope, appends};
 use crate::format::metadata::properties::may_delete_files;
-use crate::format::metadata::stayed::Stayed;
+use crate::format::metadata::retained_snapshots::RetainedSnapshots;
 use crate::format::metadata::{
     Cleanup, Commit, Effects, Expiry, Need, Needed, Table, snapshots_of,
 };
@@ -32,15 +32,15 @@ type Planned = (Round, Vec<(String, Vec<u8>)>);
 
 /// Returns the snapshots that are still in `new` although a commit removes them, if there are any.
 /// Fails then for a client that may delete their files.
-pub(super) fn stayed(
+pub(super) fn retained_snapshots(
     table: &Object,
     commit: &Commit<'_>,
     new: &Table<'_>,
-) -> Result<Option<Stayed>, Refusal> {
-    let stayed = Stayed::of(commit, new);
-    let Some(id) = stayed.ids.first() else { return Ok(None) };
+) -> Result<Option<RetainedSnapshots>, Refusal> {
+    let retained_snapshots = RetainedSnapshots::of(commit, new);
+    let Some(id) = retained_snapshots.ids.first() else { return Ok(None) };
     if commit.cleanup != Cleanup::Named {
-        return Ok(Some(stayed));
+        return Ok(Some(retained_snapshots));
     }
     let message = format!(
         "Cannot remove snapshot {id} of {}: a tag, a branch, a backup or history.retention of the \

@@ -6,7 +6,7 @@ use crate::format::metadata::properties::METADATA_PATH;
 use crate::format::metadata::{Commit, Table};
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::{branches, folders};
-use crate::state::owners::homes::{Home, Homes};
+use crate::state::owners::path_owners::{PathOwner, PathOwners};
 
 impl Scope<'_> {
     /// Checks the new snapshots of a commit whose result is `table`. A new table has no `id`.
@@ -16,25 +16,25 @@ impl Scope<'_> {
         table: &Table<'_>,
         commit: &Commit<'_>,
     ) -> Result<(), Refusal> {
-        let mut homes = Homes::of_id(self.store, id);
+        let mut path_owners = PathOwners::of_id(self.store, id);
         // `apply` decides whether the table gets the folders that this commit names.
         for folder in named_folders(table) {
             // Only a merge tells the forks of one table apart.
-            homes.add(if branches::is_in_fork(&folder) {
+            path_owners.add(if branches::is_in_fork(&folder) {
                 folders::parent(&folder)
             } else {
                 &folder
             });
         }
         for (snapshot, _, file) in commit.named_files() {
-            let place = match homes.of_file(&file) {
-                Home::Exclusive
-                | Home::Inherited
-                | Home::Claimed
-                | Home::Shared
-                | Home::Unowned => continue,
-                Home::Unknown => "one of too many different locations",
-                Home::Foreign => "the location of another table",
+            let place = match path_owners.of_file(&file) {
+                PathOwner::Exclusive
+                | PathOwner::Inherited
+                | PathOwner::Claimed
+                | PathOwner::Shared
+                | PathOwner::Unowned => continue,
+                PathOwner::Unknown => "one of too many different locations",
+                PathOwner::Foreign => "the location of another table",
             };
             let message = format!(
                 "The manifest list of snapshot {snapshot} lies in {place}. Nothing was changed. \

@@ -11,10 +11,10 @@ use crate::format::metadata::{Effects, Path, Schema, Size, Summary, Table, View,
 use crate::format::random::{Random, parse_uuid};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
+use crate::state::client_settings;
 use crate::state::command::{Swap, Target};
 use crate::state::model::{Kind, Pointer, Properties, Warehouse};
 use crate::state::moments::shown::check_unfenced;
-use crate::state::steering;
 
 /// The advice for a document that is too large.
 pub const SHRINK: &str =
@@ -202,12 +202,12 @@ impl<'a> Metadata<'a> {
     }
 
     /// Returns this content without the properties that steer clients, if it has any.
-    pub(super) fn without_steering(&self, warehouse: &Warehouse) -> Option<(Self, Checked)> {
-        if steering::found(warehouse, self.properties()).is_empty() {
+    pub(super) fn without_client_settings(&self, warehouse: &Warehouse) -> Option<(Self, Checked)> {
+        if client_settings::found(warehouse, self.properties()).is_empty() {
             return None;
         }
         let mut new = self.clone();
-        let names = steering::remove(warehouse, new.properties_mut());
+        let names = client_settings::remove(warehouse, new.properties_mut());
         Some((new, Checked::without(&names)))
     }
 
@@ -223,7 +223,7 @@ impl<'a> Metadata<'a> {
         before: Before<'_, 'a>,
         random: &mut Random,
     ) -> Result<NextDocument, Refusal> {
-        if let Some((new, proof)) = self.without_steering(warehouse) {
+        if let Some((new, proof)) = self.without_client_settings(warehouse) {
             return Ok(new.swap(warehouse, target, number, before, random)?.carrying(&proof));
         }
         // The comparison comes first, so that its memory is free again for the document.
@@ -290,7 +290,7 @@ impl<'a> Metadata<'a> {
         new.chain(moved).try_for_each(|url| check_unfenced(warehouse, url))?;
         let (uuid, mut summary) = (self.uuid().to_owned(), self.summary(old)?);
         summary.facts.get_or_insert_default();
-        if steering::found(warehouse, self.properties()).is_empty() {
+        if client_settings::found(warehouse, self.properties()).is_empty() {
             summary.carry(&Checked::without(&[]));
         }
         let location = Spelling::of(self.location()).write(&metadata.normal());

@@ -10,7 +10,7 @@ use crate::format::folders;
 use crate::format::metadata::Table;
 use crate::format::refusal::{Reason, Refusal};
 use crate::state::model::{Kind, Object};
-use crate::state::owners::homes::{Home, Homes, Located};
+use crate::state::owners::path_owners::{Located, PathOwner, PathOwners};
 
 /// The size of a manifest list that is parsed, and of a manifest that is read past the cache.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -47,8 +47,8 @@ impl Probe<'_> {
             if !self.was_away || self.source.kind == Kind::View {
                 return Ok(None);
             }
-            return match is_empty(scope.documents, &self.home()) {
-                None => Ok(Some(survey(scope.store, &self.home()))),
+            return match is_empty(scope.documents, &self.probe_location()) {
+                None => Ok(Some(survey(scope.store, &self.probe_location()))),
                 Some(true) => Err(gone(document)),
                 Some(false) => Ok(None),
             };
@@ -82,18 +82,22 @@ impl Probe<'_> {
     }
 
     /// Returns the folder of the metadata file in normal form.
-    fn home(&self) -> String {
+    fn probe_location(&self) -> String {
         folders::parent(&self.source.metadata.normal()).to_owned()
     }
 
     /// Returns a location in normal form, if it is in a folder of the table.
     fn own(&self, scope: &Scope<'_>, location: &str) -> Option<String> {
-        let mut homes = Homes::of_table(scope.store, self.source);
-        homes.add(&self.home());
-        let Located { url, home } = homes.locate(location)?;
-        match home {
-            Home::Exclusive | Home::Inherited => Some(url),
-            Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => None,
+        let mut path_owners = PathOwners::of_table(scope.store, self.source);
+        path_owners.add(&self.probe_location());
+        let Located { url, owner } = path_owners.locate(location)?;
+        match owner {
+            PathOwner::Exclusive | PathOwner::Inherited => Some(url),
+            PathOwner::Claimed
+            | PathOwner::Shared
+            | PathOwner::Unowned
+            | PathOwner::Unknown
+            | PathOwner::Foreign => None,
         }
     }
 }

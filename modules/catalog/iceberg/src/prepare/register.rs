@@ -15,12 +15,12 @@ use crate::format::metadata::{
 use crate::format::names::{check_name, document_number};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
+use crate::state::client_settings;
 use crate::state::command::{Action, Swap, Target};
 use crate::state::given::given;
 use crate::state::keys;
 use crate::state::model::{Kind, Object, Pointer, Properties};
 use crate::state::rules::{self, Switches};
-use crate::state::steering;
 
 /// The number of values in a registered document. Real ones of the largest size have two thirds.
 const VALUES_MAX: usize = 24_000_000;
@@ -142,7 +142,7 @@ impl Scope<'_> {
     /// Removes the properties that a registration does not take over, and returns their names.
     fn leave_out(&self, place: &Place, all: &mut Properties, is_import: bool) -> Vec<String> {
         let Place { warehouse, namespace } = place;
-        let mut names = steering::remove(warehouse, all);
+        let mut names = client_settings::remove(warehouse, all);
         let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
         let [defaults, _] = given(warehouse);
         let is_exception = |name: &String, value: &mut String| {

@@ -1,12 +1,13 @@
 //! Checks the rows that a change brings into `main`, from the statistics in manifests.
 //!
 //! This file decides what is tested, [`inspection`] finds the files and their verdicts, and
-//! [`shelf`] reads. The findings travel with the summary to the rules in `state/rules/rows.rs`.
+//! [`manifest_reader`] reads. The findings travel with the summary to the rules in
+//! `state/rules/rows.rs`.
 
 use std::collections::BTreeSet;
 
 use self::inspection::Inspection;
-use self::shelf::Shelf;
+use self::manifest_reader::ManifestReader;
 use super::appends::Halt;
 use super::{Place, Prepared, Scope};
 use crate::format::metadata::{Schema, Table};
@@ -22,8 +23,8 @@ use crate::state::rules::provenance::was_logged_here;
 use crate::state::rules::rows::{NOT_NULL, ROWS, STATISTICS, inherited, invalid};
 
 mod inspection;
+pub(super) mod manifest_reader;
 mod moves;
-pub(super) mod shelf;
 
 /// The number of columns whose statistics rules get. Java's writers keep as many by default.
 const DESCRIBED_MAX: usize = 100;
@@ -118,13 +119,13 @@ impl Scope<'_> {
             tightened = required(&|leaf| not_null && !filled.contains(&leaf.id));
         }
 
-        let shelf = &mut Shelf::new(self, change);
+        let manifest_reader = &mut ManifestReader::new(self, change);
         let is_known = |id| change.object.is_some_and(|it| was_logged_here(self.store, it, id));
         if let Some(arrivals) = Inspection::of_arrivals(old, new, is_known)? {
             let (tests, misfit) = tests_of(&terms, &schema);
             let described = describes.then(|| &all[..all.len().min(DESCRIBED_MAX)]);
             let groups = [tests, required(&|_| not_null)];
-            let ([rows, nulls], statistics) = arrivals.run(shelf, &groups, described)?;
+            let ([rows, nulls], statistics) = arrivals.run(manifest_reader, &groups, described)?;
             found.rows.add(misfit);
             found.rows.add(rows);
             found.not_null = nulls;
@@ -140,7 +141,7 @@ impl Scope<'_> {
         let groups = [renamed, tightened, further, required(&|_| next_not_null && !not_null)];
         if let Some(whole) = Inspection::of_arrivals(None, new, is_known)? {
             let ([rows, nulls, present_rows, present_not_null], _) =
-                whole.run(shelf, &groups, None)?;
+                whole.run(manifest_reader, &groups, None)?;
             found.rows.add(rows);
             found.not_null.add(nulls);
             found = Findings { present_rows, present_not_null, ..found };

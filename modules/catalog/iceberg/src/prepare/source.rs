@@ -115,7 +115,7 @@ impl<'a> Scope<'a> {
         new: &Metadata<'m>,
         random: &mut Random,
     ) -> Passed<NextDocument> {
-        if let Some((new, proof)) = new.without_steering(warehouse) {
+        if let Some((new, proof)) = new.without_client_settings(warehouse) {
             return Ok(self.exchange((warehouse, object), source, &new, random)?.carrying(&proof));
         }
         let mut next = self.next_document((warehouse, object), source, new, random)?;

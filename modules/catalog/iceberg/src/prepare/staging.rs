@@ -12,11 +12,11 @@ use super::{Place, Prepared, Scope};
 use crate::format::metadata::{Commit, Effects, Origin};
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
+use crate::state::client_settings;
 use crate::state::given::given;
 use crate::state::keys;
 use crate::state::model::Kind;
 use crate::state::outcome::LIFETIME_US;
-use crate::state::steering;
 
 impl Scope<'_> {
     /// Creates a table from the updates of a commit.
@@ -48,7 +48,7 @@ impl Scope<'_> {
         let location = self.new_location(place, None, name, random)?;
         let given = given(&place.warehouse);
         let mut table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
-        steering::check(&place.warehouse, None, &table.properties)?;
+        client_settings::check(&place.warehouse, None, &table.properties)?;
         // The files of a snapshot are written already, and cannot move to a branch.
         if !commit.adds_snapshots() {
             let mut wanted = Some(std::mem::take(&mut table.location));

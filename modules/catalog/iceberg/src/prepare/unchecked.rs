@@ -10,9 +10,9 @@ use crate::format::random::Random;
 use crate::format::refusal::Refusal;
 use crate::format::{branches, folders};
 use crate::shared::digest::digest;
+use crate::state::client_settings::{self, CHECKED, Mark};
 use crate::state::keys::DEFINITIONS;
 use crate::state::model::{Object, Pointer};
-use crate::state::steering::{self, CHECKED, Mark};
 
 /// The document that a client gets.
 pub(crate) enum Served {
@@ -42,20 +42,20 @@ impl Scope<'_> {
         }
         let catalog = &self.warehouse(catalog)?;
         let defined = mark.and_then(|_| DEFINITIONS.get(self.store, &object.id));
-        if defined.is_some_and(|it| steering::found(catalog, &it.properties).is_empty()) {
+        if defined.is_some_and(|it| client_settings::found(catalog, &it.properties).is_empty()) {
             return Ok(Served::Stored);
         }
         let outlined = self.outlined(object);
         let thin = outlined.and_then(|(outline, held)| outline.thin(&held, Wanted::default()));
         let thin = thin.as_ref().and_then(|thin| thin.table());
-        if thin.is_some_and(|table| steering::found(catalog, &table.properties).is_empty()) {
+        if thin.is_some_and(|table| client_settings::found(catalog, &table.properties).is_empty()) {
             return Ok(Served::Stored);
         }
         let Some(json) = self.metadata(&object.metadata)? else {
             return Ok(Served::Read(self.to_read(object)));
         };
         let mut new = Metadata::parse(object.kind, &json).map_err(|why| damaged(object, &why))?;
-        if steering::remove(catalog, new.properties_mut()).is_empty() {
+        if client_settings::remove(catalog, new.properties_mut()).is_empty() {
             return Ok(Served::Stored);
         }
         let stored = &object.metadata.location;

@@ -11,10 +11,10 @@ use quorate_avro::manifests::File;
 use super::Scope;
 use super::appends::Halt;
 use super::rows::RowChange;
-use super::rows::shelf::{Shelf, file_name};
+use super::rows::manifest_reader::{ManifestReader, file_name};
 use crate::format::appends::name_of;
 use crate::format::metadata::Commit;
-use crate::format::metadata::annex::Deletes;
+use crate::format::metadata::summary_extension::Deletes;
 use crate::format::refusal::{Reason, Refusal};
 
 /// The endings of delete files of format 2, several of which may name one data file.
@@ -34,7 +34,7 @@ pub(super) fn check(
 ) -> Result<Vec<String>, Halt> {
     let table = change.new;
     let mut warnings = Vec::new();
-    let mut shelf = None;
+    let mut manifest_reader = None;
     for (facts, list) in commit.valid_snapshots() {
         let id = facts.id;
         // The check of appends proves that an append keeps all manifests.
@@ -46,7 +46,11 @@ pub(super) fn check(
         let Some((old, new)) = parent.list().zip(list).filter(|_| !is_plain) else {
             continue;
         };
-        match revived(shelf.get_or_insert_with(|| Shelf::new(scope, change)), &old, &new) {
+        match revived(
+            manifest_reader.get_or_insert_with(|| ManifestReader::new(scope, change)),
+            &old,
+            &new,
+        ) {
             Ok(None) => {}
             Ok(Some(file)) => {
                 let message = format!(
@@ -68,15 +72,19 @@ pub(super) fn check(
 }
 
 /// Returns the name of a data file in the list `new` that has a vector only in the list `old`.
-fn revived(shelf: &mut Shelf<'_>, old: &String, new: &String) -> Result<Option<String>, Stop> {
-    shelf.fetch([(old, None), (new, None)]).map_err(Stop::Halted)?;
-    let before = shelf.names(old).map_err(Stop::Unreadable)?;
-    let after = shelf.names(new).map_err(Stop::Unreadable)?;
+fn revived(
+    manifest_reader: &mut ManifestReader<'_>,
+    old: &String,
+    new: &String,
+) -> Result<Option<String>, Stop> {
+    manifest_reader.fetch([(old, None), (new, None)]).map_err(Stop::Halted)?;
+    let before = manifest_reader.names(old).map_err(Stop::Unreadable)?;
+    let after = manifest_reader.names(new).map_err(Stop::Unreadable)?;
     let is_gone = |it: &Entry| !after.contains(&name_of(&it.path));
     let is_new = |it: &Entry| !before.contains(&name_of(&it.path));
     let mut lost = BTreeSet::new();
     visit(
-        shelf,
+        manifest_reader,
         old,
         |it| !it.is_data() && is_gone(it),
         |file| {
@@ -86,7 +94,7 @@ fn revived(shelf: &mut Shelf<'_>, old: &String, new: &String) -> Result<Option<S
     )?;
     if !lost.is_empty() {
         visit(
-            shelf,
+            manifest_reader,
             new,
             |it| !it.is_data() && is_new(it),
             |file| {
@@ -101,14 +109,14 @@ fn revived(shelf: &mut Shelf<'_>, old: &String, new: &String) -> Result<Option<S
     // the reading of all others.
     let mut elsewhere = lost.clone();
     visit(
-        shelf,
+        manifest_reader,
         old,
         |it| it.is_data() && is_gone(it),
         |file| _ = elsewhere.remove(&name_of(&file.path)),
     )?;
     let mut found = None;
     visit(
-        shelf,
+        manifest_reader,
         new,
         |it| it.is_data() && (is_new(it) || !elsewhere.is_empty()),
         |file| {
@@ -122,13 +130,13 @@ fn revived(shelf: &mut Shelf<'_>, old: &String, new: &String) -> Result<Option<S
 
 /// Visits the live files in the chosen manifests of a list.
 fn visit(
-    shelf: &mut Shelf<'_>,
+    manifest_reader: &mut ManifestReader<'_>,
     list: &str,
     chooses: impl Fn(&Entry) -> bool,
     mut each: impl FnMut(File),
 ) -> Result<(), Stop> {
-    let manifests = shelf.list(list, chooses).map_err(Stop::Unreadable)?;
-    shelf.fetch(manifests.iter().map(|it| (&it.path, it.bytes))).map_err(Stop::Halted)?;
-    let read = |manifest| shelf.files(manifest, &BTreeSet::new(), &mut each);
+    let manifests = manifest_reader.list(list, chooses).map_err(Stop::Unreadable)?;
+    manifest_reader.fetch(manifests.iter().map(|it| (&it.path, it.bytes))).map_err(Stop::Halted)?;
+    let read = |manifest| manifest_reader.files(manifest, &BTreeSet::new(), &mut each);
     manifests.iter().try_for_each(read).map_err(Stop::Unreadable)
 }

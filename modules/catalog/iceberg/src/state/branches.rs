@@ -1,14 +1,14 @@
 //! Branches of a whole catalog. A branch is a tag and a layer of changed rows.
 //!
 //! [`Branched`] reads the layer, and else the catalog at the moment of the tag. So the code for the
-//! lake serves a branch unchanged. A *life* of a branch lasts until the next merge, and has its own
-//! layer and folders. `docs/internals/branches.md` has the design.
+//! lake serves a branch unchanged. A *incarnation* of a branch lasts until the next merge, and has
+//! its own layer and folders. `docs/internals/branches.md` has the design.
 //!
 //! | tag | key | value |
 //! |---|---|---|
 //! | 150 | warehouse id, name | [`Branch`] |
 //! | 151 | id of the branch, the same again | index of tag 150 |
-//! | 152 | number of a life, changed key | the value on the branch, if any |
+//! | 152 | number of an incarnation, changed key | the value on the branch, if any |
 //! | 153 | `0` | never stored: [`Branched`] answers with its [`Branch`] |
 //! | 159 | `0` | only within a layer: its size in bytes |
 
@@ -66,18 +66,22 @@ impl Branch {
 
     /// Returns the folder for the tables and views that the branch creates.
     pub fn new_folder(&self) -> String {
-        folders::of_new(&self.home, &self.life)
+        folders::of_new(&self.warehouse_location, &self.incarnation)
     }
 
     /// Returns the location that a table or view of the lake has on the branch.
     pub fn fork_folder(&self, object: &Object) -> String {
-        format!("{}/{}", folders::of_table(&self.home, object.id, &object.uuid), self.life)
+        format!(
+            "{}/{}",
+            folders::of_table(&self.warehouse_location, object.id, &object.uuid),
+            self.incarnation
+        )
     }
 
     /// Returns whether a client names a folder that only the lake could give out.
     pub fn is_of_lake(&self, location: &str) -> bool {
-        let is_free = |url: &str| folders::check_outside(&self.home, url).is_ok();
-        resolve(location).is_ok_and(|url| is_in(&url, &self.home) && is_free(&url))
+        let is_free = |url: &str| folders::check_outside(&self.warehouse_location, url).is_ok();
+        resolve(location).is_ok_and(|url| is_in(&url, &self.warehouse_location) && is_free(&url))
     }
 
     /// Returns whether the branch has written the document of a table or view.

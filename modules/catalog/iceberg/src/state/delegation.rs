@@ -15,12 +15,12 @@ use quorate_guest::store::prefix_end;
 use quorate_guest::{BodyPart, Codec as _, Delegation, HttpRequest, KeyScope, percent_encode};
 use quorate_sql::ObjectPrivilege;
 
+use super::client_settings::PATH_STYLE;
 use super::holds::UNREGISTERED;
 use super::keys::{NAMESPACES, OWNERS, STAGED, WAREHOUSES};
 use super::model::{Kind, Object, Place, Warehouse};
 use super::owners::{self, Holder, Part};
 use super::rules::{Switches, merge_only};
-use super::steering::PATH_STYLE;
 use super::{branches, creators};
 use crate::format::folders::{Spelling, is_in};
 use crate::format::names::encode_levels;
@@ -144,8 +144,9 @@ impl Keys {
         let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
         keys.writes = keys.writes && (keys.is_on_branch || !is_protected(access, &place, object));
         let branch = branches::of(access.store, &place.warehouse);
-        let home = branch.map_or(place.warehouse.location, |branch| branch.home);
-        keys.folders.extend(owners::own_paths(access.store, object.id, &home));
+        let warehouse_location =
+            branch.map_or(place.warehouse.location, |branch| branch.warehouse_location);
+        keys.folders.extend(owners::own_paths(access.store, object.id, &warehouse_location));
         if keys.is_on_branch {
             let is_open = |url: &str| may_inherit(access, place.warehouse.id, object, url);
             keys.folders.retain(|url| *url == object.location || is_open(url));

@@ -18,7 +18,7 @@ use quorate_guest::{Table, WriteStore, codec, versioned};
 
 use self::ledger::{LEDGERS, Ledger};
 use self::retired::Retired;
-use self::sharing::{Sharing, TENURES};
+use self::sharing::{FOLDER_SHARINGS, Sharing};
 use super::command::Command;
 use super::command::Ways;
 use super::maintenance::model::Lease;
@@ -30,9 +30,9 @@ use crate::shared::keys::tag;
 use crate::shared::model::Stamp;
 
 pub mod former;
+pub mod incarnations;
 pub mod ledger;
 pub mod list;
-pub mod lives;
 pub mod retired;
 pub mod sharing;
 
@@ -75,7 +75,7 @@ versioned!(struct WarehouseHolds { 1 = { take_overs, trusts_names } });
 /// A command that concerns the holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "a request has one command")]
-pub enum Care {
+pub enum PinCommand {
     /// Runs a change with the facts that its evaluation has found.
     Observed { command: Command, seen: Observed },
     /// Keeps the moment of this command in all warehouses, for a time or until it is released.
@@ -94,7 +94,7 @@ pub enum Care {
     Offer { worker: String, offer: Offer },
 }
 // A release is also the payload of a job, so its tag differs from those of all other jobs.
-codec!(enum Care {
+codec!(enum PinCommand {
     0 = Observed { command, seen },
     1 = HoldBackup { for_us },
     2 = HoldWarehouse { warehouse, is_held },
@@ -136,9 +136,9 @@ impl From<FirstObserved> for Observed {
 /// Passes the holds of a dropped table on to the table `id`, as which it is registered again.
 pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id: u64) {
     let Dropped { object, at, .. } = dropped;
-    let mut tenures = TENURES.get(store, &object.id).unwrap_or_default();
-    tenures.extend(TENURES.get(store, &id).unwrap_or_default());
-    TENURES.put(store, &id, &tenures);
+    let mut sharings = FOLDER_SHARINGS.get(store, &object.id).unwrap_or_default();
+    sharings.extend(FOLDER_SHARINGS.get(store, &id).unwrap_or_default());
+    FOLDER_SHARINGS.put(store, &id, &sharings);
     let both = [object.id, id].into_iter().flat_map(|id| retired::of(store, id));
     let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
     let all = both.chain([last]).collect();
@@ -164,7 +164,7 @@ pub fn forget(store: &mut dyn WriteStore, id: u64) {
     if UNREGISTERED.contains(store, &id) {
         UNREGISTERED.delete(store, &id);
     }
-    TENURES.delete(store, &id);
+    FOLDER_SHARINGS.delete(store, &id);
     LEDGERS.delete(store, &id);
     retired::save(store, id, Vec::new());
 }

@@ -1,4 +1,4 @@
-//! The life of a table or view: [`committed`], [`renamed`], [`dropped`], [`recovered`] and
+//! The incarnation of a table or view: [`committed`], [`renamed`], [`dropped`], [`recovered`] and
 //! [`forgotten`], whether a client, a restore, the drop of a database or a job causes it.
 //!
 //! `apply` decides whether an event may happen. Only this file writes its records and tells owners,
@@ -19,7 +19,7 @@ use super::maintenance::{due, reach};
 use super::model::{Commit, Definition, Dropped, DroppedPlace, Entry, Kind, Object, Place};
 use super::owners::{self, Holder, Owner, migration};
 use super::removal::{self, DroppedKey, RECOVERABLE_US, Removal};
-use super::rules::portrait::DEPARTURES;
+use super::rules::object_facts::DEPARTURES;
 use super::rules::structures::{self, STRUCTURES};
 use super::rules::{bindings, guards, inherited_bindings};
 use super::{history, moments};
@@ -27,7 +27,7 @@ use crate::format::metadata::Effects;
 use crate::format::refusal::Refusal;
 use crate::shared::grants;
 use crate::shared::model::Stamp;
-use crate::state::steering;
+use crate::state::client_settings;
 
 pub mod content;
 pub mod jobs;
@@ -91,7 +91,7 @@ pub fn committed(
         }
     }
     structures::record(store, id, summary);
-    steering::record(store, id, summary, after);
+    client_settings::record(store, id, summary, after);
     let none = Effects::default();
     let effects = summary.effects.as_ref().unwrap_or(&none);
     if old.is_some() && !is_replaced {
@@ -326,7 +326,7 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     DEFINITIONS.delete(store, &object.id);
     STRUCTURES.delete(store, &object.id);
     DEPARTURES.delete_prefix(store, &object.id);
-    steering::CHECKED.delete(store, &object.id);
+    client_settings::CHECKED.delete(store, &object.id);
     RECENT.delete(store, &object.id);
     inherited_bindings::INHERITED_BINDINGS.delete(store, &object.id);
     COUNTS.delete(store, &object.id);

@@ -60,7 +60,7 @@ impl Merge {
     }
 }
 
-/// Checks that the caller may end the life of a branch by a merge.
+/// Checks that the caller may end the incarnation of a branch by a merge.
 ///
 /// # Errors
 /// Fails if the caller has neither the right on the branch nor `ALTER` on the catalog.

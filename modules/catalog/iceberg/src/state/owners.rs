@@ -20,9 +20,9 @@ use crate::shared::keys::Tail;
 pub use crate::state::model::owner::{Folder, Holder, Owner, Part, Role, prefix};
 
 pub mod databases;
-#[doc(hidden)]
-pub mod homes;
 pub mod migration;
+#[doc(hidden)]
+pub mod path_owners;
 
 /// The number of owners that one search reads. Callers refuse a folder that overlaps with so many.
 pub const OVERLAPS_MAX: usize = 1000;

@@ -11,7 +11,7 @@ use super::holds::UNREGISTERED;
 use super::holds::sharing::{self, Sharing};
 use super::keys::OWNERS;
 use super::model::{Kind, Object, Warehouse};
-use super::owners::homes::{Home, Homes};
+use super::owners::path_owners::{PathOwner, PathOwners};
 use super::owners::{self, OVERLAPS_MAX, Owner, Part, databases, migration};
 use crate::format::folders::{self, is_in};
 use crate::format::refusal::{Reason, Refusal};
@@ -34,8 +34,8 @@ pub(crate) fn check(
         |why: &str| Err(Refusal::new(Reason::Denied, format!("Cannot read {file}: {why}")));
     check_ending(file)?;
     let owner = OWNERS.get(store, &table.id);
-    let homes = Homes::of_table(store, table);
-    if !homes.folders().any(|folder| is_in(folder, root) && is_in(file, folder)) {
+    let path_owners = PathOwners::of_table(store, table);
+    if !path_owners.folders().any(|folder| is_in(folder, root) && is_in(file, folder)) {
         return denied(
             "the file is in no location that the table has in its warehouse. Use a query engine",
         );
@@ -45,9 +45,13 @@ pub(crate) fn check(
     around.extend(owners::around(store, Part::Paths, file, floor));
     let others = around.iter().filter(|(_, id)| *id != table.id);
     let mut others = others.filter_map(|(_, id)| owners::find(store, *id));
-    let is_opened_by_keys = match homes.of_folder(folders::parent(file)) {
-        Home::Exclusive | Home::Inherited => true,
-        Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => false,
+    let is_opened_by_keys = match path_owners.of_folder(folders::parent(file)) {
+        PathOwner::Exclusive | PathOwner::Inherited => true,
+        PathOwner::Claimed
+        | PathOwner::Shared
+        | PathOwner::Unowned
+        | PathOwner::Unknown
+        | PathOwner::Foreign => false,
     };
     let is_open = if reads_all(access, warehouse.id) {
         others.all(|other| other.warehouse == warehouse.id || reads_all(access, other.warehouse))

@@ -39,8 +39,8 @@ pub(crate) mod lost;
 pub(crate) mod merge_only;
 mod naming;
 mod no_drop;
+pub(crate) mod object_facts;
 mod once;
-pub(crate) mod portrait;
 pub(crate) mod provenance;
 #[doc(hidden)]
 pub mod refusals;

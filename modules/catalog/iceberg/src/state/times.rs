@@ -8,8 +8,8 @@ use quorate_guest::Codec;
 use super::appends::Counts;
 use super::branches::Branch;
 use super::history::notes::Note;
+use super::holds::incarnations::{Ended, Saved};
 use super::holds::ledger::Ledger;
-use super::holds::lives::{Ended, Saved};
 use super::holds::retired::Retired;
 use super::holds::{BackupHold, WarehouseHolds};
 use super::maintenance::model::{NEVER, Order, Plan, Task};
@@ -66,8 +66,8 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::WAREHOUSE_HOLDS => Redating::row::<WarehouseHolds>,
         tag::LEDGERS => Redating::row::<Ledger>,
         tag::RETIRED => Redating::row::<Vec<Retired>>,
-        tag::ENDED_LIVES => Redating::row::<Ended>,
-        tag::SAVED_LIVES => Redating::row::<Saved>,
+        tag::ENDED_INCARNATIONS => Redating::row::<Ended>,
+        tag::SAVED_INCARNATIONS => Redating::row::<Saved>,
         tag::SNAPSHOT_NOTES => Redating::row::<Note>,
         tag::UNDO => return mended_undo(undo::split(key)?.0, undo::decoded(value), to),
         tag::LAYERS | tag::BRANCH_LAYERS => {
@@ -148,14 +148,15 @@ impl Dated for Stored {
 
 impl Dated for Saved {
     fn redate(&mut self, to: Redating) {
-        to.forget(&mut self.life.earlier_us);
+        to.forget(&mut self.incarnation.earlier_us);
     }
 }
 
 impl Dated for Branch {
     fn redate(&mut self, to: Redating) {
         if self.began.time_us > to.now_us {
-            // The life has begun at an unknown time, and so may name any file of earlier lives.
+            // The incarnation has begun at an unknown time, and so may name any file of earlier
+            // incarnations.
             self.file_age_us = to.now_us;
         }
         let stamps = [&mut self.at, &mut self.created, &mut self.began];

@@ -103,7 +103,7 @@ kinds! {
     68 = Structures, STRUCTURES;
     120 = Refusals, REFUSALS;
 
-    // The table in `iceberg/state/steering.rs`.
+    // The table in `iceberg/state/client_settings.rs`.
     69 = Checked, CHECKED;
 
     // The tables in `iceberg/state/records/restore.rs`.
@@ -169,9 +169,9 @@ kinds! {
     105 = Retired, RETIRED;
     108 = Unregistered, UNREGISTERED;
 
-    // The tables of `iceberg/state/holds/lives.rs`.
-    155 = EndedLives, ENDED_LIVES;
-    156 = SavedLives, SAVED_LIVES;
+    // The tables of `iceberg/state/holds/incarnations.rs`.
+    155 = EndedIncarnations, ENDED_INCARNATIONS;
+    156 = SavedIncarnations, SAVED_INCARNATIONS;
 
     // The tables in `iceberg/state/history/notes.rs`.
     106 = SnapshotNotes, SNAPSHOT_NOTES;

@@ -11,7 +11,6 @@ mod batches;
 mod check;
 mod conflicts;
 mod foreign;
-mod grafts;
 mod missing;
 mod parents;
 mod purged;
@@ -19,6 +18,7 @@ mod replace;
 mod rows;
 mod rules;
 mod slow;
+mod table_merges;
 mod traps;
 mod trips;
 

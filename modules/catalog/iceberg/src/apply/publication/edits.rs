@@ -51,7 +51,7 @@ impl Change<'_> {
         let action = match portable {
             PortableChange::Run(action) => action,
             PortableChange::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
-            PortableChange::Compare(predecessor) => return self.hear_of_heir(&predecessor),
+            PortableChange::Compare(predecessor) => return self.hear_of_successor(&predecessor),
             PortableChange::Inspected(findings) => {
                 self.verdicts.get_mut().inspected = Some(*findings);
                 return Ok(());

@@ -144,8 +144,12 @@ impl Gate<'_> {
             && !self.was_assigned(location);
         let paths = effects.iter().flat_map(|effects| &effects.paths).filter(|path| path.is_new);
         let mut chosen = paths.map(|path| &path.url).chain(is_chosen.then_some(location));
-        let home = || WAREHOUSES.get(self.store, &self.lock.warehouse);
-        is_covered || chosen.any(|url| home().is_some_and(|home| is_in(url, &home.location)))
+        let locked_warehouse = || WAREHOUSES.get(self.store, &self.lock.warehouse);
+        is_covered
+            || chosen.any(|url| {
+                locked_warehouse()
+                    .is_some_and(|locked_warehouse| is_in(url, &locked_warehouse.location))
+            })
     }
 
     /// Returns whether the catalog has made up a folder for a staged table. The commit that creates

@@ -37,8 +37,8 @@ impl Check<'_> {
         ensure(*key == branch.key(), || format!("branch {name} has the key of another"))?;
         self.audit.id(branch.number)?;
         let lake: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(warehouse))?;
-        let is_home = lake.is_some_and(|lake| lake.location == branch.home);
-        ensure(is_home, || format!("branch {name} lacks its warehouse"))?;
+        let has_location = lake.is_some_and(|lake| lake.location == branch.warehouse_location);
+        ensure(has_location, || format!("branch {name} lacks its warehouse"))?;
         let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(key))?;
         let is_held = tag.is_some_and(|tag| tag.at == branch.at);
         ensure(is_held, || format!("no tag pins the point in time of branch {name}"))?;

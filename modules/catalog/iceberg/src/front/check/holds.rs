@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::Check;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::tag;
+use crate::state::holds::incarnations::{self, Ended, Saved};
 use crate::state::holds::ledger::Ledger;
-use crate::state::holds::lives::{self, Ended, Saved};
 use crate::state::holds::retired::Retired;
 use crate::state::holds::sharing::Sharing;
 use crate::state::holds::{BackupHold, WarehouseHolds};
@@ -30,14 +30,15 @@ impl Check<'_> {
                 decoded::<WarehouseHolds>(value)?;
                 self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&decoded_key(key)?))?.is_some()
             }
-            // Jobs remove the lives of a dropped warehouse.
-            tag::ENDED_LIVES => {
+            // Jobs remove the incarnations of a dropped warehouse.
+            tag::ENDED_INCARNATIONS => {
                 decoded_key::<(u64, u64)>(key).and(decoded::<Ended>(value)).map(|_| true)?
             }
-            tag::SAVED_LIVES => {
+            tag::SAVED_INCARNATIONS => {
                 let ((id, number), saved): ((u64, u64), Saved) =
                     (decoded_key(key)?, decoded(value)?);
-                let moment = TAG_ORDER.stored_key(&(id, saved.moment, lives::moment(number)));
+                let moment =
+                    TAG_ORDER.stored_key(&(id, saved.moment, incarnations::moment(number)));
                 self.audit.read::<u64>(&moment)?.is_some()
                     || self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&id))?.is_none()
             }

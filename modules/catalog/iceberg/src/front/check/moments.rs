@@ -4,7 +4,7 @@ use super::Check;
 use crate::format::metadata::{Heads, Refs, Values};
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
 use crate::shared::keys::{Tail, tag};
-use crate::state::holds::lives::{self, SAVED, Saved};
+use crate::state::holds::incarnations::{self, SAVED, Saved};
 use crate::state::holds::{BACKUP_MOMENT, BACKUPS, BackupHold};
 use crate::state::keys::OBJECTS;
 use crate::state::model::{Definition, Entry, Namespace, Object};
@@ -44,7 +44,7 @@ impl Check<'_> {
                     let backup: Option<BackupHold> = self.audit.read(&BACKUPS.stored_key(&lsn))?;
                     let is_known = backup.is_some() && self.journal(id)?.last_tag >= Some(lsn);
                     return ensure(is_known, || format!("no backup pins the point in time {lsn}"));
-                } else if let Some(number) = lives::of_moment(&name) {
+                } else if let Some(number) = incarnations::of_moment(&name) {
                     let saved: Option<Saved> = self.audit.read(&SAVED.stored_key(&(id, number)))?;
                     let is_known = saved.is_some_and(|saved| saved.moment == lsn)
                         && self.journal(id)?.last_tag >= Some(lsn);

@@ -9,7 +9,7 @@ use crate::state::keys::{DEFINITIONS, Levels, NAMESPACES, OBJECTS, WAREHOUSES};
 use crate::state::model::{Definition, Namespace, Object, Properties, Warehouse};
 use crate::state::rules::bindings::{BY_PLACE, BY_RULE, Binding};
 use crate::state::rules::counts::Objections;
-use crate::state::rules::portrait::Portrait;
+use crate::state::rules::object_facts::ObjectFacts;
 use crate::state::rules::provenance::Provenance;
 use crate::state::rules::{self, guards};
 
@@ -34,7 +34,7 @@ impl Check<'_> {
                 ensure(self.properties(id)?.is_some(), || format!("the unknown id {id} has rules"))
             }
             tag::DEPARTURES => {
-                let ((id, _), _): ((u64, u64), Portrait) =
+                let ((id, _), _): ((u64, u64), ObjectFacts) =
                     (decoded_key(&stored[1..])?, decoded(value)?);
                 ensure(self.properties(id)?.is_some(), || format!("the unknown id {id} has moved"))
             }

@@ -20,8 +20,8 @@ use crate::shared::grants::{Access, Securable};
 use crate::shared::names::Name;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::filter::{self, Wanted, narrowed};
+use crate::state::holds::incarnations::{Ended, Garbage};
 use crate::state::holds::list::{self, Hold, Holding};
-use crate::state::holds::lives::{Ended, Garbage};
 use crate::state::holds::sharing::Sharing;
 use crate::state::moments::HELD;
 use crate::state::owners::migration;
@@ -186,17 +186,21 @@ fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
         // A clean learns these from the state of the folders.
         Hold::Unregistered { .. } | Hold::Folder { sharing: Sharing::Foreign, .. } => return None,
         Hold::Folder { url, .. } => Kept::Folder { url },
-        Hold::Life(life) => {
-            Kept::Life { root: root(), name: life.name, earlier_ms: ms(life.earlier_us) }
-        }
+        Hold::Incarnation(incarnation) => Kept::Incarnation {
+            root: root(),
+            name: incarnation.name,
+            earlier_ms: ms(incarnation.earlier_us),
+        },
         Hold::Ended { number, ended: Ended { time_us, garbage } } => match garbage {
-            Garbage::Life(name) => Kept::EndedLife { root: root(), name, time_ms: ms(time_us) },
+            Garbage::Incarnation(name) => {
+                Kept::EndedIncarnation { root: root(), name, time_ms: ms(time_us) }
+            }
             Garbage::Erasure { folder, is_dropped } => {
                 Kept::Erasure { folder, number, is_dropped, time_ms: ms(time_us) }
             }
         },
-        Hold::LaterLives { number, earlier_us } => {
-            Kept::LaterLives { root: root(), number, earlier_ms: ms(earlier_us) }
+        Hold::LaterIncarnations { number, earlier_us } => {
+            Kept::LaterIncarnations { root: root(), number, earlier_ms: ms(earlier_us) }
         }
         Hold::Branch { .. }
         | Hold::Tag { .. }
@@ -290,7 +294,7 @@ fn told(hold: Hold, now_us: u64) -> Option<Told> {
         Hold::Gc => ("GC", None, [None; 2], GC),
         // These keep nothing, or are parts of a hold of the whole catalog.
         Hold::Pause { .. } | Hold::Document(_) | Hold::TakeOverBase { .. } => return None,
-        Hold::Life(_) | Hold::Ended { .. } | Hold::LaterLives { .. } => return None,
+        Hold::Incarnation(_) | Hold::Ended { .. } | Hold::LaterIncarnations { .. } => return None,
         Hold::Registered(_) | Hold::Retired { .. } | Hold::Folder { .. } => return None,
     };
     Some(Told { kind, name, times, reason })

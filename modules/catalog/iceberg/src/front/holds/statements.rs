@@ -14,7 +14,7 @@ use crate::shared::draft::Draft;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::state::holds::sharing::Sharing;
-use crate::state::holds::{BACKUPS, Care};
+use crate::state::holds::{BACKUPS, PinCommand};
 use crate::state::keys::WAREHOUSES;
 use crate::state::maintenance::settings::time_us;
 
@@ -36,56 +36,58 @@ pub fn forms() -> [String; 5] {
 ///
 /// # Errors
 /// Fails if the statement is invalid, or if the caller lacks a privilege.
-pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, Failure> {
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCommand>>, Failure> {
     let tokens = &mut Tokens::new(text);
-    let care = if tokens.accept("HOLD") {
+    let pin_command = if tokens.accept("HOLD") {
         hold(scope, tokens)?
     } else if tokens.accept("RELEASE") {
         Some(release(scope, tokens)?)
     } else if let Some(procedure) = Procedure::parse(tokens) {
-        Some(procedure.care(scope)?)
+        Some(procedure.pin_command(scope)?)
     } else {
         return Ok(None);
     };
     tokens.end()?;
-    let Some(care) = care else { return Ok(Some(Evaluation::Reply(Reply::done()))) };
+    let Some(pin_command) = pin_command else { return Ok(Some(Evaluation::Reply(Reply::done()))) };
     // The command gets a later LSN than that of the state.
     let (mut context, mut draft) = (scope.context.clone(), Draft::new(scope.store));
     context.lsn += 1;
-    let reply = apply(&context, &mut draft, care.clone())?;
+    let reply = apply(&context, &mut draft, pin_command.clone())?;
     Ok(Some(if draft.is_unchanged() {
         Evaluation::Reply(reply)
     } else {
-        Evaluation::Command(care)
+        Evaluation::Command(pin_command)
     }))
 }
 
 /// Returns `None` for a folder that is no warehouse: the host takes over any folder.
-fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<Care>, Failure> {
+fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<PinCommand>, Failure> {
     if tokens.accept("WAREHOUSE") {
         let warehouse = warehouse_at(scope, &tokens.string()?)?;
-        return Ok(warehouse.map(|warehouse| Care::HoldWarehouse { warehouse, is_held: true }));
+        return Ok(
+            warehouse.map(|warehouse| PinCommand::HoldWarehouse { warehouse, is_held: true })
+        );
     }
     tokens.expect("BACKUP")?;
     let wrong =
         || invalid("Invalid time after FOR. Use a whole number with s, m, h, d or w: '30d'");
     let for_us = tokens.accept("FOR").then(|| time_us(&tokens.string()?).ok_or_else(wrong));
-    Ok(Some(Care::HoldBackup { for_us: for_us.transpose()? }))
+    Ok(Some(PinCommand::HoldBackup { for_us: for_us.transpose()? }))
 }
 
-fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Care, Failure> {
+fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<PinCommand, Failure> {
     let missing = |message: String| Failure::of(errors::NOT_FOUND, message);
     if tokens.accept("WAREHOUSE") {
         let unknown = "No catalog has this location. quorate.warehouses lists the locations";
         let warehouse = warehouse_at(scope, &tokens.string()?)?;
         let warehouse = warehouse.ok_or_else(|| missing(unknown.to_owned()))?;
-        return Ok(Care::HoldWarehouse { warehouse, is_held: false });
+        return Ok(PinCommand::HoldWarehouse { warehouse, is_held: false });
     }
     if tokens.accept("BACKUP") {
         let lsn = tokens.number()?;
         check_backups(&scope.access())?;
         return match BACKUPS.contains(scope.store, &lsn) {
-            true => Ok(Care::ReleaseBackups { lsns: vec![lsn] }),
+            true => Ok(PinCommand::ReleaseBackups { lsns: vec![lsn] }),
             false => Err(missing(format!("No backup is held at LSN {lsn}. See quorate.holds"))),
         };
     }
@@ -97,7 +99,7 @@ fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Care, Failure> 
     if older.next().is_some() {
         continue_with(scope.store, &HostStatement::RELEASE_BACKUPS_BEFORE.with(&end.to_string()));
     }
-    Ok(Care::ReleaseBackups { lsns })
+    Ok(PinCommand::ReleaseBackups { lsns })
 }
 
 fn warehouse_at(scope: &Scope<'_>, url: &str) -> Result<Option<u64>, Failure> {
@@ -129,15 +131,18 @@ impl Procedure {
         Some(Self { is_catalog, parts, sharing })
     }
 
-    fn care(self, scope: &Scope<'_>) -> Result<Care, Failure> {
+    fn pin_command(self, scope: &Scope<'_>) -> Result<PinCommand, Failure> {
         let Self { is_catalog, mut parts, sharing } = self;
         let name = parts.pop().expect("a name has a part");
         if is_catalog {
             let warehouse = Lake::open(scope, &name)?.warehouse.id;
-            return Ok(Care::TrustNames { warehouse, trusts: sharing == Sharing::Own });
+            return Ok(PinCommand::TrustNames { warehouse, trusts: sharing == Sharing::Own });
         }
         let name = ObjectName { name, database: parts.pop(), catalog: parts.pop() };
         let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
-        Ok(Care::Share { object: Lake::open(scope, catalog)?.find(&name)?.object.id, sharing })
+        Ok(PinCommand::Share {
+            object: Lake::open(scope, catalog)?.find(&name)?.object.id,
+            sharing,
+        })
     }
 }

@@ -12,8 +12,8 @@ use crate::format::metadata::View;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::SHOWN_BYTES_MAX;
 use crate::state::answer;
+use crate::state::client_settings;
 use crate::state::model::{Kind, Object};
-use crate::state::steering;
 
 const OWNER: &str = "trino.run-as-owner";
 
@@ -33,7 +33,7 @@ impl Call<'_> {
         let Some(document) = document else { return Ok(Evaluation::Read(vec![location.clone()])) };
         let mut view = View::parse(&document)?;
         view.properties.remove(OWNER);
-        steering::remove(&self.scope.warehouse(self.warehouse())?, &mut view.properties);
+        client_settings::remove(&self.scope.warehouse(self.warehouse())?, &mut view.properties);
         let json = String::from_utf8(view.to_json()).expect("metadata is written as UTF-8");
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(

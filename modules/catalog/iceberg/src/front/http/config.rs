@@ -10,11 +10,11 @@ use crate::format::versions::unescaped;
 use crate::prepare::{TABLE_DEFAULT, TABLE_OVERRIDE, given};
 use crate::shared::grants::Securable;
 use crate::state::branches::{self, Branched};
+use crate::state::client_settings::STORAGE;
 use crate::state::keys::{self, WAREHOUSES};
 use crate::state::model::{Properties, Warehouse};
 use crate::state::moments::shown::Shown;
 use crate::state::outcome;
-use crate::state::steering::STORAGE;
 
 /// The number of warehouses that a message names.
 const NAMES_MAX: usize = 20;

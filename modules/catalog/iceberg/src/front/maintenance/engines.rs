@@ -15,7 +15,7 @@ use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
 use crate::state::command::{Action, Client, Command};
-use crate::state::holds::Care;
+use crate::state::holds::PinCommand;
 use crate::state::maintenance::leases;
 use crate::state::maintenance::model::{Lease, Work};
 use crate::state::maintenance::offers::Offer;
@@ -30,7 +30,7 @@ const CATALOGS_MAX: usize = 1000;
 ///
 /// # Errors
 /// Fails if the statement is invalid, or if the caller is no worker.
-pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, Failure> {
+pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCommand>>, Failure> {
     let tokens = &mut Tokens::new(text);
     if !tokens.accept("OFFER ENGINE") {
         return Ok(None);
@@ -44,12 +44,12 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, 
         offer.exceptions = names.into_keys().collect();
     }
     tokens.end()?;
-    let (care, mut store) = (Care::Offer { worker, offer }, Draft::new(scope.store));
-    apply(scope.context, &mut store, care.clone())?;
+    let (pin_command, mut store) = (PinCommand::Offer { worker, offer }, Draft::new(scope.store));
+    apply(scope.context, &mut store, pin_command.clone())?;
     Ok(Some(match store.is_unchanged() {
         // An empty result keeps the repetitions of a frontend's worker out of the audit log.
         true => Evaluation::Reply(Reply::rows(Columns::new(["Worker"]).0, Vec::new())),
-        false => Evaluation::Command(care),
+        false => Evaluation::Command(pin_command),
     }))
 }
 

@@ -15,7 +15,7 @@ use crate::shared::draft::Draft;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
-use crate::state::holds::{Care, list};
+use crate::state::holds::{PinCommand, list};
 use crate::state::keys::{OWNERS, WAREHOUSES};
 use crate::state::maintenance::model::{Lease, Task};
 use crate::state::maintenance::reach::{self, IDS_MAX, LITTERED, Note, PARTS, ROUNDS};
@@ -49,7 +49,7 @@ pub fn forms() -> [StatementKind; 2] {
 ///
 /// # Errors
 /// Fails if the statement is invalid, if the caller is no worker, or if its attempt has ended.
-pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>>, Failure> {
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCommand>>, Failure> {
     let tokens = &mut Tokens::new(text);
     let reads = tokens.accept("READ TASK");
     if !reads && !tokens.accept("NOTE TASK") {
@@ -61,14 +61,14 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Care>
     let lease = Lease { task, lease: tokens.number()? };
     let mut store = Draft::new(scope.store);
     if !reads {
-        let care = Care::Note { lease, note: note(tokens)? };
+        let pin_command = PinCommand::Note { lease, note: note(tokens)? };
         tokens.end()?;
-        let reply = apply(scope.context, &mut store, care.clone())?;
+        let reply = apply(scope.context, &mut store, pin_command.clone())?;
         let is_known = store.is_unchanged();
         return Ok(Some(if is_known {
             Evaluation::Reply(reply)
         } else {
-            Evaluation::Command(care)
+            Evaluation::Command(pin_command)
         }));
     }
     migration::finish(&mut store)?;

@@ -182,7 +182,7 @@ fn judge<'s>(
     let mut made = made.into_iter();
     let (mut open, mut judged, mut refusal) = (BTreeMap::new(), Vec::new(), None);
     for step in steps {
-        let id = step.item().and_then(|item| item.heir).or(step.at.after);
+        let id = step.item().and_then(|item| item.successor).or(step.at.after);
         let mut found: Findings = open.remove(&id).unwrap_or_default();
         found.conflict = found.conflict.or(step.conflict.clone());
         let result = made.next().filter(|_| found.conflict.is_none()).map(|made| {

@@ -115,7 +115,7 @@ fn choose(
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
         let limit = match Lease::of(scope.store, lock.number).covers {
             Covers::Undone { until, .. } => Some(until),
-            Covers::All | Covers::Changed(..) | Covers::Life(_) => None,
+            Covers::All | Covers::Changed(..) | Covers::Incarnation(_) => None,
         };
         if is_first
             && limit == until

@@ -8,7 +8,7 @@ use quorate_sql::{
 
 use super::Lake;
 use crate::format::folders;
-use crate::format::metadata::properties::{COMMENT, steers};
+use crate::format::metadata::properties::{COMMENT, is_client_setting};
 use crate::prepare;
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Ref;
@@ -134,9 +134,9 @@ fn is_of_service(key: &str) -> bool {
 }
 
 /// Returns whether a property of a catalog can send its clients to another address or class.
-fn steers_clients(key: &str, value: &str) -> bool {
+fn is_catalog_client_setting(key: &str, value: &str) -> bool {
     match for_tables(key) {
-        Some(name) => is_catalog_property(key) && steers(name, value),
+        Some(name) => is_catalog_property(key) && is_client_setting(name, value),
         // Clients put the region into the name of a host.
         None if key == "aws.s3.region" => {
             !value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
@@ -193,7 +193,7 @@ impl Lake<'_> {
             let message = format!("'{fixed}' of a catalog cannot change: its tables are there");
             return Err(refusal::invalid(message));
         }
-        self.check_steering(&set)?;
+        self.check_client_settings(&set)?;
         let (remove, set): (Properties, Properties) =
             set.into_iter().partition(|(_, value)| value.is_empty());
         check_properties(&set)?;
@@ -208,11 +208,12 @@ impl Lake<'_> {
 
     /// Checks that only those who may create catalogs change where clients send their keys. `apply`
     /// does not check it, so that entries of earlier releases keep their results.
-    fn check_steering(&self, set: &Properties) -> Result<(), Failure> {
+    fn check_client_settings(&self, set: &Properties) -> Result<(), Failure> {
         let access = self.scope.access();
         let changed = set.iter().find(|&(key, new)| {
             let old = self.warehouse.properties.get(key).map_or("", String::as_str);
-            old != new.as_str() && (steers_clients(key, old) || steers_clients(key, new))
+            old != new.as_str()
+                && (is_catalog_client_setting(key, old) || is_catalog_client_setting(key, new))
         });
         let Some((key, _)) = changed.filter(|_| !access.is_full()) else { return Ok(()) };
         access.check_system(SystemPrivilege::CreateExternalCatalog).map_err(|denied| {

@@ -8,7 +8,7 @@ use quorate_guest::{
     Codec, Failure, Key, ReadStore, RelationColumn, RelationPage, Value, codec, errors,
 };
 
-use crate::format::metadata::annex::{REFS_BYTES_MAX, RefList};
+use crate::format::metadata::summary_extension::{REFS_BYTES_MAX, RefList};
 use crate::shared::calendar::timestamp_text;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::table_rows::number;

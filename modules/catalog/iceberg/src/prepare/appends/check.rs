@@ -14,7 +14,7 @@ use quorate_avro::lists;
 
 use super::files::Files;
 use super::{Appends, Halt};
-use crate::format::metadata::annex::Deletes;
+use crate::format::metadata::summary_extension::Deletes;
 use crate::format::metadata::{Commit, SnapshotFacts, Table};
 use crate::format::refusal::{Reason, Refusal};
 use crate::state::appends::{Appended, Tally, name_of};

@@ -10,7 +10,7 @@ use super::Halt;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::Scope;
 use crate::state::model::Object;
-use crate::state::owners::homes::{Home, Homes, Located};
+use crate::state::owners::path_owners::{Located, PathOwner, PathOwners};
 
 /// The maximum size of one file, in bytes. Java's library ends a manifest at 8 MiB.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -19,7 +19,7 @@ pub const FILE_BYTES_MAX: u64 = 16 << 20;
 pub struct Files<'a> {
     scope: &'a Scope<'a>,
     object: &'a Object,
-    homes: OnceCell<Homes<'a>>,
+    path_owners: OnceCell<PathOwners<'a>>,
     /// The number of further files that may be used, and their bytes.
     count: usize,
     bytes: u64,
@@ -35,21 +35,26 @@ pub struct Files<'a> {
 impl<'a> Files<'a> {
     /// Begins with room for a number of files, and for their bytes with and without compression.
     pub fn new(scope: &'a Scope<'a>, object: &'a Object, count: usize, bytes: u64) -> Self {
-        let (homes, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
+        let (path_owners, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
         let (wanted, absent) = (Vec::new(), Vec::new());
-        Self { scope, object, homes, count, bytes, used, wanted, absent, budget }
+        Self { scope, object, path_owners, count, bytes, used, wanted, absent, budget }
     }
 
     /// Returns a location in normal form, if it is in a folder of the table. A client must learn
     /// nothing about the files of other tables.
     pub fn own(&self, location: &str) -> Option<String> {
-        let homes = self.homes.get_or_init(|| Homes::of_table(self.scope.store, self.object));
-        let Located { url, home } = homes.locate(location)?;
-        match home {
-            Home::Exclusive | Home::Inherited => {
+        let path_owners =
+            self.path_owners.get_or_init(|| PathOwners::of_table(self.scope.store, self.object));
+        let Located { url, owner } = path_owners.locate(location)?;
+        match owner {
+            PathOwner::Exclusive | PathOwner::Inherited => {
                 (url != self.object.metadata.normal()).then_some(url)
             }
-            Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => None,
+            PathOwner::Claimed
+            | PathOwner::Shared
+            | PathOwner::Unowned
+            | PathOwner::Unknown
+            | PathOwner::Foreign => None,
         }
     }
 

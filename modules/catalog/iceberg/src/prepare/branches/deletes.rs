@@ -10,20 +10,20 @@ use std::convert::Infallible;
 use quorate_avro::lists::{self, Entry, Writer};
 use quorate_avro::manifests::ADDED;
 
-use crate::format::branches::life_of;
+use crate::format::branches::incarnation_of;
 use crate::format::folders::{self, is_in};
 use crate::format::metadata::{Commit, SnapshotFacts};
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::appends::{Halt, list_header};
 use crate::prepare::rows::RowChange;
-use crate::prepare::rows::shelf::KEPT_BYTES_MAX;
-use crate::prepare::rows::shelf::{Shelf, file_name};
+use crate::prepare::rows::manifest_reader::KEPT_BYTES_MAX;
+use crate::prepare::rows::manifest_reader::{ManifestReader, file_name};
 use crate::prepare::{Documents, Scope};
 use crate::state::branches::Branch;
 use crate::state::delegation::may_inherit;
 use crate::state::model::Object;
-use crate::state::owners::homes::Home;
+use crate::state::owners::path_owners::PathOwner;
 
 /// The size of the entries of a copied list without compression, in bytes.
 const LIST_BYTES_MAX: usize = 32 << 20;
@@ -52,9 +52,10 @@ pub(in crate::prepare) fn copy(
     if added.is_empty() {
         return Ok(Copies::default());
     }
-    let (shelf, format) = (Shelf::for_copies(scope, change), change.new.format_version);
+    let (manifest_reader, format) =
+        (ManifestReader::for_copies(scope, change), change.new.format_version);
     let mut copier =
-        Copier { scope, shelf, branch, table, format, random, made: Copies::default() };
+        Copier { scope, manifest_reader, branch, table, format, random, made: Copies::default() };
     let (manifests, files) = copier.find(&added)?;
     if files.is_empty() {
         return Ok(Copies::default());
@@ -74,7 +75,7 @@ fn refused(why: &str) -> Halt {
 
 struct Copier<'a> {
     scope: &'a Scope<'a>,
-    shelf: Shelf<'a>,
+    manifest_reader: ManifestReader<'a>,
     branch: &'a Branch,
     table: &'a Object,
     format: u8,
@@ -88,13 +89,17 @@ impl Copier<'_> {
     fn fetch(&mut self, files: &Sizes) -> Result<(), Halt> {
         let (access, branch, table) = (self.scope.access(), self.branch, self.table);
         for path in files.keys() {
-            let is_open = self.shelf.homes.locate(path).is_some_and(|file| match file.home {
-                Home::Exclusive => true,
-                Home::Inherited => {
-                    may_inherit(&access, branch.warehouse, table, folders::parent(&file.url))
-                }
-                Home::Claimed | Home::Shared | Home::Unowned | Home::Unknown | Home::Foreign => {
-                    false
+            let is_open = self.manifest_reader.path_owners.locate(path).is_some_and(|file| {
+                match file.owner {
+                    PathOwner::Exclusive => true,
+                    PathOwner::Inherited => {
+                        may_inherit(&access, branch.warehouse, table, folders::parent(&file.url))
+                    }
+                    PathOwner::Claimed
+                    | PathOwner::Shared
+                    | PathOwner::Unowned
+                    | PathOwner::Unknown
+                    | PathOwner::Foreign => false,
                 }
             });
             if !is_open {
@@ -104,7 +109,7 @@ impl Copier<'_> {
                 )));
             }
         }
-        self.shelf.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))
+        self.manifest_reader.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))
     }
 
     /// Returns the delete manifests of these snapshots, and their new files in the lake's folders.
@@ -113,21 +118,23 @@ impl Copier<'_> {
         self.fetch(&added.iter().map(|(_, list)| (list.clone(), None)).collect())?;
         let mut manifests = BTreeMap::new();
         for (_, list) in added {
-            let new = self.shelf.list(list, |one| !one.is_data() && is_new(one.snapshot));
+            let new = self.manifest_reader.list(list, |one| !one.is_data() && is_new(one.snapshot));
             let new = new.map_err(|why| refused(&why))?.into_iter();
             manifests.extend(new.map(|one| (one.path.clone(), one)));
         }
         self.fetch(&manifests.values().map(|one| (one.path.clone(), one.bytes)).collect())?;
-        // A clean spares young files in all lives of an open branch, and stays in its warehouse.
+        // A clean spares young files in all incarnations of an open branch, and stays in its
+        // warehouse.
         let is_safe = |path: &str| {
-            life_of(&self.branch.name, path).is_some()
-                || folders::resolve(path).is_ok_and(|url| !is_in(&url, &self.branch.home))
+            incarnation_of(&self.branch.name, path).is_some()
+                || folders::resolve(path)
+                    .is_ok_and(|url| !is_in(&url, &self.branch.warehouse_location))
         };
         // DuckDB gives the id of the new snapshot also to old files, so the id tells nothing.
         let first = added.iter().map(|(one, _)| one.sequence_number).min();
         let (mut files, mut bytes) = (Sizes::new(), 0);
         for manifest in manifests.values() {
-            let read = self.shelf.files(manifest, &BTreeSet::new(), |file| {
+            let read = self.manifest_reader.files(manifest, &BTreeSet::new(), |file| {
                 if (file.status == Some(ADDED) || file.sequence >= first) && !is_safe(&file.path) {
                     bytes += size_of_val(&file) + file.path.len();
                     files.extend((bytes <= KEPT_BYTES_MAX).then_some((file.path, file.bytes)));
@@ -149,13 +156,14 @@ impl Copier<'_> {
     ) -> Result<Copies, String> {
         let mut paths = BTreeMap::new();
         for path in files.keys() {
-            let content = self.shelf.decode(path, |file, _| Ok::<_, Infallible>(file.to_vec()))?;
+            let content =
+                self.manifest_reader.decode(path, |file, _| Ok::<_, Infallible>(file.to_vec()))?;
             paths.insert(path.clone(), self.add("data", path, content));
         }
         let mut copies = BTreeMap::new();
         for Entry { path, .. } in manifests {
             let sync = self.random.bytes();
-            let content = self.shelf.decode(path, |file, budget| {
+            let content = self.manifest_reader.decode(path, |file, budget| {
                 quorate_avro::replay::with_paths(file, budget, &paths, sync)
             })?;
             let bytes = i64::try_from(content.len()).ok();
@@ -178,7 +186,7 @@ impl Copier<'_> {
     ) -> Result<Vec<u8>, String> {
         let SnapshotFacts { id, parent_id, sequence_number, first_row_id, .. } = *snapshot;
         let (mut writer, mut is_whole) = (Writer::new(self.format, self.random.bytes()), true);
-        self.shelf.decode(list, |file, budget| {
+        self.manifest_reader.decode(list, |file, budget| {
             lists::read(file, budget, |entry| {
                 let copy = copies.get(&entry.path).cloned();
                 let copy = copy.map(|(path, bytes)| Entry { path, bytes, ..entry.clone() });

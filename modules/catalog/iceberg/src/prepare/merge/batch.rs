@@ -9,9 +9,9 @@ use crate::apply::merge::rehearse;
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::appends::{DOCUMENTS_MAX, Halt};
-use crate::prepare::graft::{Graft, Grafted, MergedTable, Onto, Renamed};
 use crate::prepare::restore::batch::SNAPSHOTS_MAX;
-use crate::prepare::rows::shelf::READS_MAX;
+use crate::prepare::rows::manifest_reader::READS_MAX;
+use crate::prepare::table_merge::{MergedTable, Onto, Renamed, TableMerge, TableMergeStep};
 use crate::prepare::{Documents, Scope};
 use crate::shared::draft::Draft;
 use crate::state::keys::{self, RECENT};
@@ -83,9 +83,9 @@ impl Merger<'_> {
                     _ = rehearse(self.scope.context, &mut draft, self.warehouse.id, &ready.edits);
                 }
                 Ok(ready)
-            } else if let Some(item) = step.grafted() {
+            } else if let Some(item) = step.merge_step() {
                 let scope = Scope { store: &draft, ..*self.scope };
-                self.graft(&scope, (step, item), &mut load, &mut random)
+                self.table_merge(&scope, (step, item), &mut load, &mut random)
             } else if let Some(item) = step.item().filter(|_| step.at.pass == Pass::Arrivals) {
                 self.arrival(&Scope { store: &draft, ..*self.scope }, (step, item), &mut load)
             } else {
@@ -131,7 +131,7 @@ impl Merger<'_> {
     }
 
     /// Prepares the document of a table or view. The result is empty while files are unread.
-    fn graft(
+    fn table_merge(
         &self,
         scope: &Scope<'_>,
         (step, item): (&Step, &Item),
@@ -151,20 +151,20 @@ impl Merger<'_> {
                 }
             }
         };
-        let graft = Graft { warehouse, branch, fork: &fork.object, onto, with_appends };
+        let table_merge = TableMerge { warehouse, branch, fork: &fork.object, onto, with_appends };
         let in_lake = RECENT.get(scope.store, &fork.object.id).unwrap_or_default().snapshots;
         load.tables += 1;
         load.snapshots += in_lake + item.snapshots;
-        load.reads += graft.reads(scope.store);
+        load.reads += table_merge.reads(scope.store);
         let is_light = load.snapshots <= SNAPSHOTS_MAX && load.bytes <= MANIFEST_BYTES_MAX;
         fits(load.tables == 1 || is_light && load.reads <= DOCUMENTS_MAX)?;
-        match scope.graft(&graft, random)? {
-            Grafted::Conflict(why) => {
+        match scope.table_merge(&table_merge, random)? {
+            TableMergeStep::Conflict(why) => {
                 let message = format!("{why}. You can repeat the work on a new branch");
                 Err(Refusal::new(Reason::Conflict, message))
             }
-            Grafted::Read(wanted) => load.read(scope, wanted),
-            Grafted::Ready(merged_table) => {
+            TableMergeStep::Read(wanted) => load.read(scope, wanted),
+            TableMergeStep::Ready(merged_table) => {
                 let MergedTable { swap, documents, parts, renamed, warnings } = *merged_table;
                 load.writes += documents.len();
                 fits(load.writes <= DOCUMENTS_MAX)?;

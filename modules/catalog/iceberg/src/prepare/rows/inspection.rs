@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_avro::lists::Entry;
 use quorate_avro::manifests::{EXISTING, File};
 
-use super::shelf::{Shelf, file_name};
+use super::manifest_reader::{ManifestReader, file_name};
 use crate::format::appends::name_of;
 use crate::format::metadata::{Cold, Table};
 use crate::format::rows::condition::Test;
@@ -101,7 +101,7 @@ impl Inspection {
     /// Returns a verdict for each group of tests, and the statistics of the `described` columns.
     pub fn run<'l, const N: usize>(
         &self,
-        shelf: &mut Shelf<'_>,
+        manifest_reader: &mut ManifestReader<'_>,
         groups: &[Vec<Test>; N],
         described: Option<&'l [Leaf]>,
     ) -> Result<([Verdict; N], Statistics<'l>), Halt> {
@@ -109,8 +109,8 @@ impl Inspection {
         if described.is_none() && groups.iter().all(Vec::is_empty) {
             return Ok(report.finish());
         }
-        shelf.fetch(self.lists.iter().flatten().map(|list| (list, None)))?;
-        let difference = match self.difference(shelf) {
+        manifest_reader.fetch(self.lists.iter().flatten().map(|list| (list, None)))?;
+        let difference = match self.difference(manifest_reader) {
             Ok(difference) => difference,
             Err(why) => {
                 report.add_unknown(&why);
@@ -118,31 +118,33 @@ impl Inspection {
             }
         };
         let Difference { data, deletes, gone } = &difference;
-        shelf.fetch(sized(data))?;
-        self.read(shelf, data, &Excuses::default(), &mut report);
+        manifest_reader.fetch(sized(data))?;
+        self.read(manifest_reader, data, &Excuses::default(), &mut report);
         let is_broken = report.verdicts.iter().any(Verdict::is_broken);
         // Without the steps, only the old manifests tell which files in a folded one are old.
         let is_folded = self.steps.is_none() && data.iter().any(|one| one.files[1] != Some(0));
         if is_broken && !deletes.is_empty() || (is_broken || is_folded) && !gone.is_empty() {
-            shelf.fetch(sized(deletes).chain(sized(gone)))?;
-            let excuses = Excuses::read(shelf, &difference, groups);
+            manifest_reader.fetch(sized(deletes).chain(sized(gone)))?;
+            let excuses = Excuses::read(manifest_reader, &difference, groups);
             report = Report::new(groups, described.unwrap_or_default());
-            self.read(shelf, data, &excuses, &mut report);
+            self.read(manifest_reader, data, &excuses, &mut report);
         }
         Ok(report.finish())
     }
 
-    fn difference(&self, shelf: &mut Shelf<'_>) -> Result<Difference, String> {
+    fn difference(&self, manifest_reader: &mut ManifestReader<'_>) -> Result<Difference, String> {
         let lists =
             self.lists.as_ref().ok_or("a snapshot is encrypted, or has no manifest list")?;
-        let before = lists.get(1).map(|list| shelf.names(list)).transpose()?.unwrap_or_default();
+        let before =
+            lists.get(1).map(|list| manifest_reader.names(list)).transpose()?.unwrap_or_default();
         let mut left = before.clone();
-        let new = shelf.list(&lists[0], |one| {
+        let new = manifest_reader.list(&lists[0], |one| {
             let name = name_of(&one.path);
             !left.remove(&name) && !before.contains(&name)
         })?;
         let is_gone = |one: &Entry| one.is_data() && left.contains(&name_of(&one.path));
-        let gone = if left.is_empty() { Vec::new() } else { shelf.list(&lists[1], is_gone)? };
+        let gone =
+            if left.is_empty() { Vec::new() } else { manifest_reader.list(&lists[1], is_gone)? };
         let (mut data, deletes): (Vec<_>, _) = new.into_iter().partition(Entry::is_data);
         // If not all manifests can be read, those with added files matter most.
         data.sort_by_key(|one| one.files[0] == Some(0));
@@ -152,7 +154,7 @@ impl Inspection {
     /// Adds the new files in some manifests to a report.
     fn read<const N: usize>(
         &self,
-        shelf: &mut Shelf<'_>,
+        manifest_reader: &mut ManifestReader<'_>,
         manifests: &[Entry],
         excuses: &Excuses,
         report: &mut Report<'_, '_, N>,
@@ -160,7 +162,7 @@ impl Inspection {
         let tested = report.groups.iter().flatten().map(|test| test.leaf.id);
         let columns = tested.chain(report.statistics.columns.iter().map(|it| it.0.id)).collect();
         for manifest in manifests {
-            let read = shelf.files(manifest, &columns, |file| {
+            let read = manifest_reader.files(manifest, &columns, |file| {
                 let operation = self.steps.as_ref().and_then(|steps| steps.get(&file.snapshot?));
                 let is_older = self.steps.is_some() && operation.is_none();
                 if is_older && file.status == Some(EXISTING)
@@ -206,20 +208,26 @@ impl<'t, 'l, const N: usize> Report<'t, 'l, N> {
 }
 
 impl Excuses {
-    fn read(shelf: &mut Shelf<'_>, difference: &Difference, groups: &[Vec<Test>]) -> Self {
+    fn read(
+        manifest_reader: &mut ManifestReader<'_>,
+        difference: &Difference,
+        groups: &[Vec<Test>],
+    ) -> Self {
         let (mut excuses, mut live) = (Self::default(), BTreeSet::new());
         for manifest in difference.data.iter().filter(|_| !difference.gone.is_empty()) {
             // The files of an unreadable manifest count as removed, which only excuses more.
-            let _ = shelf.files(manifest, &[].into(), |file| _ = live.insert(name_of(&file.path)));
+            let _ = manifest_reader
+                .files(manifest, &[].into(), |file| _ = live.insert(name_of(&file.path)));
         }
         let mut removed = Statistics::new(groups.iter().flatten().map(|test| &test.leaf));
         let columns = removed.columns.iter().map(|(leaf, _)| leaf.id).collect();
         for manifest in &difference.gone {
-            let read =
-                shelf.files(manifest, &columns, |file| match live.get(&name_of(&file.path)) {
+            let read = manifest_reader.files(manifest, &columns, |file| {
+                match live.get(&name_of(&file.path)) {
                     Some(name) => _ = excuses.kept.insert(*name),
                     None => removed.add_older(&file),
-                });
+                }
+            });
             if read.is_err() {
                 excuses.is_partial = true;
                 removed.add_unknown();
@@ -231,7 +239,7 @@ impl Excuses {
             *highest = sequence.unwrap_or(i64::MAX).max(*highest);
         };
         for manifest in &difference.deletes {
-            let read = shelf.files(manifest, &DELETED_PATH.into(), |file| {
+            let read = manifest_reader.files(manifest, &DELETED_PATH.into(), |file| {
                 let only = match file.columns.values().next().map(|paths| &paths.bounds) {
                     Some([Some(first), Some(last)]) if first == last => str::from_utf8(first).ok(),
                     _ => None,

@@ -23,7 +23,7 @@ pub enum BranchCommand {
     DropAt(BranchVersion),
     /// Runs `Create` or `Replace`, and answers with the version of the new branch.
     Returning(Box<BranchCommand>),
-    /// Runs an ordinary command on a branch, which must still be in the life `number`.
+    /// Runs an ordinary command on a branch, which must still be in the incarnation `number`.
     Run { id: u64, number: u64, command: Box<Command> },
     /// Works as `Run`, for a client that asks for signatures.
     RunSigned { id: u64, number: u64, command: Box<Command>, asked: Ways },

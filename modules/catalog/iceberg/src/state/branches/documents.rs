@@ -8,9 +8,9 @@ use super::Branch;
 use crate::format::metadata::properties::METADATA_PATH;
 use crate::format::metadata::{Table, View};
 use crate::format::refusal::Refusal;
+use crate::state::client_settings;
 use crate::state::model::{Kind, Object, Warehouse};
 use crate::state::moments::{Past, table_at};
-use crate::state::steering;
 
 /// Returns a table as the table begins on a branch. `then` is its record at the moment of the
 /// branch, and `newest` is the document of its newest record in the lake.
@@ -36,14 +36,14 @@ pub fn shown<'a>(
     Ok(Cow::Owned(match object.kind {
         Kind::Table => {
             let mut table = base(store, &branch, object, Table::parse(&document)?)?;
-            steering::remove(warehouse, &mut table.properties);
+            client_settings::remove(warehouse, &mut table.properties);
             table.to_json()?
         }
         Kind::View => {
             let mut view = View::parse(&document)?;
             view.location = location(&branch, object);
             view.properties.remove(METADATA_PATH);
-            steering::remove(warehouse, &mut view.properties);
+            client_settings::remove(warehouse, &mut view.properties);
             view.to_json()
         }
     }))

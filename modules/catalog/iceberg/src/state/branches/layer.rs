@@ -15,23 +15,25 @@ use crate::state::moments::undo::{decoded, id_in};
 use crate::state::overlay::LAYERED_BYTES_MAX;
 pub use crate::state::records::branches::LAYERS;
 
-/// The bytes of the keys and values that a life has added to its layer, under the key 0 in it.
+/// The bytes of the keys and values that an incarnation has added to its layer, under the key 0 in
+/// it.
 pub const SIZE: Table<u8, u64> = Table::new(tag::BRANCH_SIZE);
 /// The size at which a layer takes no further command. Each frontend stores it.
 pub const BYTES_MAX: u64 = 128 << 20;
 
-/// Returns the value of a key on a branch, if the life `number` has written or deleted the key.
+/// Returns the value of a key on a branch, if the incarnation `number` has written or deleted the
+/// key.
 pub(super) fn read(store: &dyn ReadStore, number: u64, key: &[u8]) -> Option<Option<Vec<u8>>> {
     (key.len() <= LAYERED_BYTES_MAX).then(|| LAYERS.get(store, &(number, Tail(key.to_vec()))))?
 }
 
-/// Returns whether the life `number` has written or deleted a key.
+/// Returns whether the incarnation `number` has written or deleted a key.
 pub fn has(store: &dyn ReadStore, number: u64, key: &[u8]) -> bool {
     read(store, number, key).is_some()
 }
 
-/// Returns the fingerprints of the last commits to a table in a life. The layer of a merged life
-/// stays for as long as clients repeat requests.
+/// Returns the fingerprints of the last commits to a table in an incarnation. The layer of a merged
+/// incarnation stays for as long as clients repeat requests.
 pub fn requests(store: &dyn ReadStore, number: u64, table: u64) -> Option<Vec<u64>> {
     Some(decoded::<Recent>(&read(store, number, &RECENT.stored_key(&table))??).requests)
 }

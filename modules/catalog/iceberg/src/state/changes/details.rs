@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_guest::ReadStore;
 
 use super::NAMES_MAX;
-use crate::format::metadata::annex::RefList;
-use crate::format::metadata::stayed::Stayed;
+use crate::format::metadata::retained_snapshots::RetainedSnapshots;
+use crate::format::metadata::summary_extension::RefList;
 use crate::format::metadata::{Column, Extent, Summary, columns};
 use crate::state::history::find;
 use crate::state::history::notes::TABLE_REFS;
@@ -50,7 +50,7 @@ impl Details {
                 deleted.total_rows(&find(store, history, id)?.snapshot)
             });
         }
-        for id in summary.carried::<Stayed>().unwrap_or_default().ids {
+        for id in summary.carried::<RetainedSnapshots>().unwrap_or_default().ids {
             details.add("held-snapshots", &id.to_string());
         }
         // To compare a long list would take too much of the fuel.
@@ -59,7 +59,7 @@ impl Details {
         {
             details.compare_columns(&definition.columns, new, &summary.renamed);
         }
-        if let Some(new) = summary.annex().refs.filter(|new| !new.is_too_long) {
+        if let Some(new) = summary.summary_extension().refs.filter(|new| !new.is_too_long) {
             let old = TABLE_REFS.get(store, &history).map(|found| found.list);
             let old = old.or((snapshots == 0).then(RefList::default));
             if let Some(old) = old.filter(|old| !old.is_too_long) {

@@ -1,4 +1,5 @@
-//! Stores the [annexes](Annex) of commits beside the history. A plain append writes no row.
+//! Stores the [`SummaryExtension`] of each commit beside the history. A plain append writes no
+//! row.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -8,8 +9,10 @@
 use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
 
 use super::rows::{Deleted, NewCounts};
-use crate::format::metadata::annex::{Annex, DESCRIBED_MAX, RefList, TIMES_MAX};
 use crate::format::metadata::proven::Proven;
+use crate::format::metadata::summary_extension::{
+    DESCRIBED_MAX, RefList, SummaryExtension, TIMES_MAX,
+};
 use crate::format::metadata::{SnapshotSummary, Summary};
 use crate::shared::keys::tag;
 use crate::state::keys::SNAPSHOTS;
@@ -89,9 +92,10 @@ pub fn proven_origin(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
     NOTES.get(store, &(history, id)).and_then(|note| note.proven_from).unwrap_or(id)
 }
 
-/// Stores the annex of a commit. The history of `table` has the new snapshots.
+/// Stores the summary extension of a commit. The history of `table` has the new snapshots.
 pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, counts: &NewCounts) {
-    let (Annex { mut times, refs, .. }, (history, end)) = (summary.annex(), table.history);
+    let (SummaryExtension { mut times, refs, .. }, (history, end)) =
+        (summary.summary_extension(), table.history);
     if let Some(list) = refs {
         let added = summary.added.len();
         let old = TABLE_REFS.get(store, &history).filter(|_| added <= DESCRIBED_MAX);

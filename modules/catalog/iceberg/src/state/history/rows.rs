@@ -12,7 +12,7 @@ use quorate_guest::{ReadStore, codec};
 
 use super::find;
 use super::notes::{NOTES, noted_from};
-use crate::format::metadata::annex::{DESCRIBED_MAX, Deletes};
+use crate::format::metadata::summary_extension::{DESCRIBED_MAX, Deletes};
 use crate::format::metadata::{SnapshotSummary, Summary};
 use crate::state::keys::{HISTORY, RECENT, SNAPSHOTS};
 use crate::state::model::{Kind, Object};
@@ -111,7 +111,7 @@ pub fn of_commit(store: &dyn ReadStore, table: Option<&Object>, summary: &Summar
     let added: BTreeMap<_, _> = added.map(|one| (one.id, one)).collect();
     let noted = |id: i64| Some(NOTES.get(store, &(table?.history.0, id))?.deleted);
     let mut counts = NewCounts::new();
-    for (id, stated) in summary.annex().deletes {
+    for (id, stated) in summary.summary_extension().deletes {
         let after_parent = |snapshot: &SnapshotSummary| {
             let parent = snapshot.parent_id.and_then(|id| counts.get(&id).copied().or(noted(id)));
             Deleted::after(parent, snapshot, stated)

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use quorate_guest::{ReadStore, clock};
 
 use super::former::saved;
+use super::incarnations::{self, Ended, Incarnation, SAVED};
 use super::ledger::Ledger;
-use super::lives::{self, Ended, Life, SAVED};
 use super::retired::{self, Retired};
 use super::sharing::{self, Sharing};
 use super::{BACKUP_MOMENT, BACKUPS, UNREGISTERED, WAREHOUSE_HOLDS};
@@ -27,12 +27,13 @@ pub enum Hold {
     Tag { name: String, time_us: u64 },
     /// A branch keeps a moment. The branch is open, or a backup has it.
     Branch { name: String, time_us: u64, until_us: Option<u64>, is_open: bool },
-    /// The files of a life of such a branch stay.
-    Life(Life),
+    /// The files of an incarnation of such a branch stay.
+    Incarnation(Incarnation),
     /// Files of branches have become garbage.
     Ended { number: u64, ended: Ended },
-    /// The list lacks lives from a number on. Their files stay, as those of a [`Life`] do.
-    LaterLives { number: u64, earlier_us: u64 },
+    /// The list lacks incarnations from a number on. Their files stay, as those of an
+    /// [`Incarnation`] do.
+    LaterIncarnations { number: u64, earlier_us: u64 },
     /// The retention keeps all moments from a time on.
     Retention { since_us: u64 },
     /// A backup keeps a moment.
@@ -102,7 +103,8 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
     let open = BTreeMap::from_iter(open);
     for ((id, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &warehouse.id) {
         let backup = (name == BACKUP_MOMENT).then(|| BACKUPS.get(store, &lsn)).flatten();
-        let saved = lives::of_moment(&name).and_then(|number| SAVED.get(store, &(id, number)));
+        let saved =
+            incarnations::of_moment(&name).and_then(|number| SAVED.get(store, &(id, number)));
         holds.push(match (backup, saved, open.get(&name).copied()) {
             (Some(backup), ..) => Hold::Backup { lsn, time_us, until_us: backup.until_us },
             (_, Some(saved), _) => {
@@ -112,7 +114,7 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
             _ => Hold::Tag { name, time_us },
         });
     }
-    holds.extend(lives::holds(store, warehouse));
+    holds.extend(incarnations::holds(store, warehouse));
     holds
 }
 

@@ -13,7 +13,7 @@ use crate::state::owners::{self, Folder, Holder, Owner, Part};
 use crate::state::removal;
 
 /// The sharing of the folders of a table or view, by URL. Folders of earlier releases are missing.
-pub const TENURES: Table<u64, BTreeMap<String, Sharing>> = Table::new(tag::TENURES);
+pub const FOLDER_SHARINGS: Table<u64, BTreeMap<String, Sharing>> = Table::new(tag::TENURES);
 
 /// The files that a clean may delete in a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +40,7 @@ impl Sharing {
 
 /// Returns the folders of a table or view with their sharing.
 pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Folder, Sharing)> {
-    let stored = TENURES.get(store, &id).unwrap_or_default();
+    let stored = FOLDER_SHARINGS.get(store, &id).unwrap_or_default();
     // Earlier releases have stored the same for a folder that they made and for a registered one.
     let earlier = |folder: &Folder| {
         let is_around = |one: &&Folder| one.url == folder.url || is_in(&folder.url, &one.url);

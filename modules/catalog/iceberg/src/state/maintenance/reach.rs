@@ -80,7 +80,8 @@ pub enum Note {
     Searched,
     /// It has cleaned all tables of the warehouse.
     Visited,
-    /// The worker has deleted the garbage of these ended lives of branches, and of these erasures.
+    /// The worker has deleted the garbage of these ended incarnations of branches, and of these
+    /// erasures.
     Swept(BTreeSet<u64>),
 }
 codec!(enum Note {

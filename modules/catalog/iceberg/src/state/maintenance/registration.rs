@@ -1,4 +1,4 @@
-//! Refuses to bring files back to life while a worker may be deleting them.
+//! Refuses to bring files back to incarnation while a worker may be deleting them.
 //!
 //! A worker decides by its last look at the tables. So it does not notice that an old metadata
 //! file, or a purged table, was registered since.

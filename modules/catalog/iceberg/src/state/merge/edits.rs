@@ -14,8 +14,8 @@ pub fn of(step: &Step, swap: Option<Swap>) -> Vec<Edit> {
         Subject::Database(it) => [of_database(it.on.catalog, it).map(|edit| edit.portable), None],
         Subject::Object(item) => [swap.map(|swap| commit(item, swap)), naming(item, step.at.pass)],
     };
-    let heir = step.item().filter(|_| step.at.pass == Pass::Arrivals);
-    let predecessor = heir.and_then(|item| Some(Box::new(item.predecessor.clone()?.object)));
+    let successor = step.item().filter(|_| step.at.pass == Pass::Arrivals);
+    let predecessor = successor.and_then(|item| Some(Box::new(item.predecessor.clone()?.object)));
     let deeds = deeds.into_iter().flatten().chain(predecessor.map(PortableChange::Compare));
     deeds.map(|portable| Edit { heading: step.heading(), portable }).collect()
 }

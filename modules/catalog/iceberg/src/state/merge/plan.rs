@@ -152,15 +152,16 @@ impl Step {
     }
 
     /// Returns the table or view, if this step commits its document.
-    pub fn grafted(&self) -> Option<&Item> {
+    pub fn merge_step(&self) -> Option<&Item> {
         let pass = |item: &Item| if item.base.is_some() { Pass::InPlace } else { Pass::Arrivals };
         self.item().filter(|item| item.is_written && self.at.pass == pass(item))
     }
 
-    /// Returns whether no later step has the same subject. A replaced object counts as its heir.
+    /// Returns whether no later step has the same subject. A replaced object counts as its
+    /// successor.
     pub fn is_last(&self) -> bool {
         self.item().is_none_or(|item| {
-            item.heir.is_none() && (self.at.pass != Pass::InPlace || !item.arrives)
+            item.successor.is_none() && (self.at.pass != Pass::InPlace || !item.arrives)
         })
     }
 

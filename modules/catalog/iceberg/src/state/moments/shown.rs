@@ -15,10 +15,10 @@ use crate::shared::grants::{ALL, Access, Securable};
 use crate::shared::host_of;
 use crate::shared::keys::{GRANTS, tag};
 use crate::state::access_of;
+use crate::state::client_settings;
 use crate::state::keys::{self, OBJECTS};
 use crate::state::model::{Entry, Object, Pointer, Warehouse};
 use crate::state::records::branches;
-use crate::state::steering;
 
 /// The text between the catalog and the position in the prefix of a moment.
 const AT: &str = "-at-";
@@ -99,7 +99,7 @@ impl<'a> Shown<'a> {
     /// Fails if that is damaged or lacks something of that time.
     pub fn table<'d>(&self, then: &Object, document: &'d [u8]) -> Result<Table<'d>, Refusal> {
         let mut table = table_at(&self.past, then, Table::parse(document)?)?;
-        steering::remove(&self.warehouse, &mut table.properties);
+        client_settings::remove(&self.warehouse, &mut table.properties);
         Ok(table)
     }
 

@@ -80,9 +80,10 @@ pub fn needed(
     }
     // These snapshots share their files with a branch in a backup.
     if SAVED.scan_prefix(store, &warehouse).next().is_some() {
-        let is_saved =
-            |life| SAVED.get(store, &(warehouse, life)).is_some_and(|it| erased < it.lsns.1);
-        let merged = table.merged_snapshots().filter(|(_, life)| is_saved(*life));
+        let is_saved = |incarnation| {
+            SAVED.get(store, &(warehouse, incarnation)).is_some_and(|it| erased < it.lsns.1)
+        };
+        let merged = table.merged_snapshots().filter(|(_, incarnation)| is_saved(*incarnation));
         needed.snapshots.extend(merged.map(|(id, _)| (id, None)));
     }
     needed

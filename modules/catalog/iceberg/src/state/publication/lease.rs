@@ -36,8 +36,8 @@ pub enum Covers {
     All,
     /// A restore locks the rows that have changed after the first LSN, and up to the second.
     Changed(u64, u64),
-    /// A merge locks the rows that its branch has changed in the life with this number.
-    Life(u64),
+    /// A merge locks the rows that its branch has changed in the incarnation with this number.
+    Incarnation(u64),
     /// An undo works as `Changed`, with the LSNs that its statement names.
     Undone {
         after: u64,
@@ -45,7 +45,7 @@ pub enum Covers {
     },
 }
 codec!(enum Covers {
-    0 = All, 1 = Changed(after, until), 2 = Life(number), 3 = Undone { after, until },
+    0 = All, 1 = Changed(after, until), 2 = Incarnation(number), 3 = Undone { after, until },
 });
 
 /// The attempt that follows a publication.

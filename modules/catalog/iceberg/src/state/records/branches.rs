@@ -19,7 +19,7 @@ pub const BRANCHES: IndexedTable<(u64, String), Branch> =
 pub const BY_ID: Index<(u64, String), Branch, u64> =
     Index::new(tag::BRANCH_IDS, |_, branch| Some(branch.id));
 
-/// The changed rows by the number of a life and their key.
+/// The changed rows by the number of an incarnation and their key.
 pub const LAYERS: Layers = Table::new(tag::BRANCH_LAYERS);
 
 /// The text between catalog and branch in a prefix.
@@ -30,23 +30,23 @@ pub(crate) const INFIX: &str = "-branch-";
 pub struct Branch {
     /// The id, which grants name. A merge keeps the id.
     pub id: u64,
-    /// The number of this life, and of its layer.
+    /// The number of this incarnation, and of its layer.
     pub number: u64,
-    /// The number of the life that the last merge has ended.
+    /// The number of the incarnation that the last merge has ended.
     pub previous: Option<u64>,
     pub warehouse: u64,
     pub name: String,
     /// The URL of the warehouse.
-    pub home: String,
-    /// The name of the folders of this life.
-    pub life: String,
+    pub warehouse_location: String,
+    /// The name of the folders of this incarnation.
+    pub incarnation: String,
     /// The moment of the lake that lies below the layer.
     pub at: Stamp,
     /// The name and the number of the creator.
     pub user: String,
     pub creator: u64,
     pub created: Stamp,
-    /// The beginning of this life.
+    /// The beginning of this incarnation.
     pub began: Stamp,
     /// The value that `maintenance.min-file-age` had then, in microseconds.
     pub file_age_us: u64,
@@ -60,7 +60,7 @@ pub struct Branch {
     pub merging: Option<u64>,
 }
 versioned!(struct Branch { 1 = {
-    id, number, previous, warehouse, name, home, life, at, user, creator, created, began, used_us,
+    id, number, previous, warehouse, name, warehouse_location, incarnation, at, user, creator, created, began, used_us,
     expiry_us, version, merging, file_age_us,
 } });
 

@@ -21,14 +21,14 @@ pub struct Held {
 }
 versioned!(struct Held { 1 = { warehouse, levels, object } });
 
-pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_LIVES);
+pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_INCARNATIONS);
 
-pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_LIVES);
+pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_INCARNATIONS);
 
-/// A life that has ended, but that a held backup has.
+/// An incarnation that has ended, but that a held backup has.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Saved {
-    pub life: Life,
+    pub incarnation: Incarnation,
     /// The name of the branch.
     pub branch: String,
     /// The LSN of the moment below its layer.
@@ -36,7 +36,7 @@ pub struct Saved {
     /// The LSNs of its beginning and its end.
     pub lsns: (u64, u64),
 }
-versioned!(struct Saved { 1 = { life, branch, moment, lsns } });
+versioned!(struct Saved { 1 = { incarnation, branch, moment, lsns } });
 
 /// An event that has made files of branches garbage.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,11 +50,11 @@ versioned!(struct Ended { 1 = { time_us, garbage } });
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Garbage {
     /// The files in the folders with this name.
-    Life(String),
-    /// The files of earlier lives in a folder of an erased table.
+    Incarnation(String),
+    /// The files of earlier incarnations in a folder of an erased table.
     Erasure { folder: String, is_dropped: bool },
 }
-codec!(enum Garbage { 0 = Life(name), 1 = Erasure { folder, is_dropped } });
+codec!(enum Garbage { 0 = Incarnation(name), 1 = Erasure { folder, is_dropped } });
 
 /// Returns the lowest ids from `from` on that may have holds, at most `count`.
 pub fn ids(store: &dyn ReadStore, from: u64, count: usize) -> Vec<u64> {
@@ -71,14 +71,14 @@ pub fn ids(store: &dyn ReadStore, from: u64, count: usize) -> Vec<u64> {
     ids
 }
 
-/// The files of a life.
+/// The files of an incarnation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Life {
+pub struct Incarnation {
     /// The name of its folders.
     pub name: String,
     /// An engine writes files at 10:00, the branch is merged at 10:01, and the engine commits at
-    /// 10:02. The new life then names files in the folder of the old life. Files that earlier lives
-    /// got from this time on may be named in this way.
+    /// 10:02. The new incarnation then names files in the folder of the old incarnation. Files that
+    /// earlier incarnations got from this time on may be named in this way.
     pub earlier_us: u64,
 }
-codec!(struct Life { name, earlier_us });
+codec!(struct Incarnation { name, earlier_us });

@@ -13,7 +13,7 @@ pub const MERGES: Table<u64, Merge> = Table::new(tag::MERGES);
 pub struct Merge {
     pub warehouse: u64,
     pub name: String,
-    /// The number of the branch's life, and the version within that life.
+    /// The number of the branch's incarnation, and the version within that incarnation.
     pub state: (u64, u64),
     /// True if appends are replayed also where the table does not allow that.
     pub with_appends: bool,

@@ -21,7 +21,7 @@ impl Covers {
             Self::Changed(after, until) | Self::Undone { after, until } => {
                 undo::first_change(store, key, after).is_some_and(|lsn| lsn <= until)
             }
-            Self::Life(number) => branches::layer::has(store, number, key),
+            Self::Incarnation(number) => branches::layer::has(store, number, key),
         }
     }
 }

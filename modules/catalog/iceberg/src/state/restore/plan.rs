@@ -201,8 +201,8 @@ impl Plan {
         // The databases around something that comes back are brought back, but not changed.
         let mut around = BTreeSet::new();
         let kept = names.iter().filter(|levels| sides.then_database(levels).is_some());
-        let homes = items.iter().filter_map(|item| Some(&item.then.as_ref()?.levels));
-        for levels in homes.chain(kept).collect::<BTreeSet<_>>() {
+        let namespaces = items.iter().filter_map(|item| Some(&item.then.as_ref()?.levels));
+        for levels in namespaces.chain(kept).collect::<BTreeSet<_>>() {
             around.extend((1..=levels.len()).map(|end| levels[..end].to_vec()));
         }
         around.retain(|levels| keys::namespace_id(store, warehouse, levels).is_none());

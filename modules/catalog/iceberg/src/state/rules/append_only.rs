@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::{Check, FullCase, FullRule, Values};
-use crate::format::metadata::annex::Deletes;
+use crate::format::metadata::summary_extension::Deletes;
 use crate::format::metadata::{Need, SnapshotSummary, Summary};
 use crate::state::history;
 use crate::state::history::notes::{NOTES, have_same_rows};
@@ -33,7 +33,7 @@ fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
         let why = || "another history would replace the rows".to_owned();
         return case.object.current.map_or(Ok(()), |_| Err(why()));
     }
-    let deletes = BTreeMap::from_iter(summary.annex().deletes);
+    let deletes = BTreeMap::from_iter(summary.summary_extension().deletes);
     summary.added.iter().try_for_each(|one| keeps_rows(one, deletes.get(&one.id).copied()))?;
     match case.object.current {
         old if old == summary.current && jumps(summary) => {

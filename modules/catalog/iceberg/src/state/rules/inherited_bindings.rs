@@ -7,18 +7,18 @@ use super::bindings::{self, BINDINGS, BY_PLACE, Binding};
 use crate::shared::keys::tag;
 
 /// The names of the bindings that a dropped object has passed on, by the id of the object.
-/// Each heir and each predecessor has a row, also without bindings.
+/// Each successor and each predecessor has a row, also without bindings.
 pub const INHERITED_BINDINGS: Table<u64, Vec<String>> = Table::new(tag::INHERITED_BINDINGS);
 
 /// Notes that a merge has put an object in the place of another one.
-pub fn note_succession(store: &mut dyn WriteStore, predecessor: u64, heir: u64) {
-    INHERITED_BINDINGS.put(store, &heir, &Vec::new());
+pub fn note_succession(store: &mut dyn WriteStore, predecessor: u64, successor: u64) {
+    INHERITED_BINDINGS.put(store, &successor, &Vec::new());
     if !is_in_succession(store, predecessor) {
         INHERITED_BINDINGS.put(store, &predecessor, &Vec::new());
     }
 }
 
-/// Returns whether a merge has made an object an heir or a predecessor.
+/// Returns whether a merge has made an object a successor or a predecessor.
 pub fn is_in_succession(store: &dyn ReadStore, id: u64) -> bool {
     INHERITED_BINDINGS.contains(store, &id)
 }
@@ -36,7 +36,8 @@ pub fn pass_on(store: &mut dyn WriteStore, warehouse: u64, from: u64, to: u64) {
     }
 }
 
-/// Gives a recovered object the bindings of its heir, if the heir was dropped under the same name.
+/// Gives a recovered object the bindings of its successor, if the successor was dropped under the
+/// same name.
 pub fn take_back(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
     let Some(names) = INHERITED_BINDINGS.get(store, &id).filter(|names| !names.is_empty()) else {
         return;
@@ -44,11 +45,11 @@ pub fn take_back(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
     INHERITED_BINDINGS.put(store, &id, &Vec::new());
     let own = bindings::locate(store, warehouse, id).map(|at| (at.levels, at.name));
     let bound = names.iter().filter_map(|name| BINDINGS.get(store, name));
-    let heir = bound.filter(|it| it.warehouse == warehouse).map(|it| it.place).find(|place| {
+    let successor = bound.filter(|it| it.warehouse == warehouse).map(|it| it.place).find(|place| {
         let found = bindings::locate(store, warehouse, *place);
         found.is_some_and(|at| at.is_dropped && Some((at.levels, at.name)) == own)
     });
-    if let Some(heir) = heir {
-        pass_on(store, warehouse, heir, id);
+    if let Some(successor) = successor {
+        pass_on(store, warehouse, successor, id);
     }
 }

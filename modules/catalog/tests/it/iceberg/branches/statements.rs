@@ -183,7 +183,7 @@ fn the_check_finds_a_branch_without_its_tag() {
 #[test]
 fn branches_and_their_commands_are_stored_in_these_bytes() {
     let [at, created, began] = [5, 8, 9].map(|lsn| Stamp { lsn, time_us: 6 });
-    let [name, home, life, user] = ["n", "h", "l", "u"].map(String::from);
+    let [name, home, incarnation, user] = ["n", "h", "l", "u"].map(String::from);
     let create =
         BranchCommand::Create { warehouse: 4, name: name.clone(), at: Some(at), expiry_us: None };
     assert_golden(&create, b"\x00\x04\x01n\x01\x05\x06\x00");
@@ -198,8 +198,8 @@ fn branches_and_their_commands_are_stored_in_these_bytes() {
         previous: Some(3),
         warehouse: 4,
         name,
-        home,
-        life,
+        warehouse_location: home,
+        incarnation,
         at,
         user,
         creator: 7,

@@ -1,6 +1,6 @@
 //! The facts that a clean gets about branches.
 
-use catalog_iceberg::state::holds::lives::{ENDED, SAVED};
+use catalog_iceberg::state::holds::incarnations::{ENDED, SAVED};
 
 use super::*;
 use crate::iceberg::branches::{CREATE, DROP, grow, metadata, on_dev};
@@ -8,7 +8,7 @@ use crate::iceberg::branches::{CREATE, DROP, grow, metadata, on_dev};
 const NONE: [&str; 0] = [];
 
 /// Returns some columns of the holds of branches, as a clean gets them. The first is the kind.
-fn lives(client: &Client, columns: &[usize]) -> Vec<String> {
+fn incarnations(client: &Client, columns: &[usize]) -> Vec<String> {
     let mut rows = client.shown("warehouse_holds", &[&[1], columns].concat());
     rows.retain(|row| row.starts_with("BRANCH"));
     rows
@@ -26,27 +26,30 @@ fn branched() -> (Client, String) {
 #[test]
 fn a_life_is_listed_until_a_worker_has_swept_it() {
     let (mut client, folder) = branched();
-    let life = folder.rsplit('/').next().unwrap();
+    let incarnation = folder.rsplit('/').next().unwrap();
     assert_eq!(client.shown("holds", &[3, 4]), ["BRANCH dev"]);
-    assert_eq!(lives(&client, &[3, 4]), [format!("BRANCH {LAKE}/quorate.branches {life}")]);
+    assert_eq!(
+        incarnations(&client, &[3, 4]),
+        [format!("BRANCH {LAKE}/quorate.branches {incarnation}")]
+    );
     client.work();
     client.sql(DROP);
     assert_eq!(client.shown("holds", &[3]), NONE);
-    assert_eq!(lives(&client, &[4]), [format!("BRANCH-END {life}")]);
+    assert_eq!(incarnations(&client, &[4]), [format!("BRANCH-END {incarnation}")]);
     client.pass(DAY);
     let lease = client.claim("clean").unwrap();
     let root = format!("TABLE STAGED BRANCHES {LAKE}/quorate.branches 1");
     assert!(client.shown("warehouse_folders", &[2, 3, 4, 5, 7]).contains(&root));
     client.check();
-    client.sql(&format!("NOTE {lease} SWEPT {}", life.split('-').nth(1).unwrap()));
-    assert_eq!(lives(&client, &[]), NONE);
+    client.sql(&format!("NOTE {lease} SWEPT {}", incarnation.split('-').nth(1).unwrap()));
+    assert_eq!(incarnations(&client, &[]), NONE);
     assert!(!client.shown("warehouse_folders", &[4]).contains(&"BRANCHES".to_owned()));
 }
 
 #[test]
 fn a_life_keeps_earlier_files_from_its_first_commit_on_and_after_a_lower_age() {
     let (mut client, _) = branched();
-    let earlier_ms = |client: &Client| lives(client, &[5])[0][7..].parse::<u64>().unwrap();
+    let earlier_ms = |client: &Client| incarnations(client, &[5])[0][7..].parse::<u64>().unwrap();
     let now_us = client.harness.time_us;
     assert!(earlier_ms(&client) > (now_us + 1000 * DAY) / 1000);
     grow(&mut client, &on_dev(ORDERS), 1002);
@@ -63,7 +66,10 @@ fn a_backup_keeps_the_files_and_the_base_of_a_dropped_branch() {
     for lsn in lsns {
         client.pass(100 * DAY);
         client.work();
-        assert_eq!((client.snapshots(), lives(&client, &[])), (vec![1, 2], vec!["BRANCH".into()]));
+        assert_eq!(
+            (client.snapshots(), incarnations(&client, &[])),
+            (vec![1, 2], vec!["BRANCH".into()])
+        );
         assert_eq!(client.shown("holds", &[3, 4])[0], "BRANCH dev");
         assert_eq!(client.shown("history", &[0]), NONE);
         client.harness.text(&format!("RELEASE BACKUP {lsn}")).unwrap();
@@ -71,7 +77,10 @@ fn a_backup_keeps_the_files_and_the_base_of_a_dropped_branch() {
     }
     client.pass(HOUR);
     client.work();
-    assert_eq!((client.snapshots(), lives(&client, &[])), (vec![2], vec!["BRANCH-END".into()]));
+    assert_eq!(
+        (client.snapshots(), incarnations(&client, &[])),
+        (vec![2], vec!["BRANCH-END".into()])
+    );
     client.check();
 }
 
@@ -86,7 +95,7 @@ fn an_erasure_reaches_the_fork_and_its_files() {
         client.sql("ERASE TABLE lake.shop.orders FROM HISTORY");
         assert_eq!(client.get(&on_dev(ORDERS)).status, 404);
         let around = folder.rsplit_once('/').unwrap().0;
-        assert_eq!(lives(&client, &[3])[1..], [format!("{kind} {around}")]);
+        assert_eq!(incarnations(&client, &[3])[1..], [format!("{kind} {around}")]);
         client.check();
     }
 }
@@ -98,9 +107,9 @@ fn daily_branches_leave_no_more_rows_than_those_of_ninety_days() {
         client.run_as_root(&[CREATE, DROP]);
         client.pass(DAY + SECOND);
     }
-    assert_eq!(lives(&client, &[]).len(), 89);
+    assert_eq!(incarnations(&client, &[]).len(), 89);
     assert_idle(&mut client);
-    assert_eq!(lives(&client, &[]), NONE);
+    assert_eq!(incarnations(&client, &[]), NONE);
 }
 
 #[test]
@@ -111,7 +120,7 @@ fn a_list_of_lives_that_is_cut_says_where() {
     for number in first..first + 2500 {
         ENDED.put(&mut client.harness.store, &(warehouse, number), &ended);
     }
-    assert_eq!(lives(&client, &[4])[2000..], [format!("BRANCH-CUT {}", first + 2000)]);
+    assert_eq!(incarnations(&client, &[4])[2000..], [format!("BRANCH-CUT {}", first + 2000)]);
 }
 
 #[test]
@@ -143,7 +152,7 @@ fn a_table_owns_one_folder_for_all_its_merges_and_its_readers_get_the_files() {
         grow(&mut client, &on_dev(ORDERS), id);
         client.sql("MERGE BRANCH dev INTO lake");
     }
-    assert_eq!(lives(&client, &[]), ["BRANCH", "BRANCH-END", "BRANCH-END", "BRANCH-END"]);
+    assert_eq!(incarnations(&client, &[]), ["BRANCH", "BRANCH-END", "BRANCH-END", "BRANCH-END"]);
     client.claim("clean").unwrap();
     let mut folders = client.shown("warehouse_folders", &[4, 5, 7, 8]);
     folders.retain(|row| row.starts_with("EARLIER"));

@@ -1,9 +1,9 @@
 //! Tests of the holds of backups, take-overs, streaming writers and shared folders.
 
 use catalog::AnyCommand;
-use catalog_iceberg::state::holds::Care;
+use catalog_iceberg::state::holds::PinCommand;
 use catalog_iceberg::state::holds::ledger::LEDGERS;
-use catalog_iceberg::state::holds::sharing::{Sharing, TENURES};
+use catalog_iceberg::state::holds::sharing::{FOLDER_SHARINGS, Sharing};
 use quorate_guest::Codec;
 use serde_json::json;
 
@@ -347,7 +347,7 @@ fn a_weak_user_does_not_inherit_the_right_to_make_files_dead_in_a_given_path() {
 fn folders_of_an_earlier_release_are_shared_until_an_administrator_says_otherwise() {
     let mut client = maintained();
     client.done("POST", TABLES, &placed("chosen", &format!("{LAKE}/shop/chosen-0123abcd")));
-    TENURES.clear(&mut client.harness.store);
+    FOLDER_SHARINGS.clear(&mut client.harness.store);
     client.commit(json!({}));
     assert_eq!(client.shown("holds", &[2, 3]), ["orders FOLDER", "chosen FOLDER"]);
     client.sql("ALTER CATALOG lake EXECUTE own_folders()");
@@ -383,7 +383,7 @@ fn long_lists_of_holds_come_whole() {
     let mut client = Client::with_table();
     (0..70).for_each(|number| drop(client.create(&format!("t{number}"))));
     (0..510).for_each(|number| drop(client.sql(&format!("CREATE TAG t{number} ON CATALOG lake"))));
-    TENURES.clear(&mut client.harness.store);
+    FOLDER_SHARINGS.clear(&mut client.harness.store);
     let mut rows = client.shown("holds", &[4]);
     assert_eq!(rows.len(), 581);
     rows.dedup();
@@ -393,11 +393,11 @@ fn long_lists_of_holds_come_whole() {
 #[test]
 fn the_commands_keep_their_bytes() {
     for (care, bytes) in [
-        (Care::HoldBackup { for_us: Some(7) }, [1, 1, 7]),
-        (Care::HoldWarehouse { warehouse: 7, is_held: true }, [2, 7, 1]),
-        (Care::Share { object: 7, sharing: Sharing::Foreign }, [3, 7, 2]),
-        (Care::TrustNames { warehouse: 7, trusts: true }, [4, 7, 1]),
-        (Care::ReleaseBackups { lsns: vec![7] }, [100, 1, 7]),
+        (PinCommand::HoldBackup { for_us: Some(7) }, [1, 1, 7]),
+        (PinCommand::HoldWarehouse { warehouse: 7, is_held: true }, [2, 7, 1]),
+        (PinCommand::Share { object: 7, sharing: Sharing::Foreign }, [3, 7, 2]),
+        (PinCommand::TrustNames { warehouse: 7, trusts: true }, [4, 7, 1]),
+        (PinCommand::ReleaseBackups { lsns: vec![7] }, [100, 1, 7]),
     ] {
         assert_eq!(care.pack(), bytes);
         let logged = [&[128], &bytes[..]].concat();

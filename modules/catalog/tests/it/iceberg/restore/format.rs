@@ -131,7 +131,7 @@ fn the_lease_of_a_lock_is_stored_in_these_bytes() {
     let (covers, sequel) = (Covers::Changed(2, 3), Sequel::Begun(6));
     let lease = Lease { covers, stepped_us: 4, length_us: 5, sequel };
     assert_golden(&lease, b"\x01\x01\x02\x03\x04\x05\x02\x06");
-    assert_golden(&vec![Covers::All, Covers::Life(7)], b"\x02\x00\x02\x07");
+    assert_golden(&vec![Covers::All, Covers::Incarnation(7)], b"\x02\x00\x02\x07");
     assert_golden(&vec![Sequel::None, Sequel::Possible], b"\x02\x00\x01");
     assert_golden(&Stage::BeginAgain { after: 8 }, b"\x06\x08");
     assert_eq!(LEASES.stored_key(&4), b"\x91\0\0\0\0\0\0\0\x04");

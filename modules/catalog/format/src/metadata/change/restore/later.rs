@@ -93,10 +93,10 @@ fn with_needed(
         warnings.push(format!("column {name} stays, because a later partition spec uses it"));
     }
     // Engines cannot do without such a column, so it takes another name if its own is taken.
-    graft(&mut schema.fields, &present.fields, &used, true)?;
+    table_merge(&mut schema.fields, &present.fields, &used, true)?;
     if let Some(names) = listed(identifiers.iter().filter_map(name)) {
         let mut fields = schema.fields.clone();
-        if graft(&mut fields, &present.fields, &identifiers, false).is_ok() {
+        if table_merge(&mut fields, &present.fields, &identifiers, false).is_ok() {
             schema.fields = fields;
             warnings.push(format!("column {names} stays, because writers may delete rows by it"));
         } else {
@@ -110,7 +110,7 @@ fn with_needed(
 }
 
 /// Copies the fields with the wanted ids, and the structs around them, as optional fields.
-fn graft(
+fn table_merge(
     fields: &mut Vec<Field>,
     from: &[Field],
     wanted: &BTreeSet<i32>,
@@ -121,11 +121,11 @@ fn graft(
         if let Type::Struct(inner) = &field.kind {
             let own = fields.iter_mut().find(|own| own.id == field.id);
             if let Some(Field { kind: Type::Struct(own), .. }) = own {
-                graft(own, inner, wanted, renames)?;
+                table_merge(own, inner, wanted, renames)?;
                 continue;
             }
             let mut own = Vec::new();
-            graft(&mut own, inner, wanted, renames)?;
+            table_merge(&mut own, inner, wanted, renames)?;
             if own.is_empty() {
                 continue;
             }

@@ -9,7 +9,7 @@ use crate::format::metadata::columns::differences;
 use crate::format::metadata::properties::{is_guard, may_delete_files};
 use crate::format::names::dotted;
 use crate::format::rows::short;
-use crate::prepare::graft::Renamed;
+use crate::prepare::table_merge::Renamed;
 use crate::shared::grants::Access;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;

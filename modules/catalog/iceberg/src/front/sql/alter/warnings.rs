@@ -58,12 +58,13 @@ pub fn of_names(table: &Table<'_>, old: &Schema, new: &Schema) -> Result<Option<
     let columns: BTreeMap<_, _> = new.fields.iter().map(|field| (field.id, field)).collect();
     for schema in &table.schemas {
         for former in Schema::parse(&schema.json).map_err(broken)?.fields {
-            let heir = named.get(&former.name.to_lowercase()).filter(|one| one.id != former.id);
-            if let Some((heir, other)) = heir.zip(columns.get(&former.id)) {
+            let successor =
+                named.get(&former.name.to_lowercase()).filter(|one| one.id != former.id);
+            if let Some((successor, other)) = successor.zip(columns.get(&former.id)) {
                 return Ok(Some(format!(
                     "Trino 434 can lose rows when it filters by the name '{}': older files may \
                      have it for column[{}]. Let an engine rewrite these files",
-                    heir.name, other.name
+                    successor.name, other.name
                 )));
             }
         }

@@ -40,13 +40,13 @@ impl Sides<'_> {
         }
         let merged =
             self.merge_properties(&mut database, &base.unwrap_or_default(), &own.properties);
-        let conflict = self.check_home(&database.levels).and(merged).err();
+        let conflict = self.check_parent_database(&database.levels).and(merged).err();
         let matters = conflict.is_some() || database.differs() || !database.warnings.is_empty();
         matters.then_some((database, conflict))
     }
 
     /// Fails if the lake has dropped a database of the base, or one around the database.
-    pub(super) fn check_home(&self, levels: &[String]) -> Result<(), String> {
+    pub(super) fn check_parent_database(&self, levels: &[String]) -> Result<(), String> {
         let has =
             |store, levels| keys::namespace_id(store, self.branch.warehouse, levels).is_some();
         let mut around = (1..=levels.len()).map(|end| &levels[..end]);

@@ -29,7 +29,7 @@ pub struct Item {
     /// True if the object is new, and the branch has dropped the predecessor.
     pub replaces: bool,
     /// The new object that takes the name of this dropped one.
-    pub heir: Option<u64>,
+    pub successor: Option<u64>,
     /// True if the drop on the branch has asked to delete the files.
     pub purge: bool,
     /// The folders that the table must own in the lake.
@@ -55,7 +55,7 @@ impl Item {
 pub fn is_only_maintained(past: &Past<'_>, base: &Object, lake: &Object) -> bool {
     let defined = |store| {
         let mut definition = DEFINITIONS.get(store, &lake.id)?;
-        // The lake's guards judge a drop, and pass to an heir.
+        // The lake's guards judge a drop, and pass to a successor.
         definition.properties.retain(|name, _| !is_guard(name));
         Some((definition.columns, definition.properties))
     };
@@ -92,7 +92,7 @@ impl Sides<'_> {
         let mut conflict = self.conflict(&item);
         if item.fork.is_none() {
             let holder = self.holder(self.fork, item.placed());
-            item.heir = holder.filter(|id| self.fork.origin(*id).is_none());
+            item.successor = holder.filter(|id| self.fork.origin(*id).is_none());
             item.purge = removal::dropped(self.fork, id).is_some_and(|(_, it)| it.purge);
         } else if item.arrives {
             conflict = conflict.or(self.take_name(&mut item).err());
@@ -167,7 +167,7 @@ impl Sides<'_> {
 
     /// Finds the predecessor of an object that arrives. Fails if the object cannot have the name.
     fn take_name(&self, item: &mut Item) -> Result<(), String> {
-        self.check_home(&item.placed().levels)?;
+        self.check_parent_database(&item.placed().levels)?;
         let Some(id) = self.holder(self.lake, item.placed()) else { return Ok(()) };
         let taken = "another table or view has this name in main. Rename or drop one of the two";
         let holder = self.outline(id).filter(Item::leaves).ok_or(taken)?;

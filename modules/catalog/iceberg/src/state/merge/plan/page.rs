@@ -29,9 +29,10 @@ impl Page {
                 Subject::Database(database) => &database.levels,
                 Subject::Object(item) => &item.placed().levels,
             };
-            let homes = (1..=levels.len()).map(|end| &levels[..end]);
-            let homes = homes.filter_map(|it| keys::namespace_id(fork, branch.warehouse, it));
-            needed.extend(homes.map(|id| (Pass::Databases, id)));
+            let ancestors = (1..=levels.len()).map(|end| &levels[..end]);
+            let ancestors =
+                ancestors.filter_map(|it| keys::namespace_id(fork, branch.warehouse, it));
+            needed.extend(ancestors.map(|id| (Pass::Databases, id)));
             if let Some(item) = step.item().filter(|_| step.at.pass == Pass::Arrivals) {
                 own.extend(step.at.after.map(|id| (Pass::InPlace, id)));
                 let holder = item.predecessor.as_ref().map(|it| (Pass::InPlace, it.object.id));

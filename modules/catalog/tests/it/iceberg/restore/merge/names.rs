@@ -97,9 +97,11 @@ fn a_purge_on_the_branch_becomes_one_in_the_lake() {
 
 #[test]
 fn no_table_takes_the_name_of_one_that_has_new_rows_in_the_lake() {
-    for heir in ["CREATE TABLE @.shop.orders (a INT)", "ALTER TABLE @.shop.items RENAME orders"] {
+    for successor in
+        ["CREATE TABLE @.shop.orders (a INT)", "ALTER TABLE @.shop.items RENAME orders"]
+    {
         let mut client = branched();
-        run(&mut client, &format!("ALTER TABLE @.shop.orders RENAME old; {heir}"));
+        run(&mut client, &format!("ALTER TABLE @.shop.orders RENAME old; {successor}"));
         insert(&mut client, "lake", "shop.orders");
         assert_refused(&mut client, errors::CONFLICT, "lacks the later changes of main");
     }

@@ -1,4 +1,5 @@
-//! Follows a life of a branch from its end until the catalog [forgets](lives) the life.
+//! Follows an incarnation of a branch from its end until the catalog [forgets](incarnations) the
+//! incarnation.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,7 @@ use crate::shared::keys::tag;
 use crate::state::branches::Branch;
 use crate::state::holds::Observed;
 use crate::state::holds::former::has_backup;
-use crate::state::holds::lives::{self, ENDED, Ended, Garbage, Life, SAVED, Saved};
+use crate::state::holds::incarnations::{self, ENDED, Ended, Garbage, Incarnation, SAVED, Saved};
 use crate::state::keys::{self, OBJECTS, WAREHOUSES};
 use crate::state::lifecycle::PURGED_US;
 use crate::state::maintenance::due;
@@ -19,34 +20,36 @@ use crate::state::model::Warehouse;
 use crate::state::moments::HELD;
 use crate::state::removal;
 
-/// The number of lives that one job examines.
-const STEP_LIVES: usize = 64;
+/// The number of incarnations that one job examines.
+const STEP_INCARNATIONS: usize = 64;
 
-/// Runs a job for the ended or saved lives of a warehouse. Returns false for any other job.
+/// Runs a job for the ended or saved incarnations of a warehouse. Returns false for any other job.
 pub fn run_job(context: &Context, store: &mut dyn WriteStore, mut key: &[u8], from: &[u8]) -> bool {
     let key = <(u8, u64)>::decode_key(&mut key).ok().filter(|_| key.is_empty());
     match key.zip(u64::unpack(from).ok()) {
-        Some(((tag::ENDED_LIVES, warehouse), _)) => forget_old(store, context.time_us, warehouse),
-        Some(((tag::SAVED_LIVES, warehouse), from)) => {
-            Change::new(context, store, &Observed::default()).release_lives(warehouse, from);
+        Some(((tag::ENDED_INCARNATIONS, warehouse), _)) => {
+            forget_old(store, context.time_us, warehouse)
+        }
+        Some(((tag::SAVED_INCARNATIONS, warehouse), from)) => {
+            Change::new(context, store, &Observed::default()).release_incarnations(warehouse, from);
         }
         _ => return false,
     }
     true
 }
 
-/// Plans the job for the rows with a prefix. The job begins at the life `from`.
+/// Plans the job for the rows with a prefix. The job begins at the incarnation `from`.
 fn plan(store: &mut dyn WriteStore, prefix: Vec<u8>, due_us: u64, from: u64) {
     store.put_job(&Job { key: prefix, due_us, payload: from.pack() });
 }
 
-/// Forgets the lives that no worker has swept in time, and those of a dropped warehouse.
+/// Forgets the incarnations that no worker has swept in time, and those of a dropped warehouse.
 fn forget_old(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
     let exists = WAREHOUSES.contains(store, &warehouse);
-    let rows: Vec<_> = ENDED.scan_prefix(store, &warehouse).take(STEP_LIVES + 1).collect();
+    let rows: Vec<_> = ENDED.scan_prefix(store, &warehouse).take(STEP_INCARNATIONS + 1).collect();
     for (count, (key, ended)) in rows.into_iter().enumerate() {
         let due_us = if exists { ended.time_us + PURGED_US } else { 0 };
-        if now_us < due_us || count == STEP_LIVES {
+        if now_us < due_us || count == STEP_INCARNATIONS {
             return plan(store, ENDED.prefix(&warehouse), due_us, 0);
         }
         ENDED.delete(store, &key);
@@ -54,17 +57,17 @@ fn forget_old(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
 }
 
 impl Change<'_> {
-    /// Takes in the end of a life. The branch must still have its moment and its layer.
+    /// Takes in the end of an incarnation. The branch must still have its moment and its layer.
     pub(super) fn outlive(&mut self, branch: &Branch) {
         let (key, lsns) = ((branch.warehouse, branch.number), (branch.began.lsn, self.stamp.lsn));
         let lake = WAREHOUSES.get(self.store, &branch.warehouse);
         let Some(lake) = lake.filter(|_| has_backup(self.store, lsns)) else {
-            return self.note_garbage(key, Garbage::Life(branch.life.clone()));
+            return self.note_garbage(key, Garbage::Incarnation(branch.incarnation.clone()));
         };
-        let life = Life::of(self.store, &lake, branch);
-        let saved = Saved { life, branch: branch.name.clone(), moment: branch.at.lsn, lsns };
+        let incarnation = Incarnation::of(self.store, &lake, branch);
+        let saved = Saved { incarnation, branch: branch.name.clone(), moment: branch.at.lsn, lsns };
         SAVED.put(self.store, &key, &saved);
-        self.keep_moment(lake.id, &lives::moment(branch.number), branch.at);
+        self.keep_moment(lake.id, &incarnations::moment(branch.number), branch.at);
     }
 
     fn note_garbage(&mut self, key @ (warehouse, _): (u64, u64), garbage: Garbage) {
@@ -76,33 +79,34 @@ impl Change<'_> {
         due::clean_soon(self.store, time_us, warehouse);
     }
 
-    /// Lets a job end the saved lives of a warehouse that no backup has any more.
-    pub(super) fn review_saved_lives(&mut self, warehouse: u64) {
+    /// Lets a job end the saved incarnations of a warehouse that no backup has any more.
+    pub(super) fn review_saved_incarnations(&mut self, warehouse: u64) {
         if SAVED.scan_prefix(self.store, &warehouse).next().is_some() {
             plan(self.store, SAVED.prefix(&warehouse), 0, 0);
         }
     }
 
-    /// Lets jobs forget the lives of a warehouse that is dropped.
-    pub(super) fn forget_lives(&mut self, warehouse: u64) {
-        self.review_saved_lives(warehouse);
+    /// Lets jobs forget the incarnations of a warehouse that is dropped.
+    pub(super) fn forget_incarnations(&mut self, warehouse: u64) {
+        self.review_saved_incarnations(warehouse);
         if ENDED.scan_prefix(self.store, &warehouse).next().is_some() {
             plan(self.store, ENDED.prefix(&warehouse), 0, 0);
         }
     }
 
-    fn release_lives(&mut self, warehouse: u64, from: u64) {
+    fn release_incarnations(&mut self, warehouse: u64, from: u64) {
         let (all, exists) = (SAVED.prefix(&warehouse), WAREHOUSES.contains(self.store, &warehouse));
-        let rows = SAVED.scan_from(self.store, &(warehouse, from), &all).take(STEP_LIVES + 1);
+        let rows =
+            SAVED.scan_from(self.store, &(warehouse, from), &all).take(STEP_INCARNATIONS + 1);
         for (count, (key, saved)) in Vec::from_iter(rows).into_iter().enumerate() {
-            if count == STEP_LIVES {
+            if count == STEP_INCARNATIONS {
                 return plan(self.store, all, 0, key.1);
             } else if !exists {
                 SAVED.delete(self.store, &key);
             } else if !has_backup(self.store, saved.lsns) {
                 SAVED.delete(self.store, &key);
-                self.give_up_moment(warehouse, &lives::moment(key.1), saved.moment);
-                self.note_garbage(key, Garbage::Life(saved.life.name));
+                self.give_up_moment(warehouse, &incarnations::moment(key.1), saved.moment);
+                self.note_garbage(key, Garbage::Incarnation(saved.incarnation.name));
             }
         }
     }
@@ -110,16 +114,17 @@ impl Change<'_> {
     /// Gives up the files that branches have written for a table which is being erased. A branch
     /// shows no fork of a table that its moment has lost.
     pub(super) fn erase_forks(&mut self, warehouse: &Warehouse, id: u64) {
-        let (store, home) = (&*self.store, &warehouse.location);
+        let (store, warehouse_location) = (&*self.store, &warehouse.location);
         let live = OBJECTS.get(store, &id);
         let is_dropped = live.is_none();
         let last = live.or_else(|| Some(removal::dropped(store, id)?.1.object));
-        let merged = last.iter().flat_map(|it| &it.left).filter(|url| is_in(url, &root(home)));
+        let merged =
+            last.iter().flat_map(|it| &it.left).filter(|url| is_in(url, &root(warehouse_location)));
         let mut folders: BTreeSet<_> = merged.cloned().collect();
         // A table that was registered again has passed its merged folders on to the new id.
         let last = last.or_else(|| Some(HELD.scan_prefix(store, &id).next()?.1.object));
-        folders.extend(last.map(|table| of_table(home, id, &table.uuid)));
-        if lives::exist(store, warehouse.id) {
+        folders.extend(last.map(|table| of_table(warehouse_location, id, &table.uuid)));
+        if incarnations::exist(store, warehouse.id) {
             for folder in folders {
                 let key = (warehouse.id, keys::new_id(self.store));
                 self.note_garbage(key, Garbage::Erasure { folder, is_dropped });

@@ -1,4 +1,5 @@
-//! The merge of one table from a branch. `tests/lake/test_grafts.py` has the files of real engines.
+//! The merge of one table from a branch. `tests/lake/test_table_merges.py` has the files of real
+//! engines.
 
 use quorate_avro::manifests::{self, ADDED, EXISTING, File};
 

@@ -6,34 +6,35 @@
 
 use quorate_guest::folders::{is_empty, survey};
 
-use super::{Graft, Onto, Stop};
+use super::{Onto, Stop, TableMerge};
 use crate::format::folders;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::short;
 use crate::prepare::appends::{Halt, is_plain};
 use crate::prepare::rows::RowChange;
-use crate::prepare::rows::shelf::{Shelf, file_name};
+use crate::prepare::rows::manifest_reader::{ManifestReader, file_name};
 use crate::prepare::{Probe, Scope};
 use crate::state::appends::COUNTS;
 use crate::state::branches::Branched;
 
 impl Scope<'_> {
-    /// Fails if one of the `needed` files is missing or cut short. `shelf` has read them all.
+    /// Fails if one of the `needed` files is missing or cut short. `manifest_reader` has read them
+    /// all.
     pub(super) fn refuse_lost<'f>(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         change: &RowChange<'_>,
-        shelf: &Shelf<'_>,
+        manifest_reader: &ManifestReader<'_>,
         needed: impl Iterator<Item = &'f str>,
     ) -> Result<(), Stop> {
-        let Some(location) = shelf.find_lost(needed.filter(|it| is_plain(it)))? else {
+        let Some(location) = manifest_reader.find_lost(needed.filter(|it| is_plain(it)))? else {
             return Ok(());
         };
-        if !shelf.has_decoded && !self.has_real_files(graft)? {
+        if !manifest_reader.has_decoded && !self.has_real_files(table_merge)? {
             return Ok(());
         }
         let mut file = file_name(location);
-        if self.shows_folders(graft, change, shelf) {
+        if self.shows_folders(table_merge, change, manifest_reader) {
             file = format!("{}/{file}", short(folders::parent(location)));
         }
         let message = format!(
@@ -44,19 +45,20 @@ impl Scope<'_> {
     }
 
     /// Returns whether an engine has written files of the table, or of the table that it replaces.
-    fn has_real_files(&self, graft: &Graft<'_>) -> Result<bool, Stop> {
-        let counts = COUNTS.get(&Branched::new(self.store, graft.branch), &graft.fork.id);
+    fn has_real_files(&self, table_merge: &TableMerge<'_>) -> Result<bool, Stop> {
+        let counts =
+            COUNTS.get(&Branched::new(self.store, table_merge.branch), &table_merge.fork.id);
         if counts.is_some_and(|counts| counts.last.is_some()) {
             return Ok(true);
         }
         // The catalog does not read the list of `CREATE TABLE AS`.
-        let data = format!("{}/data", graft.fork.location);
+        let data = format!("{}/data", table_merge.fork.location);
         match is_empty(self.documents, &data) {
             None => return Err(Halt::Read(vec![survey(self.store, &data)]).into()),
             Some(false) => return Ok(true),
             Some(true) => {}
         }
-        let Onto::New { replaced: Some(source), .. } = graft.onto else { return Ok(false) };
+        let Onto::New { replaced: Some(source), .. } = table_merge.onto else { return Ok(false) };
         let probe = Probe { source, snapshot: source.current, was_away: false };
         match probe.next_read(self) {
             Ok(Some(location)) => Err(Halt::Read(vec![location]).into()),

@@ -95,7 +95,7 @@ fn has(list: &str, item: &str) -> bool {
 
 /// Returns whether a client may take a property of a table for a setting of its own.
 #[doc(hidden)]
-pub fn steers(name: &str, value: &str) -> bool {
+pub fn is_client_setting(name: &str, value: &str) -> bool {
     let name = name.trim().to_ascii_lowercase();
     let (first, rest) = name.split_once('.').unwrap_or((&name, ""));
     let names_class = [".impl", "-impl"].iter().any(|end| name.ends_with(end));

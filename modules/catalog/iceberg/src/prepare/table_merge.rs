@@ -1,7 +1,7 @@
 //! The documents with which one table or view of a branch comes into the lake.
 //!
 //! The result passes the stages of a commit: needs, checks of rows, evidence for rules, and the
-//! values that moments keep. `format/metadata/change/graft.rs` decides what is a conflict.
+//! values that moments keep. `format/metadata/change/table_merge.rs` decides what is a conflict.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,8 @@ use super::rows::RowChange;
 use super::source::Source;
 use super::{Documents, Place, Scope};
 use crate::format::folders;
-use crate::format::metadata::graft::{Donor, Route, Sides};
 use crate::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH};
+use crate::format::metadata::table_merge::{Donor, Route, Sides};
 use crate::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
 use crate::format::random::Random;
 use crate::format::refusal::Refusal;
@@ -42,7 +42,7 @@ const MANIFESTS_PER_SNAPSHOT: u64 = 2;
 const MANIFESTS_MAX: u64 = 200;
 
 /// A table or view that a branch has created or changed.
-pub struct Graft<'r> {
+pub struct TableMerge<'r> {
     /// The catalog of the branch.
     pub warehouse: &'r Warehouse,
     pub branch: &'r Branch,
@@ -62,8 +62,8 @@ pub enum Onto<'r> {
     New { place: &'r Place, replaced: Option<&'r Object> },
 }
 
-/// The next step for a [`Graft`].
-pub enum Grafted {
+/// The next step for a [`TableMerge`].
+pub enum TableMergeStep {
     /// The host must read these documents.
     Read(Vec<String>),
     /// The reason why no merge is possible.
@@ -126,12 +126,12 @@ impl From<Refusal> for Stop {
     }
 }
 
-impl Graft<'_> {
+impl TableMerge<'_> {
     fn donor(&self) -> Donor<'_> {
-        Donor { name: &self.branch.name, life: self.branch.number }
+        Donor { name: &self.branch.name, incarnation: self.branch.number }
     }
 
-    /// Estimates the number of documents that the graft reads. `store` is the lake.
+    /// Estimates the number of documents that the table merge reads. `store` is the lake.
     pub fn reads(&self, store: &dyn ReadStore) -> usize {
         if self.fork.kind == Kind::View {
             return 3;
@@ -169,15 +169,21 @@ impl Scope<'_> {
     /// # Errors
     /// Fails if a document is gone or damaged, or if the request can read no more.
     #[doc(hidden)]
-    pub fn graft(&self, graft: &Graft<'_>, random: &mut Random) -> Result<Grafted, Refusal> {
-        let made = match graft.onto {
-            Onto::Existing(now) => self.graft_onto(graft, now, random),
-            Onto::New { place, replaced } => self.transplant(graft, (place, replaced), random),
+    pub fn table_merge(
+        &self,
+        table_merge: &TableMerge<'_>,
+        random: &mut Random,
+    ) -> Result<TableMergeStep, Refusal> {
+        let made = match table_merge.onto {
+            Onto::Existing(now) => self.merge_onto_existing(table_merge, now, random),
+            Onto::New { place, replaced } => {
+                self.transplant(table_merge, (place, replaced), random)
+            }
         };
         match made {
-            Ok(merged_table) => Ok(Grafted::Ready(Box::new(merged_table))),
-            Err(Stop::Conflict(reason)) => Ok(Grafted::Conflict(reason)),
-            Err(Stop::Stage(CommitStop::Read(locations))) => Ok(Grafted::Read(locations)),
+            Ok(merged_table) => Ok(TableMergeStep::Ready(Box::new(merged_table))),
+            Err(Stop::Conflict(reason)) => Ok(TableMergeStep::Conflict(reason)),
+            Err(Stop::Stage(CommitStop::Read(locations))) => Ok(TableMergeStep::Read(locations)),
             Err(Stop::Stage(CommitStop::Refused(why))) => Err(why),
             Err(Stop::Stage(_)) => unreachable!("a merge has whole metadata, and takes no turn"),
         }
@@ -193,13 +199,13 @@ impl Scope<'_> {
         if wanted.is_empty() { Ok(()) } else { Err(Halt::Read(wanted).into()) }
     }
 
-    fn graft_onto(
+    fn merge_onto_existing(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         now: &Object,
         random: &mut Random,
     ) -> Result<MergedTable, Stop> {
-        let Graft { branch, fork, .. } = *graft;
+        let TableMerge { branch, fork, .. } = *table_merge;
         if !branch.has_written(fork) {
             return Ok(MergedTable::default());
         }
@@ -208,7 +214,7 @@ impl Scope<'_> {
             return Err(Stop::Conflict("main has registered another metadata file".to_owned()));
         };
         if now.kind == Kind::View {
-            return self.graft_view(graft, [now, &newest(self.store, &then)], random);
+            return self.merge_view(table_merge, [now, &newest(self.store, &then)], random);
         }
         self.need_documents(&[now, fork])?;
         let (ours, theirs) = (self.content(now)?, self.content(fork)?);
@@ -218,20 +224,20 @@ impl Scope<'_> {
             lake: &lake,
             fork: &Table::parse(&theirs).map_err(|why| damaged(fork, &why.into()))?,
             has_lake_written: !have_same_rows(self.store, now.history.0, then.current, now.current),
-            branch: graft.donor(),
+            branch: table_merge.donor(),
             now_ms: self.now_ms(),
         };
-        self.graft_table(graft, now, sides, random)
+        self.merge_table(table_merge, now, sides, random)
     }
 
-    fn graft_view(
+    fn merge_view(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         [now, then]: [&Object; 2],
         random: &mut Random,
     ) -> Result<MergedTable, Stop> {
-        self.need_documents(&[now, then, graft.fork])?;
-        let texts = [self.content(now)?, self.content(then)?, self.content(graft.fork)?];
+        self.need_documents(&[now, then, table_merge.fork])?;
+        let texts = [self.content(now)?, self.content(then)?, self.content(table_merge.fork)?];
         let [lake, base, fork] = texts.each_ref().map(|json| View::parse(json));
         let (lake, mut base, mut warnings) = (lake?, base?, Vec::new());
         base.properties.remove(METADATA_PATH);
@@ -242,23 +248,23 @@ impl Scope<'_> {
         let results =
             Results { effects: Effects { needs, ..Effects::default() }, ..Results::default() };
         let sides = [lake, new].map(Metadata::View);
-        Ok(merged_table.with(self.successor(graft, now, sides, results, random)?))
+        Ok(merged_table.with(self.successor(table_merge, now, sides, results, random)?))
     }
 
-    fn graft_table(
+    fn merge_table(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         now: &Object,
         sides: Sides<'_, '_>,
         random: &mut Random,
     ) -> Result<MergedTable, Stop> {
-        let (warehouse, lake) = (graft.warehouse, sides.lake);
+        let (warehouse, lake) = (table_merge.warehouse, sides.lake);
         let mut owner = now.clone();
-        owner.left.push(folders::parent(&graft.fork.location).to_owned());
+        owner.left.push(folders::parent(&table_merge.fork.location).to_owned());
         let (namespace, object) = (now.namespace, Some(&owner));
         let place =
             RowChange { warehouse, namespace, object, old: None, new: lake, lists: &[], tables: 1 };
-        let (route, documents) = self.route(graft, (now, &place), sides, random)?;
+        let (route, documents) = self.route(table_merge, (now, &place), sides, random)?;
         let mut old = lake.clone();
         if matches!(route, Route::Follows) {
             // The files that a compaction has replaced come back, but their rows are not new.
@@ -271,7 +277,7 @@ impl Scope<'_> {
         let Some(mut new) = document else { return Ok(merged_table) };
         let change =
             RowChange { old: Some(&old), new: &new, lists: &merged_table.documents, ..place };
-        merged_table.warnings.extend(self.check_files(graft, &change)?);
+        merged_table.warnings.extend(self.check_files(table_merge, &change)?);
         let findings = self.check_rows(&change)?;
         new.keep_documents(lake, || pinned(self.store, warehouse, now));
         // The document loses nothing, so no later tag can make the document wrong.
@@ -279,13 +285,13 @@ impl Scope<'_> {
         let effects = Effects { needs, earlier, ..Effects::default() };
         let results = Results { effects, findings, ..Results::default() };
         let sides = [lake.clone(), new].map(Metadata::Table);
-        Ok(merged_table.with(self.successor(graft, now, sides, results, random)?))
+        Ok(merged_table.with(self.successor(table_merge, now, sides, results, random)?))
     }
 
     /// Returns the way of `main`, and the files that the catalog must write for that.
     fn route(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         (now, change): (&Object, &RowChange<'_>),
         sides: Sides<'_, '_>,
         random: &mut Random,
@@ -294,12 +300,12 @@ impl Scope<'_> {
             return Ok((route, Vec::new()));
         }
         let is_allowed = !sides.has_lake_written
-            || graft.with_appends
+            || table_merge.with_appends
             || NAMESPACES.get(self.store, &now.namespace).is_some_and(|namespace| {
-                let around = Settings::of(self.store, graft.warehouse, &namespace);
+                let around = Settings::of(self.store, table_merge.warehouse, &namespace);
                 is_merging(&around.table(self.store, now.id))
             });
-        let replayed = match sides.replay(graft.with_appends) {
+        let replayed = match sides.replay(table_merge.with_appends) {
             Ok(replay) if is_allowed => replay::write(self, (now, change), sides, replay, random),
             Ok(_) => Err(Stop::Conflict(format!(
                 "the appends of the branch may depend on what they have read. If not, merge WITH \
@@ -319,7 +325,7 @@ impl Scope<'_> {
     /// Returns the next document of `now`, with the evidence for rules.
     fn successor(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         now: &Object,
         [old, new]: [Metadata<'_>; 2],
         results: Results,
@@ -327,18 +333,30 @@ impl Scope<'_> {
     ) -> Result<Finished, Stop> {
         let outline = self.outlined(now).map(|(outline, _)| outline);
         let source = Source { metadata: &old, outline: outline.as_ref(), thin: None };
-        let next = self.exchange((graft.warehouse, now), &source, &new, random);
+        let next = self.exchange((table_merge.warehouse, now), &source, &new, random);
         let next = next.map_err(Stop::Stage)?;
-        let results = Results { deletes: self.counted_deletes(graft, &next), ..results };
-        Ok(self.finish(graft.warehouse, [&old, &new], Cause::Restore, next, results))
+        let results = Results { deletes: self.counted_deletes(table_merge, &next), ..results };
+        Ok(self.finish(table_merge.warehouse, [&old, &new], Cause::Restore, next, results))
     }
 
     /// Returns the deletes that commits on the branch have counted.
-    fn counted_deletes(&self, graft: &Graft<'_>, next: &NextDocument) -> BTreeMap<i64, u64> {
-        let branched = Branched::new(self.store, graft.branch);
-        let listed = next.swap.summary.annex().deletes.into_iter().filter_map(|(id, _)| {
-            Some((id, NOTES.get(&branched, &(graft.fork.history.0, id))?.deleted.stated.listed?))
-        });
+    fn counted_deletes(
+        &self,
+        table_merge: &TableMerge<'_>,
+        next: &NextDocument,
+    ) -> BTreeMap<i64, u64> {
+        let branched = Branched::new(self.store, table_merge.branch);
+        let listed =
+            next.swap.summary.summary_extension().deletes.into_iter().filter_map(|(id, _)| {
+                Some((
+                    id,
+                    NOTES
+                        .get(&branched, &(table_merge.fork.history.0, id))?
+                        .deleted
+                        .stated
+                        .listed?,
+                ))
+            });
         listed.collect()
     }
 }

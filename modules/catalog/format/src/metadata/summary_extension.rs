@@ -9,7 +9,7 @@ use super::json::Object;
 use super::snapshot::{MAIN, SnapshotFacts, SnapshotRef};
 use super::{Refs, Summary, Table};
 
-/// The number of snapshots that an annex describes: the newest ones.
+/// The number of snapshots that a summary extension describes: the newest ones.
 pub const DESCRIBED_MAX: usize = 1000;
 /// The number of times at which one snapshot became current: the last ones.
 pub const TIMES_MAX: usize = 8;
@@ -18,7 +18,7 @@ pub const REFS_BYTES_MAX: usize = 48 << 10;
 
 /// The further facts about a change of a table. A plain append to `main` has none.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Annex {
+pub struct SummaryExtension {
     /// The counts of the snapshots that may have delete files, the oldest first.
     pub deletes: Vec<(i64, Deletes)>,
     /// The times in milliseconds at which snapshots became current. A new snapshot without an entry
@@ -27,7 +27,7 @@ pub struct Annex {
     /// The branches and tags, if they have changed or the state lacks them.
     pub refs: Option<RefList>,
 }
-versioned!(struct Annex { 1 = { deletes, times, refs } });
+versioned!(struct SummaryExtension { 1 = { deletes, times, refs } });
 
 /// The entries of delete files, as the summary of a snapshot states them. Deletion vectors count as
 /// position deletes.
@@ -133,14 +133,14 @@ impl RefList {
 }
 
 impl Summary {
-    /// Returns the annex. Commands of earlier releases have an empty one.
+    /// Returns the summary extension. Commands of earlier releases have an empty one.
     #[doc(hidden)]
-    pub fn annex(&self) -> Annex {
+    pub fn summary_extension(&self) -> SummaryExtension {
         self.carried().unwrap_or_default()
     }
 
-    /// Adds the annex to the summary of these documents. `is_first` means that the state has had no
-    /// annex of the table.
+    /// Adds the summary extension to the summary of these documents. `is_first` means that the
+    /// state has had no summary extension of the table.
     #[doc(hidden)]
     pub fn attach(&mut self, old: Option<&Table<'_>>, new: &Table<'_>, is_first: bool) {
         if new.snapshots.is_empty() && old.is_none_or(|old| old.snapshots.is_empty()) {
@@ -162,23 +162,27 @@ impl Summary {
         let deletes = deletes.filter(|(id, one)| *one != Deletes::NONE || !added.contains_key(id));
         let deletes = deletes.collect();
         times.retain(|id, times| added.get(id).is_none_or(|own| times[..] != [*own]));
-        let annex = Annex { deletes, times, refs: (!is_known).then_some(refs) };
-        self.set_annex(&annex);
+        let summary_extension =
+            SummaryExtension { deletes, times, refs: (!is_known).then_some(refs) };
+        self.set_summary_extension(&summary_extension);
     }
 
-    /// Sets [`Deletes::listed`] of some snapshots in the annex.
+    /// Sets [`Deletes::listed`] of some snapshots in the summary extension.
     #[doc(hidden)]
     pub fn attach_listed(&mut self, listed: &BTreeMap<i64, u64>) {
         if !listed.is_empty() {
-            let mut annex = self.annex();
-            annex.deletes.iter_mut().for_each(|(id, one)| one.listed = listed.get(id).copied());
-            self.set_annex(&annex);
+            let mut summary_extension = self.summary_extension();
+            summary_extension
+                .deletes
+                .iter_mut()
+                .for_each(|(id, one)| one.listed = listed.get(id).copied());
+            self.set_summary_extension(&summary_extension);
         }
     }
 
-    fn set_annex(&mut self, annex: &Annex) {
-        if *annex != Annex::default() {
-            self.carry(annex);
+    fn set_summary_extension(&mut self, summary_extension: &SummaryExtension) {
+        if *summary_extension != SummaryExtension::default() {
+            self.carry(summary_extension);
         }
     }
 }

@@ -1,16 +1,16 @@
-//! The lives of branches, as a clean must know them.
+//! The incarnations of branches, as a clean must know them.
 //!
 //! ```text
 //! open ──merge, drop──> saved, while a backup has it ──> ended ──a clean, 90 days──> forgotten
 //! ```
 //!
-//! A clean spares the files of open and saved lives, and deletes those of ended ones unless a table
-//! names them. The files of a forgotten life count as those of unknown tables.
+//! A clean spares the files of open and saved incarnations, and deletes those of ended ones unless
+//! a table names them. The files of a forgotten incarnation count as those of unknown tables.
 //!
 //! | tag | key | value |
 //! |---|---|---|
-//! | 155 | warehouse id, number of a life or of an erasure | [`Ended`] |
-//! | 156 | warehouse id, number of a life | [`Saved`] |
+//! | 155 | warehouse id, number of an incarnation or of an erasure | [`Ended`] |
+//! | 156 | warehouse id, number of an incarnation | [`Saved`] |
 
 use quorate_guest::ReadStore;
 
@@ -18,56 +18,56 @@ use super::list::Hold;
 use crate::state::branches::{self, Branch};
 use crate::state::maintenance::settings::Settings;
 use crate::state::model::Warehouse;
-pub use crate::state::records::holds::Life;
+pub use crate::state::records::holds::Incarnation;
 pub use crate::state::records::holds::{ENDED, Ended, Garbage, SAVED, Saved};
 
-/// The beginning of the name under which the moment of a saved life is among those of tags.
+/// The beginning of the name under which the moment of a saved incarnation is among those of tags.
 const MOMENT: &str = "@branch-";
-/// The number of ended lives, and that of saved ones, in the holds of a warehouse.
+/// The number of ended incarnations, and that of saved ones, in the holds of a warehouse.
 const LISTED_MAX: usize = 2000;
 
-impl Life {
-    /// Returns the present life of a branch.
+impl Incarnation {
+    /// Returns the present incarnation of a branch.
     pub fn of(store: &dyn ReadStore, warehouse: &Warehouse, branch: &Branch) -> Self {
         let age_us = Settings::of_catalog(warehouse).file_age_us().max(branch.file_age_us);
         let earlier_us = match branches::changed_objects(store, branch, 0).next() {
             Some(_) => branch.began.time_us.saturating_sub(age_us),
             None => u64::MAX,
         };
-        Self { name: branch.life.clone(), earlier_us }
+        Self { name: branch.incarnation.clone(), earlier_us }
     }
 }
 
-/// Returns the name of the moment of a saved life. No tag can have that name.
+/// Returns the name of the moment of a saved incarnation. No tag can have that name.
 pub fn moment(number: u64) -> String {
     format!("{MOMENT}{number}")
 }
 
-/// Returns the number of the life that has a [`moment`].
+/// Returns the number of the incarnation that has a [`moment`].
 pub fn of_moment(name: &str) -> Option<u64> {
     name.strip_prefix(MOMENT)?.parse().ok()
 }
 
-/// Returns whether a warehouse has a life that is not forgotten.
+/// Returns whether a warehouse has an incarnation that is not forgotten.
 pub fn exist(store: &dyn ReadStore, warehouse: u64) -> bool {
     branches::all(store, warehouse).next().is_some()
         || ENDED.scan_prefix(store, &warehouse).next().is_some()
         || SAVED.scan_prefix(store, &warehouse).next().is_some()
 }
 
-/// Returns the holds that tell a clean about the lives of a warehouse.
+/// Returns the holds that tell a clean about the incarnations of a warehouse.
 pub(super) fn holds(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Hold> {
-    let open = branches::all(store, warehouse.id).map(|it| Life::of(store, warehouse, &it));
+    let open = branches::all(store, warehouse.id).map(|it| Incarnation::of(store, warehouse, &it));
     let mut saved = SAVED.scan_prefix(store, &warehouse.id);
-    let kept = open.chain(saved.by_ref().take(LISTED_MAX).map(|(_, saved)| saved.life));
-    let mut holds: Vec<_> = kept.map(Hold::Life).collect();
+    let kept = open.chain(saved.by_ref().take(LISTED_MAX).map(|(_, saved)| saved.incarnation));
+    let mut holds: Vec<_> = kept.map(Hold::Incarnation).collect();
     let mut ended = ENDED.scan_prefix(store, &warehouse.id);
     let listed = ended.by_ref().take(LISTED_MAX);
     holds.extend(listed.map(|((_, number), ended)| Hold::Ended { number, ended }));
     let (saved, ended) = (saved.next().map(|(key, _)| key.1), ended.next().map(|(key, _)| key.1));
-    // A saved life that is left out may name any earlier file.
+    // A saved incarnation that is left out may name any earlier file.
     let earlier_us = if saved.is_some() { 0 } else { u64::MAX };
     let first = saved.into_iter().chain(ended).min();
-    holds.extend(first.map(|number| Hold::LaterLives { number, earlier_us }));
+    holds.extend(first.map(|number| Hold::LaterIncarnations { number, earlier_us }));
     holds
 }

@@ -10,7 +10,7 @@ use crate::format::metadata::Origin;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::ALL;
 use crate::state::delegation::{Ways, fits_policy};
-use crate::state::holds::sharing::{self, Sharing, TENURES};
+use crate::state::holds::sharing::{self, FOLDER_SHARINGS, Sharing};
 use crate::state::keys::WAREHOUSES;
 use crate::state::owners::{self, Folder, Owner, Part, Role};
 
@@ -42,8 +42,9 @@ impl Change<'_> {
 
     /// Returns whether the caller may make the files in a folder those of a table.
     fn may_adopt(&self, who: &Claimant<'_>, url: &str) -> bool {
-        let home = WAREHOUSES.iter(self.store).find(|(_, one)| is_in(url, &one.location));
-        self.uses_tables(home.map_or(who.place.warehouse.id, |(id, _)| id), ALL)
+        let containing_warehouse =
+            WAREHOUSES.iter(self.store).find(|(_, one)| is_in(url, &one.location));
+        self.uses_tables(containing_warehouse.map_or(who.place.warehouse.id, |(id, _)| id), ALL)
     }
 
     /// Adds the sharing of new folders, and forgets that of folders which the owner has lost.
@@ -53,10 +54,10 @@ impl Change<'_> {
         owner: &Owner,
         gained: BTreeMap<String, Sharing>,
     ) {
-        let mut all = TENURES.get(self.store, &id).unwrap_or_default();
+        let mut all = FOLDER_SHARINGS.get(self.store, &id).unwrap_or_default();
         all.extend(gained);
         all.retain(|url, _| owner.folders.iter().any(|one| one.url == *url));
-        TENURES.put(self.store, &id, &all);
+        FOLDER_SHARINGS.put(self.store, &id, &all);
     }
 
     /// Makes the own folders of a table shared. The catalog that takes the table may still commit

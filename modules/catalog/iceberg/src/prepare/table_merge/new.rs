@@ -1,9 +1,9 @@
 //! The first document in the lake of a table or view that a branch has created.
 
-use super::{Graft, MergedTable, Stop};
+use super::{MergedTable, Stop, TableMerge};
 use crate::format::folders::empty_folders;
-use crate::format::metadata::graft::kept_guards;
 use crate::format::metadata::properties::{GC, PATHS, is_guard};
+use crate::format::metadata::table_merge::kept_guards;
 use crate::format::metadata::{Effects, Origin};
 use crate::format::random::Random;
 use crate::format::rows::Findings;
@@ -24,11 +24,11 @@ const BORROWS_FILES: &str = "snapshot";
 impl Scope<'_> {
     pub(super) fn transplant(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         (place, replaced): (&Place, Option<&Object>),
         random: &mut Random,
     ) -> Result<MergedTable, Stop> {
-        let fork = graft.fork;
+        let fork = table_merge.fork;
         self.need_documents(&[fork])?;
         let json = self.content(fork)?;
         let mut new = Metadata::parse(fork.kind, &json).map_err(|why| damaged(fork, &why))?;
@@ -42,10 +42,10 @@ impl Scope<'_> {
         match &mut new {
             Metadata::View(view) => view.location = location,
             Metadata::Table(table) => {
-                *table = table.transplanted(graft.donor(), self.now_ms())?;
+                *table = table.transplanted(table_merge.donor(), self.now_ms())?;
                 // The manifests are in the location on the branch.
                 let change = RowChange::creating(place, table, 1);
-                merged_table.warnings.extend(self.check_files(graft, &change)?);
+                merged_table.warnings.extend(self.check_files(table_merge, &change)?);
                 findings = self.check_rows(&change)?;
                 table.location = location;
                 merged_table.documents = empty_folders(&table.location);
@@ -53,7 +53,7 @@ impl Scope<'_> {
         }
         let next = created(self, place, fork.name.clone(), &new, Cause::Restore, random)?;
         let effects = Effects { origin: Origin::Assigned, ..Effects::default() };
-        let deletes = self.counted_deletes(graft, &next);
+        let deletes = self.counted_deletes(table_merge, &next);
         let results = Results { effects, findings, deletes, ..Results::default() };
         Ok(merged_table.with(results.complete(next)))
     }

@@ -11,12 +11,12 @@ const NAMED_MAX: usize = 100;
 
 /// The ids of the first such snapshots.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Stayed {
+pub struct RetainedSnapshots {
     pub ids: Vec<i64>,
 }
-codec!(struct Stayed { ids });
+codec!(struct RetainedSnapshots { ids });
 
-impl Stayed {
+impl RetainedSnapshots {
     /// Compares a commit with its result.
     pub fn of(commit: &Commit<'_>, new: &Table<'_>) -> Self {
         let named: BTreeSet<_> = commit.removed_snapshots().collect();

@@ -1,5 +1,5 @@
 //! Tells whose folder has a file that a table names. A writer can name any file, so only folders
-//! count. docs/internals/catalog.md says what the callers make of each [`Home`].
+//! count. docs/internals/catalog.md says what the callers make of each [`PathOwner`].
 
 use std::cell::{OnceCell, RefCell};
 
@@ -18,7 +18,7 @@ const PARTS: [Part; 2] = [Part::Locations, Part::Paths];
 
 /// The relation of a folder to a table, from the most trusted to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Home {
+pub enum PathOwner {
     /// A present or earlier location, or a path that the table has for itself.
     Exclusive,
     /// Such a folder of main, for a table on a branch.
@@ -39,7 +39,7 @@ pub enum Home {
 pub struct Located {
     /// The URL in normal form.
     pub url: String,
-    pub home: Home,
+    pub owner: PathOwner,
 }
 
 /// The reason why a folder is a table's.
@@ -65,11 +65,11 @@ struct Searched {
     /// True if the result also holds for all folders in that one.
     is_tree: bool,
     around: Option<Tied>,
-    home: Home,
+    owner: PathOwner,
 }
 
 /// The folders of one table.
-pub struct Homes<'a> {
+pub struct PathOwners<'a> {
     store: &'a dyn ReadStore,
     /// `None` for a table that does not exist yet.
     id: Option<u64>,
@@ -83,13 +83,13 @@ pub struct Homes<'a> {
     last: RefCell<Option<Located>>,
 }
 
-impl<'a> Homes<'a> {
+impl<'a> PathOwners<'a> {
     /// Returns the folders of a table in main, on a branch, or in the past.
     pub fn of_table(store: &'a dyn ReadStore, table: &Object) -> Self {
-        let mut homes = Self::of_id(store, Some(table.id));
-        table.left.iter().for_each(|url| homes.add(url));
-        homes.move_to(&table.location);
-        homes
+        let mut path_owners = Self::of_id(store, Some(table.id));
+        table.left.iter().for_each(|url| path_owners.add(url));
+        path_owners.move_to(&table.location);
+        path_owners
     }
 
     /// Returns the folders that the index has for a table.
@@ -154,32 +154,32 @@ impl<'a> Homes<'a> {
     /// URL.
     pub fn locate(&self, location: &str) -> Option<Located> {
         let url = folders::resolve(location).ok()?;
-        let home = self.of_folder(folders::parent(&url));
-        Some(Located { url, home })
+        let owner = self.of_folder(folders::parent(&url));
+        Some(Located { url, owner })
     }
 
     /// Classifies a file that engines will read. The least trusted reading of its URL counts.
-    pub fn of_file(&self, file: &str) -> Home {
+    pub fn of_file(&self, file: &str) -> PathOwner {
         let spelled = folders::parent(file);
         if let Some(last) = self.last.borrow().as_ref().filter(|last| last.url == spelled) {
-            return last.home;
+            return last.owner;
         }
-        let of = |file: &str| folder_of(file).map_or(Home::Unowned, |it| self.of_folder(&it));
-        let mut home = of(file);
+        let of = |file: &str| folder_of(file).map_or(PathOwner::Unowned, |it| self.of_folder(&it));
+        let mut owner = of(file);
         // A disk follows `..`, and a bucket does not. Clients differ on `?` and `#`.
         if file.contains(['?', '#']) || file.contains("/..") {
             let literal = file.replace(['?', '#'], "_");
-            home = home.max(of(&literal)).max(of(&literal.replace("/..", "/__")));
+            owner = owner.max(of(&literal)).max(of(&literal.replace("/..", "/__")));
         }
-        self.last.replace(Some(Located { url: spelled.to_owned(), home }));
-        home
+        self.last.replace(Some(Located { url: spelled.to_owned(), owner }));
+        owner
     }
 
     /// Classifies a folder in normal form.
-    pub fn of_folder(&self, folder: &str) -> Home {
+    pub fn of_folder(&self, folder: &str) -> PathOwner {
         let inside = &format!("{folder}/");
         if self.forks.as_ref().is_some_and(|start| inside.starts_with(start)) {
-            return Home::Exclusive;
+            return PathOwner::Exclusive;
         }
         let around = self.folders.iter().filter(|one| is_in(inside, &one.url));
         let around = around.max_by_key(|one| (one.tie, one.url.len()));
@@ -190,34 +190,34 @@ impl<'a> Homes<'a> {
             }
             _ => {}
         }
-        // The writer of a new table may have begun in an earlier life of its branch.
+        // The writer of a new table may have begun in an earlier incarnation of its branch.
         let is_of_branch =
             branches::is_in_fork(inside) || self.id.is_some() && branches::is_within(inside);
         if is_of_branch && !around.is_some_and(|one| branches::is_within(&one.url)) {
-            return Home::Foreign;
+            return PathOwner::Foreign;
         }
         let mut searched = self.searched.borrow_mut();
         let mut known = searched.iter().filter(|it| it.around.as_ref() == around);
         match known.find(|it| it.folder == folder || it.is_tree && is_in(inside, &it.folder)) {
-            Some(known) => known.home,
-            None if searched.len() == SEARCHES_MAX => Home::Unknown,
+            Some(known) => known.owner,
+            None if searched.len() == SEARCHES_MAX => PathOwner::Unknown,
             None => {
-                let home = self.search(inside, around);
+                let owner = self.search(inside, around);
                 let tree = self.tree_around(folder);
                 let folder = tree.unwrap_or(folder).to_owned();
                 searched.push(Searched {
                     folder,
                     is_tree: tree.is_some(),
                     around: around.cloned(),
-                    home,
+                    owner,
                 });
-                home
+                owner
             }
         }
     }
 
-    fn own(&self) -> Home {
-        if self.forks.is_some() { Home::Inherited } else { Home::Exclusive }
+    fn own(&self) -> PathOwner {
+        if self.forks.is_some() { PathOwner::Inherited } else { PathOwner::Exclusive }
     }
 
     fn own_paths(&self) -> &[String] {
@@ -229,16 +229,16 @@ impl<'a> Homes<'a> {
     }
 
     /// Asks the index about a URL. `around` is the table's folder around that URL.
-    fn search(&self, url: &str, around: Option<&Tied>) -> Home {
+    fn search(&self, url: &str, around: Option<&Tied>) -> PathOwner {
         let held = around.filter(|one| one.tie != Tie::Named);
         if self.is_reserved_for_others(url, held.map_or("", |one| &one.url)) {
-            return Home::Foreign;
+            return PathOwner::Foreign;
         }
         match around {
-            None => Home::Unowned,
+            None => PathOwner::Unowned,
             Some(one) if one.tie >= Tie::Location => self.own(),
-            Some(one) if self.is_used_by_others(url, &one.url) => Home::Shared,
-            Some(_) => Home::Claimed,
+            Some(one) if self.is_used_by_others(url, &one.url) => PathOwner::Shared,
+            Some(_) => PathOwner::Claimed,
         }
     }
 

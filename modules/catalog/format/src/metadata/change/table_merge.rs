@@ -24,7 +24,7 @@ pub use replay::{Added, Replay};
 
 /// The keys in the summary of a merged snapshot, with the parts of its [`Donor`].
 const BRANCH: &str = "quorate.branch";
-const LIFE: &str = "quorate.branch-life";
+const INCARNATION: &str = "quorate.branch-life";
 /// The keys with which a snapshot is staged, and with which its copy names that snapshot.
 const STAGED: &str = "wap.id";
 const PICKED: &str = "source-snapshot-id";
@@ -33,8 +33,8 @@ const PICKED: &str = "source-snapshot-id";
 #[derive(Clone, Copy)]
 pub struct Donor<'s> {
     pub name: &'s str,
-    /// The number of the life that the merge ends.
-    pub life: u64,
+    /// The number of the incarnation that the merge ends.
+    pub incarnation: u64,
 }
 
 /// The three documents of a merge.
@@ -284,11 +284,13 @@ impl<'a> Table<'a> {
         Ok(new)
     }
 
-    /// Returns the snapshots that merges have added, each with the life of its [`Donor`].
+    /// Returns the snapshots that merges have added, each with the incarnation of its [`Donor`].
     #[doc(hidden)]
     pub fn merged_snapshots(&self) -> impl Iterator<Item = (i64, u64)> {
-        let marked = self.snapshots.iter().filter(|one| one.json.contains(LIFE));
-        marked.filter_map(|one| Some((one.id, one.facts().ok()?.summary.get(LIFE)?.parse().ok()?)))
+        let marked = self.snapshots.iter().filter(|one| one.json.contains(INCARNATION));
+        marked.filter_map(|one| {
+            Some((one.id, one.facts().ok()?.summary.get(INCARNATION)?.parse().ok()?))
+        })
     }
 
     fn snapshot_ids(&self) -> BTreeSet<i64> {
@@ -340,7 +342,7 @@ impl<'a> Table<'a> {
                 one.facts()?;
             summary.entry(MERGED_FROM.to_owned()).or_insert_with(|| mark(&one.json));
             summary.insert(BRANCH.to_owned(), branch.name.to_owned());
-            summary.insert(LIFE.to_owned(), branch.life.to_string());
+            summary.insert(INCARNATION.to_owned(), branch.incarnation.to_string());
             let time_ms = now_ms.saturating_sub_unsigned(later).max(earliest_ms);
             let time = |out: &mut Output| out.field("timestamp-ms").number(time_ms);
             self.snapshots.push(one.restated(summary, &["timestamp-ms"], time)?);

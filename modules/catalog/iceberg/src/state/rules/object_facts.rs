@@ -3,7 +3,7 @@
 //!
 //! | tag | key | value |
 //! |---|---|---|
-//! | 67 | id of a table or view, id of a namespace | its [`Portrait`] when it left that namespace |
+//! | 67 | id of a table or view, id of a namespace | its [`ObjectFacts`] when it left that namespace |
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,9 +11,9 @@ use quorate_guest::{ReadStore, Table, versioned};
 
 use super::json;
 use super::structures::STRUCTURES;
-use crate::format::metadata::annex::RefList;
 use crate::format::metadata::evidence::{Evidence, Move};
 use crate::format::metadata::structure::Structure;
+use crate::format::metadata::summary_extension::RefList;
 use crate::format::metadata::{Column, Effects, Extent, Schema, Summary};
 use crate::format::rows::condition::{Term, parse};
 use crate::format::rows::short;
@@ -23,13 +23,13 @@ use crate::state::keys::DEFINITIONS;
 use crate::state::model::{Definition, Kind, Object};
 
 /// The tables and views that have moved out of the reach of rules, without their properties.
-pub const DEPARTURES: Table<(u64, u64), Portrait> = Table::new(tag::DEPARTURES);
+pub const DEPARTURES: Table<(u64, u64), ObjectFacts> = Table::new(tag::DEPARTURES);
 
 /// The number of dropped columns that rules get, as in a commit.
 const DROPPED_MAX: usize = 100;
 
 /// A table or view at one time.
-pub struct Portrait {
+pub struct ObjectFacts {
     pub object: Object,
     pub definition: Definition,
     structure: Structure,
@@ -37,9 +37,9 @@ pub struct Portrait {
     /// The totals of `main`, as rules get them.
     pub totals: Vec<Option<u64>>,
 }
-versioned!(struct Portrait { 1 = { object, definition, structure, refs, totals } });
+versioned!(struct ObjectFacts { 1 = { object, definition, structure, refs, totals } });
 
-impl Portrait {
+impl ObjectFacts {
     /// Describes a table or view with the rows and the branch `main` that this record has.
     pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
         let current = object.current.filter(|_| object.kind == Kind::Table);

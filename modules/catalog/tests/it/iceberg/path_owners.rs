@@ -1,10 +1,10 @@
 //! The answers of the classifier of files, for each layout of folders.
 
 use catalog_iceberg::state::keys::OBJECTS;
-use catalog_iceberg::state::owners::homes::Home::{
+use catalog_iceberg::state::owners::path_owners::PathOwner::{
     Claimed, Exclusive, Foreign, Inherited, Shared, Unknown, Unowned,
 };
-use catalog_iceberg::state::owners::homes::Homes;
+use catalog_iceberg::state::owners::path_owners::PathOwners;
 use serde_json::json;
 
 use super::client::{Client, LAKE, TABLES, placed, set};
@@ -25,10 +25,10 @@ fn lake() -> Client {
     client
 }
 
-fn homes_of_a(client: &Client) -> Homes<'_> {
+fn homes_of_a(client: &Client) -> PathOwners<'_> {
     let store = &client.harness.store;
     let (_, table) = OBJECTS.iter(store).find(|(_, table)| table.name == "a").unwrap();
-    Homes::of_table(store, &table)
+    PathOwners::of_table(store, &table)
 }
 
 #[test]
@@ -63,8 +63,8 @@ fn each_layout_has_one_answer_in_main_and_on_a_branch() {
 fn partitions_take_one_search_and_scattered_folders_reach_the_limit() {
     let client = lake();
     for (start, wanted) in [("lists/day=", Shared), ("hive/day=", Unowned), ("top", Unknown)] {
-        let homes = homes_of_a(&client);
-        let all = (0..1000).map(|day| homes.of_folder(&format!("{LAKE}/{start}{day}")));
+        let path_owners = homes_of_a(&client);
+        let all = (0..1000).map(|day| path_owners.of_folder(&format!("{LAKE}/{start}{day}")));
         assert_eq!(all.max(), Some(wanted), "{start}");
     }
 }

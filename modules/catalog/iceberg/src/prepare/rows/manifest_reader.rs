@@ -18,7 +18,7 @@ use crate::format::rows::short;
 use crate::prepare::Scope;
 use crate::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
 use crate::prepare::foreign::named_folders;
-use crate::state::owners::homes::{Home, Homes, Located};
+use crate::state::owners::path_owners::{Located, PathOwner, PathOwners};
 use crate::state::readable::reads_all;
 
 /// The number of documents that the host reads for a request, if all but a few are optional. Some
@@ -44,10 +44,10 @@ const LATE_MAX: usize = 2;
 /// The number of files of one read that bypass the host's cache. The host limits such wishes.
 const UNCACHED_MAX: usize = 256;
 
-pub(in crate::prepare) struct Shelf<'a> {
+pub(in crate::prepare) struct ManifestReader<'a> {
     scope: &'a Scope<'a>,
     change: &'a RowChange<'a>,
-    pub homes: Homes<'a>,
+    pub path_owners: PathOwners<'a>,
     /// The folders for manifests that the new document names.
     named: Vec<String>,
     /// The room for further files.
@@ -69,29 +69,30 @@ pub fn file_name(location: &str) -> String {
     short(location.rsplit('/').next().unwrap_or_default())
 }
 
-impl<'a> Shelf<'a> {
+impl<'a> ManifestReader<'a> {
     pub fn new(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
         Self::with_room(READS_MAX, scope, change)
     }
 
-    /// Returns a shelf that asks the store even for the files that the catalog has written. The
-    /// host may still have such a file in its cache after the store has lost the file.
+    /// Returns a manifest reader that asks the store even for the files that the catalog has
+    /// written. The host may still have such a file in its cache after the store has lost the file.
     pub fn uncached(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
         Self { bypasses_cache: true, ..Self::new(scope, change) }
     }
 
-    /// Returns a shelf for files that are copied. A request writes fewer files than it reads.
+    /// Returns a manifest reader for files that are copied. A request writes fewer files than it
+    /// reads.
     pub fn for_copies(scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
         Self::with_room(DOCUMENTS_MAX, scope, change)
     }
 
     fn with_room(files_max: usize, scope: &'a Scope<'a>, change: &'a RowChange<'a>) -> Self {
-        let mut homes = match change.object {
-            Some(table) => Homes::of_table(scope.store, table),
-            None => Homes::of_id(scope.store, None),
+        let mut path_owners = match change.object {
+            Some(table) => PathOwners::of_table(scope.store, table),
+            None => PathOwners::of_id(scope.store, None),
         };
         let named = named_folders(change.new);
-        named.iter().for_each(|folder| homes.name(folder));
+        named.iter().for_each(|folder| path_owners.name(folder));
         let share = (files_max - READS_OF_REQUEST) / change.tables;
         let count = share.saturating_sub(READS_OF_TABLE);
         let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
@@ -99,7 +100,7 @@ impl<'a> Shelf<'a> {
         Self {
             scope,
             change,
-            homes,
+            path_owners,
             named,
             count,
             bytes,
@@ -115,17 +116,19 @@ impl<'a> Shelf<'a> {
     /// Returns whether a fetched file lies in a folder that the table only names, such as a shared
     /// metadata path. That file may be another table's.
     pub fn has_shared_files(&self) -> bool {
-        self.fetched.values().flatten().any(|file| file.home > Home::Inherited)
+        self.fetched.values().flatten().any(|file| file.owner > PathOwner::Inherited)
     }
 
     /// Returns a file if it may be the table's. A verdict must tell nothing about another table,
     /// whose folder the new document may name.
     fn own(&self, location: &str) -> Option<Located> {
-        let file = self.homes.locate(location)?;
-        let is_read = match file.home {
-            Home::Exclusive | Home::Inherited => true,
-            Home::Claimed | Home::Shared => self.named.iter().any(|it| is_in(&file.url, it)),
-            Home::Unowned | Home::Unknown | Home::Foreign => false,
+        let file = self.path_owners.locate(location)?;
+        let is_read = match file.owner {
+            PathOwner::Exclusive | PathOwner::Inherited => true,
+            PathOwner::Claimed | PathOwner::Shared => {
+                self.named.iter().any(|it| is_in(&file.url, it))
+            }
+            PathOwner::Unowned | PathOwner::Unknown | PathOwner::Foreign => false,
         };
         (is_read && is_in(&file.url, &self.change.warehouse.location)).then_some(file)
     }
@@ -307,15 +310,16 @@ impl<'a> Shelf<'a> {
     ) -> Result<(), String> {
         let location = &manifest.path;
         // In a shared folder, only its data files tell whose a manifest is.
-        let needs_proof = self.fetched[location].as_ref().is_ok_and(|it| it.home == Home::Shared)
-            && !reads_all(&self.scope.access(), self.change.warehouse.id);
+        let needs_proof =
+            self.fetched[location].as_ref().is_ok_and(|it| it.owner == PathOwner::Shared)
+                && !reads_all(&self.scope.access(), self.change.warehouse.id);
         let mut has_others = false;
         let read =
             manifests::read(&self.content(location)?, &mut self.budget, columns, |mut file| {
                 if file.status == Some(DELETED) || file.rows == Some(0) {
                     return;
                 }
-                if needs_proof && self.homes.of_file(&file.path) >= Home::Shared {
+                if needs_proof && self.path_owners.of_file(&file.path) >= PathOwner::Shared {
                     has_others = true;
                     return;
                 }

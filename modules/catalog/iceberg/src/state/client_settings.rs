@@ -1,5 +1,5 @@
-//! Keeps the properties that [steer clients](steers) out of tables and views, unless the catalog
-//! has the same setting.
+//! Keeps the properties that [steer clients](is_client_setting) out of tables and views, unless the
+//! catalog has the same setting.
 //!
 //! No new document has such a property. One of an earlier release may, and its definition cannot
 //! tell, because a definition lacks properties. So a load reads each document without this row:
@@ -13,7 +13,7 @@ use quorate_guest::{Table, WriteStore, codec};
 use super::given::given;
 use super::model::{Definition, Properties, Warehouse};
 use crate::format::metadata::checked::{Checked, WHY, short};
-use crate::format::metadata::properties::steers;
+use crate::format::metadata::properties::is_client_setting;
 use crate::format::metadata::{PropertyChange, Summary};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::tag;
@@ -40,7 +40,8 @@ pub(crate) const PATH_STYLE: (&str, &str) =
 
 /// Returns the names of the properties that no client may get.
 pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {
-    let mut all: Vec<_> = properties.iter().filter(|(name, value)| steers(name, value)).collect();
+    let mut all: Vec<_> =
+        properties.iter().filter(|(name, value)| is_client_setting(name, value)).collect();
     if !all.is_empty() {
         let given = given(catalog);
         all.retain(|(name, value)| {
@@ -107,7 +108,8 @@ pub(crate) fn writers_change(
 pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary, after: &Definition) {
     let old = CHECKED.get(store, &id);
     let stays_plain = old == Some(Mark::Plain) && summary.properties.is_empty();
-    let is_plain = stays_plain || !after.properties.iter().any(|(name, value)| steers(name, value));
+    let is_plain =
+        stays_plain || !after.properties.iter().any(|(name, value)| is_client_setting(name, value));
     let new =
         summary.carries::<Checked>().then_some(if is_plain { Mark::Plain } else { Mark::Allowed });
     match new {

@@ -9,7 +9,7 @@ use quorate_avro::lists;
 use quorate_avro::manifests::{self, DELETED};
 use quorate_sql::ObjectPrivilege;
 
-use super::{Graft, Onto, Stop};
+use super::{Onto, Stop, TableMerge};
 use crate::format::appends::name_of;
 use crate::format::folders;
 use crate::format::metadata::{Error, Table};
@@ -17,10 +17,10 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::short;
 use crate::prepare::Scope;
 use crate::prepare::rows::RowChange;
-use crate::prepare::rows::shelf::{READS_MAX, Shelf, file_name};
+use crate::prepare::rows::manifest_reader::{ManifestReader, READS_MAX, file_name};
 use crate::state::branches::Branched;
 use crate::state::keys::{NAMESPACES, OWNERS};
-use crate::state::owners::homes::{Home, Homes};
+use crate::state::owners::path_owners::{PathOwner, PathOwners};
 use crate::state::rules::Switches;
 use crate::state::rules::rows::is_strict;
 
@@ -51,12 +51,15 @@ struct Found {
 }
 
 impl Found {
-    fn add(&mut self, path: &str, home: Home, is_current: bool) {
-        match home {
-            Home::Exclusive | Home::Inherited | Home::Claimed | Home::Shared => {}
-            Home::Foreign => _ = self.foreign.get_or_insert_with(|| path.to_owned()),
-            Home::Unowned => self.outside.get_or_insert_with(|| (path.to_owned(), 0)).1 += 1,
-            Home::Unknown => self.doubt("they lie in too many other locations", is_current),
+    fn add(&mut self, path: &str, owner: PathOwner, is_current: bool) {
+        match owner {
+            PathOwner::Exclusive
+            | PathOwner::Inherited
+            | PathOwner::Claimed
+            | PathOwner::Shared => {}
+            PathOwner::Foreign => _ = self.foreign.get_or_insert_with(|| path.to_owned()),
+            PathOwner::Unowned => self.outside.get_or_insert_with(|| (path.to_owned(), 0)).1 += 1,
+            PathOwner::Unknown => self.doubt("they lie in too many other locations", is_current),
         }
     }
 
@@ -71,7 +74,7 @@ impl Scope<'_> {
     /// Checks the files of the snapshots that a change adds. Returns the warnings.
     pub(super) fn check_files(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         change: &RowChange<'_>,
     ) -> Result<Vec<String>, Stop> {
         let mut found = Found::default();
@@ -79,26 +82,34 @@ impl Scope<'_> {
         if lists.is_empty() && found.doubt.is_none() {
             return Ok(Vec::new());
         }
-        let (shelf, homes) = (&mut Shelf::uncached(self, change), self.homes(graft));
-        homes.locations().for_each(|folder| shelf.homes.add(folder));
-        shelf.fetch(sized(&parents).chain(sized(&lists)))?;
-        let (new, mut gone) = difference(shelf, (&lists, &parents), &mut found);
-        shelf.fetch(sized(&new))?;
+        let (manifest_reader, path_owners) =
+            (&mut ManifestReader::uncached(self, change), self.path_owners(table_merge));
+        path_owners.locations().for_each(|folder| manifest_reader.path_owners.add(folder));
+        manifest_reader.fetch(sized(&parents).chain(sized(&lists)))?;
+        let (new, mut gone) = difference(manifest_reader, (&lists, &parents), &mut found);
+        manifest_reader.fetch(sized(&new))?;
         let mut inherited = BTreeSet::new();
         let (mut all, mut has_others) = (Found::default(), false);
-        visit(shelf, &new, &mut all, |path, _, _| has_others |= homes.of_file(path) > Home::Shared);
+        visit(manifest_reader, &new, &mut all, |path, _, _| {
+            has_others |= path_owners.of_file(path) > PathOwner::Shared
+        });
         let needed = lists.iter().chain(&new).filter(|one| one.is_current);
-        self.refuse_lost(graft, change, shelf, needed.map(|one| one.path.as_str()))?;
+        self.refuse_lost(
+            table_merge,
+            change,
+            manifest_reader,
+            needed.map(|one| one.path.as_str()),
+        )?;
         if has_others {
             // A manifest that an engine has rewritten names the older files too.
-            gone.retain(|one| homes.of_file(&one.path) <= Home::Shared);
-            shelf.fetch(sized(&gone))?;
-            visit(shelf, &gone, &mut Found::default(), |path, _, _| {
+            gone.retain(|one| path_owners.of_file(&one.path) <= PathOwner::Shared);
+            manifest_reader.fetch(sized(&gone))?;
+            visit(manifest_reader, &gone, &mut Found::default(), |path, _, _| {
                 inherited.extend((inherited.len() < INHERITED_MAX).then(|| name_of(path)));
             });
-            visit(shelf, &new, &mut found, |path, is_current, found| {
+            visit(manifest_reader, &new, &mut found, |path, is_current, found| {
                 if !inherited.contains(&name_of(path)) {
-                    found.add(path, homes.of_file(path), is_current);
+                    found.add(path, path_owners.of_file(path), is_current);
                 }
             });
         }
@@ -106,49 +117,52 @@ impl Scope<'_> {
         lists
             .iter()
             .chain(&new)
-            .for_each(|it| found.add(&it.path, homes.of_file(&it.path), it.is_current));
-        Ok(self.verdict(graft, change, shelf, found)?)
+            .for_each(|it| found.add(&it.path, path_owners.of_file(&it.path), it.is_current));
+        Ok(self.verdict(table_merge, change, manifest_reader, found)?)
     }
 
     /// Returns the folders of a merged table, without the one that all its branches share.
-    fn homes(&self, &Graft { branch, fork, onto, .. }: &Graft<'_>) -> Homes<'_> {
-        let mut homes = match onto {
+    fn path_owners(
+        &self,
+        &TableMerge { branch, fork, onto, .. }: &TableMerge<'_>,
+    ) -> PathOwners<'_> {
+        let mut path_owners = match onto {
             Onto::Existing(now) => {
                 let mut owner = OWNERS.get(self.store, &now.id);
                 if let Some(owner) = &mut owner {
                     owner.folders.retain(|it| it.url != folders::parent(&fork.location));
                 }
-                Homes::of_owner(self.store, Some(now.id), owner)
+                PathOwners::of_owner(self.store, Some(now.id), owner)
             }
             Onto::New { .. } => {
                 let owner = OWNERS.get(&Branched::new(self.store, branch), &fork.id);
-                Homes::of_owner(self.store, Some(fork.id), owner)
+                PathOwners::of_owner(self.store, Some(fork.id), owner)
             }
         };
-        homes.move_to(&fork.location);
-        homes
+        path_owners.move_to(&fork.location);
+        path_owners
     }
 
     /// Returns whether the caller may see folders, which may contain the values of partitions.
     pub(super) fn shows_folders(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         change: &RowChange<'_>,
-        shelf: &Shelf<'_>,
+        manifest_reader: &ManifestReader<'_>,
     ) -> bool {
-        let on = change.object.unwrap_or(graft.fork).securable(graft.warehouse.id);
+        let on = change.object.unwrap_or(table_merge.fork).securable(table_merge.warehouse.id);
         let reads = change.object.is_none() || self.access().may(ObjectPrivilege::Select, on);
-        reads && !shelf.has_shared_files()
+        reads && !manifest_reader.has_shared_files()
     }
 
     fn verdict(
         &self,
-        graft: &Graft<'_>,
+        table_merge: &TableMerge<'_>,
         change: &RowChange<'_>,
-        shelf: &Shelf<'_>,
+        manifest_reader: &ManifestReader<'_>,
         Found { foreign, outside, doubt }: Found,
     ) -> Result<Vec<String>, Refusal> {
-        let shows_folders = self.shows_folders(graft, change, shelf);
+        let shows_folders = self.shows_folders(table_merge, change, manifest_reader);
         let shown = |path: &str| if shows_folders { short(path) } else { file_name(path) };
         if let Some(path) = foreign {
             let message = format!(
@@ -222,12 +236,12 @@ fn snapshots(
 
 /// Returns the manifests that only the new lists have, and those that some new list lacks.
 fn difference(
-    shelf: &mut Shelf<'_>,
+    manifest_reader: &mut ManifestReader<'_>,
     (new, old): (&[Source], &[Source]),
     found: &mut Found,
 ) -> (Vec<Source>, Vec<Source>) {
     let mut read = |list: &Source, each: &mut dyn FnMut(&lists::Entry)| {
-        shelf.decode(&list.path, |file, budget| {
+        manifest_reader.decode(&list.path, |file, budget| {
             lists::read(file, budget, |entry| {
                 each(entry);
                 Ok(())
@@ -274,13 +288,13 @@ fn difference(
 
 /// Visits the live files in fetched manifests, whatever these say about their age and their rows.
 fn visit(
-    shelf: &mut Shelf<'_>,
+    manifest_reader: &mut ManifestReader<'_>,
     all: &[Source],
     found: &mut Found,
     mut each: impl FnMut(&str, bool, &mut Found),
 ) {
     for &Source { ref path, is_current, .. } in all {
-        let read = shelf.decode(path, |content, budget| {
+        let read = manifest_reader.decode(path, |content, budget| {
             manifests::read(content, budget, &BTreeSet::new(), |file| {
                 if file.status != Some(DELETED) {
                     each(&file.path, is_current, found);

@@ -10,11 +10,11 @@ use quorate_avro::lists::{self, Entry, Writer};
 use super::Stop;
 use crate::format::folders;
 use crate::format::metadata::Table;
-use crate::format::metadata::graft::{Added, Replay, Route, Sides};
+use crate::format::metadata::table_merge::{Added, Replay, Route, Sides};
 use crate::format::random::Random;
 use crate::prepare::appends::list_header;
 use crate::prepare::rows::RowChange;
-use crate::prepare::rows::shelf::Shelf;
+use crate::prepare::rows::manifest_reader::ManifestReader;
 use crate::prepare::{Documents, Scope, documents};
 use crate::shared::digest::digest;
 use crate::state::model::Object;
@@ -32,10 +32,10 @@ pub(super) fn write(
     replay: Replay,
     random: &mut Random,
 ) -> Result<(Route, Documents), Stop> {
-    let (lake, shelf) = (sides.lake, &mut Shelf::uncached(scope, change));
-    shelf.fetch(replay.lists.iter().flatten().map(|list| (list, None)))?;
-    let (manifests, gain) = new_manifests(shelf, &replay).map_err(Stop::Conflict)?;
-    shelf.fetch(manifests.iter().map(|one| (&one.path, one.bytes)))?;
+    let (lake, manifest_reader) = (sides.lake, &mut ManifestReader::uncached(scope, change));
+    manifest_reader.fetch(replay.lists.iter().flatten().map(|list| (list, None)))?;
+    let (manifests, gain) = new_manifests(manifest_reader, &replay).map_err(Stop::Conflict)?;
+    manifest_reader.fetch(manifests.iter().map(|one| (&one.path, one.bytes)))?;
 
     let document = documents::location(change.warehouse, &now.location, &lake.properties, "");
     let (folder, name) = (folders::parent(&document), random.uuid());
@@ -46,7 +46,7 @@ pub(super) fn write(
     let (mut files, mut entries) = (Documents::new(), Vec::new());
     for old in manifests {
         let (sources, sync) = ((&replay.sources, old.snapshot), random.bytes());
-        let copy = shelf.decode(&old.path, |file, budget| {
+        let copy = manifest_reader.decode(&old.path, |file, budget| {
             quorate_avro::replay::manifest(file, budget, sources, id, sync)
         });
         let copy = copy.map_err(Stop::Conflict)?;
@@ -75,19 +75,19 @@ pub(super) fn write(
         let why = "the manifests of the branch do not have the rows that its appends state";
         return Err(Stop::Conflict(why.to_owned()));
     }
-    let list = list(shelf, (lake, &replay), entries, &mut added, random);
+    let list = list(manifest_reader, (lake, &replay), entries, &mut added, random);
     files.push((url, list.map_err(Stop::Conflict)?));
     Ok((sides.replayed(replay, &added)?, files))
 }
 
 /// Visits the manifests of a list, if there is a list.
 fn visit(
-    shelf: &mut Shelf<'_>,
+    manifest_reader: &mut ManifestReader<'_>,
     list: Option<&String>,
     mut each: impl FnMut(&Entry),
 ) -> Result<(), String> {
     let Some(list) = list else { return Ok(()) };
-    shelf.decode(list, |file, budget| {
+    manifest_reader.decode(list, |file, budget| {
         lists::read(file, budget, |entry| {
             each(entry);
             Ok(())
@@ -102,20 +102,20 @@ fn has_files(entry: &Entry) -> bool {
 /// Returns the manifests of data files that the fork has and the base lacks, and the number of rows
 /// that the fork has gained, if the lists tell that.
 fn new_manifests(
-    shelf: &mut Shelf<'_>,
+    manifest_reader: &mut ManifestReader<'_>,
     Replay { lists: [_, base, fork], .. }: &Replay,
 ) -> Result<(Vec<Entry>, Option<i128>), String> {
     let rows = |one: &Entry| if one.is_data() { one.live_rows().map(i128::from) } else { Some(0) };
     let (mut gain, mut known) = (Some(0), BTreeSet::new());
     if let Some(list) = base {
-        shelf.list(list, |one| {
+        manifest_reader.list(list, |one| {
             gain = gain.zip(rows(one)).map(|(sum, rows)| sum - rows);
             known.insert(digest(one.path.as_bytes()));
             false
         })?;
     }
     let (mut new, mut deletes) = (Vec::new(), false);
-    visit(shelf, fork.as_ref(), |one| {
+    visit(manifest_reader, fork.as_ref(), |one| {
         gain = gain.zip(rows(one)).map(|(sum, rows)| sum + rows);
         if has_files(one) && !known.contains(&digest(one.path.as_bytes())) {
             deletes |= one.files[if one.is_data() { 2 } else { 0 }] > Some(0);
@@ -136,7 +136,7 @@ fn new_manifests(
 
 /// Returns the list with the `new` manifests and those of the lake, and counts its row ids.
 fn list(
-    shelf: &mut Shelf<'_>,
+    manifest_reader: &mut ManifestReader<'_>,
     (lake, replay): (&Table<'_>, &Replay),
     new: Vec<Entry>,
     added: &mut Added,
@@ -153,7 +153,7 @@ fn list(
         writer.add(&entry).ok().filter(|()| writer.plain_bytes() <= LIST_BYTES_MAX)
     };
     let mut is_whole = new.into_iter().all(|entry| add(entry).is_some());
-    visit(shelf, replay.lists[0].as_ref(), |entry| {
+    visit(manifest_reader, replay.lists[0].as_ref(), |entry| {
         is_whole = is_whole && (!has_files(entry) || add(entry.clone()).is_some());
     })?;
     added.row_ids = next_row_id - lake.next_row_id;
