@@ -22,7 +22,7 @@ mod value;
 
 pub use checker::Scrutiny;
 #[doc(hidden)]
-pub use types::{Members, Shape};
+pub use types::{ObjectMembers, Shape};
 pub use value::{Correction, Lazy as Document};
 
 /// The number of characters of an expression or of a value that an error shows.
@@ -35,11 +35,11 @@ const ITEM_STEPS: usize = 4;
 type Result<T> = std::result::Result<T, Error>;
 
 /// A checked expression whose value is true or false.
-pub struct Condition(tree::Node);
+pub struct Condition(tree::ExpressionNode);
 
 impl Condition {
     /// Reads an expression whose variables are the `members` of a document.
-    pub fn new(text: &str, members: Members, scrutiny: Scrutiny) -> Result<Self> {
+    pub fn new(text: &str, members: ObjectMembers, scrutiny: Scrutiny) -> Result<Self> {
         let mut root = parser::parse(text)?;
         checker::check(&mut root, members, scrutiny)?;
         Ok(Self(root))

@@ -164,16 +164,18 @@ fn procedure(scope: &Scope<'_>, text: &str) -> Parsed {
 
 fn merge_branch(scope: &Scope<'_>, text: &str) -> Parsed {
     match merge::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
-        Some(merge::Way::Small(it)) => of_family(Some(*it), |merge| Family::Merge(Box::new(merge))),
-        Some(merge::Way::Large(it)) => of_family(Some(*it), large_step),
+        Some(merge::MergeEvaluation::Small(it)) => {
+            of_family(Some(*it), |merge| Family::Merge(Box::new(merge)))
+        }
+        Some(merge::MergeEvaluation::Large(it)) => of_family(Some(*it), large_step),
         None => Ok(None),
     }
 }
 
 fn restore(scope: &Scope<'_>, text: &str) -> Parsed {
     match large::evaluate(&Scope { store: &Cached::new(scope.store), ..*scope }, text)? {
-        Some(large::Way::Small(it)) => of_plain(Some(*it)),
-        Some(large::Way::Large(it)) => of_family(Some(*it), large_step),
+        Some(large::RestoreEvaluation::Small(it)) => of_plain(Some(*it)),
+        Some(large::RestoreEvaluation::Large(it)) => of_family(Some(*it), large_step),
         None => Ok(None),
     }
 }
@@ -185,7 +187,7 @@ fn try_rule(scope: &Scope<'_>, text: &str) -> Parsed {
         Evaluation::Write(Writing { then: Then::Command(Command::Iceberg(command)), .. }) => {
             admission::check(scope, &command)?
         }
-        _ => admission::Report::default(),
+        _ => admission::AdmissionReport::default(),
     };
     Ok(Some(Evaluation::Reply(report.reply())))
 }

@@ -1,8 +1,8 @@
 //! Checks the names and types of an expression, and resolves the names.
 
-use super::tree::{Access, Fold, Kind, Node};
-use super::types::{Members, Type};
-use super::value::{Text, Value};
+use super::tree::{Access, ExpressionNode, Fold, NodeKind};
+use super::types::{ExpressionType, ObjectMembers};
+use super::value::{ExpressionValue, Text};
 use super::{Error, Result, Steps, functions, shown, time};
 
 /// The extent of a check.
@@ -14,81 +14,91 @@ pub enum Scrutiny {
     Full,
 }
 
-pub(super) fn check(root: &mut Node, members: Members, scrutiny: Scrutiny) -> Result<()> {
-    Checker { members, scrutiny, locals: Vec::new() }.expect(root, &Type::Bool)
+pub(super) fn check(
+    root: &mut ExpressionNode,
+    members: ObjectMembers,
+    scrutiny: Scrutiny,
+) -> Result<()> {
+    Checker { members, scrutiny, locals: Vec::new() }.expect(root, &ExpressionType::Bool)
 }
 
 struct Checker {
-    members: Members,
+    members: ObjectMembers,
     scrutiny: Scrutiny,
     /// The variables of the open loops, the outermost first.
-    locals: Vec<(Text, Type)>,
+    locals: Vec<(Text, ExpressionType)>,
 }
 
 impl Checker {
-    fn expect(&mut self, node: &mut Node, wanted: &Type) -> Result<()> {
+    fn expect(&mut self, node: &mut ExpressionNode, wanted: &ExpressionType) -> Result<()> {
         let found = self.of(node)?;
         if found.fits(wanted) { Ok(()) } else { Err(misfit(wanted, &found).at(node.at)) }
     }
 
-    fn of(&mut self, node: &mut Node) -> Result<Type> {
+    fn of(&mut self, node: &mut ExpressionNode) -> Result<ExpressionType> {
         self.of_kind(&mut node.kind).map_err(|error| error.at(node.at))
     }
 
-    fn of_kind(&mut self, kind: &mut Kind) -> Result<Type> {
+    fn of_kind(&mut self, kind: &mut NodeKind) -> Result<ExpressionType> {
         Ok(match kind {
-            Kind::Literal(value) => value.to_type(),
-            Kind::Name(name) => match self.locals.iter().rposition(|(local, _)| local.is(name)) {
+            NodeKind::Literal(value) => value.to_type(),
+            NodeKind::Name(name) => match self.locals.iter().rposition(|(local, _)| local.is(name))
+            {
                 Some(depth) => {
-                    *kind = Kind::Local(depth);
+                    *kind = NodeKind::Local(depth);
                     self.of_kind(kind)?
                 }
                 None => resolve(self.members, name)?,
             },
-            Kind::Local(depth) => self.locals[*depth].1.clone(),
-            Kind::List(items) => Type::List(self.common(items)?.into()),
-            Kind::Map(entries) => {
-                entries.iter_mut().try_for_each(|(key, _)| self.expect(key, &Type::TEXT))?;
-                Type::Map(self.common(entries.iter_mut().map(|(_, value)| value))?.into())
+            NodeKind::Local(depth) => self.locals[*depth].1.clone(),
+            NodeKind::List(items) => ExpressionType::List(self.common(items)?.into()),
+            NodeKind::Map(entries) => {
+                entries
+                    .iter_mut()
+                    .try_for_each(|(key, _)| self.expect(key, &ExpressionType::TEXT))?;
+                ExpressionType::Map(self.common(entries.iter_mut().map(|(_, value)| value))?.into())
             }
-            Kind::Member { of, key, access } => self.member(of, key, access)?,
-            Kind::Call { name, arguments } => {
+            NodeKind::Member { of, key, access } => self.member(of, key, access)?,
+            NodeKind::Call { name, arguments } => {
                 let types = arguments.iter_mut().map(|argument| self.of(argument));
                 let types = types.collect::<Result<Vec<_>>>()?;
-                let result = functions::result(name, &types)
-                    .ok_or_else(|| functions::misuse(name, types.iter().map(Type::to_string)))?;
+                let result = functions::result(name, &types).ok_or_else(|| {
+                    functions::misuse(name, types.iter().map(ExpressionType::to_string))
+                })?;
                 if self.scrutiny == Scrutiny::Full {
                     literals(name, arguments, &types)?;
                 }
                 result
             }
-            Kind::Matches(text, pattern) => {
-                self.expect(text, &Type::TEXT)?;
+            NodeKind::Matches(text, pattern) => {
+                self.expect(text, &ExpressionType::TEXT)?;
                 if self.scrutiny == Scrutiny::Full {
                     pattern.parsed(&mut Steps(usize::MAX))?;
                 }
-                Type::Bool
+                ExpressionType::Bool
             }
-            Kind::Chain { terms, .. } => {
-                terms.iter_mut().try_for_each(|term| self.expect(term, &Type::Bool))?;
-                Type::Bool
+            NodeKind::Chain { terms, .. } => {
+                terms.iter_mut().try_for_each(|term| self.expect(term, &ExpressionType::Bool))?;
+                ExpressionType::Bool
             }
-            Kind::Choice(parts) => {
-                self.expect(&mut parts[0], &Type::Bool)?;
+            NodeKind::Choice(parts) => {
+                self.expect(&mut parts[0], &ExpressionType::Bool)?;
                 self.common(&mut parts[1..])?
             }
-            Kind::Loop { fold, over, variable, body } => {
+            NodeKind::Loop { fold, over, variable, body } => {
                 let item = match self.of(over)? {
-                    Type::Any => Type::Any.into(),
-                    Type::List(item) => item,
-                    Type::Map(_) => Type::TEXT.into(),
+                    ExpressionType::Any => ExpressionType::Any.into(),
+                    ExpressionType::List(item) => item,
+                    ExpressionType::Map(_) => ExpressionType::TEXT.into(),
                     other => return Err(misfit("a list or a map", &other).at(over.at)),
                 };
-                self.locals.push((variable.clone(), Type::clone(&item)));
+                self.locals.push((variable.clone(), ExpressionType::clone(&item)));
                 let result = match fold {
-                    Fold::Map => self.of(body).map(|mapped| Type::List(mapped.into())),
-                    Fold::Filter => self.expect(body, &Type::Bool).map(|()| Type::List(item)),
-                    _ => self.expect(body, &Type::Bool).map(|()| Type::Bool),
+                    Fold::Map => self.of(body).map(|mapped| ExpressionType::List(mapped.into())),
+                    Fold::Filter => self
+                        .expect(body, &ExpressionType::Bool)
+                        .map(|()| ExpressionType::List(item)),
+                    _ => self.expect(body, &ExpressionType::Bool).map(|()| ExpressionType::Bool),
                 };
                 self.locals.pop();
                 result?
@@ -97,8 +107,11 @@ impl Checker {
     }
 
     /// Returns the type that all nodes have.
-    fn common<'a>(&mut self, nodes: impl IntoIterator<Item = &'a mut Node>) -> Result<Type> {
-        let mut common: Option<Type> = None;
+    fn common<'a>(
+        &mut self,
+        nodes: impl IntoIterator<Item = &'a mut ExpressionNode>,
+    ) -> Result<ExpressionType> {
+        let mut common: Option<ExpressionType> = None;
         for node in nodes {
             let found = self.of(node)?;
             common = Some(match common {
@@ -106,32 +119,43 @@ impl Checker {
                 None => found,
             });
         }
-        Ok(common.unwrap_or(Type::Any))
+        Ok(common.unwrap_or(ExpressionType::Any))
     }
 
-    fn member(&mut self, of: &mut Node, key: &mut Node, access: &mut Access) -> Result<Type> {
+    fn member(
+        &mut self,
+        of: &mut ExpressionNode,
+        key: &mut ExpressionNode,
+        access: &mut Access,
+    ) -> Result<ExpressionType> {
         let mut whole = self.of(of)?;
-        if let (Type::Optional(content), false) = (&whole, *access == Access::Tested) {
-            (whole, *access) = (Type::clone(content), Access::Optional);
+        if let (ExpressionType::Optional(content), false) = (&whole, *access == Access::Tested) {
+            (whole, *access) = (ExpressionType::clone(content), Access::Optional);
         }
         let index = self.of(key)?;
         let found = match (&whole, &mut key.kind) {
-            (Type::Any, _) => Type::Any,
-            (Type::Object(members), Kind::Literal(Value::Text(name))) => resolve(members, name)?,
-            (Type::List(item), _) if index.fits(&Type::Int) => Type::clone(item),
-            (Type::Map(item), _) if index.fits(&Type::TEXT) => Type::clone(item),
+            (ExpressionType::Any, _) => ExpressionType::Any,
+            (ExpressionType::Object(members), NodeKind::Literal(ExpressionValue::Text(name))) => {
+                resolve(members, name)?
+            }
+            (ExpressionType::List(item), _) if index.fits(&ExpressionType::Int) => {
+                ExpressionType::clone(item)
+            }
+            (ExpressionType::Map(item), _) if index.fits(&ExpressionType::TEXT) => {
+                ExpressionType::clone(item)
+            }
             _ => return Err(Error::new(format!("a value of type {whole} has no such member"))),
         };
         Ok(match access {
             Access::Needed => found,
-            Access::Optional => Type::Optional(found.into()),
-            Access::Tested => Type::Bool,
+            Access::Optional => ExpressionType::Optional(found.into()),
+            Access::Tested => ExpressionType::Bool,
         })
     }
 }
 
 /// Replaces the name of a member by its key in the document. Returns the type of the member.
-fn resolve(members: Members, name: &mut Text) -> Result<Type> {
+fn resolve(members: ObjectMembers, name: &mut Text) -> Result<ExpressionType> {
     let written: &str = name;
     let is_same = |(a, b)| a == b || (a, b) == (b'-', b'_');
     let is_named =
@@ -149,15 +173,15 @@ fn resolve(members: Members, name: &mut Text) -> Result<Type> {
 }
 
 /// Checks the literal strings among the arguments of a call.
-fn literals(name: &str, arguments: &[Node], types: &[Type]) -> Result<()> {
+fn literals(name: &str, arguments: &[ExpressionNode], types: &[ExpressionType]) -> Result<()> {
     match (name, arguments, types) {
         ("==" | "!=" | "in", [left, right], [of_left, of_right]) => {
             words(left, of_right).and_then(|()| words(right, of_left))
         }
-        (_, [Node { kind: Kind::Literal(value), .. }], _) => {
+        (_, [ExpressionNode { kind: NodeKind::Literal(value), .. }], _) => {
             functions::call(name, std::slice::from_ref(value), &mut Steps(usize::MAX)).map(drop)
         }
-        (_, [_, zone], [Type::Time, _]) => {
+        (_, [_, zone], [ExpressionType::Time, _]) => {
             zone.text().map_or(Ok(()), |it| time::zone(it).map(drop))
         }
         _ => Ok(()),
@@ -165,11 +189,11 @@ fn literals(name: &str, arguments: &[Node], types: &[Type]) -> Result<()> {
 }
 
 /// Refuses a literal that no value of a type can equal. A misspelt word would switch a rule off.
-fn words(node: &Node, compared: &Type) -> Result<()> {
+fn words(node: &ExpressionNode, compared: &ExpressionType) -> Result<()> {
     match (&node.kind, compared) {
-        (_, Type::List(item)) => words(node, item),
-        (Kind::List(items), _) => items.iter().try_for_each(|item| words(item, compared)),
-        (Kind::Literal(Value::Text(word)), Type::Text(known @ [_, ..]))
+        (_, ExpressionType::List(item)) => words(node, item),
+        (NodeKind::List(items), _) => items.iter().try_for_each(|item| words(item, compared)),
+        (NodeKind::Literal(ExpressionValue::Text(word)), ExpressionType::Text(known @ [_, ..]))
             if !known.iter().any(|one| word.is(one)) =>
         {
             let text = format!("'{}' never occurs here, only {}", shown(word), known.join(", "));
@@ -179,6 +203,6 @@ fn words(node: &Node, compared: &Type) -> Result<()> {
     }
 }
 
-fn misfit(wanted: impl std::fmt::Display, found: &Type) -> Error {
+fn misfit(wanted: impl std::fmt::Display, found: &ExpressionType) -> Error {
     Error::new(format!("expected {wanted}, found {found}"))
 }

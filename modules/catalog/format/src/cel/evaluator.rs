@@ -3,20 +3,20 @@
 use std::sync::Arc;
 
 use super::grounds::Grounds;
-use super::tree::{Access, Fold, Kind, Node};
-use super::value::{self, Lazy, Value};
+use super::tree::{Access, ExpressionNode, Fold, NodeKind};
+use super::value::{self, ExpressionValue, Lazy};
 use super::{Error, ErrorKind, ITEM_STEPS, Result, Steps, functions};
 
 /// The steps for an error after which the evaluation goes on.
 const ERROR_STEPS: usize = 40;
 
-pub(super) fn holds(root: &Node, document: &Lazy, steps: &mut Steps) -> Result<bool> {
+pub(super) fn holds(root: &ExpressionNode, document: &Lazy, steps: &mut Steps) -> Result<bool> {
     let document = document.get(steps)?;
     Evaluator { document, steps, locals: Vec::new(), grounds: None }.flag(root)
 }
 
 /// Returns the values that have decided the result of an expression.
-pub(super) fn grounds(root: &Node, document: &Lazy, steps: &mut Steps) -> Result<String> {
+pub(super) fn grounds(root: &ExpressionNode, document: &Lazy, steps: &mut Steps) -> Result<String> {
     let (document, grounds) = (document.get(steps)?, Some(Grounds::default()));
     let mut evaluator = Evaluator { document, steps, locals: Vec::new(), grounds };
     evaluator.flag(root)?;
@@ -24,23 +24,23 @@ pub(super) fn grounds(root: &Node, document: &Lazy, steps: &mut Steps) -> Result
 }
 
 struct Evaluator<'a> {
-    document: &'a Value,
+    document: &'a ExpressionValue,
     steps: &'a mut Steps,
     /// The variables of the open loops, the outermost first.
-    locals: Vec<Value>,
+    locals: Vec<ExpressionValue>,
     /// The values that matter so far, if the caller wants to know them.
     grounds: Option<Grounds>,
 }
 
 impl Evaluator<'_> {
-    fn flag(&mut self, node: &Node) -> Result<bool> {
+    fn flag(&mut self, node: &ExpressionNode) -> Result<bool> {
         match self.of(node)? {
-            Value::Bool(flag) => Ok(flag),
+            ExpressionValue::Bool(flag) => Ok(flag),
             other => Err(other.is_no("bool").at(node.at)),
         }
     }
 
-    fn of(&mut self, node: &Node) -> Result<Value> {
+    fn of(&mut self, node: &ExpressionNode) -> Result<ExpressionValue> {
         let first = self.mark();
         let value = self.of_kind(&node.kind).map_err(|error| error.at(node.at))?;
         self.grounds.iter_mut().for_each(|grounds| grounds.note(node, &value, first));
@@ -57,24 +57,29 @@ impl Evaluator<'_> {
         self.grounds.iter_mut().for_each(|grounds| drop(grounds.values.drain(from..to)));
     }
 
-    fn of_kind(&mut self, kind: &Kind) -> Result<Value> {
+    fn of_kind(&mut self, kind: &NodeKind) -> Result<ExpressionValue> {
         self.steps.take(1)?;
         match kind {
-            Kind::Literal(value) => Ok(value.clone()),
-            Kind::Name(key) => {
-                member(self.document, &Value::Text(key.clone()), Access::Needed, self.steps)
-            }
-            Kind::Local(depth) => Ok(self.locals[*depth].clone()),
-            Kind::List(items) => {
-                items.iter().map(|item| self.item(item)).collect::<Result<_>>().map(Value::List)
-            }
-            Kind::Map(entries) => self.map(entries),
-            Kind::Member { of, key, access } => {
+            NodeKind::Literal(value) => Ok(value.clone()),
+            NodeKind::Name(key) => member(
+                self.document,
+                &ExpressionValue::Text(key.clone()),
+                Access::Needed,
+                self.steps,
+            ),
+            NodeKind::Local(depth) => Ok(self.locals[*depth].clone()),
+            NodeKind::List(items) => items
+                .iter()
+                .map(|item| self.item(item))
+                .collect::<Result<_>>()
+                .map(ExpressionValue::List),
+            NodeKind::Map(entries) => self.map(entries),
+            NodeKind::Member { of, key, access } => {
                 member(&self.of(of)?, &self.of(key)?, *access, self.steps)
             }
-            Kind::Call { name, arguments } => {
+            NodeKind::Call { name, arguments } => {
                 match (*name, self.of(&arguments[0])?, arguments.get(1)) {
-                    ("orValue", Value::Null, Some(default)) => self.of(default),
+                    ("orValue", ExpressionValue::Null, Some(default)) => self.of(default),
                     ("orValue", value, _) => Ok(value),
                     (_, only, None) => functions::call(name, &[only], self.steps),
                     (_, first, Some(last)) => {
@@ -82,16 +87,18 @@ impl Evaluator<'_> {
                     }
                 }
             }
-            Kind::Matches(text, pattern) => match self.of(text)? {
-                Value::Text(text) => pattern.is_in(&text, self.steps).map(Value::Bool),
+            NodeKind::Matches(text, pattern) => match self.of(text)? {
+                ExpressionValue::Text(text) => {
+                    pattern.is_in(&text, self.steps).map(ExpressionValue::Bool)
+                }
                 other => Err(other.is_no("string")),
             },
-            Kind::Chain { decisive, terms } => self.decide(*decisive, terms, Self::flag),
-            Kind::Choice(parts) => {
+            NodeKind::Chain { decisive, terms } => self.decide(*decisive, terms, Self::flag),
+            NodeKind::Choice(parts) => {
                 let chosen = if self.flag(&parts[0])? { &parts[1] } else { &parts[2] };
                 self.of(chosen)
             }
-            Kind::Loop { fold, over, variable, body } => {
+            NodeKind::Loop { fold, over, variable, body } => {
                 let items = self.range(over)?;
                 let first = self.mark();
                 self.grounds
@@ -102,7 +109,8 @@ impl Evaluator<'_> {
                 // The items matter only if a single one has decided.
                 if !matches!(
                     (fold, &result),
-                    (Fold::All, Ok(Value::Bool(false))) | (Fold::Exists, Ok(Value::Bool(true)))
+                    (Fold::All, Ok(ExpressionValue::Bool(false)))
+                        | (Fold::Exists, Ok(ExpressionValue::Bool(true)))
                 ) {
                     self.forget(first, self.mark());
                 }
@@ -112,22 +120,24 @@ impl Evaluator<'_> {
     }
 
     /// Computes an item of a new list or map.
-    fn item(&mut self, node: &Node) -> Result<Lazy> {
+    fn item(&mut self, node: &ExpressionNode) -> Result<Lazy> {
         self.steps.take(ITEM_STEPS)?;
         self.of(node).map(Lazy::of)
     }
 
-    fn map(&mut self, nodes: &[(Node, Node)]) -> Result<Value> {
+    fn map(&mut self, nodes: &[(ExpressionNode, ExpressionNode)]) -> Result<ExpressionValue> {
         let mut entries = Vec::with_capacity(nodes.len());
         for (key, value) in nodes {
             match self.of(key)? {
-                Value::Text(name) if value::find(&entries, &name, self.steps)?.is_none() => {
+                ExpressionValue::Text(name)
+                    if value::find(&entries, &name, self.steps)?.is_none() =>
+                {
                     entries.push((name, self.item(value)?));
                 }
                 _ => return Err(Error::new("the keys must be different strings").at(key.at)),
             }
         }
-        Ok(Value::Map(entries.into()))
+        Ok(ExpressionValue::Map(entries.into()))
     }
 
     /// Returns `decisive` if one of the tests does. As CEL demands, the error of another test does
@@ -137,14 +147,14 @@ impl Evaluator<'_> {
         decisive: bool,
         items: &[T],
         test: impl Fn(&mut Self, &T) -> Result<bool>,
-    ) -> Result<Value> {
+    ) -> Result<ExpressionValue> {
         let (mut first_error, first) = (None, self.mark());
         for item in items {
             let own = self.mark();
             match test(self, item) {
                 Ok(flag) if flag == decisive => {
                     self.forget(first, own);
-                    return Ok(Value::Bool(decisive));
+                    return Ok(ExpressionValue::Bool(decisive));
                 }
                 Ok(_) => {}
                 Err(error) if error.kind == ErrorKind::Steps => return Err(error),
@@ -154,16 +164,17 @@ impl Evaluator<'_> {
                 }
             }
         }
-        first_error.map_or(Ok(Value::Bool(!decisive)), Err)
+        first_error.map_or(Ok(ExpressionValue::Bool(!decisive)), Err)
     }
 
     /// Returns the items of a list, or the keys of a map.
-    fn range(&mut self, node: &Node) -> Result<Arc<[Lazy]>> {
+    fn range(&mut self, node: &ExpressionNode) -> Result<Arc<[Lazy]>> {
         match self.of(node)? {
-            Value::List(items) => Ok(items),
-            Value::Map(entries) => {
+            ExpressionValue::List(items) => Ok(items),
+            ExpressionValue::Map(entries) => {
                 self.steps.take(ITEM_STEPS * entries.len())?;
-                let keys = entries.iter().map(|(key, _)| Lazy::of(Value::Text(key.clone())));
+                let keys =
+                    entries.iter().map(|(key, _)| Lazy::of(ExpressionValue::Text(key.clone())));
                 let rest = value::rest(&entries).cloned();
                 Ok(keys.take(entries.len() - usize::from(rest.is_some())).chain(rest).collect())
             }
@@ -171,7 +182,12 @@ impl Evaluator<'_> {
         }
     }
 
-    fn fold(&mut self, fold: Fold, items: &[Lazy], body: &Node) -> Result<Value> {
+    fn fold(
+        &mut self,
+        fold: Fold,
+        items: &[Lazy],
+        body: &ExpressionNode,
+    ) -> Result<ExpressionValue> {
         let test = |this: &mut Self, item: &Lazy| this.with(item, |this| this.flag(body));
         if matches!(fold, Fold::All | Fold::Exists) {
             return self.decide(fold == Fold::Exists, items, test);
@@ -186,8 +202,8 @@ impl Evaluator<'_> {
             }
         }
         Ok(match fold {
-            Fold::ExistsOne => Value::Bool(results.len() == 1),
-            _ => Value::List(results.into()),
+            Fold::ExistsOne => ExpressionValue::Bool(results.len() == 1),
+            _ => ExpressionValue::List(results.into()),
         })
     }
 
@@ -200,24 +216,33 @@ impl Evaluator<'_> {
     }
 }
 
-fn member(whole: &Value, key: &Value, access: Access, steps: &mut Steps) -> Result<Value> {
+fn member(
+    whole: &ExpressionValue,
+    key: &ExpressionValue,
+    access: Access,
+    steps: &mut Steps,
+) -> Result<ExpressionValue> {
     let found = match (whole, key) {
-        (Value::Map(entries), Value::Text(key)) => value::find(entries, key, steps)?,
-        (Value::List(items), Value::Int(index)) => {
+        (ExpressionValue::Map(entries), ExpressionValue::Text(key)) => {
+            value::find(entries, key, steps)?
+        }
+        (ExpressionValue::List(items), ExpressionValue::Int(index)) => {
             usize::try_from(*index).ok().and_then(|index| items.get(index))
         }
-        (Value::Null, _) if access != Access::Needed => None,
-        (Value::Null, _) => {
+        (ExpressionValue::Null, _) if access != Access::Needed => None,
+        (ExpressionValue::Null, _) => {
             let error = Error::new("null has no members; test with == null first");
             return Err(Error { kind: ErrorKind::Null, ..error });
         }
-        _ => return Err(functions::misuse("[]", [whole, key].map(Value::type_name))),
+        _ => return Err(functions::misuse("[]", [whole, key].map(ExpressionValue::type_name))),
     };
     match (found.map(|found| found.get(steps)).transpose()?, access, key) {
-        (found, Access::Tested, _) => Ok(Value::Bool(!matches!(found, None | Some(Value::Null)))),
+        (found, Access::Tested, _) => {
+            Ok(ExpressionValue::Bool(!matches!(found, None | Some(ExpressionValue::Null))))
+        }
         (Some(found), ..) => Ok(found.clone()),
-        (None, Access::Optional, _) => Ok(Value::Null),
-        (None, _, Value::Text(_)) => {
+        (None, Access::Optional, _) => Ok(ExpressionValue::Null),
+        (None, _, ExpressionValue::Text(_)) => {
             Err(Error::new("the key is absent; test with has() or in first"))
         }
         (None, ..) => Err(Error::new("the list has no such item; test its size() first")),

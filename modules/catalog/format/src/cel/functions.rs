@@ -1,7 +1,7 @@
 //! The operators and functions: their types, and their values. Each has one or two arguments.
 
-use super::types::Type;
-use super::value::{self, Lazy, Value};
+use super::types::ExpressionType;
+use super::value::{self, ExpressionValue, Lazy};
 use super::{Error, ITEM_STEPS, Result, Steps, shown, time};
 
 const OPERATORS: &[&str] = &["==", "!=", "in", "!", "<", "<=", ">", ">=", "+", "-", "*", "/", "%"];
@@ -42,9 +42,9 @@ pub(super) fn misuse(name: &str, types: impl IntoIterator<Item = String>) -> Err
 }
 
 /// Returns the type of a call, or `None` if the arguments are wrong.
-pub(super) fn result(name: &str, arguments: &[Type]) -> Option<Type> {
-    use Type::{Any, Bool, Double, Duration, Int, List, Map, Optional, Text, Time};
-    let is_ordered = |it: &Type| matches!(it, Any | Bool | Text(_) | Time | Duration);
+pub(super) fn result(name: &str, arguments: &[ExpressionType]) -> Option<ExpressionType> {
+    use ExpressionType::{Any, Bool, Double, Duration, Int, List, Map, Optional, Text, Time};
+    let is_ordered = |it: &ExpressionType| matches!(it, Any | Bool | Text(_) | Time | Duration);
     Some(match (name, arguments) {
         ("==" | "!=", [a, b]) if a.fits(b) => Bool,
         ("<" | "<=" | ">" | ">=", [Any | Int | Double, Any | Int | Double]) => Bool,
@@ -60,12 +60,12 @@ pub(super) fn result(name: &str, arguments: &[Type]) -> Option<Type> {
         ("size", [Any | Text(_) | List(_) | Map(_)]) => Int,
         ("int", [Any | Int | Double | Text(_) | Time]) => Int,
         ("double", [Any | Int | Double | Text(_)]) => Double,
-        ("string", [Any | Bool | Int | Text(_)]) => Type::TEXT,
+        ("string", [Any | Bool | Int | Text(_)]) => ExpressionType::TEXT,
         ("timestamp", [Any | Int | Text(_)]) => Time,
         ("duration", [Any | Text(_)]) => Duration,
         ("contains" | "startsWith" | "endsWith", [Any | Text(_), Any | Text(_)]) => Bool,
-        ("lowerAscii" | "upperAscii" | "trim", [Any | Text(_)]) => Type::TEXT,
-        ("split", [Any | Text(_), Any | Text(_)]) => List(Type::TEXT.into()),
+        ("lowerAscii" | "upperAscii" | "trim", [Any | Text(_)]) => ExpressionType::TEXT,
+        ("split", [Any | Text(_), Any | Text(_)]) => List(ExpressionType::TEXT.into()),
         ("sum", [List(item)]) if item.fits(&Int) => Int,
         ("orValue", [Optional(content), default]) => content.join(default)?,
         ("hasValue", [Optional(_)]) => Bool,
@@ -75,13 +75,17 @@ pub(super) fn result(name: &str, arguments: &[Type]) -> Option<Type> {
 }
 
 /// Returns the value of a call.
-pub(super) fn call(name: &str, arguments: &[Value], steps: &mut Steps) -> Result<Value> {
-    use Value::{Bool, Double, Duration, Int, List, Map, Null, Text, Time};
-    let wrong = || misuse(name, arguments.iter().map(Value::type_name));
-    let bytes = |argument: &Value| if let Text(text) = argument { text.len() } else { 0 };
+pub(super) fn call(
+    name: &str,
+    arguments: &[ExpressionValue],
+    steps: &mut Steps,
+) -> Result<ExpressionValue> {
+    use ExpressionValue::{Bool, Double, Duration, Int, List, Map, Null, Text, Time};
+    let wrong = || misuse(name, arguments.iter().map(ExpressionValue::type_name));
+    let bytes = |argument: &ExpressionValue| if let Text(text) = argument { text.len() } else { 0 };
     steps.take_bytes(2 * arguments.iter().map(bytes).sum::<usize>())?;
     if ["size", "+"].contains(&name) {
-        arguments.iter().try_for_each(Value::check_whole)?;
+        arguments.iter().try_for_each(ExpressionValue::check_whole)?;
     }
     Ok(match (name, arguments) {
         ("==" | "!=", [a, b]) => Bool(a.equals(b, steps)? == (name == "==")),
@@ -128,8 +132,8 @@ pub(super) fn call(name: &str, arguments: &[Value], steps: &mut Steps) -> Result
         ("int", [Double(_)]) => return Err(overflow()),
         ("int", [Time(us)]) => Int(us.div_euclid(time::SECOND_US)),
         ("double", [Int(number)]) => Double(*number as f64),
-        ("string", [Int(number)]) => Value::text(&number.to_string()),
-        ("string", [Bool(flag)]) => Value::text(&flag.to_string()),
+        ("string", [Int(number)]) => ExpressionValue::text(&number.to_string()),
+        ("string", [Bool(flag)]) => ExpressionValue::text(&flag.to_string()),
         ("timestamp", [Int(seconds)]) => Time(whole("*", *seconds, time::SECOND_US)?),
         (_, [Time(us)]) => Int(time::part(name, *us, None).ok_or_else(wrong)?),
         (_, [Time(us), Text(zone)]) => {
@@ -145,13 +149,13 @@ pub(super) fn call(name: &str, arguments: &[Value], steps: &mut Steps) -> Result
 fn of_text(
     name: &str,
     text: &value::Text,
-    rest: &[Value],
+    rest: &[ExpressionValue],
     steps: &mut Steps,
-) -> Result<Option<Value>> {
-    use Value::{Bool, Double, Duration, Int, List, Text, Time};
+) -> Result<Option<ExpressionValue>> {
+    use ExpressionValue::{Bool, Double, Duration, Int, List, Text, Time};
     let no = |wanted: &str| Error::new(format!("the text is no {wanted}"));
     Ok(Some(match (name, rest) {
-        ("+", [Text(other)]) => Value::text(&[&**text, other].concat()),
+        ("+", [Text(other)]) => ExpressionValue::text(&[&**text, other].concat()),
         ("contains", [Text(part)]) => Bool(text.contains(&**part)),
         ("startsWith", [Text(part)]) => Bool(text.starts_with(&**part)),
         ("endsWith", [Text(part)]) => Bool(text.ends_with(&**part)),
@@ -161,8 +165,8 @@ fn of_text(
             List(parts.map(item).collect::<Result<_>>()?)
         }
         ("size", []) => Int(text.chars().count() as i64),
-        ("lowerAscii", []) => Value::text(&text.to_ascii_lowercase()),
-        ("upperAscii", []) => Value::text(&text.to_ascii_uppercase()),
+        ("lowerAscii", []) => ExpressionValue::text(&text.to_ascii_lowercase()),
+        ("upperAscii", []) => ExpressionValue::text(&text.to_ascii_uppercase()),
         ("trim", []) => Text(text.part(text.trim())),
         ("string", []) => Text(text.clone()),
         ("int", []) => Int(text.parse().map_err(|_| no("int"))?),

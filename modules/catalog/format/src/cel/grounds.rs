@@ -1,7 +1,7 @@
 //! The values that explain the result of an expression, such as `lost_rows = 4200`.
 
-use super::tree::{Access, Kind, Node};
-use super::value::{Text, Value};
+use super::tree::{Access, ExpressionNode, NodeKind};
+use super::value::{ExpressionValue, Text};
 use super::{Result, Steps, shown};
 use crate::shared::calendar::timestamp_text;
 
@@ -13,7 +13,7 @@ const ITEMS_MAX: usize = 5;
 #[derive(Default)]
 pub(super) struct Grounds {
     /// Each value with its path, such as `after.name`.
-    pub values: Vec<(String, Value)>,
+    pub values: Vec<(String, ExpressionValue)>,
     /// The names of the variables of the open loops, the outermost first.
     pub variables: Vec<Text>,
 }
@@ -21,18 +21,18 @@ pub(super) struct Grounds {
 impl Grounds {
     /// Notes the value of a node that is a path. The path replaces its own beginning, which is
     /// among the values from `first` on.
-    pub fn note(&mut self, node: &Node, value: &Value, first: usize) {
+    pub fn note(&mut self, node: &ExpressionNode, value: &ExpressionValue, first: usize) {
         if let Some(path) = self.path(node) {
             self.values.truncate(first);
             self.values.push((path, value.clone()));
         }
     }
 
-    fn path(&self, node: &Node) -> Option<String> {
+    fn path(&self, node: &ExpressionNode) -> Option<String> {
         Some(match &node.kind {
-            Kind::Name(key) => key.replace('-', "_"),
-            Kind::Local(depth) => self.variables[*depth].to_string(),
-            Kind::Member { of, key, access } => {
+            NodeKind::Name(key) => key.replace('-', "_"),
+            NodeKind::Local(depth) => self.variables[*depth].to_string(),
+            NodeKind::Member { of, key, access } => {
                 let (of, key) = (self.path(of)?, shown(key.text()?));
                 let path = match key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
                     true => format!("{of}.{key}"),
@@ -59,17 +59,19 @@ impl Grounds {
 }
 
 /// Writes a value, unless it is or contains a map.
-fn literal(value: &Value, steps: &mut Steps) -> Result<Option<String>> {
+fn literal(value: &ExpressionValue, steps: &mut Steps) -> Result<Option<String>> {
     steps.take(1)?;
     Ok(Some(match value {
-        Value::Null => "null".to_owned(),
-        Value::Bool(flag) => flag.to_string(),
-        Value::Int(number) => number.to_string(),
-        Value::Double(number) => number.to_string(),
-        Value::Text(text) if shown(text).len() < text.len() => format!("'{}..'", shown(text)),
-        Value::Text(text) => format!("'{}'", &**text),
-        Value::Time(time_us) => timestamp_text(time_us.unsigned_abs()),
-        Value::List(items) => {
+        ExpressionValue::Null => "null".to_owned(),
+        ExpressionValue::Bool(flag) => flag.to_string(),
+        ExpressionValue::Int(number) => number.to_string(),
+        ExpressionValue::Double(number) => number.to_string(),
+        ExpressionValue::Text(text) if shown(text).len() < text.len() => {
+            format!("'{}..'", shown(text))
+        }
+        ExpressionValue::Text(text) => format!("'{}'", &**text),
+        ExpressionValue::Time(time_us) => timestamp_text(time_us.unsigned_abs()),
+        ExpressionValue::List(items) => {
             let mut texts = Vec::new();
             for item in items.iter().take(ITEMS_MAX) {
                 let Ok(item) = item.get(steps) else { return Ok(None) };
@@ -79,6 +81,6 @@ fn literal(value: &Value, steps: &mut Steps) -> Result<Option<String>> {
             texts.extend((items.len() > ITEMS_MAX).then(|| "..".to_owned()));
             format!("[{}]", texts.join(", "))
         }
-        Value::Duration(_) | Value::Map(_) => return Ok(None),
+        ExpressionValue::Duration(_) | ExpressionValue::Map(_) => return Ok(None),
     }))
 }

@@ -2,14 +2,14 @@
 
 use std::str::Chars;
 
-use super::value::Value;
+use super::value::ExpressionValue;
 use super::{Error, Result};
 
 /// A name, a symbol or a literal. The last token of an expression is empty.
 pub(super) struct Token<'a> {
     pub at: usize,
     pub text: &'a str,
-    pub literal: Option<Value>,
+    pub literal: Option<ExpressionValue>,
 }
 
 /// Returns the first token at or after an offset.
@@ -24,7 +24,7 @@ pub(super) fn token(expression: &str, from: usize) -> Result<Token<'_>> {
 }
 
 /// Returns the length of the first token, and its value if the token is a literal.
-fn scan(text: &str) -> Result<(usize, Option<Value>)> {
+fn scan(text: &str) -> Result<(usize, Option<ExpressionValue>)> {
     Ok(match text.as_bytes() {
         [] => (0, None),
         // CEL would compute with the comment of SQL.
@@ -32,8 +32,8 @@ fn scan(text: &str) -> Result<(usize, Option<Value>)> {
         [b'\'' | b'"', ..] | [b'r' | b'R', b'\'' | b'"', ..] => string(text)?,
         [b'0'..=b'9', ..] | [b'.', b'0'..=b'9', ..] => number(text)?,
         [b'a'..=b'z' | b'A'..=b'Z' | b'_', ..] => match &text[..word(text)] {
-            name @ ("true" | "false") => (name.len(), Some(Value::Bool(name == "true"))),
-            name => (name.len(), (name == "null").then_some(Value::Null)),
+            name @ ("true" | "false") => (name.len(), Some(ExpressionValue::Bool(name == "true"))),
+            name => (name.len(), (name == "null").then_some(ExpressionValue::Null)),
         },
         [b'=' | b'!' | b'<' | b'>', b'=', ..] | [b'&', b'&', ..] | [b'|', b'|', ..] => (2, None),
         _ => (text.ceil_char_boundary(1), None),
@@ -44,10 +44,10 @@ fn word(text: &str) -> usize {
     text.bytes().take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'_').count()
 }
 
-fn number(text: &str) -> Result<(usize, Option<Value>)> {
+fn number(text: &str) -> Result<(usize, Option<ExpressionValue>)> {
     let mut end = word(text);
     let value = if let Some(digits) = text[..end].strip_prefix("0x") {
-        i64::from_str_radix(digits, 16).ok().map(Value::Int)
+        i64::from_str_radix(digits, 16).ok().map(ExpressionValue::Int)
     } else {
         if matches!(text.as_bytes()[end..], [b'.', b'0'..=b'9', ..]) {
             end += 1 + word(&text[end + 1..]);
@@ -56,15 +56,15 @@ fn number(text: &str) -> Result<(usize, Option<Value>)> {
             end += 1 + word(&text[end + 1..]);
         }
         match text[..end].contains(['.', 'e', 'E']) {
-            true => text[..end].parse().ok().map(Value::Double),
-            false => text[..end].parse().ok().map(Value::Int),
+            true => text[..end].parse().ok().map(ExpressionValue::Double),
+            false => text[..end].parse().ok().map(ExpressionValue::Int),
         }
     };
     let value = value.ok_or_else(|| Error::new("expected an int of 64 bits, or a double"))?;
     Ok((end, Some(value)))
 }
 
-fn string(text: &str) -> Result<(usize, Option<Value>)> {
+fn string(text: &str) -> Result<(usize, Option<ExpressionValue>)> {
     let is_raw = text.starts_with(['r', 'R']);
     let mut rest = text[usize::from(is_raw)..].chars();
     let (quote, mut value) = (rest.next(), String::new());
@@ -75,7 +75,7 @@ fn string(text: &str) -> Result<(usize, Option<Value>)> {
                 Error::new(r"the string has an unknown escape; write a backslash as \\")
             })?),
             next if next == quote => {
-                return Ok((text.len() - rest.as_str().len(), Some(Value::text(&value))));
+                return Ok((text.len() - rest.as_str().len(), Some(ExpressionValue::text(&value))));
             }
             Some(other) => value.push(other),
         }

@@ -2,8 +2,8 @@
 
 use super::lexer::{self, Token};
 use super::pattern::Pattern;
-use super::tree::{Access, Fold, Kind, Node};
-use super::value::{Text, Value};
+use super::tree::{Access, ExpressionNode, Fold, NodeKind};
+use super::value::{ExpressionValue, Text};
 use super::{Error, Result, functions};
 
 /// The depth of brackets and operands, and the height of a tree. The module has a small stack.
@@ -11,10 +11,10 @@ const DEPTH_MAX: usize = 48;
 /// The number of lists, maps and loops. Each can make a value one level deeper.
 const COLLECTIONS_MAX: usize = 100;
 
-pub(super) fn parse(text: &str) -> Result<Node> {
+pub(super) fn parse(text: &str) -> Result<ExpressionNode> {
     let next = lexer::token(text, 0)?;
     let mut parser =
-        Parser { text, shared: text.into(), next, depth: 0, height: 0, collections: 0 };
+        ExpressionParser { text, shared: text.into(), next, depth: 0, height: 0, collections: 0 };
     let root = parser.expression()?;
     match parser.next.text {
         "" => Ok(root),
@@ -22,7 +22,7 @@ pub(super) fn parse(text: &str) -> Result<Node> {
     }
 }
 
-struct Parser<'a> {
+struct ExpressionParser<'a> {
     text: &'a str,
     /// The copy of the text to which the tree refers.
     shared: Text,
@@ -34,8 +34,8 @@ struct Parser<'a> {
     collections: usize,
 }
 
-impl<'a> Parser<'a> {
-    fn expression(&mut self) -> Result<Node> {
+impl<'a> ExpressionParser<'a> {
+    fn expression(&mut self) -> Result<ExpressionNode> {
         self.nested(|parser| {
             let (condition, at) = (parser.binary(0)?, parser.next.at);
             if !parser.accept("?")? {
@@ -44,12 +44,12 @@ impl<'a> Parser<'a> {
             let then = parser.nested(|parser| parser.binary(0))?;
             parser.expect(":")?;
             let otherwise = parser.expression()?;
-            parser.parent(at, Kind::Choice(Box::new([condition, then, otherwise])))
+            parser.parent(at, NodeKind::Choice(Box::new([condition, then, otherwise])))
         })
     }
 
     /// Parses operands and the operators whose precedence is above `floor`.
-    fn binary(&mut self, floor: u8) -> Result<Node> {
+    fn binary(&mut self, floor: u8) -> Result<ExpressionNode> {
         let mut left = self.unary()?;
         while precedence(self.next.text) > floor {
             let Token { at, text, .. } = self.advance()?;
@@ -59,7 +59,7 @@ impl<'a> Parser<'a> {
                 while self.accept(text)? {
                     terms.push(self.nested(operand)?);
                 }
-                Kind::Chain { decisive: text == "||", terms }
+                NodeKind::Chain { decisive: text == "||", terms }
             } else {
                 call(text, false, terms)?
             };
@@ -68,7 +68,7 @@ impl<'a> Parser<'a> {
         Ok(left)
     }
 
-    fn unary(&mut self) -> Result<Node> {
+    fn unary(&mut self) -> Result<ExpressionNode> {
         if matches!(self.next.text, "!" | "-") {
             let Token { at, text, .. } = self.advance()?;
             let operand = self.nested(Self::unary)?;
@@ -82,7 +82,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Parses a member, an index or a method of a value.
-    fn suffix(&mut self, of: Node) -> Result<Node> {
+    fn suffix(&mut self, of: ExpressionNode) -> Result<ExpressionNode> {
         let is_index = self.advance()?.text == "[";
         let access = if self.accept("?")? { Access::Optional } else { Access::Needed };
         let at = self.next.at;
@@ -94,12 +94,12 @@ impl<'a> Parser<'a> {
                 let kind = self.method(of, &name).map_err(|error| error.at(at))?;
                 return self.parent(at, kind);
             }
-            Node { at, kind: Kind::Literal(Value::Text(name)) }
+            ExpressionNode { at, kind: NodeKind::Literal(ExpressionValue::Text(name)) }
         };
-        self.parent(at, Kind::Member { of: of.into(), key: key.into(), access })
+        self.parent(at, NodeKind::Member { of: of.into(), key: key.into(), access })
     }
 
-    fn method(&mut self, of: Node, name: &str) -> Result<Kind> {
+    fn method(&mut self, of: ExpressionNode, name: &str) -> Result<NodeKind> {
         let fold = match name {
             "all" => Fold::All,
             "exists" => Fold::Exists,
@@ -109,7 +109,7 @@ impl<'a> Parser<'a> {
             "matches" => {
                 let pattern = self.closed(")")?.text().cloned().map(Pattern::new);
                 let pattern = pattern.ok_or_else(|| Error::new("the pattern must be a literal"))?;
-                return Ok(Kind::Matches(of.into(), pattern.into()));
+                return Ok(NodeKind::Matches(of.into(), pattern.into()));
             }
             _ => {
                 let mut arguments = self.items(")", Self::expression)?;
@@ -119,42 +119,46 @@ impl<'a> Parser<'a> {
         };
         let variable = self.name("the name of a variable")?;
         self.expect(",")?;
-        Ok(Kind::Loop { fold, over: of.into(), variable, body: self.closed(")")?.into() })
+        Ok(NodeKind::Loop { fold, over: of.into(), variable, body: self.closed(")")?.into() })
     }
 
-    fn primary(&mut self) -> Result<Node> {
+    fn primary(&mut self) -> Result<ExpressionNode> {
         let at = self.next.at;
         let kind = if let Some(value) = self.next.literal.take() {
             self.advance()?;
-            Kind::Literal(value)
+            NodeKind::Literal(value)
         } else if self.accept("(")? {
             return self.closed(")");
         } else if self.accept("[")? {
-            Kind::List(self.items("]", Self::expression)?)
+            NodeKind::List(self.items("]", Self::expression)?)
         } else if self.accept("{")? {
-            Kind::Map(self.items("}", |parser| Ok((parser.closed(":")?, parser.expression()?)))?)
+            NodeKind::Map(
+                self.items("}", |parser| Ok((parser.closed(":")?, parser.expression()?)))?,
+            )
         } else {
             let name = self.name("a value")?;
             match self.accept("(")? {
                 true => self.function(&name).map_err(|error| error.at(at))?,
-                false => Kind::Name(name),
+                false => NodeKind::Name(name),
             }
         };
         self.parent(at, kind)
     }
 
-    fn function(&mut self, name: &str) -> Result<Kind> {
+    fn function(&mut self, name: &str) -> Result<NodeKind> {
         if name != "has" {
             return call(name, false, self.items(")", Self::expression)?);
         }
         match self.closed(")")?.kind {
-            Kind::Member { of, key, .. } => Ok(Kind::Member { of, key, access: Access::Tested }),
+            NodeKind::Member { of, key, .. } => {
+                Ok(NodeKind::Member { of, key, access: Access::Tested })
+            }
             _ => Err(Error::new("has takes a member, as in has(a.b)")),
         }
     }
 
     /// Parses an expression and the symbol after it.
-    fn closed(&mut self, end: &str) -> Result<Node> {
+    fn closed(&mut self, end: &str) -> Result<ExpressionNode> {
         let node = self.expression()?;
         self.expect(end).map(|()| node)
     }
@@ -171,7 +175,10 @@ impl<'a> Parser<'a> {
         self.expect(end).map(|()| items)
     }
 
-    fn nested(&mut self, part: impl FnOnce(&mut Self) -> Result<Node>) -> Result<Node> {
+    fn nested(
+        &mut self,
+        part: impl FnOnce(&mut Self) -> Result<ExpressionNode>,
+    ) -> Result<ExpressionNode> {
         if self.depth == DEPTH_MAX {
             return Err(too_deep(self.next.at));
         }
@@ -184,15 +191,17 @@ impl<'a> Parser<'a> {
     }
 
     /// Returns a node above those that were parsed last.
-    fn parent(&mut self, at: usize, kind: Kind) -> Result<Node> {
+    fn parent(&mut self, at: usize, kind: NodeKind) -> Result<ExpressionNode> {
         self.height += 1;
-        self.collections +=
-            usize::from(matches!(kind, Kind::List(_) | Kind::Map(_) | Kind::Loop { .. }));
+        self.collections += usize::from(matches!(
+            kind,
+            NodeKind::List(_) | NodeKind::Map(_) | NodeKind::Loop { .. }
+        ));
         if self.collections > COLLECTIONS_MAX {
             let text = format!("an expression has at most {COLLECTIONS_MAX} lists, maps and loops");
             return Err(Error::new(text).at(at));
         }
-        if self.height > DEPTH_MAX { Err(too_deep(at)) } else { Ok(Node { at, kind }) }
+        if self.height > DEPTH_MAX { Err(too_deep(at)) } else { Ok(ExpressionNode { at, kind }) }
     }
 
     fn name(&mut self, wanted: &str) -> Result<Text> {
@@ -242,8 +251,8 @@ fn precedence(token: &str) -> u8 {
     }
 }
 
-fn call(name: &str, is_method: bool, arguments: Vec<Node>) -> Result<Kind> {
-    Ok(Kind::Call { name: functions::find(name, is_method)?, arguments })
+fn call(name: &str, is_method: bool, arguments: Vec<ExpressionNode>) -> Result<NodeKind> {
+    Ok(NodeKind::Call { name: functions::find(name, is_method)?, arguments })
 }
 
 fn too_deep(at: usize) -> Error {

@@ -2,10 +2,10 @@
 
 use proptest::prelude::*;
 
-use super::{Condition, Document, Members, Scrutiny, Shape, Steps};
+use super::{Condition, Document, ObjectMembers, Scrutiny, Shape, Steps};
 
 const ITEM: Shape = Shape::Object(&[("id", Shape::Int), ("doc", Shape::Text)]);
-const MEMBERS: Members = &[
+const MEMBERS: ObjectMembers = &[
     ("kind", Shape::Word(&["table", "view"])),
     ("row-count", Shape::Int),
     ("ratio", Shape::Any),

@@ -1,48 +1,48 @@
 //! The tree of an expression.
 
 use super::pattern::Pattern;
-use super::value::{Text, Value};
+use super::value::{ExpressionValue, Text};
 
 /// A part of an expression.
-pub(super) struct Node {
+pub(super) struct ExpressionNode {
     /// The offset of the name, operator or literal, in bytes.
     pub at: usize,
-    pub kind: Kind,
+    pub kind: NodeKind,
 }
 
-pub(super) enum Kind {
-    Literal(Value),
+pub(super) enum NodeKind {
+    Literal(ExpressionValue),
     /// A variable. After the check, this is the key of a member of the document.
     Name(Text),
     /// The variable of the loop at this depth. The check makes it of a name.
     Local(usize),
-    List(Vec<Node>),
-    Map(Vec<(Node, Node)>),
+    List(Vec<ExpressionNode>),
+    Map(Vec<(ExpressionNode, ExpressionNode)>),
     /// `of.key` or `of[key]`.
     Member {
-        of: Box<Node>,
-        key: Box<Node>,
+        of: Box<ExpressionNode>,
+        key: Box<ExpressionNode>,
         access: Access,
     },
     /// A function or an operator. The receiver of a method is the first argument.
     Call {
         name: &'static str,
-        arguments: Vec<Node>,
+        arguments: Vec<ExpressionNode>,
     },
-    Matches(Box<Node>, Box<Pattern>),
+    Matches(Box<ExpressionNode>, Box<Pattern>),
     /// A chain of `||` if `decisive` is true, otherwise of `&&`.
     Chain {
         decisive: bool,
-        terms: Vec<Node>,
+        terms: Vec<ExpressionNode>,
     },
     /// `a ? b : c`.
-    Choice(Box<[Node; 3]>),
+    Choice(Box<[ExpressionNode; 3]>),
     /// `over.all(variable, body)` and its like.
     Loop {
         fold: Fold,
-        over: Box<Node>,
+        over: Box<ExpressionNode>,
         variable: Text,
-        body: Box<Node>,
+        body: Box<ExpressionNode>,
     },
 }
 
@@ -67,11 +67,11 @@ pub(super) enum Fold {
     Map,
 }
 
-impl Node {
+impl ExpressionNode {
     /// Returns the value of a literal string.
     pub fn text(&self) -> Option<&Text> {
         match &self.kind {
-            Kind::Literal(Value::Text(text)) => Some(text),
+            NodeKind::Literal(ExpressionValue::Text(text)) => Some(text),
             _ => None,
         }
     }

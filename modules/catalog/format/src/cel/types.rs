@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 /// The keys of an object with their shapes. An expression writes `-` in a key as `_`.
 #[doc(hidden)]
-pub type Members = &'static [(&'static str, Shape)];
+pub type ObjectMembers = &'static [(&'static str, Shape)];
 
 /// The type of a part of a document. Each part may also be null or absent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,11 +20,11 @@ pub enum Shape {
     List(&'static Shape),
     /// An object with any keys.
     Map(&'static Shape),
-    Object(Members),
+    Object(ObjectMembers),
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(super) enum Type {
+pub(super) enum ExpressionType {
     Any,
     Bool,
     Int,
@@ -33,13 +33,13 @@ pub(super) enum Type {
     Text(&'static [&'static str]),
     Time,
     Duration,
-    List(Rc<Type>),
-    Map(Rc<Type>),
-    Optional(Rc<Type>),
-    Object(Members),
+    List(Rc<ExpressionType>),
+    Map(Rc<ExpressionType>),
+    Optional(Rc<ExpressionType>),
+    Object(ObjectMembers),
 }
 
-impl Type {
+impl ExpressionType {
     pub const TEXT: Self = Self::Text(&[]);
 
     /// Returns the type that has the values of both, unless the types contradict each other.
@@ -60,7 +60,7 @@ impl Type {
     }
 }
 
-impl From<&Shape> for Type {
+impl From<&Shape> for ExpressionType {
     fn from(shape: &Shape) -> Self {
         match *shape {
             Shape::Any => Self::Any,
@@ -75,7 +75,7 @@ impl From<&Shape> for Type {
     }
 }
 
-impl fmt::Display for Type {
+impl fmt::Display for ExpressionType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Any => "dyn",

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use serde_core::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::types::Type;
+use super::types::ExpressionType;
 use super::{Error, ITEM_STEPS, Result, Steps};
 
 /// A part of a shared string.
@@ -43,7 +43,7 @@ impl Deref for Text {
 
 /// A value, which is cheap to clone. An optional is its content or null.
 #[derive(Clone)]
-pub(super) enum Value {
+pub(super) enum ExpressionValue {
     Null,
     Bool(bool),
     Int(i64),
@@ -58,22 +58,22 @@ pub(super) enum Value {
     Map(Arc<[(Text, Lazy)]>),
 }
 
-impl Value {
+impl ExpressionValue {
     pub fn text(text: &str) -> Self {
         Self::Text(text.into())
     }
 
-    pub fn to_type(&self) -> Type {
+    pub fn to_type(&self) -> ExpressionType {
         match self {
-            Self::Null => Type::Any,
-            Self::Bool(_) => Type::Bool,
-            Self::Int(_) => Type::Int,
-            Self::Double(_) => Type::Double,
-            Self::Text(_) => Type::TEXT,
-            Self::Time(_) => Type::Time,
-            Self::Duration(_) => Type::Duration,
-            Self::List(_) => Type::List(Type::Any.into()),
-            Self::Map(_) => Type::Map(Type::Any.into()),
+            Self::Null => ExpressionType::Any,
+            Self::Bool(_) => ExpressionType::Bool,
+            Self::Int(_) => ExpressionType::Int,
+            Self::Double(_) => ExpressionType::Double,
+            Self::Text(_) => ExpressionType::TEXT,
+            Self::Time(_) => ExpressionType::Time,
+            Self::Duration(_) => ExpressionType::Duration,
+            Self::List(_) => ExpressionType::List(ExpressionType::Any.into()),
+            Self::Map(_) => ExpressionType::Map(ExpressionType::Any.into()),
         }
     }
 
@@ -195,7 +195,7 @@ pub enum Correction {
 #[derive(Clone)]
 pub struct Lazy {
     json: Option<Text>,
-    value: OnceLock<Value>,
+    value: OnceLock<ExpressionValue>,
 }
 
 impl Lazy {
@@ -208,19 +208,19 @@ impl Lazy {
         let unknown = || Self { json: None, value: OnceLock::new() };
         let Ok(value) = self.get(&mut Steps(usize::MAX)) else { return };
         *self = match (path, value, correction) {
-            ([key, rest @ ..], Value::Map(entries), _) => {
+            ([key, rest @ ..], ExpressionValue::Map(entries), _) => {
                 let mut entries = entries.to_vec();
                 let found = entries.iter_mut().filter(|(name, _)| name.is(key));
                 found.for_each(|(_, value)| value.correct(rest, correction));
-                Self::of(Value::Map(entries.into()))
+                Self::of(ExpressionValue::Map(entries.into()))
             }
             ([_, ..], ..) => return,
-            ([], Value::List(items), Correction::Incomplete) => {
-                Self::of(Value::List(items.iter().cloned().chain([unknown()]).collect()))
+            ([], ExpressionValue::List(items), Correction::Incomplete) => {
+                Self::of(ExpressionValue::List(items.iter().cloned().chain([unknown()]).collect()))
             }
-            ([], Value::Map(entries), Correction::Incomplete) => {
+            ([], ExpressionValue::Map(entries), Correction::Incomplete) => {
                 let rest = (Text::from(REST), unknown());
-                Self::of(Value::Map(entries.iter().cloned().chain([rest]).collect()))
+                Self::of(ExpressionValue::Map(entries.iter().cloned().chain([rest]).collect()))
             }
             ([], ..) => unknown(),
         };
@@ -230,14 +230,14 @@ impl Lazy {
     #[doc(hidden)]
     pub fn replace(&mut self, path: &[&str], json: &str) {
         let [key, rest @ ..] = path else { return *self = Self::of_json(json) };
-        let Ok(Value::Map(entries)) = self.get(&mut Steps(usize::MAX)) else { return };
+        let Ok(ExpressionValue::Map(entries)) = self.get(&mut Steps(usize::MAX)) else { return };
         let mut entries = entries.to_vec();
         let found = entries.iter_mut().filter(|(name, _)| name.is(key));
         found.for_each(|(_, value)| value.replace(rest, json));
-        *self = Self::of(Value::Map(entries.into()));
+        *self = Self::of(ExpressionValue::Map(entries.into()));
     }
 
-    pub(super) fn of(value: Value) -> Self {
+    pub(super) fn of(value: ExpressionValue) -> Self {
         Self { json: None, value: value.into() }
     }
 
@@ -245,7 +245,7 @@ impl Lazy {
         Self { json: Some(json), value: OnceLock::new() }
     }
 
-    pub(super) fn get(&self, steps: &mut Steps) -> Result<&Value> {
+    pub(super) fn get(&self, steps: &mut Steps) -> Result<&ExpressionValue> {
         if let Some(value) = self.value.get() {
             return Ok(value);
         }
@@ -255,25 +255,25 @@ impl Lazy {
         let value = read(json).map_err(|error| Error::new(format!("unreadable JSON: {error}")));
         let value = value?;
         steps.take(match &value {
-            Value::List(items) => ITEM_STEPS * items.len(),
-            Value::Map(entries) => ITEM_STEPS * entries.len(),
+            ExpressionValue::List(items) => ITEM_STEPS * items.len(),
+            ExpressionValue::Map(entries) => ITEM_STEPS * entries.len(),
             _ => 0,
         })?;
         Ok(self.value.get_or_init(|| value))
     }
 }
 
-fn read(json: &Text) -> serde_json::Result<Value> {
+fn read(json: &Text) -> serde_json::Result<ExpressionValue> {
     Ok(match json.bytes().next() {
-        Some(b'n') => Value::Null,
-        Some(first @ (b't' | b'f')) => Value::Bool(first == b't'),
-        Some(b'"') => Value::Text(string(json, json)?),
+        Some(b'n') => ExpressionValue::Null,
+        Some(first @ (b't' | b'f')) => ExpressionValue::Bool(first == b't'),
+        Some(b'"') => ExpressionValue::Text(string(json, json)?),
         Some(b'[' | b'{') => {
             serde_json::Deserializer::from_str(json).deserialize_any(Level(json))?
         }
         _ => match json.parse() {
-            Ok(number) => Value::Int(number),
-            Err(_) => Value::Double(json.parse().map_err(serde_core::de::Error::custom)?),
+            Ok(number) => ExpressionValue::Int(number),
+            Err(_) => ExpressionValue::Double(json.parse().map_err(serde_core::de::Error::custom)?),
         },
     })
 }
@@ -290,26 +290,32 @@ fn string(json: &Text, quoted: &str) -> serde_json::Result<Text> {
 struct Level<'a>(&'a Text);
 
 impl<'de> Visitor<'de> for Level<'de> {
-    type Value = Value;
+    type Value = ExpressionValue;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a list or an object")
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> std::result::Result<Value, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(
+        self,
+        mut list: A,
+    ) -> std::result::Result<ExpressionValue, A::Error> {
         let mut items = Vec::new();
         while let Some(item) = list.next_element::<&RawValue>()? {
             items.push(Lazy::unread(self.0.part(item.get())));
         }
-        Ok(Value::List(items.into()))
+        Ok(ExpressionValue::List(items.into()))
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> std::result::Result<Value, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(
+        self,
+        mut map: A,
+    ) -> std::result::Result<ExpressionValue, A::Error> {
         let mut entries = Vec::new();
         while let Some((key, item)) = map.next_entry::<&RawValue, &RawValue>()? {
             let key = string(self.0, key.get()).map_err(serde_core::de::Error::custom)?;
             entries.push((key, Lazy::unread(self.0.part(item.get()))));
         }
-        Ok(Value::Map(entries.into()))
+        Ok(ExpressionValue::Map(entries.into()))
     }
 }

@@ -62,7 +62,7 @@ pub struct Size {
 versioned!(struct Size { 1 = { bytes, delete_files, oldest_ms, age_ms } });
 
 /// A snapshot in the graph of parents.
-struct Node {
+struct SnapshotNode {
     time_ms: i64,
     /// The time from which its age counts. `None` for a head that stays, and if it is not known.
     used_ms: Option<i64>,
@@ -74,7 +74,7 @@ struct Node {
     until_ms: Option<i64>,
 }
 
-impl Node {
+impl SnapshotNode {
     /// Returns the later of its creation and its last use.
     fn last_ms(&self) -> i64 {
         self.used_ms.map_or(self.time_ms, |used_ms| used_ms.max(self.time_ms))
@@ -117,7 +117,7 @@ impl Table<'_> {
         let places: BTreeMap<_, _> = self.snapshots.iter().map(|one| one.id).zip(0..).collect();
         let nodes = self.snapshots.iter().map(|snapshot| {
             let parent = find_number(&snapshot.json, "parent-snapshot-id").ok();
-            Ok(Node {
+            Ok(SnapshotNode {
                 time_ms: find_number(&snapshot.json, "timestamp-ms")?,
                 used_ms: used_ms.map(|of| of(snapshot.id)),
                 parent: parent.and_then(|id| places.get(&id).copied()),
@@ -167,7 +167,7 @@ impl Table<'_> {
     /// that keeps it.
     fn kept(
         &self,
-        nodes: &[Node],
+        nodes: &[SnapshotNode],
         head: usize,
         reference: &SnapshotRef,
         policy: &Policy,

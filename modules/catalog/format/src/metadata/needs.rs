@@ -106,7 +106,7 @@ impl Commit<'_> {
     /// # Errors
     /// Fails if an update is invalid.
     pub fn needs(&self, table: &Table<'_>) -> Result<BTreeSet<Need>> {
-        let mut judge = Judge {
+        let mut judge = UpdatesSoFar {
             table,
             refs: table.refs.clone(),
             parents: Parents::default(),
@@ -127,7 +127,7 @@ impl Table<'_> {
         added: &[SnapshotFacts],
     ) -> Vec<Need> {
         let (refs, needs) = (self.refs.clone(), of_snapshots(added.iter().collect()));
-        let mut judge = Judge { table: self, refs, parents: Parents::default(), needs };
+        let mut judge = UpdatesSoFar { table: self, refs, parents: Parents::default(), needs };
         if let Some((head, id)) = judge.refs.get_mut(MAIN).zip(main) {
             head.snapshot_id = id;
         }
@@ -178,7 +178,7 @@ fn changes_rows(snapshot: &SnapshotFacts) -> bool {
 }
 
 /// The updates of a commit so far.
-struct Judge<'t> {
+struct UpdatesSoFar<'t> {
     table: &'t Table<'t>,
     /// The branches and tags after these updates.
     refs: BTreeMap<String, SnapshotRef>,
@@ -186,7 +186,7 @@ struct Judge<'t> {
     needs: BTreeSet<Need>,
 }
 
-impl Judge<'_> {
+impl UpdatesSoFar<'_> {
     fn update(&mut self, update: &Update<'_>) -> Result<()> {
         let (table, fields) = (self.table, &update.fields);
         let differs = |name: &str, now: i32| fields.need::<i32>(name).map(|wanted| wanted != now);

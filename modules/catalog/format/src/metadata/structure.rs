@@ -24,9 +24,9 @@ versioned!(struct Structure { 1 = { schema, spec, order } });
 
 /// The same parts in their document. To compare them copies nothing.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Parts<'a>([Option<&'a str>; 3]);
+pub struct BorrowedStructure<'a>([Option<&'a str>; 3]);
 
-impl<'a> Parts<'a> {
+impl<'a> BorrowedStructure<'a> {
     pub fn of_table(table: &'a Table<'_>) -> Self {
         let schema = find(&table.schemas, table.current_schema_id, "schema");
         let (spec, order) = table.layout().ok().unzip();

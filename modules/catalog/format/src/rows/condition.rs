@@ -27,7 +27,7 @@ pub fn parse(text: &str) -> Result<Vec<Term>, String> {
         return Err(format!("a condition has at most {CONDITION_CHARS_MAX} characters"));
     }
     let tokens = tokens(text).map_err(|why| why.to_string())?;
-    let mut parser = Parser(&tokens);
+    let mut parser = ConditionParser(&tokens);
     parser.terms().map_err(|expected| match parser.0.first() {
         Some(found) => format!("expected {expected} at: {}", short(&text[found.start..])),
         None => format!("expected {expected} at the end"),
@@ -35,9 +35,9 @@ pub fn parse(text: &str) -> Result<Vec<Term>, String> {
 }
 
 /// The tokens that are left. An error names what was expected.
-struct Parser<'a>(&'a [Token<'a>]);
+struct ConditionParser<'a>(&'a [Token<'a>]);
 
-impl Parser<'_> {
+impl ConditionParser<'_> {
     fn terms(&mut self) -> Result<Vec<Term>, &'static str> {
         let mut terms = Vec::new();
         loop {

@@ -18,7 +18,7 @@ use crate::state::holds::{
 use crate::state::keys::{OWNERS, WAREHOUSES};
 use crate::state::maintenance::leases::check_worker;
 use crate::state::maintenance::model::{Lease, Work};
-use crate::state::maintenance::reach::{self, Note};
+use crate::state::maintenance::reach::{self, CleanupFinding};
 use crate::state::maintenance::{due, jobs, leases, offers, queue};
 use crate::state::moments::TAG_ORDER;
 use crate::state::owners::migration;
@@ -166,7 +166,7 @@ impl Change<'_> {
         self.amend_holds(id, "hold warehouse", |held| held.take_overs.push(at))
     }
 
-    fn note_finding(&mut self, lease: Lease, note: Note) -> Result<(), Refusal> {
+    fn note_finding(&mut self, lease: Lease, note: CleanupFinding) -> Result<(), Refusal> {
         check_worker(&self.access())?;
         migration::finish(self.store)?;
         let (task, warehouse) = leases::running(self.store, lease)?;

@@ -17,12 +17,12 @@ use crate::state::holds::Observed;
 use crate::state::holds::sharing::Sharing;
 use crate::state::keys::{self, OWNERS};
 use crate::state::lifecycle;
-use crate::state::merge::plan::Plan;
-use crate::state::merge::{MERGES, Merge, Merged, SmallMerge, check_right};
+use crate::state::merge::plan::MergePlan;
+use crate::state::merge::{MERGES, Merge, MergedDocument, SmallMerge, check_right};
 use crate::state::model::Object;
 use crate::state::moments::Recorder;
 use crate::state::owners::{Folder, Role};
-use crate::state::publication::Edit;
+use crate::state::publication::PublicationEdit;
 use crate::state::publication::lease::Covers;
 use crate::state::restore;
 use crate::state::restore::model::{Reach, Restore};
@@ -50,7 +50,7 @@ pub fn rehearse(
     context: &Context,
     draft: &mut Draft<'_>,
     warehouse: u64,
-    edits: &[Edit],
+    edits: &[PublicationEdit],
 ) -> Result<Vec<String>, Refusal> {
     let mut attempt = |mode| -> Result<Vec<String>, Refusal> {
         let (mut own, nothing) = (Draft::new(draft), Observed::default());
@@ -90,7 +90,7 @@ pub fn rehearse_frame(
     if !is_large || change.check_locking(catalog).is_ok() {
         return Ok(());
     }
-    let levels = Plan::whole(store, branch).and_then(|plan| plan.reach()).unwrap_or_default();
+    let levels = MergePlan::whole(store, branch).and_then(|plan| plan.reach()).unwrap_or_default();
     let database = keys::namespace_id(store, branch.warehouse, &levels).unwrap_or(ALL);
     let on = Securable::database(branch.warehouse, database);
     change.check_locking(if levels.is_empty() { catalog } else { on })
@@ -104,7 +104,7 @@ impl Change<'_> {
         let (branch, warehouse) = (merge.branch(self.store)?, self.warehouse(merge.warehouse)?);
         check_right(&self.access(), &branch)?;
         branch.check_unfrozen(self.store, self.stamp.time_us)?;
-        let Some(mut plan) = Plan::whole(self.store, &branch).filter(|it| it.digest() == plan)
+        let Some(mut plan) = MergePlan::whole(self.store, &branch).filter(|it| it.digest() == plan)
         else {
             let message = "Cannot merge: writers in main keep changing tables that the branch has \
                            changed. Nothing was merged; try again";
@@ -185,7 +185,7 @@ impl Change<'_> {
     pub(super) fn commit_merged(
         &mut self,
         warehouse: u64,
-        Merged { mut swap, levels, folders, predecessor }: Merged,
+        MergedDocument { mut swap, levels, folders, predecessor }: MergedDocument,
         mode: Mode,
     ) -> Result<(), Refusal> {
         if let Target::New { namespace, .. } = &mut swap.target {

@@ -10,7 +10,7 @@ use crate::state::keys::{self, WAREHOUSES};
 use crate::state::model::{Namespace, Properties};
 use crate::state::publication::Warning;
 use crate::state::rules::counts::RefusalCount;
-use crate::state::rules::merge_only::{self, Way};
+use crate::state::rules::merge_only::{self, ChangeOrigin};
 use crate::state::rules::refusals::Refused;
 use crate::state::rules::{Objection, Switches};
 
@@ -59,11 +59,11 @@ impl Change<'_> {
         let switches = Switches::of(self.store, &lake, nearest);
         let verdicts = &mut *self.verdicts.borrow_mut();
         let objection = match verdicts.way() {
-            Way::Merge => None,
-            Way::Restore => {
+            ChangeOrigin::Merge => None,
+            ChangeOrigin::Restore => {
                 merge_only::to_restore(&self.access(), &switches, on, &Properties::new())
             }
-            Way::Direct => merge_only::to_direct(&switches, &Properties::new()),
+            ChangeOrigin::Direct => merge_only::to_direct(&switches, &Properties::new()),
         };
         let Some(objection) = objection else { return Ok(()) };
         let name = dotted(levels, None);

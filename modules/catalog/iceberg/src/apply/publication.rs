@@ -17,8 +17,10 @@ use crate::state::merge::MERGES;
 use crate::state::moments::Recorder;
 use crate::state::owners::migration;
 use crate::state::publication::layer::{self, BYTE_WORK, CALL_WORK, LAYERS, Layered, PENDING_LSN};
-use crate::state::publication::lease::{IDLE_US, LEASES, Lease, Sequel};
-use crate::state::publication::{BATCHES, Batch, Edit, Lock, PUBLICATIONS, Publication};
+use crate::state::publication::lease::{IDLE_US, LEASES, PublicationLease, Sequel};
+use crate::state::publication::{
+    BATCHES, Lock, PUBLICATIONS, Publication, PublicationBatch, PublicationEdit,
+};
 use crate::state::webhooks::parts::{self, WHOLES};
 
 pub(super) mod edits;
@@ -76,7 +78,7 @@ impl Change<'_> {
         &mut self,
         lock: &Lock,
         mut publication: Publication,
-        edits: Vec<Edit>,
+        edits: Vec<PublicationEdit>,
     ) -> Result<(), Refusal> {
         if !edits.is_empty() {
             let batch = self.fill_layer(lock, &publication, edits)?;
@@ -87,8 +89,10 @@ impl Change<'_> {
         }
         let due_us = (self.stamp.time_us + IDLE_US).min(publication.began_us + PREPARED_US_MAX);
         self.save_publication(lock.number, &publication, due_us);
-        let renewed =
-            Lease { stepped_us: self.stamp.time_us, ..Lease::of(self.store, lock.number) };
+        let renewed = PublicationLease {
+            stepped_us: self.stamp.time_us,
+            ..PublicationLease::of(self.store, lock.number)
+        };
         LEASES.put(self.store, &lock.number, &renewed);
         Ok(())
     }
@@ -97,8 +101,8 @@ impl Change<'_> {
         &mut self,
         lock: &Lock,
         publication: &Publication,
-        edits: Vec<Edit>,
-    ) -> Result<Batch, Refusal> {
+        edits: Vec<PublicationEdit>,
+    ) -> Result<PublicationBatch, Refusal> {
         let context = Context { caller: publication.caller(), ..self.context.clone() };
         let layered = Layered::new(self.store, vec![lock.number]);
         let mut draft = Draft::new(&layered);
@@ -119,7 +123,7 @@ impl Change<'_> {
         }
         let writes = draft.into_writes();
         writes.into_iter().try_for_each(|row| layer::write(self.store, lock.number, row))?;
-        Ok(Batch { edits, first_id: self.swap_next_id(next_id), warnings })
+        Ok(PublicationBatch { edits, first_id: self.swap_next_id(next_id), warnings })
     }
 
     fn swap_next_id(&mut self, next: u64) -> u64 {
@@ -158,7 +162,8 @@ impl Change<'_> {
         pause_us: u64,
     ) -> Result<(), Refusal> {
         let key = (lock.number, publication.settled);
-        if let Some(Batch { edits, first_id, warnings }) = BATCHES.get(self.store, &key) {
+        if let Some(PublicationBatch { edits, first_id, warnings }) = BATCHES.get(self.store, &key)
+        {
             let at @ Stamp { lsn, time_us } = lock.visible.expect("the publication is visible");
             let caller = publication.caller();
             let context = Context { lsn, time_us, caller, ..self.context.clone() };
@@ -205,7 +210,10 @@ impl Change<'_> {
             } else if !lock.has_lapsed(self.store, self.stamp.time_us) {
                 return Err(lock.refusal());
             }
-            let lease = Lease { sequel: Sequel::Possible, ..Lease::of(self.store, lock.number) };
+            let lease = PublicationLease {
+                sequel: Sequel::Possible,
+                ..PublicationLease::of(self.store, lock.number)
+            };
             LEASES.put(self.store, &lock.number, &lease);
             let seconds = lease.length_us / 1_000_000;
             let why = format!("it had no step for {seconds} s, and a writer had to go on");
@@ -228,7 +236,11 @@ impl Change<'_> {
 }
 
 /// Returns whether edits must be split. They have run on `draft`, which reads from `store`.
-pub(crate) fn is_too_large(store: &Layered<'_>, draft: &Draft<'_>, edits: &[Edit]) -> bool {
+pub(crate) fn is_too_large(
+    store: &Layered<'_>,
+    draft: &Draft<'_>,
+    edits: &[PublicationEdit],
+) -> bool {
     let work = draft.sizes().map(|bytes| CALL_WORK + bytes * BYTE_WORK);
     let work = work.fold(store.work(), usize::saturating_add);
     let (notices, event_bytes) = draft.notices();

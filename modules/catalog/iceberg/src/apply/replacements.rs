@@ -8,7 +8,7 @@ use crate::state::client_settings;
 use crate::state::keys::{self, OBJECTS};
 use crate::state::model::{Kind, Object};
 use crate::state::removal::RECOVERABLE_US;
-use crate::state::rules::json::Further;
+use crate::state::rules::json::InputExtras;
 use crate::state::rules::object_facts::{DEPARTURES, ObjectFacts};
 use crate::state::rules::rows::ROWS;
 use crate::state::rules::{FullCase, Operation, Side, Switches, bindings};
@@ -118,7 +118,7 @@ impl Change<'_> {
             .and_then(|it| before.lost_column(&after, it));
         let rows = lost.map(|name| Findings { rows: Verdict::lost(&name), ..Findings::default() });
         self.verdicts.borrow_mut().judge.further =
-            Further { totals: Some(totals), rows, ..Further::default() };
+            InputExtras { totals: Some(totals), rows, ..InputExtras::default() };
         self.hear(&case, (&switches, None))
     }
 }

@@ -19,9 +19,9 @@ use crate::state::owners::{self, Holder, Owner, Part, Role};
 use crate::state::publication::Warning;
 use crate::state::rules::bindings::{self, BINDINGS, BY_PLACE, Binding, Edit};
 use crate::state::rules::counts::{self, Counted, RefusalCount};
-use crate::state::rules::json::Further;
+use crate::state::rules::json::InputExtras;
 use crate::state::rules::judge::plain;
-use crate::state::rules::merge_only::Way;
+use crate::state::rules::merge_only::ChangeOrigin;
 use crate::state::rules::refusals::Refused;
 use crate::state::rules::{
     FullCase, Judge, Objection, Operation, Side, Switches, expression, guards,
@@ -72,11 +72,11 @@ pub(super) struct RuleVerdicts {
 }
 
 impl RuleVerdicts {
-    pub fn way(&self) -> Way {
+    pub fn way(&self) -> ChangeOrigin {
         match (self.is_merge, self.is_restore) {
-            (true, _) => Way::Merge,
-            (_, true) => Way::Restore,
-            _ => Way::Direct,
+            (true, _) => ChangeOrigin::Merge,
+            (_, true) => ChangeOrigin::Restore,
+            _ => ChangeOrigin::Direct,
         }
     }
 
@@ -96,7 +96,7 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let verdicts = &mut *self.verdicts.borrow_mut();
         if verdicts.is_exempt || self.is_on_branch(case.warehouse) {
-            verdicts.judge.further = Further::default();
+            verdicts.judge.further = InputExtras::default();
             return Ok(());
         }
         verdicts.judge.further.way = verdicts.way();

@@ -12,7 +12,7 @@ use crate::state::access_of;
 use crate::state::maintenance::SECOND_US;
 use crate::state::maintenance::leases::check_worker;
 use crate::state::webhooks::{
-    Report, Step, Subscription, WEBHOOKS, Webhook, WebhookCommand, next_change,
+    DeliveryReport, Subscription, WEBHOOKS, Webhook, WebhookCommand, WebhookStep, next_change,
 };
 
 /// The number of all webhooks, and of those that a user creates without being an administrator.
@@ -36,18 +36,18 @@ pub fn apply(
     let (access, found) = (access_of(context, store), WEBHOOKS.get(store, &name));
     let (now_us, version) = (context.time_us, context.lsn);
     let (webhook, reply) = match step {
-        Step::Create { subscription } => {
+        WebhookStep::Create { subscription } => {
             check_new(&access, &name, &subscription)?;
             let (cursor, created_us) = (next_change(store), now_us);
             let new = Webhook { subscription, created_us, cursor, ..Webhook::default() };
             (Webhook { generation, ..new }, Reply::done())
         }
-        Step::Drop => {
+        WebhookStep::Drop => {
             found.filter(|it| manages(&access, it)).ok_or_else(|| unknown(&name))?;
             WEBHOOKS.delete(store, &name);
             return Ok(Reply::done());
         }
-        Step::Claim { version: seen, worker } => {
+        WebhookStep::Claim { version: seen, worker } => {
             check_sender(&access)?;
             let reply = |rows| Reply::rows(Columns::new(["Lease"]).integers(&["Lease"]).0, rows);
             // A worker that has restarted need not wait for its own lease.
@@ -59,7 +59,7 @@ pub fn apply(
             let new = Webhook { worker, is_claimed: true, free_us: now_us + LEASE_US, ..old };
             (new, reply(vec![vec![version.cast_signed().into()]]))
         }
-        Step::Finish { lease, report } => {
+        WebhookStep::Finish { lease, report } => {
             let old = leased(&access, &name, lease)?;
             if report.cursor > next_change(store) {
                 return Err(invalid("AT is after the last change. Take it from READ WEBHOOK"));
@@ -102,7 +102,7 @@ fn check_new(access: &Access<'_>, name: &String, new: &Subscription) -> Result<(
     Ok(())
 }
 
-fn finished(old: Webhook, report: Report, now_us: u64) -> Webhook {
+fn finished(old: Webhook, report: DeliveryReport, now_us: u64) -> Webhook {
     let earlier = if report.delivered > 0 { 0 } else { old.failures };
     let (failures, free_us) = match report.failure {
         Some(_) => (earlier + 1, now_us + (SECOND_US << earlier.min(DOUBLINGS_MAX))),

@@ -9,7 +9,7 @@ use crate::shared::keys::tag;
 use crate::shared::names::fold;
 use crate::state::appends::Counts;
 use crate::state::client_settings::Mark;
-use crate::state::history::notes::{Branches, Note};
+use crate::state::history::notes::{Branches, SnapshotNote};
 use crate::state::keys::{
     DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
     OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
@@ -21,7 +21,7 @@ use crate::state::outcome::Outcome;
 use crate::state::restore::model::{RESTORES, Restore, Stored};
 use crate::state::rules::refusals::Kept;
 use crate::state::webhooks::Webhook;
-use crate::state::webhooks::parts::Run;
+use crate::state::webhooks::parts::PartRange;
 
 mod branches;
 mod holds;
@@ -98,12 +98,12 @@ impl<'a> Check<'a> {
             tag::CHANGE_WHOLES | tag::REVOKED_BRANCHES => {
                 decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop)
             }
-            tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<Run>(value)).map(drop),
+            tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<PartRange>(value)).map(drop),
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::REFUSALS => decoded_key::<u64>(key).and(decoded::<Kept>(value)).map(drop),
             tag::DECLINED => decoded::<String>(value).map(drop),
             tag::CHECKED => decoded_key::<u64>(key).and(decoded::<Mark>(value)).map(drop),
-            tag::SNAPSHOT_NOTES => decoded::<Note>(value).and(self.note(decoded_key(key)?)),
+            tag::SNAPSHOT_NOTES => decoded::<SnapshotNote>(value).and(self.note(decoded_key(key)?)),
             tag::TABLE_REFS => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
             tag::BACKUPS..=tag::RETIRED
             | tag::UNREGISTERED

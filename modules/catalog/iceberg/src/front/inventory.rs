@@ -43,13 +43,13 @@ const FOLDERS: &str = "warehouse_folders";
 const WAREHOUSES_NAME: &str = contract::table::WAREHOUSES;
 
 /// Reads one page after a cursor.
-type ReadPage = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
+type InventoryPageReader = fn(&dyn ReadStore, Option<&[u8]>) -> RelationPage;
 
 /// Names and types of columns.
-type Columns = &'static [(&'static str, ColumnType)];
+type InventoryColumns = &'static [(&'static str, ColumnType)];
 
 /// Names, columns and pages of the relations.
-const RELATIONS: [(&str, Columns, ReadPage); 4] = [
+const RELATIONS: [(&str, InventoryColumns, InventoryPageReader); 4] = [
     (
         FOLDERS,
         &[

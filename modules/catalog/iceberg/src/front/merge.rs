@@ -3,8 +3,8 @@
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
 
-use self::explain::Progress;
-use super::branches::condition::Wanted;
+use self::explain::ExplainProgress;
+use super::branches::condition::WantedBranch;
 use super::restore::large;
 use super::sql::Lake;
 use crate::format::refusal::{Reason, Refusal};
@@ -14,7 +14,7 @@ use crate::prepare::merge::Merger;
 use crate::prepare::restore::large::tried;
 use crate::shared::grants::Securable;
 use crate::shared::sql;
-use crate::state::merge::plan::Plan;
+use crate::state::merge::plan::MergePlan;
 use crate::state::merge::{MERGES, Merge, SmallMerge, check_right};
 use crate::state::publication::Lock;
 use crate::state::publication::lease::latest;
@@ -23,7 +23,7 @@ use crate::state::restore::large::{LargeStep, Stage};
 mod explain;
 
 /// The evaluation of a statement.
-pub enum Way {
+pub enum MergeEvaluation {
     Small(Box<Evaluation<SmallMerge>>),
     Large(Box<Evaluation<LargeStep>>),
 }
@@ -42,7 +42,10 @@ pub fn forms() -> [StatementKind; 4] {
 ///
 /// # Errors
 /// Fails if a name is unknown, or if a part of the merge is impossible.
-pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failure> {
+pub fn evaluate(
+    statement: &sql::Scope<'_>,
+    text: &str,
+) -> Result<Option<MergeEvaluation>, Failure> {
     let (scope, mut tokens) = (&Scope::of(statement), Tokens::new(text));
     let resumes = tokens.accept("RESUME MERGE");
     if resumes || tokens.accept("CANCEL MERGE") {
@@ -51,7 +54,7 @@ pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, F
         let number = latest(scope.store, number);
         let merge = MERGES.get(scope.store, &number).ok_or_else(|| unknown(number))?;
         let cancel = LargeStep { number, stage: Stage::Cancel(None) };
-        return Ok(Some(Way::Large(Box::new(match resumes {
+        return Ok(Some(MergeEvaluation::Large(Box::new(match resumes {
             true => resume(scope, number, &merge, is_alone)?,
             false => Evaluation::Write(tried(scope, None, cancel)?),
         }))));
@@ -63,8 +66,8 @@ pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, F
     let name = tokens.text()?;
     tokens.expect("INTO")?;
     let (catalog, with_appends) = (tokens.name()?, tokens.accept("WITH APPENDS"));
-    let wanted = Wanted::parse(name, &mut tokens)?;
-    let progress = explains.then(|| Progress::parse(&mut tokens)).transpose()?;
+    let wanted = WantedBranch::parse(name, &mut tokens)?;
+    let progress = explains.then(|| ExplainProgress::parse(&mut tokens)).transpose()?;
     tokens.end()?;
     let warehouse = &Lake::open(statement, &catalog)?.warehouse;
     scope.access().check_seen(Securable::catalog(warehouse.id), &catalog)?;
@@ -72,7 +75,7 @@ pub fn evaluate(statement: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, F
     let merger = Merger { scope, warehouse, branch, with_appends };
     let Some(progress) = progress else { return Ok(Some(choose(&merger, &wanted)?)) };
     wanted.check(branch.state())?;
-    Ok(Some(Way::Small(explain::evaluate(&merger, progress)?.into())))
+    Ok(Some(MergeEvaluation::Small(explain::evaluate(&merger, progress)?.into())))
 }
 
 fn unknown(number: u64) -> Refusal {
@@ -81,7 +84,7 @@ fn unknown(number: u64) -> Refusal {
 }
 
 /// Merges with one command, or begins a publication if the merge is too large for that.
-fn choose(merger: &Merger<'_>, wanted: &Wanted) -> Result<Way, Refusal> {
+fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation, Refusal> {
     let Merger { scope, warehouse, branch, with_appends } = *merger;
     check_right(&scope.access(), branch)?;
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
@@ -95,25 +98,27 @@ fn choose(merger: &Merger<'_>, wanted: &Wanted) -> Result<Way, Refusal> {
         if let Some(merge) = same {
             // A merge that is visible has given the branch its next version.
             wanted.check(BranchVersion { changes: merge.state.1, ..branch.state() })?;
-            return resume(scope, lock.number, &merge, false).map(Box::new).map(Way::Large);
+            return resume(scope, lock.number, &merge, false)
+                .map(Box::new)
+                .map(MergeEvaluation::Large);
         } else if lock.visible.is_some() {
             return Err(lock.refusal());
         }
     }
     wanted.check(branch.state())?;
     let mut levels = Vec::new();
-    if let Some(mut plan) = Plan::whole(scope.store, branch) {
+    if let Some(mut plan) = MergePlan::whole(scope.store, branch) {
         plan.check(&scope.access(), branch)?;
         match merger.whole(&plan) {
             Err(why) if why.reason == Reason::TooLarge => levels = plan.reach().unwrap_or_default(),
-            result => return result.map(Box::new).map(Way::Small),
+            result => return result.map(Box::new).map(MergeEvaluation::Small),
         }
     }
     let number = scope.context.lsn;
     let stage = Stage::BeginMerge { merge: Merge::of(branch, with_appends), levels };
     let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;
     continue_with(scope.store, &follow_up(number));
-    Ok(Way::Large(Evaluation::Write(writing).into()))
+    Ok(MergeEvaluation::Large(Evaluation::Write(writing).into()))
 }
 
 fn follow_up(number: u64) -> String {

@@ -6,7 +6,7 @@
 use quorate_guest::{Failure, Reply, Tokens, Value};
 use quorate_sql::quote_ident;
 
-use self::side::Side;
+use self::side::ComparedCatalog;
 use super::parts;
 use crate::format::names::dotted;
 use crate::shared::grants::Securable;
@@ -19,7 +19,7 @@ use crate::state::keys;
 use crate::state::model::{Namespace, Properties};
 use crate::state::owners::databases::LOCATION;
 use crate::state::restore::plan::Placed;
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 
 mod side;
 
@@ -58,8 +58,8 @@ impl Flags {
 
 struct Comparison<'a> {
     scope: &'a Scope<'a>,
-    before: Side<'a>,
-    after: Side<'a>,
+    before: ComparedCatalog<'a>,
+    after: ComparedCatalog<'a>,
 }
 
 /// Answers with one part of the list.
@@ -73,8 +73,11 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
     let to = tokens.expect("TO").and_then(|()| tokens.text())?;
     let resumed: Option<Cursor> = parts::resumed(tokens)?;
     tokens.end()?;
-    let both =
-        Comparison { scope, before: Side::open(scope, &from)?, after: Side::open(scope, &to)? };
+    let both = Comparison {
+        scope,
+        before: ComparedCatalog::open(scope, &from)?,
+        after: ComparedCatalog::open(scope, &to)?,
+    };
     if both.before.warehouse != both.after.warehouse {
         return Err(invalid(format!("{from} and {to} are not two states of one catalog")));
     }
@@ -83,18 +86,18 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
     for _ in 0..VISITED_MAX {
         cursor.after = both.next_id(cursor);
         match (cursor.pass, cursor.after) {
-            (Pass::Survey, Some(id)) => rows.extend(both.object(id)),
-            (Pass::Survey, None) => cursor.pass = Pass::Databases,
-            (Pass::Databases, Some(id)) => rows.extend(both.database(id)),
+            (RestorePass::Survey, Some(id)) => rows.extend(both.object(id)),
+            (RestorePass::Survey, None) => cursor.pass = RestorePass::Databases,
+            (RestorePass::Databases, Some(id)) => rows.extend(both.database(id)),
             _ => {
-                cursor.pass = Pass::End;
+                cursor.pass = RestorePass::End;
                 break;
             }
         }
     }
     let reply = Reply::rows(Columns::new(COLUMNS).integers(&COLUMNS[TEXT_COLUMNS..]).0, rows);
     let statement = format!("{KEYWORDS} FROM {} TO {}", quote_ident(&from), quote_ident(&to));
-    let next = Some(cursor).filter(|cursor| cursor.pass != Pass::End);
+    let next = Some(cursor).filter(|cursor| cursor.pass != RestorePass::End);
     Ok(parts::part(scope.store, reply, resumed.is_none(), &statement, next))
 }
 

@@ -26,7 +26,7 @@ const PAGE_BYTES_MAX: usize = 512 << 10;
 
 /// The imagined append to one table.
 #[derive(Default)]
-struct Tried {
+struct TrialAppend {
     rows: Vec<Vec<Value>>,
     /// The part of [`PAGE_BYTES_MAX`] that the table has taken.
     bytes: usize,
@@ -49,7 +49,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 }
 
 /// Returns `None` for a table that is being dropped, or that the caller cannot see.
-fn try_append(access: &Access<'_>, table: &Object) -> Option<Tried> {
+fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
     let store = access.store;
     let namespace = live_namespace(store, table.namespace)?;
     let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
@@ -97,5 +97,8 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<Tried> {
             add("refused", &reason);
         }
     }
-    Some(Tried { rows: found, bytes: bytes + judge.bytes + columns::bytes(&definition.columns) })
+    Some(TrialAppend {
+        rows: found,
+        bytes: bytes + judge.bytes + columns::bytes(&definition.columns),
+    })
 }

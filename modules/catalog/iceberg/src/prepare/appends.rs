@@ -32,7 +32,7 @@ mod rebase;
 mod replace;
 mod tentative;
 
-pub(crate) use check::Checked;
+pub(crate) use check::CheckedLists;
 pub(super) use check::DOCUMENTS_MAX;
 pub(super) use files::FILE_BYTES_MAX;
 pub(super) use missing::is_plain;

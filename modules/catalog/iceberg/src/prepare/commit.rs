@@ -3,7 +3,7 @@
 //! Each stage is a method of [`Committing`]. It goes on, or says with a [`CommitStop`] why not.
 //!
 //! 1. `admit` decides what the state alone can: privileges, repetitions, lost races, the turn.
-//! 2. `on_thin`, or else `on_whole`, reads the [`Source`] on which the further stages work.
+//! 2. `on_thin`, or else `on_whole`, reads the [`SourceMetadata`] on which the further stages work.
 //! 3. `rebase` may replace the commit by one that stands for several appends.
 //! 4. `change` checks the requirements and applies the updates.
 //! 5. `check` looks at the manifest lists of new snapshots, and `check_rows` at their manifests.
@@ -17,14 +17,14 @@ use std::collections::BTreeSet;
 use quorate_guest::documents::delete_after_command;
 use quorate_sql::ObjectPrivilege::{self, Alter, Delete, Insert, Select, Update};
 
-use super::appends::{self, Appends, Checked, Company, Halt, Merged};
+use super::appends::{self, Appends, CheckedLists, Company, Halt, Merged};
 use super::branches::{deletes, fence, no_removal};
 use super::evidence::Cause;
 use super::expiry::retained_snapshots;
 use super::finish::{Finished, Results};
 use super::metadata::Metadata;
 use super::rows::RowChange;
-use super::source::Source;
+use super::source::SourceMetadata;
 use super::{Documents, Place, Prepared, Scope, meaning, obsolete_documents, vectors};
 use crate::format::folders;
 use crate::format::metadata::outline::Wanted;
@@ -254,7 +254,7 @@ impl<'r> Committing<'r> {
             let table = thin.table().ok_or(CommitStop::Cold)?;
             let is_outdated = self.commit.check_requirements(&table).is_err();
             let (metadata, thin) = (&Metadata::Table(table), Some((&thin, &held)));
-            let source = Source { metadata, outline: Some(&outline), thin };
+            let source = SourceMetadata { metadata, outline: Some(&outline), thin };
             source.decides(self.commit)?;
             match self.rebase(&source, random) {
                 Err(CommitStop::Cold) => {}
@@ -275,11 +275,11 @@ impl<'r> Committing<'r> {
         };
         let metadata = &Metadata::parse(object.kind, &json).map_err(|why| damaged(object, &why))?;
         let outline = scope.outlined(object).map(|(outline, _)| outline);
-        self.rebase(&Source { metadata, outline: outline.as_ref(), thin: None }, random)
+        self.rebase(&SourceMetadata { metadata, outline: outline.as_ref(), thin: None }, random)
     }
 
     /// Goes on with the commit that stands for rebased appends, or else with that of the client.
-    fn rebase(self, source: &Source<'_, 'r>, random: &mut Random) -> Passed<Prepared> {
+    fn rebase(self, source: &SourceMetadata<'_, 'r>, random: &mut Random) -> Passed<Prepared> {
         let merged = match (self.appends, source.metadata) {
             (Some(appends), Metadata::Table(table)) => appends.merge(self.commit, table, random)?,
             _ => None,
@@ -302,7 +302,7 @@ impl<'r> Committing<'r> {
     /// Runs the stages after the rebase.
     fn finish(
         self,
-        source: &Source<'_, 'r>,
+        source: &SourceMetadata<'_, 'r>,
         merged: Option<Merged>,
         random: &mut Random,
     ) -> Passed<Prepared> {
@@ -380,7 +380,7 @@ impl<'r> Committing<'r> {
     }
 
     /// Returns the findings in the manifest lists.
-    fn check(self, old: &Table<'_>, new: &Table<'_>) -> Passed<Checked> {
+    fn check(self, old: &Table<'_>, new: &Table<'_>) -> Passed<CheckedLists> {
         self.scope.check_lists(Some(self.object.id), new, self.commit)?;
         self.appends.map(|all| all.check_replaces(self.commit, new)).transpose()?;
         let checked = self.appends.map(|all| all.check_and_count(self.commit, old, new));
@@ -426,7 +426,7 @@ impl<'r> Committing<'r> {
     /// Makes the next document, and the swap that leads to it.
     fn write(
         self,
-        source: &Source<'_, 'r>,
+        source: &SourceMetadata<'_, 'r>,
         new: &Metadata<'r>,
         results: Results,
         random: &mut Random,

@@ -5,7 +5,7 @@ use quorate_guest::{Evaluation, Then, Writing};
 use super::Scope;
 use super::commit::{CommitStop, damaged};
 use super::metadata::Metadata;
-use super::source::Source;
+use super::source::SourceMetadata;
 use crate::format::metadata::{Effects, Need, Table};
 use crate::format::refusal::Refusal;
 use crate::state::command::Swap;
@@ -34,7 +34,7 @@ impl Scope<'_> {
 
         let (metadata, new) = (&Metadata::Table(old), Metadata::Table(new));
         let outline = self.outlined(object).map(|(outline, _)| outline);
-        let source = Source { metadata, outline: outline.as_ref(), thin: None };
+        let source = SourceMetadata { metadata, outline: outline.as_ref(), thin: None };
         let effects = Effects { needs: vec![Need::Alter], earlier, ..Effects::default() };
         let (swap, document) =
             match self.exchange((warehouse, object), &source, &new, &mut self.random()) {

@@ -7,7 +7,7 @@ use quorate_guest::documents::DELETIONS_MAX;
 
 use super::commit::{CommitStop, damaged};
 use super::metadata::Metadata;
-use super::source::Source;
+use super::source::SourceMetadata;
 use super::{Place, Scope, appends};
 use crate::format::metadata::properties::may_delete_files;
 use crate::format::metadata::retained_snapshots::RetainedSnapshots;
@@ -113,7 +113,7 @@ impl Scope<'_> {
 
         let (metadata, new) = (&Metadata::Table(old.clone()), Metadata::Table(new));
         let outline = self.outlined(object).map(|(outline, _)| outline);
-        let source = Source { metadata, outline: outline.as_ref(), thin: None };
+        let source = SourceMetadata { metadata, outline: outline.as_ref(), thin: None };
         let effects = Effects { needs: vec![Need::Alter], earlier, ..Effects::default() };
         let next = self.exchange((warehouse, object), &source, &new, &mut self.random());
         let (swap, document) = match next {

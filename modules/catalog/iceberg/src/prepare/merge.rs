@@ -3,7 +3,7 @@
 use quorate_guest::requests::generation;
 use quorate_guest::{Codec, Evaluation, Then, Writing};
 
-use self::batch::{Batch, Ready};
+use self::batch::{MergeBatch, PreparedMergeStep};
 use super::appends::take_turn;
 use super::restore::large::{STEP_OBJECTS_MAX, judged};
 use super::{COMMAND_BYTES_MAX, Documents, Scope};
@@ -12,13 +12,13 @@ use crate::apply::restore::large::FailedStep;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::draft::Draft;
 use crate::state::branches::Branch;
-use crate::state::merge::plan::{Plan, Step};
+use crate::state::merge::plan::{MergePlan, MergeStep};
 use crate::state::merge::{Merge, SmallMerge, keys};
 use crate::state::model::Warehouse;
-use crate::state::publication::Edit;
+use crate::state::publication::PublicationEdit;
 use crate::state::publication::layer::Layered;
-use crate::state::restore::large::{Large, LargeStep, Stage, Tally, step_size};
-use crate::state::restore::plan::parts::Pass;
+use crate::state::restore::large::{Large, LargeStep, RestoreTally, Stage, step_size};
+use crate::state::restore::plan::parts::RestorePass;
 use crate::state::restore::{CHANGED_MAX, answer};
 
 pub mod batch;
@@ -36,7 +36,7 @@ impl Merger<'_> {
     ///
     /// # Errors
     /// Fails if the merge is impossible; with [`Reason::TooLarge`] if the merge needs steps.
-    pub fn whole(&self, plan: &Plan) -> Result<Evaluation<SmallMerge>, Refusal> {
+    pub fn whole(&self, plan: &MergePlan) -> Result<Evaluation<SmallMerge>, Refusal> {
         let (&Scope { context, store, .. }, steps) = (self.scope, &plan.steps);
         let too_large = || Refusal::new(Reason::TooLarge, "The merge is too large for one command");
         if steps.iter().filter(|step| step.is_last()).count() > self.step_size() {
@@ -44,14 +44,14 @@ impl Merger<'_> {
         }
         self.take_turn(plan)?;
         let made = match self.batch(store, steps) {
-            Batch::Read { reached, .. } if reached < steps.len() => return Err(too_large()),
-            Batch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
-            Batch::Made(made) => all_ready(steps, made)?,
+            MergeBatch::Read { reached, .. } if reached < steps.len() => return Err(too_large()),
+            MergeBatch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
+            MergeBatch::Made(made) => all_ready(steps, made)?,
         };
         if made.len() < steps.len() {
             return Err(too_large());
         }
-        let (edits, Tally { changed, warnings, left_out, .. }) =
+        let (edits, RestoreTally { changed, warnings, left_out, .. }) =
             sum(steps, &made, self.warning(plan));
         let (merge, generation) = (Merge::of(self.branch, self.with_appends), generation(store));
         let (plan, warnings) = (plan.digest(), (warnings, left_out));
@@ -83,29 +83,29 @@ impl Merger<'_> {
         let store = self.scope.store;
         let attempt = |stage| judged(self.scope, Some(self.warehouse), LargeStep { number, stage });
         let size = match from.pass {
-            Pass::End => {
+            RestorePass::End => {
                 let generation = generation(store);
                 return attempt(Stage::Publish { generation }).map(Evaluation::Write);
             }
-            Pass::Survey => CHANGED_MAX,
+            RestorePass::Survey => CHANGED_MAX,
             _ if is_alone => 1,
             _ => self.step_size(),
         };
-        let mut plan = Plan::part(store, self.branch, from, size);
+        let mut plan = MergePlan::part(store, self.branch, from, size);
         plan.check(&self.scope.access(), self.branch)?;
         if plan.reach().is_some_and(|levels| !levels.starts_with(restore.reach.levels())) {
             let message = "Cannot merge: main has changed names meanwhile. Try again";
             return Err(Refusal::new(Reason::Conflict, message).into());
         }
         let mut made = match self.batch(&Layered::new(store, vec![number]), &plan.steps) {
-            Batch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
-            Batch::Made(made) => all_ready(&plan.steps, made)?,
+            MergeBatch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
+            MergeBatch::Made(made) => all_ready(&plan.steps, made)?,
         };
         let writing = loop {
             plan.shorten(made.len());
             let warning = self
                 .warning(&plan)
-                .filter(|_| from.pass == Pass::Survey && told.warnings.is_empty());
+                .filter(|_| from.pass == RestorePass::Survey && told.warnings.is_empty());
             let (edits, tally) = sum(&plan.steps, &made, warning);
             match attempt(Stage::Prepare { from, to: plan.next, edits, tally }) {
                 Err(failed) if failed.why.reason == Reason::TooLarge && made.len() > 1 => {
@@ -117,12 +117,12 @@ impl Merger<'_> {
         Ok(Evaluation::Write(Writing { documents: self.documents(made), ..writing }))
     }
 
-    fn warning(&self, plan: &Plan) -> Option<String> {
+    fn warning(&self, plan: &MergePlan) -> Option<String> {
         self.open_keys(plan).map(|keys| keys.text)
     }
 
     /// Returns the note on keys that outlast the merge.
-    pub fn open_keys(&self, plan: &Plan) -> Option<keys::OpenKeys> {
+    pub fn open_keys(&self, plan: &MergePlan) -> Option<keys::OpenKeys> {
         keys::open((self.scope.context, self.scope.store), (self.warehouse, self.branch), plan)
     }
 
@@ -132,7 +132,7 @@ impl Merger<'_> {
     }
 
     /// Queues with the writers of the merged table that has had the most commits in the lake.
-    fn take_turn(&self, plan: &Plan) -> Result<(), Refusal> {
+    fn take_turn(&self, plan: &MergePlan) -> Result<(), Refusal> {
         let commits = plan.steps.iter().filter_map(|step| {
             let (base, lake) = step.item().and_then(|it| it.base.as_ref().zip(it.lake.as_ref()))?;
             let count = lake.object.version.saturating_sub(base.object.version);
@@ -143,24 +143,34 @@ impl Merger<'_> {
         busiest.map_or(Ok(()), |(_, table)| take_turn(self.scope, table))
     }
 
-    fn documents(&self, made: Vec<Ready>) -> Documents {
+    fn documents(&self, made: Vec<PreparedMergeStep>) -> Documents {
         let mut documents: Documents = made.into_iter().flat_map(|it| it.documents).collect();
         self.scope.hand_over(&mut documents);
         documents
     }
 }
 
-fn all_ready(steps: &[Step], made: Vec<Result<Ready, Refusal>>) -> Result<Vec<Ready>, Refusal> {
+fn all_ready(
+    steps: &[MergeStep],
+    made: Vec<Result<PreparedMergeStep, Refusal>>,
+) -> Result<Vec<PreparedMergeStep>, Refusal> {
     let all = steps.iter().zip(made);
     all.map(|(step, made)| made.map_err(|why| step.refusal(why.reason, &why.message))).collect()
 }
 
 /// Returns the edits and the findings of steps.
-fn sum(steps: &[Step], made: &[Ready], warning: Option<String>) -> (Vec<Edit>, Tally) {
-    let mut tally = Tally { warnings: Vec::from_iter(warning), ..Tally::default() };
+fn sum(
+    steps: &[MergeStep],
+    made: &[PreparedMergeStep],
+    warning: Option<String>,
+) -> (Vec<PublicationEdit>, RestoreTally) {
+    let mut tally = RestoreTally { warnings: Vec::from_iter(warning), ..RestoreTally::default() };
     for (step, ready) in steps.iter().zip(made) {
-        let count =
-            if step.at.pass == Pass::Survey { &mut tally.found } else { &mut tally.prepared };
+        let count = if step.at.pass == RestorePass::Survey {
+            &mut tally.found
+        } else {
+            &mut tally.prepared
+        };
         *count += u64::from(step.is_last() && step.item().is_some());
         tally.changed += u64::from(step.is_last() && !ready.edits.is_empty());
         tally.warnings.extend(ready.warnings.iter().map(|text| format!("{}: {text}", step.name())));

@@ -6,7 +6,7 @@ use crate::format::folders::{self, Spelling};
 use crate::format::metadata::checked::Checked;
 use crate::format::metadata::outline::Outline;
 use crate::format::metadata::properties::{METADATA_PATH, PATHS, is_compressed};
-use crate::format::metadata::structure::Parts;
+use crate::format::metadata::structure::BorrowedStructure;
 use crate::format::metadata::{Effects, Path, Schema, Size, Summary, Table, View, compressed};
 use crate::format::random::{Random, parse_uuid};
 use crate::format::refusal::{Reason, Refusal};
@@ -123,10 +123,10 @@ impl<'a> Metadata<'a> {
     }
 
     /// Returns the JSON of the current schema, partition spec and sort order.
-    pub(super) fn parts(&self) -> Parts<'_> {
+    pub(super) fn parts(&self) -> BorrowedStructure<'_> {
         match self {
-            Self::Table(table) => Parts::of_table(table),
-            Self::View(view) => Parts::of_view(view),
+            Self::Table(table) => BorrowedStructure::of_table(table),
+            Self::View(view) => BorrowedStructure::of_view(view),
         }
     }
 

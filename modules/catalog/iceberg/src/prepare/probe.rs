@@ -10,7 +10,7 @@ use crate::format::folders;
 use crate::format::metadata::Table;
 use crate::format::refusal::{Reason, Refusal};
 use crate::state::model::{Kind, Object};
-use crate::state::owners::path_owners::{Located, PathOwner, PathOwners};
+use crate::state::owners::path_owners::{LocatedFile, PathOwner, PathOwners};
 
 /// The size of a manifest list that is parsed, and of a manifest that is read past the cache.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -90,7 +90,7 @@ impl Probe<'_> {
     fn own(&self, scope: &Scope<'_>, location: &str) -> Option<String> {
         let mut path_owners = PathOwners::of_table(scope.store, self.source);
         path_owners.add(&self.probe_location());
-        let Located { url, owner } = path_owners.locate(location)?;
+        let LocatedFile { url, owner } = path_owners.locate(location)?;
         match owner {
             PathOwner::Exclusive | PathOwner::Inherited => Some(url),
             PathOwner::Claimed

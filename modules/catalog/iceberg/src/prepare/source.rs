@@ -43,7 +43,7 @@ impl Held for Remote<'_> {
 }
 
 /// The metadata that a commit changes: whole, or a thin table.
-pub(super) struct Source<'s, 'm> {
+pub(super) struct SourceMetadata<'s, 'm> {
     pub(super) metadata: &'s Metadata<'m>,
     /// The outline of the document, if it has one.
     pub(super) outline: Option<&'s Outline>,
@@ -51,7 +51,7 @@ pub(super) struct Source<'s, 'm> {
     pub(super) thin: Option<(&'s Thin, &'s Remote<'s>)>,
 }
 
-impl Source<'_, '_> {
+impl SourceMetadata<'_, '_> {
     /// Stops unless a commit may be applied to this metadata: see [`Thin::decides`].
     pub(super) fn decides(&self, commit: &Commit<'_>) -> Passed<()> {
         let (Some((thin, held)), Metadata::Table(table)) = (self.thin, self.metadata) else {
@@ -111,7 +111,7 @@ impl<'a> Scope<'a> {
     pub(super) fn exchange<'m>(
         &self,
         (warehouse, object): (&Warehouse, &Object),
-        source: &Source<'_, 'm>,
+        source: &SourceMetadata<'_, 'm>,
         new: &Metadata<'m>,
         random: &mut Random,
     ) -> Passed<NextDocument> {
@@ -131,7 +131,7 @@ impl<'a> Scope<'a> {
     fn next_document<'m>(
         &self,
         (warehouse, object): (&Warehouse, &Object),
-        source: &Source<'_, 'm>,
+        source: &SourceMetadata<'_, 'm>,
         new: &Metadata<'m>,
         random: &mut Random,
     ) -> Passed<NextDocument> {

@@ -13,11 +13,11 @@ use super::evidence::Cause;
 use super::finish::{Finished, Results};
 use super::metadata::{Metadata, NextDocument};
 use super::rows::RowChange;
-use super::source::Source;
+use super::source::SourceMetadata;
 use super::{Documents, Place, Scope};
 use crate::format::folders;
 use crate::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH};
-use crate::format::metadata::table_merge::{Donor, Route, Sides};
+use crate::format::metadata::table_merge::{Donor, MergeDocuments, MergeRoute};
 use crate::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
 use crate::format::random::Random;
 use crate::format::refusal::Refusal;
@@ -90,7 +90,7 @@ pub struct Renamed {
 }
 
 impl Renamed {
-    fn between(old: &Table<'_>, new: &Table<'_>) -> Result<Vec<Self>, Stop> {
+    fn between(old: &Table<'_>, new: &Table<'_>) -> Result<Vec<Self>, MergeInterruption> {
         if old.current_schema_id == new.current_schema_id {
             return Ok(Vec::new());
         }
@@ -103,24 +103,24 @@ impl Renamed {
 }
 
 /// The reason for which a step has no result.
-enum Stop {
+enum MergeInterruption {
     Conflict(String),
     Stage(CommitStop),
 }
 
-impl From<Error> for Stop {
+impl From<Error> for MergeInterruption {
     fn from(why: Error) -> Self {
         Self::Conflict(why.to_string())
     }
 }
 
-impl From<Halt> for Stop {
+impl From<Halt> for MergeInterruption {
     fn from(halt: Halt) -> Self {
         Self::Stage(halt.into())
     }
 }
 
-impl From<Refusal> for Stop {
+impl From<Refusal> for MergeInterruption {
     fn from(why: Refusal) -> Self {
         Self::Stage(why.into())
     }
@@ -182,15 +182,19 @@ impl Scope<'_> {
         };
         match made {
             Ok(merged_table) => Ok(TableMergeStep::Ready(Box::new(merged_table))),
-            Err(Stop::Conflict(reason)) => Ok(TableMergeStep::Conflict(reason)),
-            Err(Stop::Stage(CommitStop::Read(locations))) => Ok(TableMergeStep::Read(locations)),
-            Err(Stop::Stage(CommitStop::Refused(why))) => Err(why),
-            Err(Stop::Stage(_)) => unreachable!("a merge has whole metadata, and takes no turn"),
+            Err(MergeInterruption::Conflict(reason)) => Ok(TableMergeStep::Conflict(reason)),
+            Err(MergeInterruption::Stage(CommitStop::Read(locations))) => {
+                Ok(TableMergeStep::Read(locations))
+            }
+            Err(MergeInterruption::Stage(CommitStop::Refused(why))) => Err(why),
+            Err(MergeInterruption::Stage(_)) => {
+                unreachable!("a merge has whole metadata, and takes no turn")
+            }
         }
     }
 
     /// Stops until the host has read the documents of these records.
-    fn need_documents(&self, objects: &[&Object]) -> Result<(), Stop> {
+    fn need_documents(&self, objects: &[&Object]) -> Result<(), MergeInterruption> {
         let mut wanted: Vec<_> = objects.iter().map(|it| it.metadata.location.clone()).collect();
         wanted.retain(|location| self.documents.iter().all(|read| read.location != *location));
         wanted.dedup();
@@ -204,14 +208,16 @@ impl Scope<'_> {
         table_merge: &TableMerge<'_>,
         now: &Object,
         random: &mut Random,
-    ) -> Result<MergedTable, Stop> {
+    ) -> Result<MergedTable, MergeInterruption> {
         let TableMerge { branch, fork, .. } = *table_merge;
         if !branch.has_written(fork) {
             return Ok(MergedTable::default());
         }
         let then = Branched::new(self.store, branch).origin(fork.id);
         let Some(then) = then.filter(|then| then.history.0 == now.history.0) else {
-            return Err(Stop::Conflict("main has registered another metadata file".to_owned()));
+            return Err(MergeInterruption::Conflict(
+                "main has registered another metadata file".to_owned(),
+            ));
         };
         if now.kind == Kind::View {
             return self.merge_view(table_merge, [now, &newest(self.store, &then)], random);
@@ -219,7 +225,7 @@ impl Scope<'_> {
         self.need_documents(&[now, fork])?;
         let (ours, theirs) = (self.content(now)?, self.content(fork)?);
         let lake = Table::parse(&ours).map_err(|why| damaged(now, &why.into()))?;
-        let sides = Sides {
+        let sides = MergeDocuments {
             base: &branches::base(self.store, branch, &then, lake.clone())?,
             lake: &lake,
             fork: &Table::parse(&theirs).map_err(|why| damaged(fork, &why.into()))?,
@@ -235,7 +241,7 @@ impl Scope<'_> {
         table_merge: &TableMerge<'_>,
         [now, then]: [&Object; 2],
         random: &mut Random,
-    ) -> Result<MergedTable, Stop> {
+    ) -> Result<MergedTable, MergeInterruption> {
         self.need_documents(&[now, then, table_merge.fork])?;
         let texts = [self.content(now)?, self.content(then)?, self.content(table_merge.fork)?];
         let [lake, base, fork] = texts.each_ref().map(|json| View::parse(json));
@@ -255,9 +261,9 @@ impl Scope<'_> {
         &self,
         table_merge: &TableMerge<'_>,
         now: &Object,
-        sides: Sides<'_, '_>,
+        sides: MergeDocuments<'_, '_>,
         random: &mut Random,
-    ) -> Result<MergedTable, Stop> {
+    ) -> Result<MergedTable, MergeInterruption> {
         let (warehouse, lake) = (table_merge.warehouse, sides.lake);
         let mut owner = now.clone();
         owner.left.push(folders::parent(&table_merge.fork.location).to_owned());
@@ -266,7 +272,7 @@ impl Scope<'_> {
             RowChange { warehouse, namespace, object, old: None, new: lake, lists: &[], tables: 1 };
         let (route, documents) = self.route(table_merge, (now, &place), sides, random)?;
         let mut old = lake.clone();
-        if matches!(route, Route::Follows) {
+        if matches!(route, MergeRoute::Follows) {
             // The files that a compaction has replaced come back, but their rows are not new.
             old.current_snapshot_id = sides.base.current_snapshot_id;
         }
@@ -293,9 +299,9 @@ impl Scope<'_> {
         &self,
         table_merge: &TableMerge<'_>,
         (now, change): (&Object, &RowChange<'_>),
-        sides: Sides<'_, '_>,
+        sides: MergeDocuments<'_, '_>,
         random: &mut Random,
-    ) -> Result<(Route, Documents), Stop> {
+    ) -> Result<(MergeRoute, Documents), MergeInterruption> {
         if let Some(route) = sides.route()? {
             return Ok((route, Vec::new()));
         }
@@ -307,15 +313,17 @@ impl Scope<'_> {
             });
         let replayed = match sides.replay(table_merge.with_appends) {
             Ok(replay) if is_allowed => replay::write(self, (now, change), sides, replay, random),
-            Ok(_) => Err(Stop::Conflict(format!(
+            Ok(_) => Err(MergeInterruption::Conflict(format!(
                 "the appends of the branch may depend on what they have read. If not, merge WITH \
                  APPENDS, or set {MERGE_APPENDS} in main"
             ))),
             Err(why) => Err(why.into()),
         };
         match replayed {
-            Err(Stop::Conflict(_)) if !sides.has_lake_written => Ok((Route::Follows, Vec::new())),
-            Err(Stop::Conflict(why)) => Err(Stop::Conflict(format!(
+            Err(MergeInterruption::Conflict(_)) if !sides.has_lake_written => {
+                Ok((MergeRoute::Follows, Vec::new()))
+            }
+            Err(MergeInterruption::Conflict(why)) => Err(MergeInterruption::Conflict(format!(
                 "main and the branch have both changed rows, and {why}"
             ))),
             other => other,
@@ -330,11 +338,11 @@ impl Scope<'_> {
         [old, new]: [Metadata<'_>; 2],
         results: Results,
         random: &mut Random,
-    ) -> Result<Finished, Stop> {
+    ) -> Result<Finished, MergeInterruption> {
         let outline = self.outlined(now).map(|(outline, _)| outline);
-        let source = Source { metadata: &old, outline: outline.as_ref(), thin: None };
+        let source = SourceMetadata { metadata: &old, outline: outline.as_ref(), thin: None };
         let next = self.exchange((table_merge.warehouse, now), &source, &new, random);
-        let next = next.map_err(Stop::Stage)?;
+        let next = next.map_err(MergeInterruption::Stage)?;
         let results = Results { deletes: self.counted_deletes(table_merge, &next), ..results };
         Ok(self.finish(table_merge.warehouse, [&old, &new], Cause::Restore, next, results))
     }

@@ -21,7 +21,7 @@ use crate::format::refusal::{Reason, Refusal};
 const OTHER_FORMATS: [&str; 3] = [".parquet", ".orc", ".avro"];
 
 /// The reason why a comparison ends without a result.
-enum Stop {
+enum ComparisonInterruption {
     Halted(Halt),
     Unreadable(String),
 }
@@ -60,8 +60,8 @@ pub(super) fn check(
                 );
                 return Err(Halt::Refused(Refusal::new(Reason::Argument, message)));
             }
-            Err(Stop::Halted(halt)) => return Err(halt),
-            Err(Stop::Unreadable(why)) => {
+            Err(ComparisonInterruption::Halted(halt)) => return Err(halt),
+            Err(ComparisonInterruption::Unreadable(why)) => {
                 warnings.push(format!(
                     "Snapshot {id} was not checked for lost deletion vectors: {why}"
                 ));
@@ -76,10 +76,10 @@ fn revived(
     manifest_reader: &mut ManifestReader<'_>,
     old: &String,
     new: &String,
-) -> Result<Option<String>, Stop> {
-    manifest_reader.fetch([(old, None), (new, None)]).map_err(Stop::Halted)?;
-    let before = manifest_reader.names(old).map_err(Stop::Unreadable)?;
-    let after = manifest_reader.names(new).map_err(Stop::Unreadable)?;
+) -> Result<Option<String>, ComparisonInterruption> {
+    manifest_reader.fetch([(old, None), (new, None)]).map_err(ComparisonInterruption::Halted)?;
+    let before = manifest_reader.names(old).map_err(ComparisonInterruption::Unreadable)?;
+    let after = manifest_reader.names(new).map_err(ComparisonInterruption::Unreadable)?;
     let is_gone = |it: &Entry| !after.contains(&name_of(&it.path));
     let is_new = |it: &Entry| !before.contains(&name_of(&it.path));
     let mut lost = BTreeSet::new();
@@ -134,9 +134,12 @@ fn visit(
     list: &str,
     chooses: impl Fn(&Entry) -> bool,
     mut each: impl FnMut(File),
-) -> Result<(), Stop> {
-    let manifests = manifest_reader.list(list, chooses).map_err(Stop::Unreadable)?;
-    manifest_reader.fetch(manifests.iter().map(|it| (&it.path, it.bytes))).map_err(Stop::Halted)?;
+) -> Result<(), ComparisonInterruption> {
+    let manifests =
+        manifest_reader.list(list, chooses).map_err(ComparisonInterruption::Unreadable)?;
+    manifest_reader
+        .fetch(manifests.iter().map(|it| (&it.path, it.bytes)))
+        .map_err(ComparisonInterruption::Halted)?;
     let read = |manifest| manifest_reader.files(manifest, &BTreeSet::new(), &mut each);
-    manifests.iter().try_for_each(read).map_err(Stop::Unreadable)
+    manifests.iter().try_for_each(read).map_err(ComparisonInterruption::Unreadable)
 }

@@ -23,7 +23,7 @@ use super::command::Command;
 use super::command::Ways;
 use super::maintenance::model::Lease;
 use super::maintenance::offers::Offer;
-use super::maintenance::reach::Note;
+use super::maintenance::reach::CleanupFinding;
 use super::model::Dropped;
 use super::rules::rows::Inspected;
 use crate::shared::keys::tag;
@@ -89,7 +89,7 @@ pub enum PinCommand {
     /// Sets [`WarehouseHolds::trusts_names`].
     TrustNames { warehouse: u64, trusts: bool },
     /// Stores a finding of a running clean.
-    Note { lease: Lease, note: Note },
+    Note { lease: Lease, note: CleanupFinding },
     /// Stores the catalogs for which a worker has an engine.
     Offer { worker: String, offer: Offer },
 }

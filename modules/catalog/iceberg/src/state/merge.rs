@@ -12,10 +12,10 @@ use quorate_guest::{ReadStore, versioned};
 use quorate_sql::ObjectPrivilege;
 
 use super::branches::{self, Branch};
-use super::publication::Edit;
+use super::publication::PublicationEdit;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
-pub use crate::state::records::merge::{MERGES, Merge, Merged, noun};
+pub use crate::state::records::merge::{MERGES, Merge, MergedDocument, noun};
 
 pub mod edits;
 pub mod keys;
@@ -27,7 +27,7 @@ pub struct SmallMerge {
     pub merge: Merge,
     /// The digest of the plan. Any change of a merged object in the lake gives another digest.
     pub plan: [u8; 16],
-    pub edits: Vec<Edit>,
+    pub edits: Vec<PublicationEdit>,
     /// The number of changed tables, views and databases.
     pub changed: u64,
     /// The first warnings, and the number of the others.

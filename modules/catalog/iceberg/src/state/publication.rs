@@ -1,8 +1,8 @@
 //! A *publication* makes more changes than fit into a command visible at one position of the log.
 //!
 //! 1. A [`Lock`] stops the other writers of what it changes, while its [`lease`] lasts.
-//! 2. Each step tries a [`Batch`] of changes, with privileges and rules. The rows that they would
-//!    write go into the [`layer`], which only later steps read.
+//! 2. Each step tries a [`PublicationBatch`] of changes, with privileges and rules. The rows that
+//! they would    write go into the [`layer`], which only later steps read.
 //! 3. One command makes the layer visible to all readers.
 //! 4. The batches are *settled*: they run on the state itself, as of the position of that command.
 //!    Readers notice nothing, because the layer has the result. Then lock and layer go.
@@ -11,16 +11,16 @@
 //! |---|---|---|
 //! | 140 | `0` | all [`Lock`]s, so that a request finds them with one read |
 //! | 141 | number | [`Publication`] |
-//! | 142 | number, index | [`Batch`] |
+//! | 142 | number, index | [`PublicationBatch`] |
 //! | 143 | number, key of a row | its value in the layer, or none if it is deleted |
-//! | 145 | number | [`Lease`] |
+//! | 145 | number | [`PublicationLease`] |
 
 use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
 
-use self::lease::Lease;
+use self::lease::PublicationLease;
 use super::command::{Action, Named, Swap};
 use super::model::Object;
-use super::records::merge::Merged;
+use super::records::merge::MergedDocument;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::Findings;
 use crate::shared::grants::Securable;
@@ -35,7 +35,7 @@ pub const LOCKS: Table<u8, Vec<Lock>> = Table::new(tag::LOCKS);
 /// The publications by number, also for some time after their end.
 pub const PUBLICATIONS: Table<u64, Publication> = Table::new(tag::PUBLICATIONS);
 /// The batches that are not settled, by the number of their publication and their index.
-pub const BATCHES: Table<(u64, u64), Batch> = Table::new(tag::BATCHES);
+pub const BATCHES: Table<(u64, u64), PublicationBatch> = Table::new(tag::BATCHES);
 
 /// The part of a catalog that only a publication changes. A catalog has at most one.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,13 +74,13 @@ versioned!(struct Publication {
 
 /// The changes of one step, which fit into one command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Batch {
-    pub edits: Vec<Edit>,
+pub struct PublicationBatch {
+    pub edits: Vec<PublicationEdit>,
     /// The first of the ids that the step has reserved for them.
     pub first_id: u64,
     pub warnings: Vec<Warning>,
 }
-versioned!(struct Batch { 1 = { edits, first_id, warnings } });
+versioned!(struct PublicationBatch { 1 = { edits, first_id, warnings } });
 
 /// The objection of a commit rule that only warns.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -94,12 +94,12 @@ codec!(struct Warning { on, object, rule, message });
 
 /// One of several changes that take effect together.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Edit {
+pub struct PublicationEdit {
     /// The words before the reason if it is refused.
     pub heading: String,
     pub portable: PortableChange,
 }
-codec!(struct Edit { heading, portable });
+codec!(struct PublicationEdit { heading, portable });
 
 /// A change that does not depend on the ids and versions which those before it assign.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -113,7 +113,7 @@ pub enum PortableChange {
     /// Renames or recovers an object into the namespace that has these levels by then.
     Enter { levels: Vec<String>, action: Action },
     /// Commits a document with the content of a branch, to the version that the swap names.
-    Merge(Box<Merged>),
+    Merge(Box<MergedDocument>),
     /// Lets the rules compare this record of before with the object that has its name now.
     Compare(Box<Object>),
     /// Gives the rules the findings on the rows of the table that moves next.
@@ -160,7 +160,8 @@ impl Lock {
 
     /// Returns whether the lock gives way to any writer. Jobs end a visible publication.
     pub fn has_lapsed(&self, store: &dyn ReadStore, now_us: u64) -> bool {
-        let Lease { stepped_us, length_us, .. } = Lease::of(store, self.number);
+        let PublicationLease { stepped_us, length_us, .. } =
+            PublicationLease::of(store, self.number);
         self.visible.is_none() && now_us >= stepped_us + length_us
     }
 

@@ -86,18 +86,18 @@ pub(crate) struct FullRule {
     /// The property that switches the rule on.
     pub property: &'static str,
     /// The values that do so.
-    values: Values,
+    values: SwitchValues,
     /// Returns whether a rule with one value also holds where no property is set.
     by_default: fn() -> bool,
     /// True if the rule forbids drops.
     is_guard: bool,
     /// Returns the reason if the change breaks the rule.
-    check: Check,
+    check: RuleFunction,
 }
 
 /// The function of a rule.
 #[derive(Clone, Copy)]
-enum Check {
+enum RuleFunction {
     /// The check of a [`Rule`], which gets only the change.
     Plain(fn(&Case<'_>) -> Result<(), String>),
     /// A check that gets the change and the value of the rule's property.
@@ -106,7 +106,7 @@ enum Check {
 
 /// The values that switch a rule on.
 #[derive(Clone, Copy)]
-enum Values {
+enum SwitchValues {
     /// This word.
     One(&'static str),
     /// A parameter.
@@ -294,7 +294,7 @@ fn switches_in(properties: &Properties) -> impl Iterator<Item = (&String, &Strin
 
 impl Rule {
     fn full(&self) -> FullRule {
-        let (values, check) = (Values::One(self.on), Check::Plain(self.check));
+        let (values, check) = (SwitchValues::One(self.on), RuleFunction::Plain(self.check));
         let (property, by_default) = (self.property, self.by_default);
         FullRule { property, values, by_default, is_guard: false, check }
     }
@@ -314,17 +314,17 @@ impl FullRule {
     /// Returns what a value of the property means, or `None` if the rule is off.
     fn setting<'v>(&self, text: Option<&'v str>) -> Option<Setting<'v>> {
         let (value, warns) = match (text, &self.values) {
-            (None, Values::One(on)) if (self.by_default)() => (*on, false),
+            (None, SwitchValues::One(on)) if (self.by_default)() => (*on, false),
             (None | Some(OFF), _) => return None,
-            (Some(WARN), Values::One(on)) => (*on, true),
+            (Some(WARN), SwitchValues::One(on)) => (*on, true),
             (Some(text), _) => match text.split_once(':') {
                 Some((WARN, value)) => (value, true),
                 _ => (text, false),
             },
         };
         let is_valid = match self.values {
-            Values::One(on) => value == on,
-            Values::Many { is_valid, .. } => ![OFF, WARN].contains(&value) && is_valid(value),
+            SwitchValues::One(on) => value == on,
+            SwitchValues::Many { is_valid, .. } => ![OFF, WARN].contains(&value) && is_valid(value),
         };
         is_valid.then_some(Setting { value, warns })
     }
@@ -338,8 +338,8 @@ pub(crate) fn is_weaker(property: &str, new: Option<&str>, old: Option<&str>) ->
     let Some(old) = rule.setting(old) else { return false };
     rule.setting(new).is_none_or(|new| match rule.values {
         _ if new.warns && !old.warns => true,
-        Values::One(_) => false,
-        Values::Many { is_weaker, .. } => is_weaker(new.value, old.value),
+        SwitchValues::One(_) => false,
+        SwitchValues::Many { is_weaker, .. } => is_weaker(new.value, old.value),
     })
 }
 
@@ -379,7 +379,8 @@ pub fn check_properties<'p>(
         let message = match FullRule::find(name) {
             Some(rule) if value == OFF || rule.setting(Some(value)).is_some() => continue,
             Some(FullRule {
-                values: Values::One(on) | Values::Many { called: on, .. }, ..
+                values: SwitchValues::One(on) | SwitchValues::Many { called: on, .. },
+                ..
             }) => {
                 format!(
                     "Invalid value for {name}: {value}. Use {on} or {OFF}. With {WARN}: before \

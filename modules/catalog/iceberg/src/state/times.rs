@@ -7,7 +7,7 @@ use quorate_guest::Codec;
 
 use super::appends::Counts;
 use super::branches::Branch;
-use super::history::notes::Note;
+use super::history::notes::SnapshotNote;
 use super::holds::incarnations::{Ended, Saved};
 use super::holds::ledger::Ledger;
 use super::holds::retired::Retired;
@@ -53,7 +53,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::RESTORES => Redating::row::<Restore>,
         tag::RESTORE_DRAFTS => Redating::row::<Stored>,
         tag::LOCKS => Redating::row::<Vec<Lock>>,
-        tag::LOCK_LEASES => Redating::row::<lease::Lease>,
+        tag::LOCK_LEASES => Redating::row::<lease::PublicationLease>,
         tag::PUBLICATIONS => Redating::row::<Publication>,
         tag::LAKE_BRANCHES => Redating::row::<Branch>,
         tag::PLANS => Redating::row::<Plan>,
@@ -68,7 +68,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::RETIRED => Redating::row::<Vec<Retired>>,
         tag::ENDED_INCARNATIONS => Redating::row::<Ended>,
         tag::SAVED_INCARNATIONS => Redating::row::<Saved>,
-        tag::SNAPSHOT_NOTES => Redating::row::<Note>,
+        tag::SNAPSHOT_NOTES => Redating::row::<SnapshotNote>,
         tag::UNDO => return mended_undo(undo::split(key)?.0, undo::decoded(value), to),
         tag::LAYERS | tag::BRANCH_LAYERS => {
             let inner = undo::decoded::<Option<Vec<u8>>>(value)?;
@@ -105,7 +105,7 @@ dated! {
     Kept: time_us;
     Restore: at;
     Lock: visible;
-    lease::Lease: stepped_us;
+    lease::PublicationLease: stepped_us;
     Publication: began_us;
     Plan: done_us;
     WarehouseHolds: take_overs;
@@ -113,7 +113,7 @@ dated! {
     Ended: time_us;
 }
 
-impl Dated for Note {
+impl Dated for SnapshotNote {
     fn redate(&mut self, to: Redating) {
         self.times.iter_mut().for_each(|(_, time_ms)| time_ms.redate(to));
     }

@@ -60,18 +60,18 @@ pub struct WebhookCommand {
     pub name: String,
     /// The generation of the cluster, which only an evaluation can ask for.
     pub generation: u64,
-    pub step: Step,
+    pub step: WebhookStep,
 }
 codec!(struct WebhookCommand { name, generation, step });
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub enum WebhookStep {
     Create { subscription: Subscription },
     Drop,
     Claim { version: u64, worker: String },
-    Finish { lease: u64, report: Report },
+    Finish { lease: u64, report: DeliveryReport },
 }
-codec!(enum Step {
+codec!(enum WebhookStep {
     0 = Create { subscription },
     1 = Drop,
     2 = Claim { version, worker },
@@ -80,13 +80,13 @@ codec!(enum Step {
 
 /// The result of a worker's attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Report {
+pub struct DeliveryReport {
     pub cursor: u64,
     pub delivered: u64,
     pub gaps: u64,
     pub failure: Option<String>,
 }
-codec!(struct Report { cursor, delivered, gaps, failure });
+codec!(struct DeliveryReport { cursor, delivered, gaps, failure });
 
 /// Returns the number that the next change will get.
 pub fn next_change(store: &dyn ReadStore) -> u64 {

@@ -39,7 +39,7 @@ pub struct Donor<'s> {
 
 /// The three documents of a merge.
 #[derive(Clone, Copy)]
-pub struct Sides<'s, 'a> {
+pub struct MergeDocuments<'s, 'a> {
     /// The table in the lake now.
     pub lake: &'s Table<'a>,
     /// The table with which the branch began. The only snapshots are the heads.
@@ -53,7 +53,7 @@ pub struct Sides<'s, 'a> {
 }
 
 /// The way of `main` in a merge.
-pub enum Route {
+pub enum MergeRoute {
     /// `main` stays at the snapshot of the lake.
     Stays,
     /// `main` goes to the snapshot of the fork.
@@ -71,7 +71,7 @@ fn either<T: PartialEq>([lake, base, fork]: [T; 3], what: &str) -> Result<T> {
     }
 }
 
-impl<'s, 'a> Sides<'s, 'a> {
+impl<'s, 'a> MergeDocuments<'s, 'a> {
     fn each<T>(&self, part: impl Fn(&'s Table<'a>) -> T) -> [T; 3] {
         [self.lake, self.base, self.fork].map(part)
     }
@@ -92,11 +92,11 @@ impl<'s, 'a> Sides<'s, 'a> {
     }
 
     /// Returns the route, or `None` if both sides have advanced, so that a replay is the first
-    /// choice. The second choice is [`Route::Follows`], unless the lake has written.
+    /// choice. The second choice is [`MergeRoute::Follows`], unless the lake has written.
     ///
     /// # Errors
     /// Fails if the layout of one side conflicts with the other side.
-    pub fn route(&self) -> Result<Option<Route>> {
+    pub fn route(&self) -> Result<Option<MergeRoute>> {
         let [lake, base, fork] = self.each(|it| it.current_snapshot_id);
         let compacts = |line: Vec<SnapshotFacts>| line.iter().all(|it| it.operation() == "replace");
         let has_branch_written = !self.line()?.is_some_and(compacts);
@@ -104,9 +104,9 @@ impl<'s, 'a> Sides<'s, 'a> {
         let [now, then, _] =
             self.each(|it| (it.last_sequence_number, it.next_row_id, it.format_version));
         Ok(match lake == base && now == then {
-            _ if fork == base || fork == lake => Some(Route::Stays),
-            true => Some(Route::Follows),
-            false => (!has_branch_written).then_some(Route::Stays),
+            _ if fork == base || fork == lake => Some(MergeRoute::Stays),
+            true => Some(MergeRoute::Follows),
+            false => (!has_branch_written).then_some(MergeRoute::Stays),
         })
     }
 
@@ -114,24 +114,26 @@ impl<'s, 'a> Sides<'s, 'a> {
     ///
     /// # Errors
     /// Fails with the reason of a conflict.
-    pub fn merged(&self, route: Route, location: &str) -> Result<Restored<Table<'a>>> {
+    pub fn merged(&self, route: MergeRoute, location: &str) -> Result<Restored<Table<'a>>> {
         let Self { lake, base, fork, .. } = *self;
         let (mut new, mut warnings) = (lake.clone(), Vec::new());
-        let follows = matches!(route, Route::Follows);
+        let follows = matches!(route, MergeRoute::Follows);
         assert!(!(follows && self.has_lake_written), "the rows of main stay");
         let mut added = self.taken(fork.current_snapshot_id.filter(|_| follows))?;
-        let is_replay = matches!(route, Route::Replays(_));
+        let is_replay = matches!(route, MergeRoute::Replays(_));
         match route {
-            Route::Follows => new.current_snapshot_id = fork.current_snapshot_id,
-            Route::Replays(snapshot) => {
+            MergeRoute::Follows => new.current_snapshot_id = fork.current_snapshot_id,
+            MergeRoute::Replays(snapshot) => {
                 new.current_snapshot_id = Some(snapshot.id);
                 added.push(snapshot);
             }
-            Route::Stays
+            MergeRoute::Stays
                 if [lake, base]
                     .iter()
                     .any(|it| it.current_snapshot_id == fork.current_snapshot_id) => {}
-            Route::Stays => warnings.push("the compaction on the branch is left out".to_owned()),
+            MergeRoute::Stays => {
+                warnings.push("the compaction on the branch is left out".to_owned())
+            }
         }
         new.refs = self.refs(new.current_snapshot_id)?;
         new.properties = parts::properties(self.each(|it| &it.properties), &mut warnings)?;

@@ -173,7 +173,7 @@ impl Thin {
         if has("remove-snapshots") && has("remove-snapshot-ref") {
             return false;
         }
-        let mut judge = Judge { thin: self, held, table, sought: 0 };
+        let mut judge = ThinCommitCheck { thin: self, held, table, sought: 0 };
         commit.updates.iter().all(|update| judge.decides(update).unwrap_or(false))
     }
 }
@@ -188,7 +188,7 @@ impl Table<'_> {
 }
 
 /// Judges the updates of one commit.
-struct Judge<'t> {
+struct ThinCommitCheck<'t> {
     thin: &'t Thin,
     held: &'t dyn Held,
     table: &'t Table<'t>,
@@ -196,7 +196,7 @@ struct Judge<'t> {
     sought: usize,
 }
 
-impl Judge<'_> {
+impl ThinCommitCheck<'_> {
     fn decides(&mut self, Update { action, fields, .. }: &Update<'_>) -> Result<bool> {
         let table = self.table;
         let id_in = |name| find_number(fields.need_raw(name)?, "snapshot-id");

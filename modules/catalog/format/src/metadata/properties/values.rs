@@ -6,7 +6,7 @@ use crate::metadata::summary::TEXT_MAX;
 use crate::metadata::table::FORMAT_VERSION_MAX;
 
 /// The values that a property can have.
-enum Values {
+enum AllowedValues {
     /// One of these words, in any case.
     Words(&'static str),
     /// An integer from the first number to the second.
@@ -20,36 +20,36 @@ enum Values {
 const INT_MAX: i64 = i32::MAX as i64;
 
 /// The standard properties, separated by blanks. A dot at the end stands for any column.
-const STANDARD: [(&str, Values); 17] = [
-    (FORMAT_VERSION, Values::Integer(1, FORMAT_VERSION_MAX as i64)),
-    (CODEC, Values::Words("none gzip")),
-    ("write.format.default write.delete.format.default", Values::Words("parquet orc avro")),
+const STANDARD: [(&str, AllowedValues); 17] = [
+    (FORMAT_VERSION, AllowedValues::Integer(1, FORMAT_VERSION_MAX as i64)),
+    (CODEC, AllowedValues::Words("none gzip")),
+    ("write.format.default write.delete.format.default", AllowedValues::Words("parquet orc avro")),
     (
         "write.parquet.compression-codec write.delete.parquet.compression-codec",
-        Values::Words("zstd gzip snappy lz4 lz4_raw brotli lzo uncompressed none"),
+        AllowedValues::Words("zstd gzip snappy lz4 lz4_raw brotli lzo uncompressed none"),
     ),
     (
         "write.avro.compression-codec write.delete.avro.compression-codec",
-        Values::Words("zstd gzip snappy uncompressed none"),
+        AllowedValues::Words("zstd gzip snappy uncompressed none"),
     ),
     (
         "write.orc.compression-codec write.delete.orc.compression-codec",
-        Values::Words("zstd zlib snappy lz4 lzo brotli none"),
+        AllowedValues::Words("zstd zlib snappy lz4 lzo brotli none"),
     ),
     (
         "write.distribution-mode write.delete.distribution-mode write.update.distribution-mode \
          write.merge.distribution-mode",
-        Values::Words("none hash range"),
+        AllowedValues::Words("none hash range"),
     ),
     (
         "write.delete.mode write.update.mode write.merge.mode",
-        Values::Words("copy-on-write merge-on-read"),
+        AllowedValues::Words("copy-on-write merge-on-read"),
     ),
     (
         "write.delete.isolation-level write.update.isolation-level write.merge.isolation-level",
-        Values::Words("serializable snapshot"),
+        AllowedValues::Words("serializable snapshot"),
     ),
-    ("write.delete.granularity", Values::Words("file partition")),
+    ("write.delete.granularity", AllowedValues::Words("file partition")),
     (
         "commit.manifest-merge.enabled read.parquet.vectorization.enabled \
          read.orc.vectorization.enabled write.object-storage.enabled write.wap.enabled \
@@ -57,14 +57,14 @@ const STANDARD: [(&str, Values); 17] = [
          write.metadata.delete-after-commit.enabled compatibility.snapshot-id-inheritance.enabled \
          write.parquet.bloom-filter-enabled.column. write.parquet.stats-enabled.column.",
         // Java reads each word but `true` as false. Other libraries read `yes` and `1` as true.
-        Values::Words("true false no off 0"),
+        AllowedValues::Words("true false no off 0"),
     ),
     (
         "commit.retry.num-retries commit.retry.min-wait-ms commit.retry.max-wait-ms \
          commit.retry.total-timeout-ms commit.manifest.min-count-to-merge \
          commit.status-check.num-retries write.summary.partition-limit \
          write.metadata.previous-versions-max write.metadata.metrics.max-inferred-column-defaults",
-        Values::Integer(0, INT_MAX),
+        AllowedValues::Integer(0, INT_MAX),
     ),
     (
         "history.expire.min-snapshots-to-keep read.split.planning-lookback \
@@ -72,23 +72,26 @@ const STANDARD: [(&str, Values); 17] = [
          write.parquet.row-group-size-bytes write.parquet.page-size-bytes \
          write.parquet.page-row-limit write.parquet.dict-size-bytes write.parquet.row-group-limit \
          write.parquet.bloom-filter-max-bytes",
-        Values::Integer(1, INT_MAX),
+        AllowedValues::Integer(1, INT_MAX),
     ),
     (
         "history.expire.max-snapshot-age-ms history.expire.max-ref-age-ms read.split.open-file-cost \
          commit.status-check.min-wait-ms commit.status-check.max-wait-ms \
          commit.status-check.total-timeout-ms",
-        Values::Integer(0, i64::MAX),
+        AllowedValues::Integer(0, i64::MAX),
     ),
     (
         "read.split.target-size read.split.metadata-target-size write.target-file-size-bytes \
          write.delete.target-file-size-bytes commit.manifest.target-size-bytes \
          write.orc.stripe-size-bytes write.orc.block-size-bytes \
          write.parquet.bloom-filter-ndv.column.",
-        Values::Integer(1, i64::MAX),
+        AllowedValues::Integer(1, i64::MAX),
     ),
-    ("write.orc.bloom.filter.fpp write.parquet.bloom-filter-fpp.column.", Values::Probability),
-    ("write.metadata.metrics.default write.metadata.metrics.column.", Values::Metrics),
+    (
+        "write.orc.bloom.filter.fpp write.parquet.bloom-filter-fpp.column.",
+        AllowedValues::Probability,
+    ),
+    ("write.metadata.metrics.default write.metadata.metrics.column.", AllowedValues::Metrics),
 ];
 
 /// Checks the value of a property.
@@ -110,19 +113,19 @@ pub fn check_value(name: &str, value: &str) -> Result<()> {
     }
     let lower = value.to_ascii_lowercase();
     let (fits, wanted) = match values {
-        Values::Words(words) => (
+        AllowedValues::Words(words) => (
             words.split(' ').any(|word| word == lower),
             format!("one of the values {}", words.replace(' ', ", ")),
         ),
-        Values::Integer(min, max) => (
+        AllowedValues::Integer(min, max) => (
             value.parse::<i64>().is_ok_and(|number| (*min..=*max).contains(&number)),
             format!("integer value from {min} to {max}"),
         ),
-        Values::Probability => (
+        AllowedValues::Probability => (
             value.parse::<f64>().is_ok_and(|number| number > 0.0 && number < 1.0),
             "a value between 0 and 1".to_owned(),
         ),
-        Values::Metrics => {
+        AllowedValues::Metrics => {
             let length = lower.strip_prefix("truncate(").and_then(|rest| rest.strip_suffix(')'));
             let is_length =
                 |text: &str| !text.starts_with('+') && text.parse::<i32>().is_ok_and(|n| n > 0);

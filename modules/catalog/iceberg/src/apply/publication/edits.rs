@@ -6,7 +6,7 @@ use crate::state::command::{Action, Target};
 use crate::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
 use crate::state::lifecycle::content;
 use crate::state::model::Place;
-use crate::state::publication::{Edit, PortableChange};
+use crate::state::publication::{PortableChange, PublicationEdit};
 use crate::state::webhooks::{next_change, parts};
 
 /// The occasion on which edits run.
@@ -25,13 +25,13 @@ impl Change<'_> {
     pub(in crate::apply) fn edit(
         &mut self,
         warehouse: u64,
-        edits: Vec<Edit>,
+        edits: Vec<PublicationEdit>,
         mode: Mode,
     ) -> Result<(), Refusal> {
         let verdicts = self.verdicts.get_mut();
         (verdicts.is_restore, verdicts.is_exempt) = (!verdicts.is_merge, mode == Mode::Unchecked);
         let first = parts::begin(self.store);
-        edits.into_iter().try_for_each(|Edit { heading, portable }| {
+        edits.into_iter().try_for_each(|PublicationEdit { heading, portable }| {
             self.run_deed(warehouse, portable, mode)
                 .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))
         })?;

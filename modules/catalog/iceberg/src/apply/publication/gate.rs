@@ -26,7 +26,7 @@ use crate::state::owners::databases::{self, LOCATION};
 use crate::state::owners::{self, Holder, Part};
 use crate::state::publication::Lock;
 use crate::state::publication::layer::{self, Layered};
-use crate::state::publication::lease::Lease;
+use crate::state::publication::lease::PublicationLease;
 use crate::state::restore::model::RESTORES;
 use crate::state::rules::bindings::{BINDINGS, Edit};
 
@@ -179,7 +179,7 @@ impl Gate<'_> {
     }
 
     fn covers(&self, key: &[u8]) -> bool {
-        Lease::of(self.store, self.lock.number).covers.row(self.store, key)
+        PublicationLease::of(self.store, self.lock.number).covers.row(self.store, key)
     }
 
     fn covers_object(&self, id: u64) -> bool {

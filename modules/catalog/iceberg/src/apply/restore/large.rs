@@ -11,12 +11,12 @@ use crate::state::holds::Observed;
 use crate::state::keys;
 use crate::state::merge::{MERGES, noun};
 use crate::state::moments::Past;
-use crate::state::publication::lease::{Covers, LEASE_US, LEASES, Lease, Sequel};
+use crate::state::publication::lease::{Covers, LEASE_US, LEASES, PublicationLease, Sequel};
 use crate::state::publication::{Lock, PUBLICATIONS, Publication};
 use crate::state::restore::ending::Ending;
 use crate::state::restore::large::{Large, LargeStep, Stage, own};
 use crate::state::restore::model::{RESTORES, Restore};
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::{running, unknown};
 use crate::state::rules::refusals::Refused;
 
@@ -114,14 +114,18 @@ impl Change<'_> {
         let covers = covers.unwrap_or(Covers::Changed(restore.at.lsn, self.stamp.lsn));
         let large = Large { restore, on, cursor, tally, before };
         let (stepped_us, sequel) = (self.stamp.time_us, Sequel::None);
-        LEASES.put(self.store, &number, &Lease { covers, stepped_us, length_us: lease_us, sequel });
+        LEASES.put(
+            self.store,
+            &number,
+            &PublicationLease { covers, stepped_us, length_us: lease_us, sequel },
+        );
         self.lock(Lock { number, warehouse, levels, visible: None }, tag, large.pack())
     }
 
     /// Begins the work of a publication again whose lock has given way to a writer.
     fn begin_again(&mut self, number: u64, after: u64) -> Result<(), Refusal> {
         let restore = Large::of(&own(self.context, self.store, after)?).restore;
-        let old = Lease::of(self.store, after);
+        let old = PublicationLease::of(self.store, after);
         let lease_us = old.next_length_us(self.stamp.time_us).ok_or_else(gone_on)?;
         match MERGES.get(self.store, &after) {
             Some(merge) => {
@@ -132,7 +136,7 @@ impl Change<'_> {
                 self.begin_large(number, Some(restore), covers, lease_us)?;
             }
         }
-        LEASES.put(self.store, &after, &Lease { sequel: Sequel::Begun(number), ..old });
+        LEASES.put(self.store, &after, &PublicationLease { sequel: Sequel::Begun(number), ..old });
         Ok(())
     }
 
@@ -173,7 +177,7 @@ impl Change<'_> {
     }
 
     fn publish_large(&mut self, number: u64, generation: u64) -> Result<(), Refusal> {
-        let end = Cursor { pass: Pass::End, after: None };
+        let end = Cursor { pass: RestorePass::End, after: None };
         let (lock, publication, mut large) = self.large_at(number, end)?;
         if let Some(merge) = MERGES.get(self.store, &number) {
             large.before = self.publish_merge(&merge, generation, publication.tried > 0)?;
@@ -193,7 +197,7 @@ impl Change<'_> {
     fn cancel_restore(&mut self, number: u64, why: Option<Refusal>) -> Result<(), Refusal> {
         let (lock, caller) = (Lock::of(self.store, number), &self.context.caller);
         let publication = PUBLICATIONS.get(self.store, &number);
-        let lease = Lease::of(self.store, number);
+        let lease = PublicationLease::of(self.store, number);
         let publication =
             publication.filter(|_| lock.is_some() || lease.sequel == Sequel::Possible);
         let restore = match &publication {
@@ -207,7 +211,7 @@ impl Change<'_> {
         let Some(publication) = publication else { return self.forget_restore(number) };
         let Some(lock) = lock else {
             let ended = Publication { refusal: Some(why), ..publication };
-            LEASES.put(self.store, &number, &Lease { sequel: Sequel::None, ..lease });
+            LEASES.put(self.store, &number, &PublicationLease { sequel: Sequel::None, ..lease });
             PUBLICATIONS.put(self.store, &number, &ended);
             return Ok(());
         };

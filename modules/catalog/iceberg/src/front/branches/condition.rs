@@ -8,13 +8,13 @@ use crate::state::branches::{self, Branch};
 use crate::state::model::Warehouse;
 
 /// The branch that a statement means.
-pub struct Wanted {
+pub struct WantedBranch {
     /// The name, which may be pinned.
     name: String,
     pub version: Option<BranchVersion>,
 }
 
-impl Wanted {
+impl WantedBranch {
     /// Reads `[IF VERSION 'version']` for the branch with this name.
     pub fn parse(name: String, tokens: &mut Tokens<'_>) -> Result<Self, Failure> {
         let text = tokens.accept("IF VERSION").then(|| tokens.string()).transpose()?;

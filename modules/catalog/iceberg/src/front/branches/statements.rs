@@ -2,7 +2,7 @@
 
 use quorate_guest::{Evaluation, Failure, Tokens, errors};
 
-use super::condition::Wanted;
+use super::condition::WantedBranch;
 use super::relation;
 use crate::apply::branches::apply;
 use crate::front::sql::Lake;
@@ -24,10 +24,10 @@ const EXPIRE_AFTER: &str = "expire-after";
 pub(super) const NEVER: &str = "never";
 const DEFAULT_EXPIRY_US: u64 = 7 * 86_400_000_000;
 
-type Evaluated = Result<Evaluation<BranchCommand>, Failure>;
+type BranchEvaluation = Result<Evaluation<BranchCommand>, Failure>;
 
 /// Evaluates a statement about branches. Returns `None` for any other.
-pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<BranchEvaluation> {
     let tokens = &mut Tokens::new(text);
     if tokens.accept("CREATE BRANCH") {
         Some(create(scope, tokens, false))
@@ -42,7 +42,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
     }
 }
 
-fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> Evaluated {
+fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> BranchEvaluation {
     let may_exist = !replaces && tokens.accept("IF NOT EXISTS");
     let (name, lake) = names(scope, tokens)?;
     let as_of = tokens.accept("AS OF").then(|| tokens.string()).transpose()?;
@@ -63,7 +63,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> Evaluat
     propose(scope, if returns { BranchCommand::Returning(Box::new(command)) } else { command })
 }
 
-fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     let (name, lake) = names(scope, tokens)?;
     tokens.expect("SET")?;
     let expiry_us = expiry(tokens)?;
@@ -73,10 +73,10 @@ fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
     propose(scope, BranchCommand::Alter { id, expiry_us })
 }
 
-fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     let may_lack = tokens.accept("IF EXISTS");
     let (name, lake) = names(scope, tokens)?;
-    let wanted = Wanted::parse(name, tokens)?;
+    let wanted = WantedBranch::parse(name, tokens)?;
     tokens.end()?;
     if may_lack && let Err(unknown) = wanted.namesake(scope.store, &lake) {
         return noted_if(true, unknown.into()).map(Evaluation::Reply);
@@ -87,7 +87,7 @@ fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
     propose(scope, wanted.version.map_or(always, BranchCommand::DropAt))
 }
 
-fn show(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn show(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     let named =
         (tokens.accept("FROM") || tokens.accept("IN")).then(|| tokens.name()).transpose()?;
     tokens.end()?;
@@ -132,7 +132,7 @@ fn expiry(tokens: &mut Tokens<'_>) -> Result<Option<u64>, Failure> {
 }
 
 /// Runs a command on a draft, so that the client learns why the command is refused.
-fn propose(scope: &Scope<'_>, command: BranchCommand) -> Evaluated {
+fn propose(scope: &Scope<'_>, command: BranchCommand) -> BranchEvaluation {
     apply(scope.context, &mut Draft::new(scope.store), command.clone())?;
     Ok(Evaluation::Command(command))
 }

@@ -7,8 +7,10 @@ use crate::state::keys::OBJECTS;
 use crate::state::merge::Merge;
 use crate::state::moments::{TAGS, Tag};
 use crate::state::publication::layer::{LAYERS, is_layered};
-use crate::state::publication::lease::Lease;
-use crate::state::publication::{BATCHES, Batch, LOCKS, Lock, PUBLICATIONS, Publication};
+use crate::state::publication::lease::PublicationLease;
+use crate::state::publication::{
+    BATCHES, LOCKS, Lock, PUBLICATIONS, Publication, PublicationBatch,
+};
 use crate::state::restore::large::Large;
 
 impl Check<'_> {
@@ -23,11 +25,11 @@ impl Check<'_> {
             tag::MERGES => {
                 decoded::<Merge>(value).and(self.publication(decoded_key(key)?)).map(drop)
             }
-            tag::LOCK_LEASES => {
-                decoded::<Lease>(value).and(self.publication(decoded_key(key)?)).map(drop)
-            }
+            tag::LOCK_LEASES => decoded::<PublicationLease>(value)
+                .and(self.publication(decoded_key(key)?))
+                .map(drop),
             tag::BATCHES => {
-                let ((number, index), _): ((u64, u64), Batch) =
+                let ((number, index), _): ((u64, u64), PublicationBatch) =
                     (decoded_key(key)?, decoded(value)?);
                 let Publication { settled, tried, .. } = self.publication(number)?;
                 let is_open = (settled..tried).contains(&index);
@@ -54,7 +56,8 @@ impl Check<'_> {
     fn lock(&self, &Lock { number, warehouse, .. }: &Lock) -> Verdict {
         let Publication { tag, settled, tried, .. } = self.publication(number)?;
         let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(warehouse, tag)))?;
-        let next: Option<Batch> = self.audit.read(&BATCHES.stored_key(&(number, settled)))?;
+        let next: Option<PublicationBatch> =
+            self.audit.read(&BATCHES.stored_key(&(number, settled)))?;
         let is_whole = tag.is_some() && next.is_some() == (settled < tried);
         ensure(is_whole, || format!("publication {number} lacks its tag or its next batch"))
     }

@@ -5,7 +5,7 @@
 
 use quorate_guest::{ColumnType, ReadStore, RelationPage, Value, clock};
 
-use super::{Columns, PAGE_OWNERS, describe_owner};
+use super::{InventoryColumns, PAGE_OWNERS, describe_owner};
 use crate::state::keys::{OBJECTS, OWNERS, WAREHOUSES, live_namespace};
 use crate::state::maintenance::settings::Settings;
 use crate::state::model::Warehouse;
@@ -13,7 +13,7 @@ use crate::state::owners::{Holder, Owner};
 
 pub(super) const NAME: &str = "warehouse_ages";
 
-pub(super) const COLUMNS: Columns = &[
+pub(super) const COLUMNS: InventoryColumns = &[
     ("Name", ColumnType::Text),
     ("Location", ColumnType::Text),
     ("MinAgeMs", ColumnType::Int),

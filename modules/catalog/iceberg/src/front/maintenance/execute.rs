@@ -23,13 +23,13 @@ use crate::state::model::{Kind, Object};
 /// The size of the arguments of a compaction, in bytes.
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
 
-type Evaluated = Result<Evaluation<Command>, Failure>;
+type ProcedureEvaluation = Result<Evaluation<Command>, Failure>;
 
 /// Evaluates `ALTER TABLE .. EXECUTE`.
 ///
 /// # Errors
 /// Fails if the caller lacks `ALTER`, if an argument is invalid, or if maintenance is paused.
-pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Evaluated {
+pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> ProcedureEvaluation {
     let (scope, warehouse) = (lake.scope, lake.warehouse.clone());
     let Found { object, definition } = lake.find(name)?;
     if object.kind != Kind::Table {
@@ -132,7 +132,7 @@ fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
 }
 
 /// Evaluates the next round of a running expiry.
-pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> Evaluated {
+pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> ProcedureEvaluation {
     let leases::Target { warehouse, table } = leases::going_on(scope.store, task)?;
     let (namespace, object) = table.ok_or_else(|| invalid("The task has no table"))?;
     if task.order.is_some() {
@@ -149,7 +149,7 @@ fn expire(
     (place, object): (&Place, &Object),
     order: &Order,
     step: impl FnOnce(Round) -> Step,
-) -> Evaluated {
+) -> ProcedureEvaluation {
     let prepare = prepare::Scope::of(scope);
     match prepare.expire(place, object, order)? {
         None => Ok(Evaluation::Read(vec![prepare.to_read(object)])),
@@ -157,7 +157,7 @@ fn expire(
     }
 }
 
-fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Evaluated {
+fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> ProcedureEvaluation {
     Ok(prepare::Scope::of(scope).log_action(
         Client::Sql,
         Action::Maintain(Box::new(step)),
@@ -166,7 +166,7 @@ fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Eval
 }
 
 /// Evaluates `WAIT FOR TASK`.
-pub(super) fn wait(scope: &Scope<'_>, number: u64) -> Evaluated {
+pub(super) fn wait(scope: &Scope<'_>, number: u64) -> ProcedureEvaluation {
     let (store, caller) = (scope.store, scope.context.caller.id);
     let is_own = |task: &Task| task.order.as_ref().is_some_and(|order| order.user == caller);
     let task = TASKS.get(store, &number).filter(|task| is_own(task) || sees(&scope.access(), task));

@@ -9,7 +9,7 @@ use crate::prepare::appends::is_merging;
 use crate::shared::grants::Access;
 use crate::state::appends::COUNTS;
 use crate::state::history;
-use crate::state::history::rows::Totals;
+use crate::state::history::rows::TableTotals;
 use crate::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
 use crate::state::maintenance::model::{DECLINED, PLANS, State, TASKS, Task, Work};
 use crate::state::maintenance::queue::{FAILING, control};
@@ -68,7 +68,7 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let cells = cells.chain([state.into(), Some(advice).filter(|text| !text.is_empty()).into()]);
     let cells = cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int));
     let cells = cells.chain([offers::worker(store, &warehouse).into()]);
-    let Totals { rows, is_exact, bytes } = Totals::of(store, object);
+    let TableTotals { rows, is_exact, bytes } = TableTotals::of(store, object);
     let totals = [rows, is_exact.map(u64::from), bytes];
     Some(cells.chain(totals.map(|number| number.map_or(Value::Null, int))).collect())
 }

@@ -18,7 +18,7 @@ use crate::shared::sql::answer::Columns;
 use crate::state::holds::{PinCommand, list};
 use crate::state::keys::{OWNERS, WAREHOUSES};
 use crate::state::maintenance::model::{Lease, Task};
-use crate::state::maintenance::reach::{self, IDS_MAX, LITTERED, Note, PARTS, ROUNDS};
+use crate::state::maintenance::reach::{self, CleanupFinding, IDS_MAX, LITTERED, PARTS, ROUNDS};
 use crate::state::maintenance::settings::Settings;
 use crate::state::maintenance::{SECOND_US, leases, namesakes};
 use crate::state::model::Warehouse;
@@ -81,22 +81,28 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
     Ok(Some(Evaluation::Reply(Reply::rows(Columns::new(COLUMNS).0, rows))))
 }
 
-fn note(tokens: &mut Tokens<'_>) -> Result<Note, Failure> {
+fn note(tokens: &mut Tokens<'_>) -> Result<CleanupFinding, Failure> {
     Ok(if tokens.accept("CONFINED") {
         let one = |tokens: &mut Tokens<'_>| {
             Ok((tokens.number()?, tokens.accept("AT").then(|| tokens.number()).transpose()?))
         };
-        Note::Confined(items(tokens, IDS_MAX, one)?)
+        CleanupFinding::Confined(items(tokens, IDS_MAX, one)?)
     } else if tokens.accept("CLEANED") {
-        Note::Cleaned(items(tokens, IDS_MAX, |it| Ok((it.number()?, it.accept("AGAIN"))))?)
+        CleanupFinding::Cleaned(items(tokens, IDS_MAX, |it| {
+            Ok((it.number()?, it.accept("AGAIN")))
+        })?)
     } else if tokens.accept("STRAYS") {
-        Note::Strays(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, it.accept("AGAIN"))))?)
+        CleanupFinding::Strays(items(tokens, ITEMS_MAX, |it| {
+            Ok((it.string()?, it.accept("AGAIN")))
+        })?)
     } else if tokens.accept("SWEPT") {
-        Note::Swept(items(tokens, IDS_MAX, |it| Ok((it.number()?, ())))?.into_keys().collect())
+        CleanupFinding::Swept(
+            items(tokens, IDS_MAX, |it| Ok((it.number()?, ())))?.into_keys().collect(),
+        )
     } else if tokens.accept("SEARCHED") {
-        Note::Searched
+        CleanupFinding::Searched
     } else {
-        tokens.expect("VISITED").map(|()| Note::Visited)?
+        tokens.expect("VISITED").map(|()| CleanupFinding::Visited)?
     })
 }
 

@@ -38,11 +38,11 @@ const DUE_MAX: usize = 10_000;
 /// The beginning of the year 10000, which SQL does not have.
 const LAST_SHOWN_US: u64 = 253_402_300_800_000_000;
 
-type ReadPage = fn(&Access<'_>, Option<&[u8]>) -> RelationPage;
+type MaintenancePageReader = fn(&Access<'_>, Option<&[u8]>) -> RelationPage;
 /// The names of columns that follow each other, separated by spaces, and their type.
-type Columns = &'static [(&'static str, ColumnType)];
+type ColumnGroups = &'static [(&'static str, ColumnType)];
 
-const RELATIONS: [(&str, Columns, ReadPage); 3] = [
+const RELATIONS: [(&str, ColumnGroups, MaintenancePageReader); 3] = [
     (
         "maintenance",
         &[

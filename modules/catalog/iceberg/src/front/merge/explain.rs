@@ -6,20 +6,20 @@ use std::collections::BTreeMap;
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, Warning, codec};
 use quorate_sql::quote_ident;
 
-use self::rows::{Findings, Rows};
+use self::rows::{ExplainedRows, StepFindings};
 use crate::apply::merge::{rehearse, rehearse_frame};
 use crate::format::refusal::{Reason, Refusal};
 use crate::front::parts;
 use crate::prepare::merge::Merger;
-use crate::prepare::merge::batch::{Batch, Ready};
+use crate::prepare::merge::batch::{MergeBatch, PreparedMergeStep};
 use crate::shared::draft::Draft;
 use crate::shared::sql::page::Row;
-use crate::state::merge::plan::Step;
-use crate::state::merge::plan::page::Page;
+use crate::state::merge::plan::MergeStep;
+use crate::state::merge::plan::page::MergePlanPage;
 use crate::state::merge::{SmallMerge, check_right, edits};
 use crate::state::publication::Lock;
 use crate::state::restore::answer::with_warnings;
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 
 mod rows;
 
@@ -28,7 +28,7 @@ const LAKE_ROWS: usize = 512;
 
 /// The state that an evaluation leaves to the next one.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Progress {
+pub struct ExplainProgress {
     /// The beginning of the next page. The survey is that of the lake, and comes last.
     cursor: Cursor,
     /// The number of objects in the next page, if the last attempt had too many.
@@ -37,11 +37,11 @@ pub struct Progress {
     has_failed: bool,
     has_noted_keys: bool,
 }
-codec!(struct Progress { cursor, size, has_failed, has_noted_keys });
+codec!(struct ExplainProgress { cursor, size, has_failed, has_noted_keys });
 
-impl Progress {
+impl ExplainProgress {
     const FIRST: Self = Self {
-        cursor: Cursor { pass: Pass::Databases, after: None },
+        cursor: Cursor { pass: RestorePass::Databases, after: None },
         size: None,
         has_failed: false,
         has_noted_keys: false,
@@ -55,7 +55,7 @@ impl Progress {
 
 /// The results of a page.
 #[derive(Default)]
-struct Tried {
+struct TriedPage {
     rows: Vec<Row>,
     warnings: Vec<String>,
     failure: Option<Refusal>,
@@ -65,24 +65,27 @@ struct Tried {
 ///
 /// # Errors
 /// Fails while a publication is settled.
-pub fn evaluate(merger: &Merger<'_>, from: Progress) -> Result<Evaluation<SmallMerge>, Refusal> {
+pub fn evaluate(
+    merger: &Merger<'_>,
+    from: ExplainProgress,
+) -> Result<Evaluation<SmallMerge>, Refusal> {
     let &Merger { scope, warehouse, branch, with_appends } = merger;
     if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
         return Err(lock.refusal());
     }
     let access = scope.access();
-    let shown = Rows::new(&access, branch);
+    let shown = ExplainedRows::new(&access, branch);
     let mut progress = from;
-    let Tried { mut rows, warnings, failure } = match from.cursor.pass {
-        Pass::Survey => Tried::default(),
+    let TriedPage { mut rows, warnings, failure } = match from.cursor.pass {
+        RestorePass::Survey => TriedPage::default(),
         _ => match try_page(merger, &shown, &mut progress) {
             Ok(tried) => tried,
             Err(unread) => return Ok(Evaluation::Read(unread)),
         },
     };
     let cursor = match progress.cursor.pass {
-        Pass::End => shown.of_lake(Cursor::default(), LAKE_ROWS, &mut rows),
-        Pass::Survey => shown.of_lake(progress.cursor, LAKE_ROWS, &mut rows),
+        RestorePass::End => shown.of_lake(Cursor::default(), LAKE_ROWS, &mut rows),
+        RestorePass::Survey => shown.of_lake(progress.cursor, LAKE_ROWS, &mut rows),
         _ => Some(progress.cursor),
     };
     let mut reply = Reply::rows(rows::columns(), rows);
@@ -102,11 +105,11 @@ pub fn evaluate(merger: &Merger<'_>, from: Progress) -> Result<Evaluation<SmallM
         if with_appends { " WITH APPENDS" } else { "" },
         branch.state()
     );
-    let next = cursor.map(|cursor| Progress { cursor, ..progress });
+    let next = cursor.map(|cursor| ExplainProgress { cursor, ..progress });
     Ok(Evaluation::Reply(parts::part(
         scope.store,
         reply,
-        from == Progress::FIRST,
+        from == ExplainProgress::FIRST,
         &statement,
         next,
     )))
@@ -115,13 +118,14 @@ pub fn evaluate(merger: &Merger<'_>, from: Progress) -> Result<Evaluation<SmallM
 /// Tries as many objects as one request can read, and moves on. The error has the unread files.
 fn try_page(
     merger: &Merger<'_>,
-    shown: &Rows<'_>,
-    progress: &mut Progress,
-) -> Result<Tried, Vec<String>> {
+    shown: &ExplainedRows<'_>,
+    progress: &mut ExplainProgress,
+) -> Result<TriedPage, Vec<String>> {
     let &Merger { scope, warehouse, branch, .. } = merger;
     let access = &scope.access();
     let size = progress.size.unwrap_or(u64::MAX).clamp(1, merger.step_size() as u64);
-    let Page { mut plan, ground } = Page::of(scope.store, branch, progress.cursor, size as usize);
+    let MergePlanPage { mut plan, ground } =
+        MergePlanPage::of(scope.store, branch, progress.cursor, size as usize);
     let checked = plan.check(access, branch);
     let mut draft = Draft::new(scope.store);
     for step in &ground {
@@ -129,22 +133,22 @@ fn try_page(
         _ = rehearse(scope.context, &mut draft, warehouse.id, &edits::of(step, None));
     }
     let made = match merger.batch(&draft, &plan.steps) {
-        Batch::Read { locations, .. } => return Err(locations),
-        Batch::Made(made) => made,
+        MergeBatch::Read { locations, .. } => return Err(locations),
+        MergeBatch::Made(made) => made,
     };
     // The files of other tables may have taken the room that the first table needs.
     let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
     let fitting = made.iter().take_while(|it| !it.as_ref().is_err_and(lacks_room)).count();
     let count = plan.steps.iter().filter(|step| step.is_last()).count();
     if fitting < plan.steps.len() && count > 1 {
-        let Some(last) = plan.steps[..fitting].iter().rposition(Step::is_last) else {
+        let Some(last) = plan.steps[..fitting].iter().rposition(MergeStep::is_last) else {
             progress.size = Some(count as u64 / 2);
-            return Ok(Tried::default());
+            return Ok(TriedPage::default());
         };
         plan.shorten(last + 1);
     }
     let (mut judged, refusal) = judge(merger, &mut draft, &plan.steps, made);
-    let mut tried = Tried::default();
+    let mut tried = TriedPage::default();
     if let Some(keys) = merger.open_keys(&plan).filter(|_| !progress.has_noted_keys)
         && let Some((_, found)) = judged.iter_mut().find(|(_, found)| found.has_edits)
     {
@@ -156,8 +160,8 @@ fn try_page(
         tried.warnings.extend(found.notes.iter().map(|text| format!("{}: {text}", step.name())));
         tried.rows.extend(shown.of_step(step, found));
     }
-    let is_large = plan.next.pass != Pass::End;
-    let is_first = progress.cursor == Progress::FIRST.cursor;
+    let is_large = plan.next.pass != RestorePass::End;
+    let is_first = progress.cursor == ExplainProgress::FIRST.cursor;
     let frame = match is_first && (is_large || !tried.rows.is_empty()) {
         true => rehearse_frame(scope.context, scope.store, branch, is_large),
         false => Ok(()),
@@ -167,7 +171,7 @@ fn try_page(
     let denial = whole.iter().filter(|why| why.reason != Reason::Conflict && !progress.has_failed);
     tried.rows.extend(denial.map(|why| shown.of_branch(&why.message)));
     tried.failure = whole.or(refusal);
-    *progress = Progress { cursor: plan.next, size: None, ..*progress };
+    *progress = ExplainProgress { cursor: plan.next, size: None, ..*progress };
     Ok(tried)
 }
 
@@ -176,14 +180,14 @@ fn try_page(
 fn judge<'s>(
     Merger { scope, warehouse, .. }: &Merger<'_>,
     draft: &mut Draft<'_>,
-    steps: &'s [Step],
-    made: Vec<Result<Ready, Refusal>>,
-) -> (Vec<(&'s Step, Findings)>, Option<Refusal>) {
+    steps: &'s [MergeStep],
+    made: Vec<Result<PreparedMergeStep, Refusal>>,
+) -> (Vec<(&'s MergeStep, StepFindings)>, Option<Refusal>) {
     let mut made = made.into_iter();
     let (mut open, mut judged, mut refusal) = (BTreeMap::new(), Vec::new(), None);
     for step in steps {
         let id = step.item().and_then(|item| item.successor).or(step.at.after);
-        let mut found: Findings = open.remove(&id).unwrap_or_default();
+        let mut found: StepFindings = open.remove(&id).unwrap_or_default();
         found.conflict = found.conflict.or(step.conflict.clone());
         let result = made.next().filter(|_| found.conflict.is_none()).map(|made| {
             let ready = made.map_err(|why| step.refusal(why.reason, &why.message))?;

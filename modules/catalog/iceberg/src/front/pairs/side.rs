@@ -10,51 +10,59 @@ use crate::state::branches::{self, Branched};
 use crate::state::keys::{self, OBJECTS};
 use crate::state::moments::shown::Shown;
 use crate::state::restore::plan::Placed;
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 
-pub struct Side<'a> {
+pub struct ComparedCatalog<'a> {
     scope: &'a Scope<'a>,
     pub warehouse: u64,
-    state: State<'a>,
+    state: CatalogState<'a>,
 }
 
-enum State<'a> {
+enum CatalogState<'a> {
     Main,
     Moment(Box<Shown<'a>>),
     Branch(Box<Branched<'a>>),
 }
 
-impl<'a> Side<'a> {
+impl<'a> ComparedCatalog<'a> {
     /// Opens `catalog`, `catalog@branch` or `catalog@moment`.
     pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Self, Failure> {
         Ok(if let Some(branch) = Branched::open(scope.context, scope.store, name)? {
-            Self { scope, warehouse: branch.warehouse.id, state: State::Branch(Box::new(branch)) }
+            Self {
+                scope,
+                warehouse: branch.warehouse.id,
+                state: CatalogState::Branch(Box::new(branch)),
+            }
         } else if let Some(moment) = Shown::open(scope.context, scope.store, name)? {
-            Self { scope, warehouse: moment.warehouse.id, state: State::Moment(Box::new(moment)) }
+            Self {
+                scope,
+                warehouse: moment.warehouse.id,
+                state: CatalogState::Moment(Box::new(moment)),
+            }
         } else {
-            Self { scope, warehouse: lake(scope, name)?.id, state: State::Main }
+            Self { scope, warehouse: lake(scope, name)?.id, state: CatalogState::Main }
         })
     }
 
     pub fn is_branch(&self) -> bool {
-        matches!(self.state, State::Branch(_))
+        matches!(self.state, CatalogState::Branch(_))
     }
 
     /// Returns the LSN of the lake's rows in this state, unless they are the present ones.
     pub fn base(&self) -> Option<u64> {
         match &self.state {
-            State::Main => None,
-            State::Moment(moment) => Some(moment.past.lsn),
-            State::Branch(branch) => Some(branch.past.lsn),
+            CatalogState::Main => None,
+            CatalogState::Moment(moment) => Some(moment.past.lsn),
+            CatalogState::Branch(branch) => Some(branch.past.lsn),
         }
     }
 
     /// Returns the next id that a branch has written.
     pub fn next_id(&self, cursor: Cursor) -> Option<u64> {
-        let State::Branch(branched) = &self.state else { return None };
+        let CatalogState::Branch(branched) = &self.state else { return None };
         let from = cursor.after.map_or(0, |id| id.saturating_add(1));
         match cursor.pass {
-            Pass::Databases => {
+            RestorePass::Databases => {
                 branches::changed_namespaces(self.scope.store, &branched.branch, from).next()
             }
             _ => branches::changed_objects(self.scope.store, &branched.branch, from).next(),
@@ -64,16 +72,16 @@ impl<'a> Side<'a> {
     /// Returns the state with all its objects.
     pub fn whole(&self) -> &dyn ReadStore {
         match &self.state {
-            State::Moment(moment) => &moment.past,
-            State::Main | State::Branch(_) => self.of_caller(),
+            CatalogState::Moment(moment) => &moment.past,
+            CatalogState::Main | CatalogState::Branch(_) => self.of_caller(),
         }
     }
 
     fn of_caller(&self) -> &dyn ReadStore {
         match &self.state {
-            State::Main => self.scope.store,
-            State::Moment(moment) => &**moment,
-            State::Branch(branch) => &**branch,
+            CatalogState::Main => self.scope.store,
+            CatalogState::Moment(moment) => &**moment,
+            CatalogState::Branch(branch) => &**branch,
         }
     }
 

@@ -11,7 +11,7 @@ use crate::format::metadata::columns::differences;
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::Scope;
-use crate::prepare::restore::batch::{self, Batch, Ready};
+use crate::prepare::restore::batch::{self, PreparedRestoreItem, RestoreBatch};
 use crate::shared::grants::{Access, Securable};
 use crate::shared::model::Stamp;
 use crate::shared::refusal::invalid;
@@ -19,7 +19,7 @@ use crate::shared::sql::answer::Columns;
 use crate::shared::sql::list::SHOW;
 use crate::shared::sql::table_rows::number;
 use crate::state::command::{Action, Client, Command};
-use crate::state::history::rows::Totals;
+use crate::state::history::rows::TableTotals;
 use crate::state::keys::DEFINITIONS;
 use crate::state::model::Warehouse;
 use crate::state::moments::{self, Past};
@@ -27,7 +27,7 @@ use crate::state::publication::Lock;
 use crate::state::publication::lease::Covers;
 use crate::state::restore::answer::with_warnings;
 use crate::state::restore::model::{End, Reach, Restore, Step};
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{Database, Item, Plan};
 use crate::state::rules::refusals::Refused;
 
@@ -79,8 +79,8 @@ pub(super) fn limited(
     let is_large = refusal.take_if(|why| why.reason == Reason::TooLarge).is_some();
     let pending: Vec<_> = plan.items.iter().filter(|item| item.rewinds).collect();
     let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
-        Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
-        Batch::Made(made) => made,
+        RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
+        RestoreBatch::Made(made) => made,
     };
     let made: BTreeMap<_, _> = pending.iter().map(|item| item.id()).zip(made).collect();
     let mut rows = rows(scope, &plan, restore.at.lsn, &made);
@@ -137,18 +137,18 @@ pub fn scan(
         Plan::part(store, &restore, Covers::of(&restore, until), cursor, PAGE_ROWS);
     plan.hide(access);
     // The survey has listed the objects of these passes.
-    while matches!(next.pass, Pass::InPlace | Pass::Arrivals) {
+    while matches!(next.pass, RestorePass::InPlace | RestorePass::Arrivals) {
         next = next.next_pass();
     }
     let rows = rows(&Scope { context, store, documents: &[] }, &plan, lsn, &BTreeMap::new());
-    Ok(RelationPage { rows, next: (next.pass != Pass::End).then(|| next.pack()) })
+    Ok(RelationPage { rows, next: (next.pass != RestorePass::End).then(|| next.pack()) })
 }
 
 fn rows(
     scope: &Scope<'_>,
     plan: &Plan,
     lsn: u64,
-    made: &BTreeMap<u64, Result<Ready, Refusal>>,
+    made: &BTreeMap<u64, Result<PreparedRestoreItem, Refusal>>,
 ) -> Vec<Vec<Value>> {
     let past = Past::new(scope.store, plan.warehouse, lsn);
     let databases = plan.databases.iter().filter(|database| database.differs()).map(database_row);
@@ -174,7 +174,7 @@ fn row(
     scope: &Scope<'_>,
     past: &Past<'_>,
     item: &Item,
-    made: Option<&Result<Ready, Refusal>>,
+    made: Option<&Result<PreparedRestoreItem, Refusal>>,
 ) -> Option<Vec<Value>> {
     let now = &item.now.object;
     let then = item.then.as_ref().map(|then| if item.rewinds { &then.object } else { now });
@@ -197,7 +197,7 @@ fn row(
     };
     let may_read = scope.access().may(ObjectPrivilege::Select, now.securable(past.warehouse));
     let totals = [Some(now).filter(|_| !item.is_dropped), then].map(|object| {
-        object.filter(|_| may_read).map(|it| Totals::of(scope.store, it)).unwrap_or_default()
+        object.filter(|_| may_read).map(|it| TableTotals::of(scope.store, it)).unwrap_or_default()
     });
     if totals.iter().any(|one| one.is_exact == Some(false)) {
         details.push("row counts are estimates".to_owned());

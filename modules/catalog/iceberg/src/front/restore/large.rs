@@ -17,7 +17,7 @@ use crate::state::command::Command;
 use crate::state::keys::WAREHOUSES;
 use crate::state::merge::MERGES;
 use crate::state::model::Warehouse;
-use crate::state::publication::lease::{Covers, Lease, latest};
+use crate::state::publication::lease::{Covers, PublicationLease, latest};
 use crate::state::publication::{Lock, PUBLICATIONS};
 use crate::state::restore::large::{Large, LargeStep, Stage, own, step_size};
 use crate::state::restore::model::{Reach, Restore};
@@ -28,7 +28,7 @@ use crate::state::restore::{answer, unknown};
 pub const CANCEL: &str = "CANCEL RESTORE number";
 
 /// The evaluation of a step.
-pub enum Way {
+pub enum RestoreEvaluation {
     Small(Box<Evaluation<Command>>),
     Large(Box<Evaluation<LargeStep>>),
 }
@@ -37,7 +37,7 @@ pub enum Way {
 ///
 /// # Errors
 /// Fails if a name or the moment is unknown, or if a part of the restore is impossible.
-pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failure> {
+pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEvaluation>, Failure> {
     let (prepare, mut tokens) = (&Scope::of(scope), Tokens::new(text));
     if tokens.accept("CANCEL RESTORE") {
         // Without a number, it is the statement of StarRocks about its backups.
@@ -45,7 +45,7 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failu
         tokens.end()?;
         let number = latest(scope.store, number);
         let writing = tried(prepare, None, LargeStep { number, stage: Stage::Cancel(None) })?;
-        return Ok(Some(Way::Large(Evaluation::Write(writing).into())));
+        return Ok(Some(RestoreEvaluation::Large(Evaluation::Write(writing).into())));
     }
     let head = without_limit(text);
     let parsed = catalog_statement_in(scope.current().catalog_name(), head);
@@ -54,7 +54,7 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failu
     let until = until.transpose()?;
     Ok(Some(match statement {
         RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
-            Way::Large(resume(prepare, latest(scope.store, number))?.into())
+            RestoreEvaluation::Large(resume(prepare, latest(scope.store, number))?.into())
         }
         RestoreStatement::Resume(number) => {
             let restore = steps::running(prepare, number)?;
@@ -63,7 +63,9 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<Way>, Failu
         RestoreStatement::Begin { target, moment, explain } => {
             let (warehouse, restore) = steps::begin(scope, &target, &moment)?;
             match explain {
-                true => Way::Small(explain::limited(prepare, &warehouse, restore, until)?.into()),
+                true => RestoreEvaluation::Small(
+                    explain::limited(prepare, &warehouse, restore, until)?.into(),
+                ),
                 false => choose(prepare, &warehouse, scope.context.lsn, restore, true, until)?,
             }
         }
@@ -109,11 +111,11 @@ fn choose(
     restore: Restore,
     is_first: bool,
     until: Option<u64>,
-) -> Result<Way, Refusal> {
+) -> Result<RestoreEvaluation, Refusal> {
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
         // A client that has lost its connection knows no number, and sends its statement again.
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
-        let limit = match Lease::of(scope.store, lock.number).covers {
+        let limit = match PublicationLease::of(scope.store, lock.number).covers {
             Covers::Undone { until, .. } => Some(until),
             Covers::All | Covers::Changed(..) | Covers::Incarnation(_) => None,
         };
@@ -122,7 +124,7 @@ fn choose(
             && !MERGES.contains(scope.store, &lock.number)
             && (user, &reach, at.lsn) == (restore.user, &restore.reach, restore.at.lsn)
         {
-            return resume(scope, lock.number).map(Box::new).map(Way::Large);
+            return resume(scope, lock.number).map(Box::new).map(RestoreEvaluation::Large);
         } else if lock.visible.is_some() {
             return Err(lock.refusal());
         }
@@ -133,7 +135,7 @@ fn choose(
     if !can_grow || !step_size(warehouse).is_some_and(exceeds) {
         match steps::step(scope, warehouse, number, &restore, is_first, until) {
             Err(why) if can_grow && why.reason == Reason::TooLarge => {}
-            result => return result.map(Box::new).map(Way::Small),
+            result => return result.map(Box::new).map(RestoreEvaluation::Small),
         }
     }
     let stage = match until {
@@ -142,7 +144,7 @@ fn choose(
     };
     let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;
     continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
-    Ok(Way::Large(Evaluation::Write(writing).into()))
+    Ok(RestoreEvaluation::Large(Evaluation::Write(writing).into()))
 }
 
 /// Resumes any row of `quorate.restores`, also a merge.
@@ -166,7 +168,10 @@ pub(crate) fn proceed(
     let large = Large::of(&publication);
     let warehouse = warehouse(scope, number, &large.restore)?;
     let evaluation = match Lock::of(scope.store, number).map(|lock| lock.visible) {
-        None if Lease::of(scope.store, number).next_length_us(scope.context.time_us).is_some() => {
+        None if PublicationLease::of(scope.store, number)
+            .next_length_us(scope.context.time_us)
+            .is_some() =>
+        {
             let (stage, number) = (Stage::BeginAgain { after: number }, scope.context.lsn);
             Evaluation::Write(tried(scope, Some(&warehouse), LargeStep { number, stage })?)
         }

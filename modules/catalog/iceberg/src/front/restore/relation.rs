@@ -10,7 +10,7 @@ use crate::state::keys::WAREHOUSES;
 use crate::state::merge::MERGES;
 use crate::state::publication::{Lock, PUBLICATIONS, Publication};
 use crate::state::restore::large::Large;
-use crate::state::restore::plan::parts::Pass;
+use crate::state::restore::plan::parts::RestorePass;
 
 /// The name of the relation.
 pub const NAME: &str = "restores";
@@ -51,7 +51,7 @@ fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec
     let lock = Lock::of(access.store, number);
     let state = match &lock {
         Some(lock) if lock.visible.is_some() => "VISIBLE",
-        Some(_) if cursor.pass == Pass::Survey => "COMPARING",
+        Some(_) if cursor.pass == RestorePass::Survey => "COMPARING",
         Some(_) => "PREPARING",
         None if publication.refusal.is_some() => "FAILED",
         None => "DONE",

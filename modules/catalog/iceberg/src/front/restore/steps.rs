@@ -11,7 +11,7 @@ use crate::format::metadata::Need;
 use crate::format::refusal::{Reason, Refusal};
 use crate::front::sql::{Lake, names};
 use crate::prepare;
-use crate::prepare::restore::batch::{self, Batch, Ready};
+use crate::prepare::restore::batch::{self, PreparedRestoreItem, RestoreBatch};
 use crate::shared::grants::Securable;
 use crate::shared::names::CATALOG;
 use crate::shared::refusal;
@@ -144,8 +144,8 @@ pub(super) fn step(
     // Busy tables come last, so that they have the least time to change again.
     pending.sort_by_cached_key(|item| DRAFTS.contains(scope.store, &(number, item.id())));
     let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
-        Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
-        Batch::Made(made) => made,
+        RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
+        RestoreBatch::Made(made) => made,
     };
     let (mut drafts, mut documents) = (BTreeMap::new(), Vec::new());
     for (item, ready) in pending.iter().zip(made) {
@@ -189,8 +189,8 @@ fn check_needs(
     scope: &prepare::Scope<'_>,
     warehouse: &Warehouse,
     item: &Item,
-    ready: Ready,
-) -> Result<Ready, Refusal> {
+    ready: PreparedRestoreItem,
+) -> Result<PreparedRestoreItem, Refusal> {
     let effects = ready.rewound.swap.iter().flat_map(|swap| &swap.summary.effects);
     let (needs, object) = (effects.flat_map(|effects| &effects.needs), &item.now.object);
     Need::check(needs, &scope.access(), object.securable(warehouse.id), &object.name)?;

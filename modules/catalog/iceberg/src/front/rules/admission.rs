@@ -6,7 +6,7 @@
 use quorate_guest::rules::{self, Verdict};
 use quorate_guest::{Failure, Reply, Tokens, Value, errors};
 
-use super::trial::sample::{self, Part, Subject};
+use super::trial::sample::{self, SamplePart, SampleSubject};
 use crate::apply;
 use crate::shared::draft::Draft;
 use crate::shared::refusal;
@@ -26,8 +26,8 @@ const SETTINGS_TAG: &str = "invalid-settings:";
 
 /// The result of a trial that a binding has passed.
 #[derive(Default)]
-pub struct Report {
-    parts: Vec<Part>,
+pub struct AdmissionReport {
+    parts: Vec<SamplePart>,
     pub warnings: Vec<String>,
 }
 
@@ -43,8 +43,8 @@ pub fn explained(text: &str) -> Option<&str> {
 ///
 /// # Errors
 /// Fails if the rule rejects its settings, or would refuse changes for lack of a verdict.
-pub fn check(scope: &Scope<'_>, command: &Command) -> Result<Report, Failure> {
-    let Action::Bind { name, .. } = &command.action else { return Ok(Report::default()) };
+pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Failure> {
+    let Action::Bind { name, .. } = &command.action else { return Ok(AdmissionReport::default()) };
     let mut draft = Draft::new(scope.store);
     apply::run(scope.context, &mut draft, command.clone())?;
     // No rule may keep an operator from disarming it.
@@ -53,7 +53,7 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<Report, Failure> {
         new.warns && BINDINGS.get(scope.store, name).is_some_and(is_same)
     };
     let Some(binding) = BINDINGS.get(&draft, name).filter(|new| !only_warns(new)) else {
-        return Ok(Report::default());
+        return Ok(AdmissionReport::default());
     };
     let heading = format!("Commit rule '{name}' cannot use {}", binding.rule);
     let settings = Vec::from_iter(binding.settings.clone());
@@ -77,28 +77,33 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<Report, Failure> {
         );
         return Err(Failure::of(errors::OTHER, message));
     }
-    Ok(Report { warnings: parts.iter().flat_map(|part| warnings(name, part)).collect(), parts })
+    Ok(AdmissionReport {
+        warnings: parts.iter().flat_map(|part| warnings(name, part)).collect(),
+        parts,
+    })
 }
 
 /// Returns the name of the cases of a kind, and the words before the object of one.
-fn words(subject: Subject) -> (&'static str, &'static str) {
+fn words(subject: SampleSubject) -> (&'static str, &'static str) {
     match subject {
-        Subject::Tables => ("tables and views", ""),
-        Subject::Appends => ("imagined appends", "an imagined append to "),
-        Subject::Changes => ("recent changes", "a recent change of "),
-        Subject::Example => ("changes of an imagined table", "the imagined table "),
+        SampleSubject::Tables => ("tables and views", ""),
+        SampleSubject::Appends => ("imagined appends", "an imagined append to "),
+        SampleSubject::Changes => ("recent changes", "a recent change of "),
+        SampleSubject::Example => ("changes of an imagined table", "the imagined table "),
     }
 }
 
-fn warnings(name: &str, part: &Part) -> Vec<String> {
+fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
     let (tried, cases) = (part.tried, words(part.subject).0);
     let sample = if part.is_cut { " in a sample" } else { "" };
     let advice = match part.subject {
-        Subject::Tables | Subject::Changes => format!(". CHECK COMMIT RULE `{name}` lists them"),
-        Subject::Appends | Subject::Example => String::new(),
+        SampleSubject::Tables | SampleSubject::Changes => {
+            format!(". CHECK COMMIT RULE `{name}` lists them")
+        }
+        SampleSubject::Appends | SampleSubject::Example => String::new(),
     };
     // Many good rules refuse the example, which has nothing but a column.
-    let refused = (part.subject != Subject::Example).then_some((&part.refused, "objects to"));
+    let refused = (part.subject != SampleSubject::Example).then_some((&part.refused, "objects to"));
     let others =
         [(&part.failed, "fails on"), (&part.unknown, "gives no result on partial facts of")];
     let told = refused.into_iter().chain(others).filter_map(|(tally, verb)| {
@@ -111,12 +116,12 @@ fn warnings(name: &str, part: &Part) -> Vec<String> {
     told.collect()
 }
 
-impl Report {
+impl AdmissionReport {
     /// Returns the answer to a dry run.
     pub fn reply(&self) -> Reply {
         let counts = ["Tried", "Refused", "Failed"];
         let names = ["Cases"].into_iter().chain(counts).chain(["Extent", "Object", "Reason"]);
-        let row = |Part { subject, tried, refused, failed, unknown, is_cut }: &Part| {
+        let row = |SamplePart { subject, tried, refused, failed, unknown, is_cut }: &SamplePart| {
             let first = [failed, refused, unknown].into_iter().find_map(|it| it.first.clone());
             let (object, reason) = first.unzip();
             let counts = [*tried, refused.count, failed.count + unknown.count];

@@ -44,7 +44,7 @@ pub(super) fn columns() -> Columns {
 }
 
 /// The rule that is tried.
-enum Tried {
+enum TriedRule {
     /// A built-in one with this value, or else with the value that counts for each table.
     BuiltIn(FullRule, Option<String>),
     /// An installed one with its settings.
@@ -54,25 +54,25 @@ enum Tried {
 /// The check of a rule for a caller.
 pub(super) struct Trial<'a> {
     access: &'a Access<'a>,
-    tried: Tried,
+    tried: TriedRule,
     /// The ids of the warehouses and places in all of which a table must be.
     places: Vec<(u64, u64)>,
 }
 
 /// The progress after a page.
 #[derive(Default)]
-struct Progress {
+struct TrialProgress {
     /// The key of the next table, or the key after the next change. Empty at the beginning.
     next: Vec<u8>,
     changes: u64,
     failures: u64,
 }
-codec!(struct Progress { next, changes, failures });
+codec!(struct TrialProgress { next, changes, failures });
 
 /// The page that is being built.
 #[derive(Default)]
 struct Sheet {
-    progress: Progress,
+    progress: TrialProgress,
     judge: Judge,
     rows: Vec<Row>,
     /// True if a rule has failed. It may have used much fuel.
@@ -113,7 +113,7 @@ impl<'a> Trial<'a> {
             RuleStatement::Check { name, on } => {
                 places.extend(on.as_ref().map(|on| find(access, on)).transpose()?);
                 match name.to_ascii_lowercase() {
-                    name if name.starts_with(PREFIX) => Tried::BuiltIn(built_in(&name)?, None),
+                    name if name.starts_with(PREFIX) => TriedRule::BuiltIn(built_in(&name)?, None),
                     _ => {
                         let binding = BINDINGS.get(access.store, &key(name)?).filter(|one| {
                             let found = bindings::locate(access.store, one.warehouse, one.place);
@@ -121,7 +121,7 @@ impl<'a> Trial<'a> {
                         });
                         let binding = binding.ok_or_else(|| unknown(name))?;
                         places.push((binding.warehouse, binding.place));
-                        Tried::Installed(binding.rule, binding.settings)
+                        TriedRule::Installed(binding.rule, binding.settings)
                     }
                 }
             }
@@ -130,7 +130,7 @@ impl<'a> Trial<'a> {
                 match rule.split_once('=').filter(|_| rule.starts_with(PREFIX)) {
                     Some((name, value)) if properties.is_empty() => {
                         check_properties([(&name.to_owned(), &value.to_owned())])?;
-                        Tried::BuiltIn(built_in(name)?, Some(value.to_owned()))
+                        TriedRule::BuiltIn(built_in(name)?, Some(value.to_owned()))
                     }
                     _ if rule.starts_with(PREFIX) && !rule.contains('@') => {
                         return Err(refusal::invalid(
@@ -140,7 +140,7 @@ impl<'a> Trial<'a> {
                     }
                     _ => {
                         check_rule(rule)?;
-                        Tried::Installed(rule.clone(), settings(properties.clone()))
+                        TriedRule::Installed(rule.clone(), settings(properties.clone()))
                     }
                 }
             }
@@ -151,7 +151,7 @@ impl<'a> Trial<'a> {
 
     /// Returns the page after the one that ended with `cursor`.
     pub fn page(&self, cursor: Option<&[u8]>) -> Result<RelationPage, Failure> {
-        let progress = cursor.map_or(Ok(Progress::default()), Progress::unpack);
+        let progress = cursor.map_or(Ok(TrialProgress::default()), TrialProgress::unpack);
         let progress = progress.map_err(|why| Failure::of(errors::OTHER, format!("cursor: {why}")));
         let mut sheet = Sheet { progress: progress?, ..Sheet::default() };
         let next = match sheet.progress.next.first() {
@@ -160,7 +160,7 @@ impl<'a> Trial<'a> {
             }
             Some(_) => self.changes(&mut sheet)?,
         };
-        let next = next.map(|next| Progress { next, ..sheet.progress }.pack());
+        let next = next.map(|next| TrialProgress { next, ..sheet.progress }.pack());
         Ok(RelationPage { rows: sheet.rows, next })
     }
 
@@ -295,8 +295,8 @@ impl<'a> Trial<'a> {
         let side = case.named();
         let name = format!("{}.{}", case.warehouse.name, dotted(side.levels, Some(side.name)));
         let (rule, settings) = match &self.tried {
-            Tried::Installed(rule, settings) => (rule, settings),
-            Tried::BuiltIn(rule, value) => {
+            TriedRule::Installed(rule, settings) => (rule, settings),
+            TriedRule::BuiltIn(rule, value) => {
                 let own = &case.ruling().definition.properties;
                 let value = value.as_deref().or_else(|| switches.value(own, rule.property));
                 let objection = rule.objection(case, switches, value);

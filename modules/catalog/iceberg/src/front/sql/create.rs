@@ -3,7 +3,7 @@
 use quorate_guest::Failure;
 use quorate_sql::{CreateTable, IcebergTable, KeyKind, Property, TableKey};
 
-use super::paths::{self, Path};
+use super::paths::{self, FieldPath};
 use super::properties;
 pub use super::properties::LOCATION;
 use super::types::{self, Fields};
@@ -77,7 +77,7 @@ fn check_clauses(table: &CreateTable) -> Result<(), Failure> {
 }
 
 /// Returns the identifier fields of a table: Iceberg's primary key, which no client enforces.
-fn identifier(key: &TableKey, paths: &[Path<'_>]) -> Result<Vec<i32>, Failure> {
+fn identifier(key: &TableKey, paths: &[FieldPath<'_>]) -> Result<Vec<i32>, Failure> {
     if key.kind != KeyKind::Primary {
         return Err(unsupported(&format!("{} KEY", key.kind.keyword())));
     }

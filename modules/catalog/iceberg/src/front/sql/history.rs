@@ -31,7 +31,7 @@ pub struct MetadataTable {
     suffix: &'static str,
     /// The names of columns that follow each other, separated by spaces, and their type.
     columns: &'static [(&'static str, ColumnType)],
-    pub page: fn(&Subject<'_>) -> Result<RelationPage, Failure>,
+    pub page: fn(&HistoryScan<'_>) -> Result<RelationPage, Failure>,
 }
 
 const TABLES: [MetadataTable; 3] = [
@@ -87,7 +87,7 @@ impl MetadataTable {
 }
 
 /// The table and the page that a scan reads.
-pub struct Subject<'a> {
+pub struct HistoryScan<'a> {
     pub store: &'a dyn ReadStore,
     /// The moment that the store shows, if any.
     pub past: Option<&'a Past<'a>>,
@@ -104,13 +104,18 @@ struct Traced {
     is_ancestor: bool,
 }
 
-impl<'a> Subject<'a> {
+impl<'a> HistoryScan<'a> {
     /// Returns the subject for a table on a branch, which inherits only the heads of its moment.
     pub fn on_branch(self, branched: &'a Branched<'a>) -> Self {
         let Some(origin) = &branched.origin(self.table.id) else { return self };
         let past = Some(&branched.past);
-        let then =
-            Subject { store: &branched.past, past, table: origin, cursor: None, inherited: None };
+        let then = HistoryScan {
+            store: &branched.past,
+            past,
+            table: origin,
+            cursor: None,
+            inherited: None,
+        };
         let heads = then.refs().unwrap_or_default().with_main(origin.current);
         let heads = heads.into_values().map(|head| head.snapshot).collect();
         let past = past.filter(|_| !branched.branch.has_written(self.table));
@@ -172,7 +177,7 @@ struct Survey {
 codec!(struct Survey { next, unlisted, traced_from, aside });
 
 impl Survey {
-    fn of(subject @ &Subject { store, table, .. }: &Subject<'_>) -> Self {
+    fn of(subject @ &HistoryScan { store, table, .. }: &HistoryScan<'_>) -> Self {
         let listed = || SNAPSHOTS.scan_prefix(store, &table.history.0).count() as u64;
         let unlisted = RECENT.get(store, &table.id).map(|it| it.snapshots.saturating_sub(listed()));
         let (mut traced_from, mut aside) = (0, Vec::new());
@@ -189,8 +194,8 @@ impl Survey {
 }
 
 /// Returns the snapshots of all branches, in the order in which they were committed.
-fn snapshots(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
-    let Subject { store, table, .. } = *subject;
+fn snapshots(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
+    let HistoryScan { store, table, .. } = *subject;
     let survey = subject.cursor()?.unwrap_or_else(|| Survey::of(subject));
     let mut heads = BTreeMap::<i64, Vec<String>>::new();
     for (name, found) in subject.refs().unwrap_or_default().with_main(table.current) {
@@ -240,8 +245,8 @@ fn snapshots(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
 
 /// Returns the moves of `main`, the oldest first. Earlier releases did not record moves, so the
 /// ancestors of the current snapshot stand for theirs.
-fn moves(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
-    let Subject { store, table, .. } = *subject;
+fn moves(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
+    let HistoryScan { store, table, .. } = *subject;
     let (traced, noted_from, mut moves) = (subject.traced(), noted_from(store, table), Vec::new());
     for one @ Traced { commit: Commit { snapshot, at, .. }, .. } in traced.iter().rev() {
         let note = NOTES.get(store, &(table.history.0, snapshot.id)).unwrap_or_default();
@@ -262,7 +267,7 @@ fn moves(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
 }
 
 /// Returns the branches and tags, by name.
-fn refs(subject: &Subject<'_>) -> Result<RelationPage, Failure> {
+fn refs(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     let Object { name, current, .. } = subject.table;
     let unlisted = |why: &str| {
         let message = format!("The catalog has no list of the branches and tags of {name}: {why}");

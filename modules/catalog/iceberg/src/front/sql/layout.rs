@@ -4,7 +4,7 @@ use quorate_guest::Failure;
 use quorate_sql::{PartitionColumn, SortColumn, Transformed};
 
 use super::broken;
-use super::paths::{self, Path};
+use super::paths::{self, FieldPath};
 use crate::format::metadata::{PartitionField, SortField, Transform};
 use crate::shared::refusal;
 
@@ -14,7 +14,7 @@ use crate::shared::refusal;
 /// Fails if the column or the transform is unknown, or if another column has the name.
 pub fn partition_field(
     column: &PartitionColumn,
-    paths: &[Path<'_>],
+    paths: &[FieldPath<'_>],
 ) -> Result<PartitionField, Failure> {
     let transform = transform(&column.value)?;
     let source = paths::find(paths, &column.value.column, "partition clause")?;
@@ -28,7 +28,7 @@ pub fn partition_field(
 ///
 /// # Errors
 /// Fails unless the field is that column itself.
-pub fn check_namesake(field: &PartitionField, column: &Path<'_>) -> Result<(), Failure> {
+pub fn check_namesake(field: &PartitionField, column: &FieldPath<'_>) -> Result<(), Failure> {
     let is_plain = matches!(field.transform, Transform::Identity | Transform::Void);
     match is_plain && field.source_id == column.id {
         true => Ok(()),
@@ -43,7 +43,7 @@ pub fn check_namesake(field: &PartitionField, column: &Path<'_>) -> Result<(), F
 ///
 /// # Errors
 /// Fails if the column or the transform is unknown.
-pub fn sort_field(column: &SortColumn, paths: &[Path<'_>]) -> Result<SortField, Failure> {
+pub fn sort_field(column: &SortColumn, paths: &[FieldPath<'_>]) -> Result<SortField, Failure> {
     let (transform, descending) = (transform(&column.value)?, column.descending);
     let source_id = paths::find(paths, &column.value.column, "order clause")?.id;
     Ok(SortField { source_id, transform, descending, nulls_first: column.nulls_first })

@@ -6,7 +6,7 @@ use crate::format::metadata::{Field, Part, Type};
 use crate::shared::refusal;
 
 /// A column, a nested field, or a part of a list or map.
-pub struct Path<'s> {
+pub struct FieldPath<'s> {
     /// The number of the field.
     pub id: i32,
     /// The names from the column on, joined with dots, for example `points.element.x`.
@@ -18,25 +18,30 @@ pub struct Path<'s> {
 }
 
 /// Returns all fields, each before those in it.
-pub fn all(columns: &[Field]) -> Vec<Path<'_>> {
+pub fn all(columns: &[Field]) -> Vec<FieldPath<'_>> {
     let mut paths = Vec::new();
     for column in columns {
         let (full, short) = (column.name.clone(), column.name.clone());
-        add(Path { id: column.id, full, short, column }, &column.kind, None, &mut paths);
+        add(FieldPath { id: column.id, full, short, column }, &column.kind, None, &mut paths);
     }
     paths
 }
 
 /// Adds a field and those in it. `skipped_to` replaces its short name in theirs. The parsers of SQL
 /// and JSON limit the depth of this recursion.
-fn add<'s>(path: Path<'s>, kind: &Type, skipped_to: Option<&str>, paths: &mut Vec<Path<'s>>) {
+fn add<'s>(
+    path: FieldPath<'s>,
+    kind: &Type,
+    skipped_to: Option<&str>,
+    paths: &mut Vec<FieldPath<'s>>,
+) {
     if let Type::Primitive(_) = kind {
         return paths.push(path);
     }
     let (full, column) = (path.full.clone(), path.column);
     let short = skipped_to.unwrap_or(&path.short).to_owned();
     paths.push(path);
-    let inner = |id, name: &str| Path {
+    let inner = |id, name: &str| FieldPath {
         id,
         full: format!("{full}.{name}"),
         short: format!("{short}.{name}"),
@@ -92,9 +97,9 @@ pub fn position<'n>(
 /// # Errors
 /// As [`position`].
 pub fn find<'p, 's>(
-    paths: &'p [Path<'s>],
+    paths: &'p [FieldPath<'s>],
     name: &str,
     clause: &str,
-) -> Result<&'p Path<'s>, Failure> {
+) -> Result<&'p FieldPath<'s>, Failure> {
     position(paths.iter().map(|path| path.full.as_str()), name, clause).map(|at| &paths[at])
 }

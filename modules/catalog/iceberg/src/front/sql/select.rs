@@ -7,7 +7,7 @@ use quorate_guest::{
 use quorate_sql::ObjectPrivilege;
 
 use super::columns::comment;
-use super::history::{MetadataTable, Subject};
+use super::history::{HistoryScan, MetadataTable};
 use super::list::table_type;
 use super::walk::{Rows, Visited, Walk};
 use super::{column_search, names, warehouse};
@@ -20,7 +20,7 @@ use crate::shared::sql::table_rows::{TableRow, number, schema_row, view_row};
 use crate::shared::sql::{filter, relations};
 use crate::state::access_of;
 use crate::state::branches::Branched;
-use crate::state::history::rows::Totals;
+use crate::state::history::rows::TableTotals;
 use crate::state::keys;
 use crate::state::model::{Kind, Warehouse};
 use crate::state::moments::shown::Shown;
@@ -136,8 +136,8 @@ pub fn scan(
             let table = &keys::object(store, namespace.id, name).ok_or_else(missing)?;
             access.check(ObjectPrivilege::Select, table.securable(warehouse.id), name)?;
             let past = shown.as_ref().map(|shown| &shown.past);
-            let subject = Subject { store, past, table, cursor, inherited: None };
-            (found.page)(&branched.iter().fold(subject, Subject::on_branch))
+            let subject = HistoryScan { store, past, table, cursor, inherited: None };
+            (found.page)(&branched.iter().fold(subject, HistoryScan::on_branch))
         }
     }
 }
@@ -209,7 +209,7 @@ fn views(visited: &Visited<'_>, rows: &mut Vec<Row>) {
 
 fn versions(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     let Some(object) = visited.object() else { return };
-    let totals = Totals::of(visited.store, &object);
+    let totals = TableTotals::of(visited.store, &object);
     rows.push(vec![
         visited.schema.into(),
         visited.name().into(),

@@ -13,7 +13,7 @@ use crate::shared::names::{INFORMATION_SCHEMA, Name};
 use crate::shared::sql::filter::{Budget, Wanted};
 use crate::shared::sql::page::{Page, Position, Row};
 use crate::shared::sql::relations::{self, Relation};
-use crate::state::history::rows::Totals;
+use crate::state::history::rows::TableTotals;
 use crate::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
 use crate::state::model::{Definition, Entry, Namespace, Object, Warehouse};
 
@@ -81,8 +81,8 @@ impl Visited<'_> {
     }
 
     /// Returns the size of a table, which is unknown before its first snapshot.
-    pub fn totals(&self, object: &Object) -> Totals {
-        object.current.map(|_| Totals::of(self.store, object)).unwrap_or_default()
+    pub fn totals(&self, object: &Object) -> TableTotals {
+        object.current.map(|_| TableTotals::of(self.store, object)).unwrap_or_default()
     }
 }
 

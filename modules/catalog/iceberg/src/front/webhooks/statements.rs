@@ -14,7 +14,7 @@ use crate::shared::sql::Scope;
 use crate::state::maintenance::SECOND_US;
 use crate::state::rules::bindings::locate;
 use crate::state::webhooks::filter::{ACTIONS, Filter};
-use crate::state::webhooks::{Report, Step, Subscription, WEBHOOKS, WebhookCommand};
+use crate::state::webhooks::{DeliveryReport, Subscription, WEBHOOKS, WebhookCommand, WebhookStep};
 
 /// The length of the name of a webhook or receiver, in bytes.
 const NAME_BYTES_MAX: usize = 64;
@@ -27,8 +27,8 @@ const PATIENCE_US: u64 = 3 * SECOND_US;
 const NO_LAKE: &str =
     "Webhooks need an Iceberg catalog: name one, without a branch or point in time";
 
-type Evaluated = Result<Evaluation<WebhookCommand>, Failure>;
-type Evaluate = fn(&Scope<'_>, &mut Tokens<'_>) -> Evaluated;
+type WebhookEvaluation = Result<Evaluation<WebhookCommand>, Failure>;
+type Evaluate = fn(&Scope<'_>, &mut Tokens<'_>) -> WebhookEvaluation;
 
 /// Returns the forms, for the description of the module.
 pub fn forms() -> impl Iterator<Item = StatementKind> {
@@ -38,7 +38,7 @@ pub fn forms() -> impl Iterator<Item = StatementKind> {
 }
 
 /// Evaluates a statement about webhooks. Returns `None` for any other.
-pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
+pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<WebhookEvaluation> {
     let all: [(&str, Evaluate); 7] = [
         ("CREATE WEBHOOK", create),
         ("DROP WEBHOOK", remove),
@@ -53,7 +53,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<Evaluated> {
     Some(evaluate(scope, tokens))
 }
 
-fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let (may_exist, name) = (tokens.accept("IF NOT EXISTS"), webhook_name(tokens)?);
     tokens.expect("ON")?;
     let mut filter = place(scope, tokens)?;
@@ -77,7 +77,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
         && WEBHOOKS
             .get(scope.store, &name)
             .is_some_and(|it| it.subscription.is_like(&subscription));
-    match log(scope, tokens, &name, Step::Create { subscription }) {
+    match log(scope, tokens, &name, WebhookStep::Create { subscription }) {
         Ok(command) => {
             continue_with(scope.store, &format!("AWAIT WEBHOOK '{name}'"));
             Ok(command)
@@ -124,19 +124,19 @@ fn action(tokens: &mut Tokens<'_>) -> Result<String, Failure> {
     }
 }
 
-fn remove(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn remove(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let (may_lack, name) = (tokens.accept("IF EXISTS"), webhook_name(tokens)?);
-    log(scope, tokens, &name, Step::Drop)
+    log(scope, tokens, &name, WebhookStep::Drop)
         .or_else(|why| noted_if(may_lack && errors::NOT_FOUND.is(&why), why).map(Evaluation::Reply))
 }
 
-fn show(_: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn show(_: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     tokens.end()?;
     Ok(Evaluation::Listing(Listing::new(relation::describe().name, relation::columns().0)))
 }
 
 /// Ends `CREATE WEBHOOK` with a warning if no worker can use the receiver.
-fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let name = webhook_name(tokens)?;
     tokens.end()?;
     let found = WEBHOOKS.get(scope.store, &name).filter(|it| manages(&scope.access(), it));
@@ -152,14 +152,14 @@ fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
     Ok(Evaluation::Reply(reply))
 }
 
-fn claim(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn claim(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let (name, version) = (webhook_name(tokens)?, number(tokens, "VERSION")?);
     tokens.expect("WORKER")?;
     let worker = cut(&tokens.string()?);
-    log(scope, tokens, &name, Step::Claim { version, worker })
+    log(scope, tokens, &name, WebhookStep::Claim { version, worker })
 }
 
-fn read(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn read(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let (name, lease) = (webhook_name(tokens)?, number(tokens, "LEASE")?);
     tokens.expect("ROLES")?;
     let roles = Vec::from_iter(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, ())))?.into_keys());
@@ -168,19 +168,24 @@ fn read(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
     events::read(scope, (&name, &webhook), &roles).map(Evaluation::Reply)
 }
 
-fn finish(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Evaluated {
+fn finish(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let (name, lease) = (webhook_name(tokens)?, number(tokens, "LEASE")?);
-    let report = Report {
+    let report = DeliveryReport {
         cursor: number(tokens, "AT")?,
         delivered: number(tokens, "DELIVERED")?,
         gaps: number(tokens, "GAPS")?,
         failure: if tokens.accept("FAILED") { Some(cut(&tokens.string()?)) } else { None },
     };
-    log(scope, tokens, &name, Step::Finish { lease, report })
+    log(scope, tokens, &name, WebhookStep::Finish { lease, report })
 }
 
 /// Ends a statement, and returns its command unless the command would fail or change nothing.
-fn log(scope: &Scope<'_>, tokens: &mut Tokens<'_>, name: &str, step: Step) -> Evaluated {
+fn log(
+    scope: &Scope<'_>,
+    tokens: &mut Tokens<'_>,
+    name: &str,
+    step: WebhookStep,
+) -> WebhookEvaluation {
     tokens.end()?;
     let (name, generation) = (name.to_owned(), generation(scope.store));
     let (command, mut draft) = (WebhookCommand { name, generation, step }, Draft::new(scope.store));

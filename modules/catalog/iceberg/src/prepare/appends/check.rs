@@ -30,7 +30,7 @@ const COUNTED_TABLES_MAX: usize = DOCUMENTS_MAX / (4 * LISTS_MAX);
 
 /// The findings in the lists of a commit.
 #[derive(Default)]
-pub(crate) struct Checked {
+pub(crate) struct CheckedLists {
     /// `None` if the commit has no append, or if the check is off.
     pub appended: Option<Appended>,
     /// [`Deletes::listed`], by snapshot.
@@ -133,7 +133,7 @@ impl Appends<'_> {
         commit: &Commit<'_>,
         old: &Table<'_>,
         new: &Table<'_>,
-    ) -> Result<Checked, Halt> {
+    ) -> Result<CheckedLists, Halt> {
         let added = if self.is_checking { commit.valid_snapshots() } else { Vec::new() };
         let suspects = self.suspects(commit);
         let (mut lists, mut appended) = (self.lists(added.len(), suspects.len()), None::<Appended>);
@@ -173,7 +173,7 @@ impl Appends<'_> {
         let deletes = deletes.collect();
         self.put_off(lists.files.need_all())?;
         self.put_off(self.need(suspects.iter().filter(|one| !lists.files.awaits(&one.url))))?;
-        Ok(Checked { appended, deletes })
+        Ok(CheckedLists { appended, deletes })
     }
 }
 

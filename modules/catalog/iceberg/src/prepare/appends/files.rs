@@ -10,7 +10,7 @@ use super::Halt;
 use crate::format::refusal::{Reason, Refusal};
 use crate::prepare::Scope;
 use crate::state::model::Object;
-use crate::state::owners::path_owners::{Located, PathOwner, PathOwners};
+use crate::state::owners::path_owners::{LocatedFile, PathOwner, PathOwners};
 
 /// The maximum size of one file, in bytes. Java's library ends a manifest at 8 MiB.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -45,7 +45,7 @@ impl<'a> Files<'a> {
     pub fn own(&self, location: &str) -> Option<String> {
         let path_owners =
             self.path_owners.get_or_init(|| PathOwners::of_table(self.scope.store, self.object));
-        let Located { url, owner } = path_owners.locate(location)?;
+        let LocatedFile { url, owner } = path_owners.locate(location)?;
         match owner {
             PathOwner::Exclusive | PathOwner::Inherited => {
                 (url != self.object.metadata.normal()).then_some(url)

@@ -16,17 +16,17 @@ use crate::prepare::{Documents, Scope};
 use crate::shared::draft::Draft;
 use crate::state::keys::{self, RECENT};
 use crate::state::merge::edits;
-use crate::state::merge::plan::{Item, Step, Subject};
-use crate::state::publication::{Edit, PortableChange};
-use crate::state::restore::plan::parts::Pass;
+use crate::state::merge::plan::{ChangedObject, MergeStep, MergeSubject};
+use crate::state::publication::{PortableChange, PublicationEdit};
+use crate::state::restore::plan::parts::RestorePass;
 
 /// The size of the lists and manifests that several tables of a batch decode, in bytes.
 const MANIFEST_BYTES_MAX: u64 = 32 << 20;
 
 /// The result for one step.
 #[derive(Default)]
-pub struct Ready {
-    pub edits: Vec<Edit>,
+pub struct PreparedMergeStep {
+    pub edits: Vec<PublicationEdit>,
     pub documents: Documents,
     /// The names of the parts of a document that change.
     pub parts: Vec<&'static str>,
@@ -35,16 +35,16 @@ pub struct Ready {
 }
 
 /// The results for the first steps, or the need to read files.
-pub enum Batch {
+pub enum MergeBatch {
     /// The host must read these files. The batch will have at most `reached` steps.
     Read { locations: Vec<String>, reached: usize },
     /// The results, in the order of the steps.
-    Made(Vec<Result<Ready, Refusal>>),
+    Made(Vec<Result<PreparedMergeStep, Refusal>>),
 }
 
 /// The share of a request that the tables of a batch have taken.
 #[derive(Default)]
-struct Load {
+struct BatchUsage {
     tables: usize,
     snapshots: u64,
     /// The estimated number of reads, and the number of writes.
@@ -55,29 +55,36 @@ struct Load {
     unread: BTreeSet<String>,
 }
 
-impl Load {
+impl BatchUsage {
     /// Notes that a step needs these files first.
-    fn read(&mut self, scope: &Scope<'_>, wanted: Vec<String>) -> Result<Ready, Refusal> {
+    fn read(
+        &mut self,
+        scope: &Scope<'_>,
+        wanted: Vec<String>,
+    ) -> Result<PreparedMergeStep, Refusal> {
         let reads_max = if self.tables == 1 { READS_MAX } else { DOCUMENTS_MAX };
         fits(scope.documents.len() + self.unread.len() + wanted.len() <= reads_max)?;
         self.unread.extend(wanted);
-        Ok(Ready::default())
+        Ok(PreparedMergeStep::default())
     }
 }
 
 impl Merger<'_> {
     /// Prepares the first of the steps, and at least one. `store` has the results of earlier steps.
-    pub fn batch(&self, store: &dyn ReadStore, steps: &[Step]) -> Batch {
+    pub fn batch(&self, store: &dyn ReadStore, steps: &[MergeStep]) -> MergeBatch {
         let (mut draft, mut random) = (Draft::new(store), self.scope.random());
         let manifests = self.scope.documents.iter().filter(|one| one.location.ends_with(".avro"));
         let bytes = manifests.filter_map(|one| parts::size(self.scope.store, &one.location)).sum();
-        let (mut load, mut made) = (Load { bytes, ..Load::default() }, Vec::new());
+        let (mut load, mut made) = (BatchUsage { bytes, ..BatchUsage::default() }, Vec::new());
         for step in steps {
-            let plain = || Ready { edits: edits::of(step, None), ..Ready::default() };
+            let plain = || PreparedMergeStep {
+                edits: edits::of(step, None),
+                ..PreparedMergeStep::default()
+            };
             let result = if let Some(why) = &step.conflict {
                 Err(Refusal::new(Reason::Conflict, why))
-            } else if let Subject::Database(database) = &step.subject {
-                let ready = Ready { warnings: database.warnings.clone(), ..plain() };
+            } else if let MergeSubject::Database(database) = &step.subject {
+                let ready = PreparedMergeStep { warnings: database.warnings.clone(), ..plain() };
                 if database.now.is_none() {
                     // New tables need the folder and the rules. The command judges the creation.
                     _ = rehearse(self.scope.context, &mut draft, self.warehouse.id, &ready.edits);
@@ -86,7 +93,8 @@ impl Merger<'_> {
             } else if let Some(item) = step.merge_step() {
                 let scope = Scope { store: &draft, ..*self.scope };
                 self.table_merge(&scope, (step, item), &mut load, &mut random)
-            } else if let Some(item) = step.item().filter(|_| step.at.pass == Pass::Arrivals) {
+            } else if let Some(item) = step.item().filter(|_| step.at.pass == RestorePass::Arrivals)
+            {
                 self.arrival(&Scope { store: &draft, ..*self.scope }, (step, item), &mut load)
             } else {
                 Ok(plain())
@@ -98,8 +106,10 @@ impl Merger<'_> {
             made.push(result);
         }
         match load.unread.is_empty() {
-            true => Batch::Made(made),
-            false => Batch::Read { locations: Vec::from_iter(load.unread), reached: made.len() },
+            true => MergeBatch::Made(made),
+            false => {
+                MergeBatch::Read { locations: Vec::from_iter(load.unread), reached: made.len() }
+            }
         }
     }
 
@@ -107,9 +117,9 @@ impl Merger<'_> {
     fn arrival(
         &self,
         scope: &Scope<'_>,
-        (step, item): (&Step, &Item),
-        load: &mut Load,
-    ) -> Result<Ready, Refusal> {
+        (step, item): (&MergeStep, &ChangedObject),
+        load: &mut BatchUsage,
+    ) -> Result<PreparedMergeStep, Refusal> {
         let to = keys::namespace_id(scope.store, self.warehouse.id, &item.placed().levels);
         let inspected = item.lake.as_ref().zip(to).map(|(at, to)| scope.inspect(&at.object, to));
         let mut edits = edits::of(step, None);
@@ -120,9 +130,9 @@ impl Merger<'_> {
                     inspected.flatten().map(|it| PortableChange::Inspected(Box::new(it.findings)));
                 edits.splice(
                     0..0,
-                    portable.map(|portable| Edit { heading: step.heading(), portable }),
+                    portable.map(|portable| PublicationEdit { heading: step.heading(), portable }),
                 );
-                Ok(Ready { edits, ..Ready::default() })
+                Ok(PreparedMergeStep { edits, ..PreparedMergeStep::default() })
             }
             Err(Halt::Read(wanted)) => load.read(scope, wanted),
             Err(Halt::Refused(why)) => Err(why),
@@ -134,10 +144,10 @@ impl Merger<'_> {
     fn table_merge(
         &self,
         scope: &Scope<'_>,
-        (step, item): (&Step, &Item),
-        load: &mut Load,
+        (step, item): (&MergeStep, &ChangedObject),
+        load: &mut BatchUsage,
         random: &mut Random,
-    ) -> Result<Ready, Refusal> {
+    ) -> Result<PreparedMergeStep, Refusal> {
         let Self { warehouse, branch, with_appends, .. } = *self;
         let fork = item.fork.as_ref().expect("a written object exists on the branch");
         let place;
@@ -168,7 +178,13 @@ impl Merger<'_> {
                 let MergedTable { swap, documents, parts, renamed, warnings } = *merged_table;
                 load.writes += documents.len();
                 fits(load.writes <= DOCUMENTS_MAX)?;
-                Ok(Ready { edits: edits::of(step, swap), documents, parts, renamed, warnings })
+                Ok(PreparedMergeStep {
+                    edits: edits::of(step, swap),
+                    documents,
+                    parts,
+                    renamed,
+                    warnings,
+                })
             }
         }
     }

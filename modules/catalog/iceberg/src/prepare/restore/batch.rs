@@ -22,7 +22,7 @@ pub(crate) const SNAPSHOTS_MAX: u64 = 16_000;
 const BYTES_MAX: usize = 600_000;
 
 /// The result for one object.
-pub struct Ready {
+pub struct PreparedRestoreItem {
     /// The draft.
     pub rewound: Rewound,
     /// The new document with its location.
@@ -32,15 +32,20 @@ pub struct Ready {
 }
 
 /// The results for the first objects, or the need to read documents.
-pub enum Batch {
+pub enum RestoreBatch {
     /// The host must read these documents.
     Read(Vec<String>),
     /// The results, in the order of the objects.
-    Made(Vec<Result<Ready, Refusal>>),
+    Made(Vec<Result<PreparedRestoreItem, Refusal>>),
 }
 
 /// Prepares the first of the objects, and at least one.
-pub fn prepare(scope: &Scope<'_>, warehouse: &Warehouse, lsn: u64, pending: &[&Item]) -> Batch {
+pub fn prepare(
+    scope: &Scope<'_>,
+    warehouse: &Warehouse,
+    lsn: u64,
+    pending: &[&Item],
+) -> RestoreBatch {
     let (mut snapshots, mut reads, mut chosen) = (0, 0, Vec::new());
     let mut unread = BTreeSet::new();
     for item in pending {
@@ -59,7 +64,7 @@ pub fn prepare(scope: &Scope<'_>, warehouse: &Warehouse, lsn: u64, pending: &[&I
         chosen.push((item, then, source, has_files));
     }
     if !unread.is_empty() {
-        return Batch::Read(unread.into_iter().collect());
+        return RestoreBatch::Read(unread.into_iter().collect());
     }
     let past = Past::new(scope.store, warehouse.id, lsn);
     let (mut made, mut bytes) = (Vec::new(), 0);
@@ -72,7 +77,7 @@ pub fn prepare(scope: &Scope<'_>, warehouse: &Warehouse, lsn: u64, pending: &[&I
             let (swap, document) = document.unzip();
             let location = swap.as_ref().map(|swap| swap.metadata.location.clone());
             let rewound = Rewound { id: now.id, version: now.version, swap, warnings };
-            Ready { rewound, document: location.zip(document), parts }
+            PreparedRestoreItem { rewound, document: location.zip(document), parts }
         });
         bytes += ready.as_ref().map_or(0, |ready| ready.rewound.pack().len());
         if bytes > BYTES_MAX && !made.is_empty() {
@@ -80,7 +85,7 @@ pub fn prepare(scope: &Scope<'_>, warehouse: &Warehouse, lsn: u64, pending: &[&I
         }
         made.push(ready);
     }
-    Batch::Made(made)
+    RestoreBatch::Made(made)
 }
 
 /// Returns the probe for the files of an object at the moment.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quorate_guest::requests::generation;
 use quorate_guest::{Codec, Evaluation, Then, Writing};
 
-use super::batch::{self, Batch, Ready};
+use super::batch::{self, PreparedRestoreItem, RestoreBatch};
 use crate::apply::restore::large::{FailedStep, run};
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
@@ -14,10 +14,10 @@ use crate::shared::draft::Draft;
 use crate::state::keys::OBJECT_NAMES;
 use crate::state::model::Warehouse;
 use crate::state::publication::layer::Layered;
-use crate::state::publication::lease::Lease;
-use crate::state::restore::large::{Large, LargeStep, Stage, Tally, step_size};
+use crate::state::publication::lease::PublicationLease;
+use crate::state::restore::large::{Large, LargeStep, RestoreTally, Stage, step_size};
 use crate::state::restore::plan::Plan;
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::{CHANGED_MAX, answer, edits};
 
 /// The number of objects that one step changes.
@@ -63,22 +63,22 @@ pub fn next(
 ) -> Result<Evaluation<LargeStep>, FailedStep> {
     let attempt = |stage| judged(scope, Some(warehouse), LargeStep { number, stage });
     let size = match from.pass {
-        Pass::End => {
+        RestorePass::End => {
             let generation = generation(scope.store);
             return attempt(Stage::Publish { generation }).map(Evaluation::Write);
         }
-        Pass::Survey => CHANGED_MAX,
+        RestorePass::Survey => CHANGED_MAX,
         _ => step_size(warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX),
     };
-    let covers = Lease::of(scope.store, number).covers;
+    let covers = PublicationLease::of(scope.store, number).covers;
     let (mut plan, mut to) = Plan::part(scope.store, restore, covers, *from, size);
     plan.check(&scope.access())?;
     check_emptied(scope, number, &plan)?;
-    let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != Pass::Survey);
+    let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != RestorePass::Survey);
     let (pending, mut made) = (Vec::from_iter(pending), BTreeMap::new());
     let results = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
-        Batch::Read(locations) => return Ok(Evaluation::Read(locations)),
-        Batch::Made(results) => results,
+        RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
+        RestoreBatch::Made(results) => results,
     };
     for (item, ready) in pending.iter().zip(results) {
         made.insert(item.id(), ready.map_err(|why| item.refusal(why.reason, &why.message))?);
@@ -113,9 +113,10 @@ fn check_emptied(scope: &Scope<'_>, number: u64, plan: &Plan) -> Result<(), Refu
 }
 
 /// Returns the command for a part. `made` has the documents of its objects.
-fn stage(plan: &Plan, made: &BTreeMap<u64, Ready>, [from, to]: [Cursor; 2]) -> Stage {
+fn stage(plan: &Plan, made: &BTreeMap<u64, PreparedRestoreItem>, [from, to]: [Cursor; 2]) -> Stage {
     let mut drafts = made.iter().map(|(id, ready)| (*id, ready.rewound.clone())).collect();
-    let mut tally = Tally { warnings: plan.all_warnings(&drafts), ..Tally::default() };
+    let mut tally =
+        RestoreTally { warnings: plan.all_warnings(&drafts), ..RestoreTally::default() };
     tally.left_out = answer::cut(&mut tally.warnings);
     let databases = plan.databases.iter().filter_map(|it| edits::of_database(plan.warehouse, it));
     let mut edits: Vec<_> = databases.collect();
@@ -124,11 +125,11 @@ fn stage(plan: &Plan, made: &BTreeMap<u64, Ready>, [from, to]: [Cursor; 2]) -> S
         let swap = drafts.remove(&item.id()).and_then(|rewound| rewound.swap);
         // A renamed object is in two passes, and counts in the second.
         let (own, counts) = match from.pass {
-            Pass::InPlace => (edits::in_place(item, swap), !item.is_renamed()),
-            Pass::Arrivals => (edits::arrival(plan.warehouse, item, swap), true),
+            RestorePass::InPlace => (edits::in_place(item, swap), !item.is_renamed()),
+            RestorePass::Arrivals => (edits::arrival(plan.warehouse, item, swap), true),
             _ => (Vec::new(), false),
         };
-        tally.found += u64::from(from.pass == Pass::Survey);
+        tally.found += u64::from(from.pass == RestorePass::Survey);
         tally.prepared += u64::from(counts);
         tally.changed += u64::from(counts && !own.is_empty());
         edits.extend(own);

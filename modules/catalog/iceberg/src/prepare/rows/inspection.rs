@@ -23,14 +23,14 @@ const STEPS_MAX: usize = 10_000;
 const DELETED_PATH: [i64; 2] = [2_147_483_546, 2_147_483_646];
 
 /// The operations of some snapshots by id.
-type Steps = BTreeMap<i64, String>;
+type SnapshotOperations = BTreeMap<i64, String>;
 
 /// A move of `main` that may bring rows.
 pub struct Inspection {
     /// The lists of the new head and of any old head. `None` if a head has no plain list.
     lists: Option<Vec<String>>,
     /// The snapshots after the old head, if the new head descends from the old head.
-    steps: Option<Steps>,
+    steps: Option<SnapshotOperations>,
 }
 
 /// The manifests in which two snapshots differ.
@@ -56,8 +56,8 @@ struct Excuses {
 }
 
 /// Returns the snapshots after `from` up to `to`, if `to` descends from `from`.
-fn steps(table: &Table<'_>, from: i64, mut to: i64) -> Result<Option<Steps>, Cold> {
-    let mut steps = Steps::new();
+fn steps(table: &Table<'_>, from: i64, mut to: i64) -> Result<Option<SnapshotOperations>, Cold> {
+    let mut steps = SnapshotOperations::new();
     for _ in 0..=STEPS_MAX {
         if to == from {
             return Ok(Some(steps));
@@ -105,7 +105,7 @@ impl Inspection {
         groups: &[Vec<Test>; N],
         described: Option<&'l [Leaf]>,
     ) -> Result<([Verdict; N], Statistics<'l>), Halt> {
-        let mut report = Report::new(groups, described.unwrap_or_default());
+        let mut report = InspectionReport::new(groups, described.unwrap_or_default());
         if described.is_none() && groups.iter().all(Vec::is_empty) {
             return Ok(report.finish());
         }
@@ -126,7 +126,7 @@ impl Inspection {
         if is_broken && !deletes.is_empty() || (is_broken || is_folded) && !gone.is_empty() {
             manifest_reader.fetch(sized(deletes).chain(sized(gone)))?;
             let excuses = Excuses::read(manifest_reader, &difference, groups);
-            report = Report::new(groups, described.unwrap_or_default());
+            report = InspectionReport::new(groups, described.unwrap_or_default());
             self.read(manifest_reader, data, &excuses, &mut report);
         }
         Ok(report.finish())
@@ -157,7 +157,7 @@ impl Inspection {
         manifest_reader: &mut ManifestReader<'_>,
         manifests: &[Entry],
         excuses: &Excuses,
-        report: &mut Report<'_, '_, N>,
+        report: &mut InspectionReport<'_, '_, N>,
     ) {
         let tested = report.groups.iter().flatten().map(|test| test.leaf.id);
         let columns = tested.chain(report.statistics.columns.iter().map(|it| it.0.id)).collect();
@@ -182,13 +182,13 @@ impl Inspection {
 }
 
 /// The results for the files so far.
-struct Report<'t, 'l, const N: usize> {
+struct InspectionReport<'t, 'l, const N: usize> {
     groups: &'t [Vec<Test>; N],
     verdicts: [Verdict; N],
     statistics: Statistics<'l>,
 }
 
-impl<'t, 'l, const N: usize> Report<'t, 'l, N> {
+impl<'t, 'l, const N: usize> InspectionReport<'t, 'l, N> {
     fn new(groups: &'t [Vec<Test>; N], described: &'l [Leaf]) -> Self {
         let verdicts = [const { Verdict::Holds }; N];
         Self { groups, verdicts, statistics: Statistics::new(described) }

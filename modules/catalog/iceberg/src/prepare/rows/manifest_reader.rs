@@ -18,7 +18,7 @@ use crate::format::rows::short;
 use crate::prepare::Scope;
 use crate::prepare::appends::{DOCUMENTS_MAX, FILE_BYTES_MAX, Halt};
 use crate::prepare::foreign::named_folders;
-use crate::state::owners::path_owners::{Located, PathOwner, PathOwners};
+use crate::state::owners::path_owners::{LocatedFile, PathOwner, PathOwners};
 use crate::state::readable::reads_all;
 
 /// The number of documents that the host reads for a request, if all but a few are optional. Some
@@ -56,7 +56,7 @@ pub(in crate::prepare) struct ManifestReader<'a> {
     budget: Budget,
     kept_bytes: usize,
     /// By location, each fetched file, or the reason why the file is not read.
-    fetched: BTreeMap<String, Result<Located, &'static str>>,
+    fetched: BTreeMap<String, Result<LocatedFile, &'static str>>,
     bypasses_cache: bool,
     /// True if a file has been decoded without an error.
     pub has_decoded: bool,
@@ -121,7 +121,7 @@ impl<'a> ManifestReader<'a> {
 
     /// Returns a file if it may be the table's. A verdict must tell nothing about another table,
     /// whose folder the new document may name.
-    fn own(&self, location: &str) -> Option<Located> {
+    fn own(&self, location: &str) -> Option<LocatedFile> {
         let file = self.path_owners.locate(location)?;
         let is_read = match file.owner {
             PathOwner::Exclusive | PathOwner::Inherited => true,
@@ -133,7 +133,7 @@ impl<'a> ManifestReader<'a> {
         (is_read && is_in(&file.url, &self.change.warehouse.location)).then_some(file)
     }
 
-    fn admit(&mut self, location: &str, bytes: u64) -> Result<Located, &'static str> {
+    fn admit(&mut self, location: &str, bytes: u64) -> Result<LocatedFile, &'static str> {
         if self.count == 0 || bytes > self.bytes.min(FILE_BYTES_MAX) {
             return Err(
                 "is beyond what one request reads. Commit fewer files or tables at once, or \
@@ -157,7 +157,7 @@ impl<'a> ManifestReader<'a> {
         for (location, bytes) in files {
             if !self.fetched.contains_key(location) {
                 let admitted = self.admit(location, bytes.map_or(0, i64::unsigned_abs));
-                if let (Ok(Located { url, .. }), Some(bytes @ 1..)) = (&admitted, bytes) {
+                if let (Ok(LocatedFile { url, .. }), Some(bytes @ 1..)) = (&admitted, bytes) {
                     limits.insert(url.clone(), bytes.unsigned_abs() + SLACK_BYTES);
                 }
                 self.fetched.insert(location.clone(), admitted);
@@ -218,7 +218,7 @@ impl<'a> ManifestReader<'a> {
         let mut doubtful = None;
         let mut is_store_slow = false;
         for location in locations {
-            let Ok(Located { url, .. }) = &self.fetched[location] else { continue };
+            let Ok(LocatedFile { url, .. }) = &self.fetched[location] else { continue };
             let is_absent = self.made(url).is_none() && parts::size(store, url).is_none();
             let was_read_again = counts.get(url.as_str()) > Some(&1);
             if (is_absent && was_read_again) || self.torn.contains(location) {

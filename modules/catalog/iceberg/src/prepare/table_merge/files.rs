@@ -9,7 +9,7 @@ use quorate_avro::lists;
 use quorate_avro::manifests::{self, DELETED};
 use quorate_sql::ObjectPrivilege;
 
-use super::{Onto, Stop, TableMerge};
+use super::{MergeInterruption, Onto, TableMerge};
 use crate::format::appends::name_of;
 use crate::format::folders;
 use crate::format::metadata::{Error, Table};
@@ -33,7 +33,7 @@ const PATH_BYTES_MAX: usize = 2048;
 const INHERITED_MAX: usize = 500_000;
 
 /// A list or a manifest.
-struct Source {
+struct ManifestSource {
     path: String,
     bytes: Option<i64>,
     /// True if a branch or tag of the table has it.
@@ -42,7 +42,7 @@ struct Source {
 
 /// The files so far that are not in the table's own folders.
 #[derive(Default)]
-struct Found {
+struct OutsideFiles {
     foreign: Option<String>,
     /// The first file outside of all folders, and the number of these.
     outside: Option<(String, u64)>,
@@ -50,7 +50,7 @@ struct Found {
     doubt: Option<(String, bool)>,
 }
 
-impl Found {
+impl OutsideFiles {
     fn add(&mut self, path: &str, owner: PathOwner, is_current: bool) {
         match owner {
             PathOwner::Exclusive
@@ -76,8 +76,8 @@ impl Scope<'_> {
         &self,
         table_merge: &TableMerge<'_>,
         change: &RowChange<'_>,
-    ) -> Result<Vec<String>, Stop> {
-        let mut found = Found::default();
+    ) -> Result<Vec<String>, MergeInterruption> {
+        let mut found = OutsideFiles::default();
         let (lists, parents) = snapshots(change, &mut found)?;
         if lists.is_empty() && found.doubt.is_none() {
             return Ok(Vec::new());
@@ -89,7 +89,7 @@ impl Scope<'_> {
         let (new, mut gone) = difference(manifest_reader, (&lists, &parents), &mut found);
         manifest_reader.fetch(sized(&new))?;
         let mut inherited = BTreeSet::new();
-        let (mut all, mut has_others) = (Found::default(), false);
+        let (mut all, mut has_others) = (OutsideFiles::default(), false);
         visit(manifest_reader, &new, &mut all, |path, _, _| {
             has_others |= path_owners.of_file(path) > PathOwner::Shared
         });
@@ -104,7 +104,7 @@ impl Scope<'_> {
             // A manifest that an engine has rewritten names the older files too.
             gone.retain(|one| path_owners.of_file(&one.path) <= PathOwner::Shared);
             manifest_reader.fetch(sized(&gone))?;
-            visit(manifest_reader, &gone, &mut Found::default(), |path, _, _| {
+            visit(manifest_reader, &gone, &mut OutsideFiles::default(), |path, _, _| {
                 inherited.extend((inherited.len() < INHERITED_MAX).then(|| name_of(path)));
             });
             visit(manifest_reader, &new, &mut found, |path, is_current, found| {
@@ -160,7 +160,7 @@ impl Scope<'_> {
         table_merge: &TableMerge<'_>,
         change: &RowChange<'_>,
         manifest_reader: &ManifestReader<'_>,
-        Found { foreign, outside, doubt }: Found,
+        OutsideFiles { foreign, outside, doubt }: OutsideFiles,
     ) -> Result<Vec<String>, Refusal> {
         let shows_folders = self.shows_folders(table_merge, change, manifest_reader);
         let shown = |path: &str| if shows_folders { short(path) } else { file_name(path) };
@@ -195,7 +195,7 @@ impl Scope<'_> {
     }
 }
 
-fn sized(all: &[Source]) -> impl Iterator<Item = (&String, Option<i64>)> {
+fn sized(all: &[ManifestSource]) -> impl Iterator<Item = (&String, Option<i64>)> {
     all.iter().map(|one| (&one.path, one.bytes))
 }
 
@@ -203,8 +203,8 @@ fn sized(all: &[Source]) -> impl Iterator<Item = (&String, Option<i64>)> {
 /// of the older snapshots that these continue. An append has the files of its parent.
 fn snapshots(
     change: &RowChange<'_>,
-    found: &mut Found,
-) -> Result<(Vec<Source>, Vec<Source>), Error> {
+    found: &mut OutsideFiles,
+) -> Result<(Vec<ManifestSource>, Vec<ManifestSource>), Error> {
     let RowChange { old, new, .. } = *change;
     let ids = |table: &Table<'_>| BTreeSet::from_iter(table.snapshots.iter().map(|one| one.id));
     let known = old.map(ids).unwrap_or_default();
@@ -225,22 +225,25 @@ fn snapshots(
         match one.list() {
             None => found.doubt("a snapshot is encrypted, or has no manifest list", is_current),
             Some(path) if lists.len() < LISTS_MAX => {
-                lists.push(Source { path, bytes: None, is_current })
+                lists.push(ManifestSource { path, bytes: None, is_current })
             }
             Some(_) => found.doubt("the branch has too many snapshots", is_current),
         }
     }
     let parents = parents.into_iter().filter_map(|id| new.list_of(id)).take(PARENTS_MAX);
-    Ok((lists, parents.map(|path| Source { path, bytes: None, is_current: false }).collect()))
+    Ok((
+        lists,
+        parents.map(|path| ManifestSource { path, bytes: None, is_current: false }).collect(),
+    ))
 }
 
 /// Returns the manifests that only the new lists have, and those that some new list lacks.
 fn difference(
     manifest_reader: &mut ManifestReader<'_>,
-    (new, old): (&[Source], &[Source]),
-    found: &mut Found,
-) -> (Vec<Source>, Vec<Source>) {
-    let mut read = |list: &Source, each: &mut dyn FnMut(&lists::Entry)| {
+    (new, old): (&[ManifestSource], &[ManifestSource]),
+    found: &mut OutsideFiles,
+) -> (Vec<ManifestSource>, Vec<ManifestSource>) {
+    let mut read = |list: &ManifestSource, each: &mut dyn FnMut(&lists::Entry)| {
         manifest_reader.decode(&list.path, |file, budget| {
             lists::read(file, budget, |entry| {
                 each(entry);
@@ -248,7 +251,8 @@ fn difference(
             })
         })
     };
-    let fits = |all: &[Source], path: &str| all.len() < READS_MAX && path.len() <= PATH_BYTES_MAX;
+    let fits =
+        |all: &[ManifestSource], path: &str| all.len() < READS_MAX && path.len() <= PATH_BYTES_MAX;
     // The number of new lists with each older manifest. That of an unreadable list counts as new.
     let mut older = BTreeMap::new();
     for list in old {
@@ -257,13 +261,17 @@ fn difference(
         });
     }
     let (mut added, mut gone, mut noted) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for list @ &Source { is_current, .. } in new {
+    for list @ &ManifestSource { is_current, .. } in new {
         let result = read(list, &mut |entry| match older.get_mut(&name_of(&entry.path)) {
             Some(count) => *count += 1,
             None if noted.contains(&entry.path) => {}
             None if fits(&added, &entry.path) => {
                 noted.insert(entry.path.clone());
-                added.push(Source { path: entry.path.clone(), bytes: entry.bytes, is_current });
+                added.push(ManifestSource {
+                    path: entry.path.clone(),
+                    bytes: entry.bytes,
+                    is_current,
+                });
             }
             None => found.doubt(
                 "the branch has too many new manifests. Compact the table there",
@@ -275,7 +283,7 @@ fn difference(
     for list in old.iter().filter(|_| older.values().any(|count| *count < new.len())) {
         _ = read(list, &mut |entry| {
             if older.get(&name_of(&entry.path)) < Some(&new.len()) && fits(&gone, &entry.path) {
-                gone.push(Source {
+                gone.push(ManifestSource {
                     path: entry.path.clone(),
                     bytes: entry.bytes,
                     is_current: false,
@@ -289,11 +297,11 @@ fn difference(
 /// Visits the live files in fetched manifests, whatever these say about their age and their rows.
 fn visit(
     manifest_reader: &mut ManifestReader<'_>,
-    all: &[Source],
-    found: &mut Found,
-    mut each: impl FnMut(&str, bool, &mut Found),
+    all: &[ManifestSource],
+    found: &mut OutsideFiles,
+    mut each: impl FnMut(&str, bool, &mut OutsideFiles),
 ) {
-    for &Source { ref path, is_current, .. } in all {
+    for &ManifestSource { ref path, is_current, .. } in all {
         let read = manifest_reader.decode(path, |content, budget| {
             manifests::read(content, budget, &BTreeSet::new(), |file| {
                 if file.status != Some(DELETED) {

@@ -6,7 +6,7 @@
 
 use quorate_guest::folders::{is_empty, survey};
 
-use super::{Onto, Stop, TableMerge};
+use super::{MergeInterruption, Onto, TableMerge};
 use crate::format::folders;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::rows::short;
@@ -26,7 +26,7 @@ impl Scope<'_> {
         change: &RowChange<'_>,
         manifest_reader: &ManifestReader<'_>,
         needed: impl Iterator<Item = &'f str>,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), MergeInterruption> {
         let Some(location) = manifest_reader.find_lost(needed.filter(|it| is_plain(it)))? else {
             return Ok(());
         };
@@ -45,7 +45,7 @@ impl Scope<'_> {
     }
 
     /// Returns whether an engine has written files of the table, or of the table that it replaces.
-    fn has_real_files(&self, table_merge: &TableMerge<'_>) -> Result<bool, Stop> {
+    fn has_real_files(&self, table_merge: &TableMerge<'_>) -> Result<bool, MergeInterruption> {
         let counts =
             COUNTS.get(&Branched::new(self.store, table_merge.branch), &table_merge.fork.id);
         if counts.is_some_and(|counts| counts.last.is_some()) {

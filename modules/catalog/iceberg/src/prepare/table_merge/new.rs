@@ -1,6 +1,6 @@
 //! The first document in the lake of a table or view that a branch has created.
 
-use super::{MergedTable, Stop, TableMerge};
+use super::{MergeInterruption, MergedTable, TableMerge};
 use crate::format::folders::empty_folders;
 use crate::format::metadata::properties::{GC, PATHS, is_guard};
 use crate::format::metadata::table_merge::kept_guards;
@@ -27,7 +27,7 @@ impl Scope<'_> {
         table_merge: &TableMerge<'_>,
         (place, replaced): (&Place, Option<&Object>),
         random: &mut Random,
-    ) -> Result<MergedTable, Stop> {
+    ) -> Result<MergedTable, MergeInterruption> {
         let fork = table_merge.fork;
         self.need_documents(&[fork])?;
         let json = self.content(fork)?;

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 
 use quorate_avro::lists::{self, Entry, Writer};
 
-use super::Stop;
+use super::MergeInterruption;
 use crate::format::folders;
 use crate::format::metadata::Table;
-use crate::format::metadata::table_merge::{Added, Replay, Route, Sides};
+use crate::format::metadata::table_merge::{Added, MergeDocuments, MergeRoute, Replay};
 use crate::format::random::Random;
 use crate::prepare::appends::list_header;
 use crate::prepare::rows::RowChange;
@@ -28,13 +28,14 @@ const LIST_BYTES_MAX: usize = 32 << 20;
 pub(super) fn write(
     scope: &Scope<'_>,
     (now, change): (&Object, &RowChange<'_>),
-    sides: Sides<'_, '_>,
+    sides: MergeDocuments<'_, '_>,
     replay: Replay,
     random: &mut Random,
-) -> Result<(Route, Documents), Stop> {
+) -> Result<(MergeRoute, Documents), MergeInterruption> {
     let (lake, manifest_reader) = (sides.lake, &mut ManifestReader::uncached(scope, change));
     manifest_reader.fetch(replay.lists.iter().flatten().map(|list| (list, None)))?;
-    let (manifests, gain) = new_manifests(manifest_reader, &replay).map_err(Stop::Conflict)?;
+    let (manifests, gain) =
+        new_manifests(manifest_reader, &replay).map_err(MergeInterruption::Conflict)?;
     manifest_reader.fetch(manifests.iter().map(|one| (&one.path, one.bytes)))?;
 
     let document = documents::location(change.warehouse, &now.location, &lake.properties, "");
@@ -49,7 +50,7 @@ pub(super) fn write(
         let copy = manifest_reader.decode(&old.path, |file, budget| {
             quorate_avro::replay::manifest(file, budget, sources, id, sync)
         });
-        let copy = copy.map_err(Stop::Conflict)?;
+        let copy = copy.map_err(MergeInterruption::Conflict)?;
         if copy.files == 0 {
             continue;
         }
@@ -73,10 +74,10 @@ pub(super) fn write(
     let stated = replay.rows.filter(|rows| *rows > 0).map(i128::from);
     if ![gain, stated].contains(&Some(added.rows.into())) {
         let why = "the manifests of the branch do not have the rows that its appends state";
-        return Err(Stop::Conflict(why.to_owned()));
+        return Err(MergeInterruption::Conflict(why.to_owned()));
     }
     let list = list(manifest_reader, (lake, &replay), entries, &mut added, random);
-    files.push((url, list.map_err(Stop::Conflict)?));
+    files.push((url, list.map_err(MergeInterruption::Conflict)?));
     Ok((sides.replayed(replay, &added)?, files))
 }
 

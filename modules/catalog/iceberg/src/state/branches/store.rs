@@ -15,7 +15,7 @@ use crate::shared::keys::tag;
 use crate::shared::names::fold;
 use crate::state::access_of;
 use crate::state::given::{TABLE_OVERRIDE, for_tables};
-use crate::state::history::notes::Note;
+use crate::state::history::notes::SnapshotNote;
 use crate::state::keys::{HISTORY, OBJECTS, WAREHOUSE_NAMES};
 use crate::state::model::{Commit, Definition, Object, Recent, Warehouse};
 use crate::state::moments::undo::{decoded, id_in};
@@ -89,7 +89,7 @@ impl<'a> Branched<'a> {
                 is_early(commit).then_some(value)
             }
             tag::SNAPSHOT_NOTES => {
-                let mut note: Note = decoded(&value);
+                let mut note: SnapshotNote = decoded(&value);
                 note.times.retain(|(lsn, _)| *lsn <= self.past.lsn);
                 Some(note.pack())
             }

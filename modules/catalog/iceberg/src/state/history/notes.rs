@@ -3,7 +3,7 @@
 //!
 //! | tag | key | value |
 //! |---|---|---|
-//! | 106 | history id, snapshot id | [`Note`] |
+//! | 106 | history id, snapshot id | [`SnapshotNote`] |
 //! | 107 | history id | [`Branches`] |
 
 use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
@@ -19,13 +19,13 @@ use crate::state::keys::SNAPSHOTS;
 use crate::state::model::Object;
 
 /// The notes on snapshots. A note ends with its snapshot.
-pub const NOTES: Table<(u64, i64), Note> = Table::new(tag::SNAPSHOT_NOTES);
+pub const NOTES: Table<(u64, i64), SnapshotNote> = Table::new(tag::SNAPSHOT_NOTES);
 /// The branches and tags of histories. A history that only earlier releases wrote has no row.
 pub const TABLE_REFS: Table<u64, Branches> = Table::new(tag::TABLE_REFS);
 
 /// The facts in which a snapshot differs from a plain append to `main`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Note {
+pub struct SnapshotNote {
     pub deleted: Deleted,
     /// True if the snapshot did not become current at its own time.
     pub is_staged: bool,
@@ -36,12 +36,12 @@ pub struct Note {
     /// For a [`Proven`] compaction: the last ancestor that is no such compaction.
     pub proven_from: Option<i64>,
 }
-versioned!(struct Note {
+versioned!(struct SnapshotNote {
     2 = { deleted, is_staged, times, rows_from, proven_from },
     was 1 = FirstNote,
 });
 
-/// A [`Note`] up to release 0.4.0.
+/// A [`SnapshotNote`] up to release 0.4.0.
 struct FirstNote {
     deleted: Deleted,
     is_staged: bool,
@@ -50,7 +50,7 @@ struct FirstNote {
 }
 codec!(struct FirstNote { deleted, is_staged, times, rows_from });
 
-impl From<FirstNote> for Note {
+impl From<FirstNote> for SnapshotNote {
     fn from(FirstNote { deleted, is_staged, times, rows_from }: FirstNote) -> Self {
         Self { deleted, is_staged, times, rows_from, proven_from: None }
     }
@@ -82,7 +82,7 @@ fn compacted(snapshot: &SnapshotSummary) -> Option<i64> {
     snapshot.parent_id.filter(|parent| *parent >= 0 && snapshot.operation == "replace")
 }
 
-/// Returns [`Note::rows_from`] of a compaction, and the id of any other snapshot.
+/// Returns [`SnapshotNote::rows_from`] of a compaction, and the id of any other snapshot.
 fn origin_of_rows(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
     NOTES.get(store, &(history, id)).and_then(|note| note.rows_from).unwrap_or(id)
 }
@@ -112,14 +112,14 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
         let rows_from = parent.map(|parent| origin_of_rows(store, history, parent));
         let proven = parent.filter(|_| summary.carries::<Proven>());
         let (deleted, times) = (counts.remove(&id).unwrap_or_default(), times.remove(&id));
-        let note = Note {
+        let note = SnapshotNote {
             deleted,
             is_staged: times.is_some(),
             times: stamped(times).collect(),
             rows_from,
             proven_from: proven.map(|parent| proven_origin(store, history, parent)),
         };
-        if note != Note::default() {
+        if note != SnapshotNote::default() {
             NOTES.put(store, &(history, id), &note);
         }
     }
@@ -127,7 +127,8 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
     times.keys().for_each(|id| _ = counts.entry(*id).or_default());
     for (id, deleted) in counts {
         if SNAPSHOTS.contains(store, &(history, id)) {
-            let mut note = Note { deleted, ..NOTES.get(store, &(history, id)).unwrap_or_default() };
+            let mut note =
+                SnapshotNote { deleted, ..NOTES.get(store, &(history, id)).unwrap_or_default() };
             note.times.extend(stamped(times.remove(&id)));
             note.times.drain(..note.times.len().saturating_sub(TIMES_MAX));
             NOTES.put(store, &(history, id), &note);

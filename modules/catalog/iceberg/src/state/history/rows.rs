@@ -129,14 +129,14 @@ pub fn of_commit(store: &dyn ReadStore, table: Option<&Object>, summary: &Summar
 
 /// The size of a table, as far as its writers have stated it.
 #[derive(Clone, Copy, Default)]
-pub struct Totals {
+pub struct TableTotals {
     pub rows: Option<u64>,
     /// False if the number of rows is an estimate, and `None` if there is no number.
     pub is_exact: Option<bool>,
     pub bytes: Option<u64>,
 }
 
-impl Totals {
+impl TableTotals {
     /// Returns the size of a table at its current snapshot. A view has none.
     pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
         match (object.kind, object.current) {

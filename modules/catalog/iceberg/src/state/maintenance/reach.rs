@@ -50,9 +50,9 @@ pub type Attempt = Option<(u64, u64)>;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Rounds {
     /// The last visit of all tables.
-    pub visit: Pass,
+    pub visit: CleanupPass,
     /// The last search for strays.
-    pub search: Pass,
+    pub search: CleanupPass,
     /// The folders with the metadata documents of strays.
     pub strays: BTreeMap<String, Attempt>,
 }
@@ -60,16 +60,16 @@ versioned!(struct Rounds { 1 = { visit, search, strays } });
 
 /// A pass over a whole warehouse.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Pass {
+pub struct CleanupPass {
     /// The time at which its task began. `None` if a change has outdated it.
     pub time_us: Option<u64>,
     outdated: Attempt,
 }
-codec!(struct Pass { time_us, outdated });
+codec!(struct CleanupPass { time_us, outdated });
 
 /// A finding of a clean.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Note {
+pub enum CleanupFinding {
     /// The worker has read these ids. Those with a [`version`] were confined at it.
     Confined(BTreeMap<u64, Option<u64>>),
     /// It has cleaned these tables. Those with true need a further visit.
@@ -84,7 +84,7 @@ pub enum Note {
     /// erasures.
     Swept(BTreeSet<u64>),
 }
-codec!(enum Note {
+codec!(enum CleanupFinding {
     0 = Confined(versions),
     1 = Cleaned(tables),
     2 = Strays(folders),
@@ -144,12 +144,12 @@ pub fn visit(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
 
 /// Lets the next scheduled clean visit all tables.
 pub fn visit_all(store: &mut dyn WriteStore, warehouse: u64) {
-    amend(store, warehouse, |rounds, running| rounds.visit = Pass::outdated(running));
+    amend(store, warehouse, |rounds, running| rounds.visit = CleanupPass::outdated(running));
 }
 
 /// Lets the next clean search the warehouse for strays.
 pub fn search_again(store: &mut dyn WriteStore, warehouse: u64) {
-    amend(store, warehouse, |rounds, running| rounds.search = Pass::outdated(running));
+    amend(store, warehouse, |rounds, running| rounds.search = CleanupPass::outdated(running));
 }
 
 fn amend(store: &mut dyn WriteStore, warehouse: u64, change: impl FnOnce(&mut Rounds, Attempt)) {
@@ -197,11 +197,11 @@ fn surrounds_owner(store: &dyn ReadStore, documents: &str) -> bool {
 }
 
 /// Takes in a finding of the running clean of a warehouse. A repeated one changes nothing.
-pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note: Note) {
+pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note: CleanupFinding) {
     match note {
-        Note::Confined(versions) => confine(store, &versions),
-        Note::Cleaned(tables) => cleaned(store, warehouse, &tables),
-        Note::Strays(mut folders) => {
+        CleanupFinding::Confined(versions) => confine(store, &versions),
+        CleanupFinding::Cleaned(tables) => cleaned(store, warehouse, &tables),
+        CleanupFinding::Strays(mut folders) => {
             folders.iter_mut().for_each(|(url, stays)| *stays |= surrounds_owner(store, url));
             amend(store, warehouse.id, |rounds, running| {
                 for (url, stays) in folders {
@@ -215,9 +215,15 @@ pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note
                 }
             });
         }
-        Note::Swept(all) => all.into_iter().for_each(|it| ENDED.delete(store, &(warehouse.id, it))),
-        Note::Searched => amend(store, warehouse.id, |it, running| it.search.end(task, running)),
-        Note::Visited => amend(store, warehouse.id, |it, running| it.visit.end(task, running)),
+        CleanupFinding::Swept(all) => {
+            all.into_iter().for_each(|it| ENDED.delete(store, &(warehouse.id, it)))
+        }
+        CleanupFinding::Searched => {
+            amend(store, warehouse.id, |it, running| it.search.end(task, running))
+        }
+        CleanupFinding::Visited => {
+            amend(store, warehouse.id, |it, running| it.visit.end(task, running))
+        }
     }
 }
 
@@ -265,12 +271,12 @@ impl Rounds {
         if bytes <= STRAY_BYTES_MAX || self.strays.contains_key(folder) {
             self.strays.insert(folder.to_owned(), running);
         } else {
-            self.search = Pass::outdated(running);
+            self.search = CleanupPass::outdated(running);
         }
     }
 }
 
-impl Pass {
+impl CleanupPass {
     fn outdated(running: Attempt) -> Self {
         Self { time_us: None, outdated: running }
     }

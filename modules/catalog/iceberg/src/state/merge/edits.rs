@@ -1,28 +1,32 @@
 //! Turns the steps of a plan into changes.
 
-use super::Merged;
-use super::plan::{Item, Step, Subject};
+use super::MergedDocument;
+use super::plan::{ChangedObject, MergeStep, MergeSubject};
 use crate::state::command::{Action, Named, Swap};
-use crate::state::publication::{Edit, PortableChange};
+use crate::state::publication::{PortableChange, PublicationEdit};
 use crate::state::restore::edits::of_database;
 use crate::state::restore::plan::Placed;
-use crate::state::restore::plan::parts::Pass;
+use crate::state::restore::plan::parts::RestorePass;
 
 /// Returns the changes of a step. `swap` has the new document, if the step commits one.
-pub fn of(step: &Step, swap: Option<Swap>) -> Vec<Edit> {
+pub fn of(step: &MergeStep, swap: Option<Swap>) -> Vec<PublicationEdit> {
     let deeds = match &step.subject {
-        Subject::Database(it) => [of_database(it.on.catalog, it).map(|edit| edit.portable), None],
-        Subject::Object(item) => [swap.map(|swap| commit(item, swap)), naming(item, step.at.pass)],
+        MergeSubject::Database(it) => {
+            [of_database(it.on.catalog, it).map(|edit| edit.portable), None]
+        }
+        MergeSubject::Object(item) => {
+            [swap.map(|swap| commit(item, swap)), naming(item, step.at.pass)]
+        }
     };
-    let successor = step.item().filter(|_| step.at.pass == Pass::Arrivals);
+    let successor = step.item().filter(|_| step.at.pass == RestorePass::Arrivals);
     let predecessor = successor.and_then(|item| Some(Box::new(item.predecessor.clone()?.object)));
     let deeds = deeds.into_iter().flatten().chain(predecessor.map(PortableChange::Compare));
-    deeds.map(|portable| Edit { heading: step.heading(), portable }).collect()
+    deeds.map(|portable| PublicationEdit { heading: step.heading(), portable }).collect()
 }
 
-fn commit(item: &Item, swap: Swap) -> PortableChange {
+fn commit(item: &ChangedObject, swap: Swap) -> PortableChange {
     let predecessor = item.predecessor.as_ref().filter(|_| item.base.is_none());
-    PortableChange::Merge(Box::new(Merged {
+    PortableChange::Merge(Box::new(MergedDocument {
         swap,
         levels: item.placed().levels.clone(),
         folders: item.folders.clone(),
@@ -31,15 +35,15 @@ fn commit(item: &Item, swap: Swap) -> PortableChange {
 }
 
 /// Returns the change with which an object of the lake leaves its name, or takes the new one.
-fn naming(item: &Item, pass: Pass) -> Option<PortableChange> {
+fn naming(item: &ChangedObject, pass: RestorePass) -> Option<PortableChange> {
     let now = &item.lake.as_ref().filter(|_| item.leaves())?.object;
     let object = Named { id: now.id, namespace: now.namespace, name: now.name.clone() };
     match (pass, &item.fork) {
-        (Pass::InPlace, None) => {
+        (RestorePass::InPlace, None) => {
             Some(PortableChange::Run(Action::Drop { object, purge: item.purge }))
         }
-        (Pass::InPlace, Some(_)) => Some(PortableChange::Vacate(object)),
-        (Pass::Arrivals, Some(Placed { object: new, levels })) => {
+        (RestorePass::InPlace, Some(_)) => Some(PortableChange::Vacate(object)),
+        (RestorePass::Arrivals, Some(Placed { object: new, levels })) => {
             let action =
                 Action::Rename { object, namespace: new.namespace, name: new.name.clone() };
             Some(PortableChange::Enter { levels: levels.clone(), action })

@@ -6,7 +6,7 @@
 
 use quorate_guest::{Context, ReadStore, Table, WriteStore};
 
-use super::plan::Plan;
+use super::plan::MergePlan;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::{ObjectType, Securable};
 use crate::shared::keys::{GRANTS, tag};
@@ -40,7 +40,7 @@ pub struct OpenKeys {
 pub fn open(
     (context, store): (&Context, &dyn ReadStore),
     (warehouse, branch): (&Warehouse, &Branch),
-    plan: &Plan,
+    plan: &MergePlan,
 ) -> Option<OpenKeys> {
     let has_files = plan.steps.iter().filter_map(|step| step.item()).any(|it| it.snapshots > 0);
     if !has_files || !gives_keys(warehouse) {

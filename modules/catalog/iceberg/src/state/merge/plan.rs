@@ -6,14 +6,14 @@
 use quorate_guest::{Codec, Context, ReadStore};
 use quorate_sql::ObjectPrivilege;
 
-pub use self::objects::{Item, is_only_maintained};
+pub use self::objects::{ChangedObject, is_only_maintained};
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::digest::digest;
 use crate::shared::grants::Access;
 use crate::state::access_of;
 use crate::state::branches::{self, Branch, Branched};
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{Database, Placed};
 
 mod databases;
@@ -24,46 +24,46 @@ pub mod page;
 const VISITED_MAX: usize = 2048;
 
 /// The changes of a merge, or a part of them.
-pub struct Plan {
-    pub steps: Vec<Step>,
+pub struct MergePlan {
+    pub steps: Vec<MergeStep>,
     /// The beginning of the next part.
     pub next: Cursor,
 }
 
 /// The work for one database, table or view in one pass.
-pub struct Step {
+pub struct MergeStep {
     /// The cursor after the step.
     pub at: Cursor,
-    pub subject: Subject,
+    pub subject: MergeSubject,
     /// The reason why the subject cannot be merged.
     pub conflict: Option<String>,
 }
 
 /// The thing that a step changes.
-pub enum Subject {
+pub enum MergeSubject {
     Database(Box<Database>),
-    Object(Box<Item>),
+    Object(Box<ChangedObject>),
 }
 
 /// The three states that a merge compares.
-struct Sides<'a> {
+struct MergeSides<'a> {
     lake: &'a dyn ReadStore,
     base: &'a dyn ReadStore,
     fork: &'a Branched<'a>,
     branch: &'a Branch,
 }
 
-impl Plan {
+impl MergePlan {
     /// Returns all changes, unless they are too many for one call.
     pub fn whole(store: &dyn ReadStore, branch: &Branch) -> Option<Self> {
         let plan = Self::part(store, branch, Cursor::default().next_pass(), usize::MAX);
-        (plan.next.pass == Pass::End).then_some(plan)
+        (plan.next.pass == RestorePass::End).then_some(plan)
     }
 
     /// Returns at most `size` steps. A part of the survey has steps of no other pass.
     pub fn part(store: &dyn ReadStore, branch: &Branch, from: Cursor, size: usize) -> Self {
         let fork = &Branched::new(store, branch);
-        let sides = Sides { lake: store, base: &fork.past, fork, branch };
+        let sides = MergeSides { lake: store, base: &fork.past, fork, branch };
         sides.part(from, size, |_| true)
     }
 
@@ -78,8 +78,8 @@ impl Plan {
     /// Returns the levels of the innermost database around all changes, if there are changes.
     pub fn reach(&self) -> Option<Vec<String>> {
         let all = self.steps.iter().flat_map(|step| match &step.subject {
-            Subject::Database(database) => vec![&database.levels[..]],
-            Subject::Object(item) => {
+            MergeSubject::Database(database) => vec![&database.levels[..]],
+            MergeSubject::Object(item) => {
                 item.lake.iter().chain([item.placed()]).map(|at| &at.levels[..]).collect()
             }
         });
@@ -92,10 +92,12 @@ impl Plan {
     /// Returns a digest that changes with each change of the compared objects in the lake.
     pub fn digest(&self) -> [u8; 16] {
         let version = |at: &Option<Placed>| at.as_ref().map(|at| (at.object.id, at.object.version));
-        let facts = self.steps.iter().map(|Step { at, subject, conflict }| {
+        let facts = self.steps.iter().map(|MergeStep { at, subject, conflict }| {
             let state = match subject {
-                Subject::Database(database) => database.now.pack(),
-                Subject::Object(item) => (version(&item.lake), version(&item.predecessor)).pack(),
+                MergeSubject::Database(database) => database.now.pack(),
+                MergeSubject::Object(item) => {
+                    (version(&item.lake), version(&item.predecessor)).pack()
+                }
             };
             [at.pack(), conflict.is_some().pack(), state].concat()
         });
@@ -111,10 +113,10 @@ impl Plan {
         let on = |at: &Placed| at.object.securable(branch.warehouse);
         let count = self.steps.len();
         self.steps.retain(|step| match &step.subject {
-            Subject::Database(database) => {
+            MergeSubject::Database(database) => {
                 in_lake.sees(database.on) || database.now.is_none() && on_branch.sees(database.on)
             }
-            Subject::Object(item) => match item.lake.as_ref().or(item.base.as_ref()) {
+            MergeSubject::Object(item) => match item.lake.as_ref().or(item.base.as_ref()) {
                 Some(known) => in_lake.sees(on(known)),
                 None => {
                     let reads = |at| in_lake.may(ObjectPrivilege::Select, on(at));
@@ -142,18 +144,20 @@ impl Plan {
     }
 }
 
-impl Step {
+impl MergeStep {
     /// Returns the table or view.
-    pub fn item(&self) -> Option<&Item> {
+    pub fn item(&self) -> Option<&ChangedObject> {
         match &self.subject {
-            Subject::Database(_) => None,
-            Subject::Object(item) => Some(item),
+            MergeSubject::Database(_) => None,
+            MergeSubject::Object(item) => Some(item),
         }
     }
 
     /// Returns the table or view, if this step commits its document.
-    pub fn merge_step(&self) -> Option<&Item> {
-        let pass = |item: &Item| if item.base.is_some() { Pass::InPlace } else { Pass::Arrivals };
+    pub fn merge_step(&self) -> Option<&ChangedObject> {
+        let pass = |item: &ChangedObject| {
+            if item.base.is_some() { RestorePass::InPlace } else { RestorePass::Arrivals }
+        };
         self.item().filter(|item| item.is_written && self.at.pass == pass(item))
     }
 
@@ -161,15 +165,15 @@ impl Step {
     /// successor.
     pub fn is_last(&self) -> bool {
         self.item().is_none_or(|item| {
-            item.successor.is_none() && (self.at.pass != Pass::InPlace || !item.arrives)
+            item.successor.is_none() && (self.at.pass != RestorePass::InPlace || !item.arrives)
         })
     }
 
     /// Returns the name with the levels of the namespace.
     pub fn name(&self) -> String {
         match &self.subject {
-            Subject::Database(database) => dotted(&database.levels, None),
-            Subject::Object(item) => item.placed().name(),
+            MergeSubject::Database(database) => dotted(&database.levels, None),
+            MergeSubject::Object(item) => item.placed().name(),
         }
     }
 
@@ -185,11 +189,11 @@ impl Step {
     }
 }
 
-impl Sides<'_> {
-    fn part(&self, from: Cursor, size: usize, keeps: fn(&Step) -> bool) -> Plan {
-        let mut plan = Plan { steps: Vec::new(), next: from };
+impl MergeSides<'_> {
+    fn part(&self, from: Cursor, size: usize, keeps: fn(&MergeStep) -> bool) -> MergePlan {
+        let mut plan = MergePlan { steps: Vec::new(), next: from };
         let mut visits = 0..VISITED_MAX;
-        while plan.next.pass != Pass::End {
+        while plan.next.pass != RestorePass::End {
             for id in self.ids(plan.next) {
                 if plan.steps.len() == size || visits.next().is_none() {
                     return plan;
@@ -198,7 +202,7 @@ impl Sides<'_> {
                 plan.steps.extend(self.step(plan.next, id).filter(keeps));
             }
             plan.next = plan.next.next_pass();
-            if from.pass == Pass::Survey {
+            if from.pass == RestorePass::Survey {
                 break;
             }
         }
@@ -209,8 +213,10 @@ impl Sides<'_> {
     fn ids(&self, Cursor { pass, after }: Cursor) -> Box<dyn Iterator<Item = u64> + '_> {
         let from = after.map_or(0, |id| id.saturating_add(1));
         match pass {
-            Pass::Databases => Box::new(branches::changed_namespaces(self.lake, self.branch, from)),
-            Pass::Drops => {
+            RestorePass::Databases => {
+                Box::new(branches::changed_namespaces(self.lake, self.branch, from))
+            }
+            RestorePass::Drops => {
                 let all = branches::changed_namespaces(self.lake, self.branch, 0);
                 let left: Vec<_> = all.take_while(|id| after.is_none_or(|end| *id < end)).collect();
                 Box::new(left.into_iter().rev())
@@ -219,14 +225,15 @@ impl Sides<'_> {
         }
     }
 
-    fn step(&self, at: Cursor, id: u64) -> Option<Step> {
-        let (subject, conflict) = if matches!(at.pass, Pass::Databases | Pass::Drops) {
+    fn step(&self, at: Cursor, id: u64) -> Option<MergeStep> {
+        let (subject, conflict) = if matches!(at.pass, RestorePass::Databases | RestorePass::Drops)
+        {
             let (database, conflict) = self.database(at.pass, id)?;
-            (Subject::Database(Box::new(database)), conflict)
+            (MergeSubject::Database(Box::new(database)), conflict)
         } else {
             let (item, conflict) = self.object(at.pass, id)?;
-            (Subject::Object(Box::new(item)), conflict)
+            (MergeSubject::Object(Box::new(item)), conflict)
         };
-        Some(Step { at, subject, conflict })
+        Some(MergeStep { at, subject, conflict })
     }
 }

@@ -36,7 +36,7 @@ pub enum PathOwner {
 
 /// A file that the host can read.
 #[derive(Debug, Clone)]
-pub struct Located {
+pub struct LocatedFile {
     /// The URL in normal form.
     pub url: String,
     pub owner: PathOwner,
@@ -80,7 +80,7 @@ pub struct PathOwners<'a> {
     own_paths: OnceCell<Vec<String>>,
     searched: RefCell<Vec<Searched>>,
     /// The last result of [`of_file`](Self::of_file), with the folder as its file spells it.
-    last: RefCell<Option<Located>>,
+    last: RefCell<Option<LocatedFile>>,
 }
 
 impl<'a> PathOwners<'a> {
@@ -152,10 +152,10 @@ impl<'a> PathOwners<'a> {
 
     /// Classifies a file that the catalog wants to read. Returns `None` if the host reads no such
     /// URL.
-    pub fn locate(&self, location: &str) -> Option<Located> {
+    pub fn locate(&self, location: &str) -> Option<LocatedFile> {
         let url = folders::resolve(location).ok()?;
         let owner = self.of_folder(folders::parent(&url));
-        Some(Located { url, owner })
+        Some(LocatedFile { url, owner })
     }
 
     /// Classifies a file that engines will read. The least trusted reading of its URL counts.
@@ -171,7 +171,7 @@ impl<'a> PathOwners<'a> {
             let literal = file.replace(['?', '#'], "_");
             owner = owner.max(of(&literal)).max(of(&literal.replace("/..", "/__")));
         }
-        self.last.replace(Some(Located { url: spelled.to_owned(), owner }));
+        self.last.replace(Some(LocatedFile { url: spelled.to_owned(), owner }));
         owner
     }
 

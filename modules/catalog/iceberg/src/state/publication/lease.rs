@@ -8,7 +8,7 @@ use quorate_guest::{ReadStore, Table, codec, versioned};
 use crate::shared::keys::tag;
 
 /// The leases by the number of their publication, for as long as that is known.
-pub const LEASES: Table<u64, Lease> = Table::new(tag::LOCK_LEASES);
+pub const LEASES: Table<u64, PublicationLease> = Table::new(tag::LOCK_LEASES);
 
 /// The first length of a lease. It outlasts a failover.
 pub const LEASE_US: u64 = 5_000_000;
@@ -21,14 +21,14 @@ const ATTEMPTS_MAX: usize = 64;
 
 /// The lease of one publication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Lease {
+pub struct PublicationLease {
     pub covers: Covers,
     /// The time of the last step.
     pub stepped_us: u64,
     pub length_us: u64,
     pub sequel: Sequel,
 }
-versioned!(struct Lease { 1 = { covers, stepped_us, length_us, sequel } });
+versioned!(struct PublicationLease { 1 = { covers, stepped_us, length_us, sequel } });
 
 /// The tables, views, databases and names that a publication changes within its database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,7 +59,7 @@ pub enum Sequel {
 }
 codec!(enum Sequel { 0 = None, 1 = Possible, 2 = Begun(number) });
 
-impl Lease {
+impl PublicationLease {
     /// Returns the lease of a publication. One that the catalog 0.3.0 has begun has run out.
     pub fn of(store: &dyn ReadStore, number: u64) -> Self {
         let (covers, sequel) = (Covers::All, Sequel::None);
@@ -76,7 +76,7 @@ impl Lease {
 
 /// Returns the number of the last attempt of a publication.
 pub fn latest(store: &dyn ReadStore, number: u64) -> u64 {
-    let next = |number: &u64| match Lease::of(store, *number).sequel {
+    let next = |number: &u64| match PublicationLease::of(store, *number).sequel {
         Sequel::Begun(next) => Some(next),
         Sequel::None | Sequel::Possible => None,
     };

@@ -22,7 +22,7 @@ versioned!(struct Merge { 1 = { warehouse, name, state, with_appends } });
 
 /// The commit of a document with the content of a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Merged {
+pub struct MergedDocument {
     pub swap: Swap,
     /// The levels of the namespace, for a new object.
     pub levels: Vec<String>,
@@ -31,7 +31,7 @@ pub struct Merged {
     /// The object whose name, grants and bindings a new object takes.
     pub predecessor: Option<u64>,
 }
-codec!(struct Merged { swap, levels, folders, predecessor });
+codec!(struct MergedDocument { swap, levels, folders, predecessor });
 
 /// Returns the word for a publication in messages.
 pub fn noun(store: &dyn ReadStore, number: u64) -> &'static str {

@@ -61,7 +61,7 @@ pub(crate) fn ended(
 /// none if SQL would take the name of a database for another one.
 fn way_back(
     (store, catalog): After<'_>,
-    targets: Vec<Target<'_>>,
+    targets: Vec<RestoredName<'_>>,
     (before, tag): (String, Option<String>),
     warnings: &mut Vec<String>,
 ) -> [Option<String>; 3] {
@@ -99,11 +99,11 @@ fn way_back(
 
 fn statements(
     catalog: &str,
-    targets: Vec<Target<'_>>,
+    targets: Vec<RestoredName<'_>>,
     (before, tag): (String, Option<String>),
 ) -> [Option<String>; 3] {
     let moment = tag.as_ref().unwrap_or(&before);
-    let statement = |(levels, table): Target<'_>| {
+    let statement = |(levels, table): RestoredName<'_>| {
         let (own, database) = (Some(catalog.to_owned()), dotted(levels, None));
         let target = match table {
             _ if levels.is_empty() => RestoreTarget::Catalog(catalog.to_owned()),
@@ -121,10 +121,10 @@ fn statements(
 }
 
 /// The levels of a database, and perhaps a table in it. Without levels, it is the catalog.
-type Target<'a> = (&'a [String], Option<&'a str>);
+type RestoredName<'a> = (&'a [String], Option<&'a str>);
 
 /// Returns what must be restored to undo a restore. A table is named as it was before.
-fn targets<'a>(reach: &'a Reach, items: &'a [Item]) -> Vec<Target<'a>> {
+fn targets<'a>(reach: &'a Reach, items: &'a [Item]) -> Vec<RestoredName<'a>> {
     let table = |item: &'a Item| {
         let then = item.then.as_ref().filter(|_| item.is_dropped);
         let Placed { object, levels } = then.unwrap_or(&item.now);

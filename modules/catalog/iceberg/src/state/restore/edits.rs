@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::plan::{Database, Item, Placed, Plan};
 use crate::format::names::dotted;
 use crate::state::command::{Action, Named, Swap};
-use crate::state::publication::{Edit, PortableChange};
+use crate::state::publication::{PortableChange, PublicationEdit};
 
 /// Returns all changes, in an order in which each finds its name and its folder free.
-pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<Edit> {
+pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<PublicationEdit> {
     let (kept, gone): (Vec<_>, Vec<_>) = plan.databases.iter().partition(|it| it.wanted.is_some());
     let of_database = |database| of_database(plan.warehouse, database);
     let mut edits: Vec<_> = kept.into_iter().filter_map(of_database).collect();
@@ -23,7 +23,7 @@ pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<Edit> {
 }
 
 /// Returns the change of a database, if it differs.
-pub fn of_database(warehouse: u64, database: &Database) -> Option<Edit> {
+pub fn of_database(warehouse: u64, database: &Database) -> Option<PublicationEdit> {
     let levels = database.levels.clone();
     let heading = format!("Cannot restore database {}", dotted(&levels, None));
     let action = match (&database.now, database.wanted.clone()) {
@@ -36,11 +36,11 @@ pub fn of_database(warehouse: u64, database: &Database) -> Option<Edit> {
             Action::SetProperties { namespace: now.id, set, remove }
         }
     };
-    database.differs().then_some(Edit { heading, portable: PortableChange::Run(action) })
+    database.differs().then_some(PublicationEdit { heading, portable: PortableChange::Run(action) })
 }
 
 /// Returns the changes of an object under its present name, which it gives up if it must.
-pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<Edit> {
+pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<PublicationEdit> {
     let leaves = match item.then {
         None => Some(PortableChange::Run(Action::Drop { object: named(item), purge: false })),
         Some(_) => item.is_renamed().then(|| PortableChange::Vacate(named(item))),
@@ -49,7 +49,7 @@ pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<Edit> {
 }
 
 /// Returns the changes that give an object the name of the moment, and a dropped one its content.
-pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<Edit> {
+pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<PublicationEdit> {
     let then = item.then.as_ref().filter(|_| item.changes_name());
     let enters = then.map(|Placed { object, levels }| {
         let (namespace, name) = (object.namespace, object.name.clone());
@@ -63,8 +63,12 @@ pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<Edit> {
     headed(item, [enters, swap.map(Box::new).map(PortableChange::Commit)])
 }
 
-fn headed(item: &Item, deeds: [Option<PortableChange>; 2]) -> Vec<Edit> {
-    deeds.into_iter().flatten().map(|portable| Edit { heading: item.heading(), portable }).collect()
+fn headed(item: &Item, deeds: [Option<PortableChange>; 2]) -> Vec<PublicationEdit> {
+    deeds
+        .into_iter()
+        .flatten()
+        .map(|portable| PublicationEdit { heading: item.heading(), portable })
+        .collect()
 }
 
 fn named(Item { now: Placed { object, .. }, .. }: &Item) -> Named {

@@ -8,7 +8,7 @@ use super::unknown;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::Securable;
 use crate::state::model::Warehouse;
-use crate::state::publication::{Edit, PUBLICATIONS, Publication};
+use crate::state::publication::{PUBLICATIONS, Publication, PublicationEdit};
 use crate::state::records::merge::{Merge, noun};
 use crate::state::rules::refusals::Refused;
 
@@ -23,7 +23,7 @@ pub struct Large {
     pub on: Securable,
     /// The beginning of the next part of the plan.
     pub cursor: Cursor,
-    pub tally: Tally,
+    pub tally: RestoreTally,
     /// The position before the restore and the tag that keeps it, once something has changed.
     pub before: Option<(String, Option<String>)>,
 }
@@ -31,7 +31,7 @@ versioned!(struct Large { 1 = { restore, on, cursor, tally, before } });
 
 /// The findings of some steps.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Tally {
+pub struct RestoreTally {
     /// The number of tables and views that may differ, and of those that are prepared.
     pub found: u64,
     pub prepared: u64,
@@ -41,7 +41,7 @@ pub struct Tally {
     pub warnings: Vec<String>,
     pub left_out: u64,
 }
-codec!(struct Tally { found, prepared, changed, warnings, left_out });
+codec!(struct RestoreTally { found, prepared, changed, warnings, left_out });
 
 /// A command of a large restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub enum Stage {
     /// Locks the restored part. Without a restore, that is the one which has begun as a small one.
     Begin(Option<Restore>),
     /// Tries the changes for a part of the plan.
-    Prepare { from: Cursor, to: Cursor, edits: Vec<Edit>, tally: Tally },
+    Prepare { from: Cursor, to: Cursor, edits: Vec<PublicationEdit>, tally: RestoreTally },
     /// Makes all changes visible. The generation of the cluster is for the positions.
     Publish { generation: u64 },
     /// Settles a batch.
@@ -93,7 +93,7 @@ impl Large {
     }
 }
 
-impl Tally {
+impl RestoreTally {
     /// Adds the findings of a step.
     pub fn add(&mut self, other: Self) {
         self.found += other.found;

@@ -190,7 +190,7 @@ impl Plan {
                            dropped one by one. Try again in a few seconds";
             return Err(Refusal::new(Reason::Busy, message));
         }
-        let sides = Sides { now: store, past: &past, warehouse };
+        let sides = RestoreSides { now: store, past: &past, warehouse };
         let (mut items, mut names) = match &restore.reach {
             Reach::Table { levels, name } => (sides.table(levels, name)?, BTreeSet::new()),
             Reach::Below(levels) => sides.below(levels)?,
@@ -292,13 +292,13 @@ impl Plan {
 }
 
 /// A catalog at present and at a moment.
-struct Sides<'a> {
+struct RestoreSides<'a> {
     now: &'a dyn ReadStore,
     past: &'a Past<'a>,
     warehouse: u64,
 }
 
-impl Sides<'_> {
+impl RestoreSides<'_> {
     /// Returns the tables in or below a namespace that were erased from the moment or have left.
     fn erased(&self, top: &[String]) -> Vec<(Placed, String)> {
         let erased = ERASED.scan_prefix(self.now, &self.warehouse).take(ERASED_MAX);

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Check, FullCase, FullRule, Values};
+use super::{FullCase, FullRule, RuleFunction, SwitchValues};
 use crate::format::metadata::summary_extension::Deletes;
 use crate::format::metadata::{Need, SnapshotSummary, Summary};
 use crate::state::history;
@@ -15,10 +15,10 @@ const ADVANCE_MAX: usize = 1000;
 
 pub(super) const RULE: FullRule = FullRule {
     property: "rule.append-only",
-    values: Values::One("on"),
+    values: SwitchValues::One("on"),
     by_default: || false,
     is_guard: true,
-    check: Check::Full(check),
+    check: RuleFunction::Full(check),
 };
 
 fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {

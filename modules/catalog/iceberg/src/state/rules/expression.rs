@@ -71,7 +71,9 @@ pub(crate) fn check(settings: &Properties) -> Result<(), String> {
 }
 
 /// Returns the sides of a change that the expressions in some settings may read.
-pub(super) fn sides<'a>(all: impl Iterator<Item = &'a Properties> + Clone) -> super::json::Shown {
+pub(super) fn sides<'a>(
+    all: impl Iterator<Item = &'a Properties> + Clone,
+) -> super::json::ShownMembers {
     let texts = all.filter_map(|settings| settings.get(RuleUse::CHECK));
     let is_named = |variable| texts.clone().any(|text| text.contains(variable));
     if is_named("partial") { super::json::BOTH } else { ["before", "after"].map(is_named) }

@@ -1,18 +1,18 @@
 //! The rule `rule.max-format-version=N`: no table gets a version that some engines cannot read.
 
-use super::{Check, FullCase, FullRule, Values};
+use super::{FullCase, FullRule, RuleFunction, SwitchValues};
 use crate::state::model::Kind;
 
 pub(super) const RULE: FullRule = FullRule {
     property: "rule.max-format-version",
-    values: Values::Many {
+    values: SwitchValues::Many {
         called: "1, 2, 3",
         is_valid: |value| matches!(value, "1" | "2" | "3"),
         is_weaker: |new, old| new > old,
     },
     by_default: || false,
     is_guard: false,
-    check: Check::Full(check),
+    check: RuleFunction::Full(check),
 };
 
 fn check(case: &FullCase<'_>, value: &str) -> Result<(), String> {

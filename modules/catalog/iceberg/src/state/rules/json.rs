@@ -8,9 +8,9 @@ use quorate_guest::roles::{ROOT_ROLE, actor};
 
 use self::data::Data;
 pub(crate) use self::data::totals_of;
-use self::sides::Sides;
-use self::structure::Members;
-use super::merge_only::Way;
+use self::sides::ChangeSides;
+use self::structure::StructureMembers;
+use super::merge_only::ChangeOrigin;
 use super::{FullCase, Operation, Side, append_only, may_lack_properties};
 use crate::format::cel::Correction;
 use crate::format::metadata::evidence::{Evidence, SNAPSHOTS_MAX};
@@ -37,9 +37,9 @@ const COLUMN_BYTES: usize = 48;
 const PROPERTY_BYTES: usize = 6;
 
 /// Tells whether an input has the members `before` and `after`, which take most of the work.
-pub(crate) type Shown = [bool; 2];
-pub(crate) const BOTH: Shown = [true; 2];
-pub(crate) const NEITHER: Shown = [false; 2];
+pub(crate) type ShownMembers = [bool; 2];
+pub(crate) const BOTH: ShownMembers = [true; 2];
+pub(crate) const NEITHER: ShownMembers = [false; 2];
 
 /// The user who makes a change, and the time of its log entry.
 pub(crate) struct Author<'a> {
@@ -52,15 +52,15 @@ pub(crate) struct Author<'a> {
 
 /// The facts about a change that neither its case nor the state has.
 #[derive(Default)]
-pub struct Further {
+pub struct InputExtras {
     /// The totals of `main` before and after a change that is no commit.
-    pub totals: Option<[data::Totals; 2]>,
+    pub totals: Option<[data::TotalValues; 2]>,
     /// The findings on a table that moves under other checks, or replaces another one.
     pub rows: Option<Findings>,
-    pub way: Way,
+    pub way: ChangeOrigin,
 }
 
-impl Further {
+impl InputExtras {
     /// Returns the findings on the rows that a change brings.
     pub fn findings(&self, case: &FullCase<'_>) -> Findings {
         self.rows.clone().or_else(|| case.summary?.carried()).unwrap_or_default()
@@ -96,23 +96,23 @@ pub(crate) fn via(context: &Context) -> String {
 
 /// Returns the input for a change.
 pub(crate) fn change(case: &FullCase<'_>, author: &Author<'_>) -> Input {
-    within((case, &Further::default()), author, usize::MAX, BOTH)
+    within((case, &InputExtras::default()), author, usize::MAX, BOTH)
 }
 
 /// Works as [`change`], but leaves out the structures if they have more than `room` bytes. An
 /// input without [`BOTH`] sides lacks `partial`, too.
 pub(crate) fn within(
-    (case, further): (&FullCase<'_>, &Further),
+    (case, further): (&FullCase<'_>, &InputExtras),
     author: &Author<'_>,
     room: usize,
-    shown: Shown,
+    shown: ShownMembers,
 ) -> Input {
     let unchanged = Summary::default();
     let summary = case.summary.unwrap_or(&unchanged);
     let mut evidence: Evidence = summary.carried().unwrap_or_default();
-    let sides = Sides::of(case, evidence.before.take());
+    let sides = ChangeSides::of(case, evidence.before.take());
     let members = sides.members(if room > 0 { shown } else { NEITHER });
-    let structure_bytes = members.iter().flatten().map(Members::bytes).sum();
+    let structure_bytes = members.iter().flatten().map(StructureMembers::bytes).sum();
     let members = members.map(|one| one.filter(|_| structure_bytes <= room).unwrap_or_default());
     let moves = evidence.moves.as_deref().or(case.summary.is_none().then_some(&[]));
     let (mut lacks_members, mut further_bytes) = (moves.is_none(), 0);
@@ -166,7 +166,7 @@ pub(crate) fn within(
     data.write_effects(&mut out, moves, further.totals);
     out.field("time").string(&(timestamp_text(author.time_us).replace(' ', "T") + "Z"));
     out.field("via").string(author.via);
-    out.field("merge").flag(further.way == Way::Merge);
+    out.field("merge").flag(further.way == ChangeOrigin::Merge);
     out.field("changed").strings(sides.changed());
     out.field("updates").strings(&evidence.updates);
     let statistics = further.findings(case).statistics;

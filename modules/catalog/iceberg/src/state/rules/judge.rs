@@ -8,7 +8,7 @@ use quorate_guest::rules::{self, Verdict};
 use super::bindings::Binding;
 use super::expression::{self, Expressions};
 use super::{
-    Case, Check, FullCase, FullRule, Operation, Switches, bindings, json, merge_only, once,
+    Case, FullCase, FullRule, Operation, RuleFunction, Switches, bindings, json, merge_only, once,
     provenance,
 };
 use crate::format::cel::Document;
@@ -90,7 +90,7 @@ pub struct Judge {
     /// True if any rule has held for the last change.
     pub(crate) has_rules: bool,
     /// The further facts about the next change.
-    pub(crate) further: json::Further,
+    pub(crate) further: json::InputExtras,
     /// The consent of the bindings to the last change, if `apply` may rely on that consent.
     pub(crate) accepted: Option<Accepted>,
     /// The values for which each rule has refused the last change. Only readers may learn them.
@@ -159,7 +159,7 @@ impl Judge {
         // After a refusal, the bindings were not asked.
         self.accepted =
             consent.filter(|_| found.len() == built_in && found.iter().all(|it| it.warns));
-        self.further = json::Further::default();
+        self.further = json::InputExtras::default();
         found
     }
 
@@ -239,7 +239,7 @@ impl Judge {
         context: &Context,
         case: &FullCase<'_>,
         count: usize,
-        shown: json::Shown,
+        shown: json::ShownMembers,
     ) -> json::Input {
         self.document = None;
         let (user, roles) = (&context.caller.name, &json::roles(context));
@@ -327,8 +327,8 @@ impl FullRule {
     ) -> Option<Objection> {
         let setting = self.setting(value).filter(|_| case.operation != Operation::Recover)?;
         let verdict = match self.check {
-            Check::Full(check) => check(case, setting.value),
-            Check::Plain(check) => check(&Case {
+            RuleFunction::Full(check) => check(case, setting.value),
+            RuleFunction::Plain(check) => check(&Case {
                 warehouse: case.warehouse,
                 after: case.after?.definition,
                 namespace: &switches.inherited()?,

@@ -6,7 +6,8 @@
 use quorate_sql::ObjectPrivilege;
 
 use super::{
-    Check, FullCase, FullRule, Objection, Operation, Switches, Values, may_lack_properties,
+    FullCase, FullRule, Objection, Operation, RuleFunction, SwitchValues, Switches,
+    may_lack_properties,
 };
 use crate::format::metadata::Summary;
 use crate::format::metadata::evidence::{Evidence, Move};
@@ -17,17 +18,17 @@ use crate::state::model::Properties;
 /// The rule has no check of its own: it asks how a change comes, which [`objection`] learns.
 pub const RULE: FullRule = FullRule {
     property: "rule.merge-only",
-    values: Values::One("on"),
+    values: SwitchValues::One("on"),
     by_default: || false,
     is_guard: true,
-    check: Check::Full(|_, _| Ok(())),
+    check: RuleFunction::Full(|_, _| Ok(())),
 };
 const ADVICE: &str = "main takes changes only by merge. Make the change on a branch (CREATE BRANCH), \
                       and publish it with MERGE BRANCH";
 
 /// The way by which a change comes.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub enum Way {
+pub enum ChangeOrigin {
     #[default]
     Direct,
     Merge,
@@ -62,13 +63,13 @@ pub(super) fn objection(
     access: &Access<'_>,
     case: &FullCase<'_>,
     switches: &Switches<'_>,
-    way: Way,
+    way: ChangeOrigin,
 ) -> Option<Objection> {
     let own = &case.ruling().definition.properties;
     let objection = to_direct(switches, own)?;
     match (way, case.operation) {
-        (Way::Merge, _) | (_, Operation::Check) => None,
-        (Way::Restore, _) | (_, Operation::Recover | Operation::Erase) => {
+        (ChangeOrigin::Merge, _) | (_, Operation::Check) => None,
+        (ChangeOrigin::Restore, _) | (_, Operation::Recover | Operation::Erase) => {
             to_restore(access, switches, case.object.securable(case.warehouse.id), own)
         }
         (_, Operation::Commit) if case.summary.is_some_and(|it| is_upkeep(access, case, it)) => {

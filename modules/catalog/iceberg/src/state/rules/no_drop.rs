@@ -1,13 +1,13 @@
 //! The rule `rule.no-drop=on`: tables and views are neither dropped nor erased.
 
-use super::{Check, FullCase, FullRule, Values};
+use super::{FullCase, FullRule, RuleFunction, SwitchValues};
 
 pub(super) const RULE: FullRule = FullRule {
     property: "rule.no-drop",
-    values: Values::One("on"),
+    values: SwitchValues::One("on"),
     by_default: || false,
     is_guard: true,
-    check: Check::Full(check),
+    check: RuleFunction::Full(check),
 };
 
 fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {

@@ -1,14 +1,14 @@
 //! The rule `rule.required-properties=a,b`: new tables and views have these properties, and keep
 //! them.
 
-use super::{Check, FullCase, FullRule, Side, Values, may_lack_properties};
+use super::{FullCase, FullRule, RuleFunction, Side, SwitchValues, may_lack_properties};
 
 /// The length of the list, in characters. A summary cuts values at 256.
 const LIST_CHARS_MAX: usize = 250;
 
 pub(super) const RULE: FullRule = FullRule {
     property: "rule.required-properties",
-    values: Values::Many {
+    values: SwitchValues::Many {
         called: "names with commas between them (at most 250 characters)",
         is_valid: |list| {
             list.chars().count() <= LIST_CHARS_MAX && names(list).all(|name| !name.is_empty())
@@ -17,7 +17,7 @@ pub(super) const RULE: FullRule = FullRule {
     },
     by_default: || false,
     is_guard: false,
-    check: Check::Full(check),
+    check: RuleFunction::Full(check),
 };
 
 fn names(list: &str) -> impl Iterator<Item = &str> {

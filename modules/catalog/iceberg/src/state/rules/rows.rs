@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 
 use quorate_guest::codec;
 
-use super::json::Further;
+use super::json::InputExtras;
 use super::judge::plain;
-use super::{Check, FullCase, FullRule, OFF, Objection, Operation, Switches, Values, WARN};
+use super::{
+    FullCase, FullRule, OFF, Objection, Operation, RuleFunction, SwitchValues, Switches, WARN,
+};
 use crate::format::appends::name_of;
 use crate::format::metadata::properties::ROW_CONDITION;
 use crate::format::refusal::{Reason, Refusal};
@@ -17,7 +19,7 @@ use crate::state::model::{Kind, Object, Properties};
 
 /// New rows fulfil a condition.
 pub const ROWS: FullRule = FullRule {
-    values: Values::Many {
+    values: SwitchValues::Many {
         called: "a condition",
         is_valid: |value| parse(value).is_ok(),
         is_weaker: |new, old| {
@@ -58,7 +60,7 @@ pub fn meets_checks(table: &Object, own: &Properties, [left, to]: [&Switches<'_>
 
 /// Returns a rule without a check of its own: [`objections`] judges for all four.
 const fn switch(property: &'static str, on: &'static str) -> FullRule {
-    let (values, check) = (Values::One(on), Check::Full(|_, _| Ok(())));
+    let (values, check) = (SwitchValues::One(on), RuleFunction::Full(|_, _| Ok(())));
     FullRule { property, values, by_default: || false, is_guard: false, check }
 }
 
@@ -120,7 +122,7 @@ pub(super) fn check_syntax(name: &str, value: &str) -> Result<(), Refusal> {
 pub(super) fn objections(
     case: &FullCase<'_>,
     (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
-    further: &Further,
+    further: &InputExtras,
     values: &mut BTreeMap<String, String>,
 ) -> Vec<Objection> {
     let own = &case.ruling().definition.properties;

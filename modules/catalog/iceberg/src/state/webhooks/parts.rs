@@ -8,7 +8,7 @@ use crate::shared::changes::CHANGES_MAX;
 use crate::shared::keys::tag;
 
 /// The runs of parts, each by the number of its last change.
-pub const PARTS: Table<u64, Run> = Table::new(tag::CHANGE_PARTS);
+pub const PARTS: Table<u64, PartRange> = Table::new(tag::CHANGE_PARTS);
 /// The number of the change that has told of a publication, by the number of the publication.
 pub const WHOLES: Table<u64, u64> = Table::new(tag::CHANGE_WHOLES);
 /// The number of outdated runs that a new run removes.
@@ -16,12 +16,12 @@ const REMOVED_MAX: usize = 2;
 
 /// Parts with consecutive numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Run {
+pub struct PartRange {
     pub first: u64,
     /// The number of the change that tells of the whole. `None` for parts that no webhook sends.
     pub whole: Option<u64>,
 }
-codec!(struct Run { first, whole });
+codec!(struct PartRange { first, whole });
 
 /// Notes the last change as the whole of a publication, whose parts follow.
 pub fn publish(store: &mut dyn WriteStore, publication: u64) {
@@ -48,5 +48,5 @@ pub fn end(store: &mut dyn WriteStore, first: u64, whole: Option<u64>) {
     for last in Vec::from_iter(outdated.chain(nested)) {
         PARTS.delete(store, &last);
     }
-    PARTS.put(store, &(next - 1), &Run { first, whole });
+    PARTS.put(store, &(next - 1), &PartRange { first, whole });
 }

@@ -6,14 +6,15 @@ use catalog_format::refusal::{Reason, Refusal};
 use catalog_iceberg::state::command::{Action, Named, Swap, Target};
 use catalog_iceberg::state::model::Pointer;
 use catalog_iceberg::state::publication::layer::{self, LAYERS};
-use catalog_iceberg::state::publication::lease::{Covers, LEASES, Lease, Sequel};
+use catalog_iceberg::state::publication::lease::{Covers, LEASES, PublicationLease, Sequel};
 use catalog_iceberg::state::publication::{
-    BATCHES, Batch, Edit, LOCKS, Lock, PUBLICATIONS, PortableChange, Publication, Warning,
+    BATCHES, LOCKS, Lock, PUBLICATIONS, PortableChange, Publication, PublicationBatch,
+    PublicationEdit, Warning,
 };
 use catalog_iceberg::state::restore::ending::Ending;
-use catalog_iceberg::state::restore::large::{Large, LargeStep, Stage, Tally};
+use catalog_iceberg::state::restore::large::{Large, LargeStep, RestoreTally, Stage};
 use catalog_iceberg::state::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
-use catalog_iceberg::state::restore::plan::parts::{Cursor, Pass};
+use catalog_iceberg::state::restore::plan::parts::{Cursor, RestorePass};
 use catalog_iceberg::state::rules::counts::RefusalCount;
 use catalog_iceberg::state::rules::refusals::Refused;
 use catalog_shared::grants::Securable;
@@ -60,9 +61,16 @@ fn a_publication_is_stored_in_these_bytes() {
     assert_golden(&publication, b"\x01\x02\x01u\x01\x03\x04\x01t\x06\x05\x01\x01w\x00\x01\xc8");
 
     let action = Action::DropNamespace { namespace: 6 };
-    let edits = vec![Edit { heading: "h".into(), portable: PortableChange::Run(action.clone()) }];
+    let edits = vec![PublicationEdit {
+        heading: "h".into(),
+        portable: PortableChange::Run(action.clone()),
+    }];
     let (on, [object, rule, message]) = (Securable::catalog(5), ["o", "r", "m"].map(String::from));
-    let batch = Batch { edits, first_id: 7, warnings: vec![Warning { on, object, rule, message }] };
+    let batch = PublicationBatch {
+        edits,
+        first_id: 7,
+        warnings: vec![Warning { on, object, rule, message }],
+    };
     let bytes = [&b"\x01\x01\x01h\x00\x04\x06\x07\x01"[..], &on.pack(), b"\x01o\x01r\x01m"];
     assert_golden(&batch, &bytes.concat());
     let swap = Swap {
@@ -89,14 +97,14 @@ fn a_publication_is_stored_in_these_bytes() {
 
 #[test]
 fn a_large_restore_is_logged_and_stored_in_these_bytes() {
-    use Pass::{Arrivals, Databases, Drops, InPlace, Survey};
-    let passes = vec![Survey, Databases, InPlace, Arrivals, Drops, Pass::End];
+    use RestorePass::{Arrivals, Databases, Drops, InPlace, Survey};
+    let passes = vec![Survey, Databases, InPlace, Arrivals, Drops, RestorePass::End];
     assert_golden(&passes, b"\x06\x00\x01\x02\x03\x04\x05");
     let (reach, at) = (Reach::Below(Vec::new()), Stamp { lsn: 6, time_us: 7 });
     let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9 };
     let (from, to) = (Cursor::default(), Cursor { pass: InPlace, after: Some(9) });
     let tally =
-        Tally { found: 5, prepared: 4, changed: 3, warnings: vec!["w".into()], left_out: 2 };
+        RestoreTally { found: 5, prepared: 4, changed: 3, warnings: vec!["w".into()], left_out: 2 };
     let (counts, refusal) = (b"\x05\x04\x03\x01\x01w\x02", Refusal::new(Reason::Busy, "b"));
     let prepare = Stage::Prepare { from, to, edits: Vec::new(), tally: tally.clone() };
     for (stage, bytes) in [
@@ -129,7 +137,7 @@ fn the_refusal_of_a_step_is_logged_in_these_bytes() {
 #[test]
 fn the_lease_of_a_lock_is_stored_in_these_bytes() {
     let (covers, sequel) = (Covers::Changed(2, 3), Sequel::Begun(6));
-    let lease = Lease { covers, stepped_us: 4, length_us: 5, sequel };
+    let lease = PublicationLease { covers, stepped_us: 4, length_us: 5, sequel };
     assert_golden(&lease, b"\x01\x01\x02\x03\x04\x05\x02\x06");
     assert_golden(&vec![Covers::All, Covers::Incarnation(7)], b"\x02\x00\x02\x07");
     assert_golden(&vec![Sequel::None, Sequel::Possible], b"\x02\x00\x01");

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Sides, conflict};
+use super::{MergeDocuments, conflict};
 use crate::metadata::mapping::{MAPPING, Mapping};
 use crate::metadata::properties::{COLUMN_LISTS, OF_COLUMN};
 use crate::metadata::schema::Index;
 use crate::metadata::{Result, Table};
 
-impl Sides<'_, '_> {
+impl MergeDocuments<'_, '_> {
     /// Changes the properties of `new` as if the change of the columns had come last.
     pub(super) fn follow_columns(&self, new: &mut Table<'_>) -> Result<()> {
         let Self { lake, base, fork, .. } = *self;

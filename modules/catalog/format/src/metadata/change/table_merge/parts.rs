@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Sides, conflict, either};
+use super::{MergeDocuments, conflict, either};
 use crate::metadata::properties::is_guard;
 use crate::metadata::schema::{Index, Narrower, Schema};
 use crate::metadata::{Numbered, Result, SnapshotFacts, Table, View};
@@ -29,7 +29,7 @@ pub(super) fn files<'t>(table: &'t Table<'t>) -> impl PartialEq + 't {
     (&table.statistics, &table.partition_statistics, &table.encryption_keys)
 }
 
-impl<'a> Sides<'_, 'a> {
+impl<'a> MergeDocuments<'_, 'a> {
     /// Fails if both sides have changed the shape, or if the rows of one side may not fit the shape
     /// of the other side.
     pub(super) fn check_layout(&self, has_branch_written: bool) -> Result<()> {

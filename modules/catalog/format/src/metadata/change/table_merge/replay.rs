@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{PICKED, Route, STAGED, Sides, conflict, either};
+use super::{MergeDocuments, MergeRoute, PICKED, STAGED, conflict, either};
 use crate::metadata::append::{MERGED_FROM, add_totals, is_count, is_kept};
 use crate::metadata::json::Output;
 use crate::metadata::snapshot::{MAIN, NUMBER_MAX};
@@ -49,7 +49,7 @@ fn keeps_files(one: &SnapshotFacts) -> bool {
         && (one.operation() == "append" || one.operation() == "replace" && lacks("added-records"))
 }
 
-impl Sides<'_, '_> {
+impl MergeDocuments<'_, '_> {
     /// Returns the appends of the branch. `takes_marks` allows summaries with keys that the catalog
     /// does not know. The last value of each such key stays.
     ///
@@ -130,7 +130,7 @@ impl Sides<'_, '_> {
     ///
     /// # Errors
     /// Fails if the table has used up its numbers.
-    pub fn replayed(&self, replay: Replay, added: &Added) -> Result<Route> {
+    pub fn replayed(&self, replay: Replay, added: &Added) -> Result<MergeRoute> {
         let (lake, Replay { mut summary, sequence, .. }) = (self.lake, replay);
         if sequence.max(lake.next_row_id.saturating_add(added.row_ids)) > NUMBER_MAX {
             return conflict("the table has used up its sequence numbers or row ids");
@@ -157,6 +157,6 @@ impl Sides<'_, '_> {
         out.field("manifest-list").string(&added.list);
         out.field("summary").map(&summary);
         out.close('}');
-        Ok(Route::Replays(Snapshot { id: added.id, json: out.finish().into() }))
+        Ok(MergeRoute::Replays(Snapshot { id: added.id, json: out.finish().into() }))
     }
 }

@@ -16,15 +16,15 @@ use crate::shared::sql::page::Row;
 use crate::shared::sql::table_rows::number;
 use crate::state::access_of;
 use crate::state::branches::{Branch, Branched};
-use crate::state::history::rows::Totals;
+use crate::state::history::rows::TableTotals;
 use crate::state::keys::DEFINITIONS;
 use crate::state::merge::keys::OpenKeys;
-use crate::state::merge::plan::{Item, Step, Subject, is_only_maintained};
+use crate::state::merge::plan::{ChangedObject, MergeStep, MergeSubject, is_only_maintained};
 use crate::state::model::Properties;
 use crate::state::publication::lease::Covers;
 use crate::state::removal;
 use crate::state::restore::model::{Reach, Restore};
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{self, Placed};
 
 /// The number of columns or properties that a row names for each kind of change.
@@ -32,7 +32,7 @@ const NAMES_MAX: usize = 20;
 
 /// The results of trying the steps of one object.
 #[derive(Default)]
-pub struct Findings {
+pub struct StepFindings {
     pub conflict: Option<String>,
     /// True if privileges and rules have judged all steps.
     pub is_judged: bool,
@@ -47,7 +47,7 @@ pub struct Findings {
 }
 
 /// A branch as a caller sees the branch.
-pub struct Rows<'a> {
+pub struct ExplainedRows<'a> {
     access: &'a Access<'a>,
     branch: &'a Branch,
     fork: Branched<'a>,
@@ -87,7 +87,7 @@ fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
     (!shown.is_empty()).then(|| shown.join(", "))
 }
 
-impl Findings {
+impl StepFindings {
     /// Returns the gravest kind of finding on a change of the branch.
     fn kind(&self) -> Option<&'static str> {
         let others_have_keys = self.keys.as_ref().is_some_and(|keys| !keys.are_own);
@@ -111,7 +111,7 @@ impl Findings {
     }
 }
 
-impl<'a> Rows<'a> {
+impl<'a> ExplainedRows<'a> {
     pub fn new(access: &'a Access<'a>, branch: &'a Branch) -> Self {
         Self {
             access,
@@ -122,7 +122,7 @@ impl<'a> Rows<'a> {
 
     /// Returns the row for a refusal of the merge as a whole.
     pub fn of_branch(&self, why: &str) -> Row {
-        let found = Findings { refusal: Some(why.to_owned()), ..Findings::default() };
+        let found = StepFindings { refusal: Some(why.to_owned()), ..StepFindings::default() };
         let mut row = Vec::from(["", &self.branch.name, "branch", "merge"].map(Value::from));
         row.extend([None, None, None, found.verdict(), Some(String::new())].map(Value::from));
         row.extend(self.ending(Some(&found)));
@@ -130,17 +130,17 @@ impl<'a> Rows<'a> {
     }
 
     /// Returns the last columns. A change of the lake alone has no findings.
-    fn ending(&self, found: Option<&Findings>) -> [Value; 3] {
+    fn ending(&self, found: Option<&StepFindings>) -> [Value; 3] {
         let keys = found.and_then(|it| Some(&it.keys.as_ref()?.text));
         let notes: Vec<_> =
             found.into_iter().flat_map(|it| &it.notes).chain(keys).cloned().collect();
-        let kind = found.and_then(Findings::kind).map(str::to_owned);
+        let kind = found.and_then(StepFindings::kind).map(str::to_owned);
         let note = (!notes.is_empty()).then(|| notes.join("; "));
         [kind, note, Some(self.branch.state().to_string())].map(Value::from)
     }
 
     /// Returns the row for the last step of an object, unless the object stays as it is.
-    pub fn of_step(&self, step: &Step, found: &Findings) -> Option<Row> {
+    pub fn of_step(&self, step: &MergeStep, found: &StepFindings) -> Option<Row> {
         if found.is_judged
             && !found.has_edits
             && found.conflict.is_none()
@@ -149,8 +149,8 @@ impl<'a> Rows<'a> {
             return None;
         }
         let database = match &step.subject {
-            Subject::Object(item) => return Some(self.of_item(item, found)),
-            Subject::Database(database) => database,
+            MergeSubject::Object(item) => return Some(self.of_item(item, found)),
+            MergeSubject::Database(database) => database,
         };
         let (change, details) = match (&database.now, &database.wanted) {
             (None, _) => ("create", ""),
@@ -167,7 +167,7 @@ impl<'a> Rows<'a> {
         Some(row)
     }
 
-    fn of_item(&self, item: &Item, found: &Findings) -> Row {
+    fn of_item(&self, item: &ChangedObject, found: &StepFindings) -> Row {
         let change = match (&item.base, &item.fork) {
             (None, _) if item.replaces => "replace",
             (None, _) => "create",
@@ -193,7 +193,12 @@ impl<'a> Rows<'a> {
 
     /// Names the columns and properties that the branch has changed. The guarding properties stay
     /// as they are.
-    fn definition(&self, item: &Item, lake: Option<&Placed>, found: &Findings) -> Vec<String> {
+    fn definition(
+        &self,
+        item: &ChangedObject,
+        lake: Option<&Placed>,
+        found: &StepFindings,
+    ) -> Vec<String> {
         let is_changed = item.replaces || !found.parts.is_empty() || !found.is_judged;
         let sides = lake.zip(item.fork.as_ref()).filter(|_| is_changed);
         let Some((old, new)) = sides else { return Vec::new() };
@@ -273,17 +278,17 @@ impl<'a> Rows<'a> {
             };
             if !details.is_empty() {
                 let sides = [Some(now).filter(|_| !is_dropped), fork.as_ref()];
-                rows.push(self.row((now, "none"), sides, &Findings::default(), details));
+                rows.push(self.row((now, "none"), sides, &StepFindings::default(), details));
             }
         }
-        (next.pass == Pass::Survey).then_some(next)
+        (next.pass == RestorePass::Survey).then_some(next)
     }
 
     fn row(
         &self,
         (Placed { object, levels }, change): (&Placed, &str),
         [lake, fork]: [Option<&Placed>; 2],
-        found: &Findings,
+        found: &StepFindings,
         mut details: Vec<String>,
     ) -> Row {
         let totals = [self.totals(self.access.store, lake), self.totals(&self.fork, fork)];
@@ -298,11 +303,11 @@ impl<'a> Rows<'a> {
         names.into_iter().chain(counts).chain(texts.map(Value::from)).chain(ending).collect()
     }
 
-    fn totals(&self, store: &dyn ReadStore, at: Option<&Placed>) -> Totals {
+    fn totals(&self, store: &dyn ReadStore, at: Option<&Placed>) -> TableTotals {
         let access = access_of(self.access.context, store);
         let readable = at.map(|at| &at.object).filter(|object| {
             access.may(ObjectPrivilege::Select, object.securable(self.branch.warehouse))
         });
-        readable.map(|object| Totals::of(store, object)).unwrap_or_default()
+        readable.map(|object| TableTotals::of(store, object)).unwrap_or_default()
     }
 }

@@ -4,7 +4,7 @@ use quorate_guest::ReadStore;
 
 use super::{Heard, Trial};
 use crate::format::metadata::evidence::{Evidence, Move};
-use crate::format::metadata::structure::Parts;
+use crate::format::metadata::structure::BorrowedStructure;
 use crate::format::metadata::{Effects, Extent, NewTable, SnapshotSummary, Summary};
 use crate::shared::draft::Draft;
 use crate::shared::model::Stamp;
@@ -91,7 +91,7 @@ pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -
         changed: now,
     };
     let mut draft = Draft::new(store);
-    STRUCTURES.put(&mut draft, &ID, &Parts::of_table(&table).structure());
+    STRUCTURES.put(&mut draft, &ID, &BorrowedStructure::of_table(&table).structure());
     let side = Side::of(&levels, &object, &definition);
     let summary = (operation == Operation::Commit).then(|| append(store, &object));
     let case = FullCase::of(&draft, operation, (&warehouse, &object), side);

@@ -19,7 +19,7 @@ const OLD: Option<i64> = Some(-1);
 const NEW: Option<i64> = Some(-2);
 
 /// The known facts of an earlier change.
-pub(super) struct Past {
+pub(super) struct PastChange {
     operation: Operation,
     summary: Option<Summary>,
     is_replaced: bool,
@@ -28,7 +28,7 @@ pub(super) struct Past {
 }
 
 /// Reads a row about a table or view. Returns `None` if it tells of no change that rules judge.
-pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Option<Past> {
+pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Option<PastChange> {
     let details = json::Object::parse(&change.details).ok()?;
     let count = |name| details.get::<i64>(name).ok().flatten().map(i64::cast_unsigned);
     let snapshot = details.get::<i64>("snapshot-id").ok().flatten().map(|id| SnapshotSummary {
@@ -84,7 +84,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
     let is_replaced = action == "replace" && !is_named && object.kind == Kind::Table;
     let operation = if is_replaced { Operation::Register } else { operation };
     let object = Object { current: previous, ..object.clone() };
-    Some(Past { operation, summary, is_replaced, object })
+    Some(PastChange { operation, summary, is_replaced, object })
 }
 
 fn names(details: &json::Object<'_>, member: &str) -> impl Iterator<Item = String> + use<> {
@@ -115,7 +115,7 @@ fn other_moves(details: &json::Object<'_>) -> impl Iterator<Item = Move> {
     })
 }
 
-impl Past {
+impl PastChange {
     /// Returns the change with the present definition on both sides.
     pub fn case<'a>(
         &'a self,

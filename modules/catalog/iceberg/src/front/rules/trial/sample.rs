@@ -4,7 +4,7 @@ use quorate_guest::rules::Verdict;
 use quorate_guest::store::{PAGE_ROWS_MAX, prefix_end};
 use quorate_guest::{Codec, ReadStore};
 
-use super::{Heard, Matter, Trial, Tried, example};
+use super::{Heard, Matter, Trial, TriedRule, example};
 use crate::shared::changes::Change;
 use crate::shared::grants::Access;
 use crate::shared::keys::tag;
@@ -23,7 +23,7 @@ const PART_BYTES_MAX: usize = 3 << 20;
 
 /// The kind of the cases in a part.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Subject {
+pub enum SampleSubject {
     /// Tables and views as they are.
     Tables,
     /// An imagined append to each of these tables.
@@ -36,57 +36,60 @@ pub enum Subject {
 
 /// The number of cases with one kind of verdict, and the object and the reason of the first.
 #[derive(Default)]
-pub struct Tally {
+pub struct VerdictTally {
     pub count: u64,
     pub first: Option<(String, String)>,
 }
 
 /// The verdicts on the cases of one kind.
-pub struct Part {
-    pub subject: Subject,
+pub struct SamplePart {
+    pub subject: SampleSubject,
     pub tried: u64,
-    pub refused: Tally,
+    pub refused: VerdictTally,
     /// The case without a verdict that has ended the part.
-    pub failed: Tally,
+    pub failed: VerdictTally,
     /// The cases without a verdict in which the rule got less than a real commit gives.
-    pub unknown: Tally,
+    pub unknown: VerdictTally,
     /// True if there may be further cases.
     pub is_cut: bool,
 }
 
 /// Returns the parts of the trial of a binding. Leaves out the objects that the caller cannot see.
-pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<Part> {
+pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
     let (store, place) = (access.store, (binding.warehouse, binding.place));
-    let tried = Tried::Installed(binding.rule.clone(), binding.settings.clone());
+    let tried = TriedRule::Installed(binding.rule.clone(), binding.settings.clone());
     let trial = Trial { access, tried, places: vec![place] };
     let (objects, is_cut) = objects(store, place);
     let tables = objects.iter().filter(|object| object.kind == Kind::Table);
     let mut parts = vec![
-        Part::of(Subject::Tables, is_cut, &objects, |judge, one| {
+        SamplePart::of(SampleSubject::Tables, is_cut, &objects, |judge, one| {
             trial.hear(judge, one, Matter::Present)
         }),
-        Part::of(Subject::Appends, is_cut, tables, |judge, table| {
+        SamplePart::of(SampleSubject::Appends, is_cut, tables, |judge, table| {
             trial.hear(judge, table, Matter::Append)
         }),
     ];
-    let lacks_verdicts = |part: &Part| part.tried > 0 && part.tried == part.unknown.count;
+    let lacks_verdicts = |part: &SamplePart| part.tried > 0 && part.tried == part.unknown.count;
     let needs_example = parts[0].tried == 0 || parts.iter().any(lacks_verdicts);
     let (changes, is_cut) = changes(store);
-    parts.push(Part::of(Subject::Changes, is_cut, changes, |judge, change| {
+    parts.push(SamplePart::of(SampleSubject::Changes, is_cut, changes, |judge, change| {
         trial.hear(judge, &trial.subject(&change)?, Matter::Past(&change))
     }));
     if needs_example {
         let operations = [Operation::Create, Operation::Commit];
-        parts.push(Part::of(Subject::Example, false, operations, |judge, operation| {
-            example::hear(&trial, judge, operation)
-        }));
+        parts.push(SamplePart::of(
+            SampleSubject::Example,
+            false,
+            operations,
+            |judge, operation| example::hear(&trial, judge, operation),
+        ));
     }
     parts
 }
 
-impl Part {
+impl SamplePart {
     fn of<T>(
-        subject: Subject,
+        subject: SampleSubject,
         is_cut: bool,
         cases: impl IntoIterator<Item = T>,
         hear: impl Fn(&mut Judge, T) -> Option<Heard>,
@@ -95,7 +98,7 @@ impl Part {
         let mut part = Self { subject, tried: 0, refused, failed, unknown, is_cut };
         let mut judge = Judge::default();
         for case in cases {
-            let has_enough = subject == Subject::Changes && part.tried == CHANGES_MAX;
+            let has_enough = subject == SampleSubject::Changes && part.tried == CHANGES_MAX;
             if has_enough || part.failed.count > 0 || judge.bytes >= PART_BYTES_MAX {
                 part.is_cut = true;
                 break;

@@ -8,7 +8,7 @@ use quorate_guest::Failure;
 use crate::format::metadata::mapping::{MAPPING, Mapping};
 use crate::format::metadata::properties::{COLUMN_LISTS, COLUMN_METRICS, OF_COLUMN};
 use crate::format::metadata::{self, Field, PartitionSpec, Schema, Table};
-use crate::front::sql::paths::{self, Path};
+use crate::front::sql::paths::{self, FieldPath};
 use crate::front::sql::{broken, layout, types};
 use crate::shared::refusal;
 use crate::state::model::Properties;
@@ -97,7 +97,7 @@ fn has_equality_deletes(table: &Table<'_>) -> Result<bool, Failure> {
 }
 
 /// Checks that no partition field, of any spec, has one of the new names.
-fn check_named(table: &Table<'_>, named: &[&Path<'_>]) -> Result<(), Failure> {
+fn check_named(table: &Table<'_>, named: &[&FieldPath<'_>]) -> Result<(), Failure> {
     let named: BTreeMap<_, _> = named.iter().map(|path| (path.full.to_lowercase(), path)).collect();
     for spec in &table.partition_specs {
         for field in PartitionSpec::parse(&spec.json).map_err(broken)?.fields {
@@ -109,7 +109,7 @@ fn check_named(table: &Table<'_>, named: &[&Path<'_>]) -> Result<(), Failure> {
 }
 
 /// Renames and removes the columns that properties name. `columns` has the new ones by number.
-fn follow(properties: &mut Properties, before: &[Path<'_>], columns: &BTreeMap<i32, &Field>) {
+fn follow(properties: &mut Properties, before: &[FieldPath<'_>], columns: &BTreeMap<i32, &Field>) {
     let names =
         before.iter().flat_map(|path| [(&*path.short, path.column), (&*path.full, path.column)]);
     let names: BTreeMap<&str, &Field> = names.collect();

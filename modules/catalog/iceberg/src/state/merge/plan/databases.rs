@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use quorate_guest::ReadStore;
 
-use super::Sides;
+use super::MergeSides;
 use crate::format::metadata::properties::is_guard;
 use crate::format::names::dotted;
 use crate::shared::grants::Securable;
@@ -13,20 +13,24 @@ use crate::state::keys::{self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, WAREHO
 use crate::state::model::{Namespace, Properties, Warehouse};
 use crate::state::owners::databases::LOCATION;
 use crate::state::restore::plan::Database;
-use crate::state::restore::plan::parts::Pass;
+use crate::state::restore::plan::parts::RestorePass;
 use crate::state::rules::{self, Switches};
 
-impl Sides<'_> {
+impl MergeSides<'_> {
     /// Returns the change of a database and its conflict, if a pass has work for the database.
-    pub(super) fn database(&self, pass: Pass, id: u64) -> Option<(Database, Option<String>)> {
-        let side = if pass == Pass::Drops { self.base } else { self.fork };
+    pub(super) fn database(
+        &self,
+        pass: RestorePass,
+        id: u64,
+    ) -> Option<(Database, Option<String>)> {
+        let side = if pass == RestorePass::Drops { self.base } else { self.fork };
         let own = keys::live_namespace(side, id)?;
         let (warehouse, levels) = (self.branch.warehouse, own.levels.clone());
         let find = |store: &dyn ReadStore| keys::namespace(store, warehouse, &own.levels);
         let now = find(self.lake);
         let on = Securable::database(warehouse, now.as_ref().map_or(id, |now| now.id));
         let mut database = Database { levels, now, wanted: None, on, warnings: Vec::new() };
-        if pass == Pass::Drops {
+        if pass == RestorePass::Drops {
             let now = database.now.as_ref().filter(|_| find(self.fork).is_none())?;
             let why = "the branch has dropped it, and main has changed it or added to it. Create \
                        it again on the branch";

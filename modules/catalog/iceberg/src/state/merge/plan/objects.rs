@@ -2,7 +2,7 @@
 
 use quorate_guest::ReadStore;
 
-use super::Sides;
+use super::MergeSides;
 use crate::format::metadata::properties::is_guard;
 use crate::state::history::notes::have_same_rows;
 use crate::state::keys::{self, DEFINITIONS, OWNERS, RECENT, WAREHOUSES};
@@ -10,12 +10,12 @@ use crate::state::model::{Kind, Object};
 use crate::state::moments::{Past, refs_at};
 use crate::state::removal;
 use crate::state::restore::plan::Placed;
-use crate::state::restore::plan::parts::Pass;
+use crate::state::restore::plan::parts::RestorePass;
 use crate::state::rules::{self, bindings};
 
 /// A table or view that the branch has changed.
 #[derive(Default)]
-pub struct Item {
+pub struct ChangedObject {
     /// The object at the base, in the lake now, and on the branch.
     pub base: Option<Placed>,
     pub lake: Option<Placed>,
@@ -38,7 +38,7 @@ pub struct Item {
     pub snapshots: u64,
 }
 
-impl Item {
+impl ChangedObject {
     /// Returns the object under the name that it has after the merge, or else under its last name.
     pub fn placed(&self) -> &Placed {
         let moved = self.fork.as_ref().filter(|_| self.arrives);
@@ -66,9 +66,9 @@ pub fn is_only_maintained(past: &Past<'_>, base: &Object, lake: &Object) -> bool
             && defined(past.present) == defined(past)
 }
 
-impl Sides<'_> {
+impl MergeSides<'_> {
     /// Returns the change of an object's name and document, without regard to other objects.
-    pub(super) fn outline(&self, id: u64) -> Option<Item> {
+    pub(super) fn outline(&self, id: u64) -> Option<ChangedObject> {
         let live = |store: &dyn ReadStore| Placed::live(store, self.branch.warehouse, id);
         let (base, lake, fork) = (live(self.base), live(self.lake), live(self.fork));
         if base.is_none() && lake.is_some() {
@@ -79,14 +79,25 @@ impl Sides<'_> {
         let is_new_name = |new: &Placed| base.iter().chain(&lake).all(|old| !old.is_at(new));
         let arrives = fork.as_ref().is_some_and(is_new_name);
         let is_changed = is_written || arrives || fork.is_none() && lake.is_some();
-        is_changed.then(|| Item { base, lake, fork, is_written, arrives, ..Item::default() })
+        is_changed.then(|| ChangedObject {
+            base,
+            lake,
+            fork,
+            is_written,
+            arrives,
+            ..ChangedObject::default()
+        })
     }
 
     /// Returns the change of an object and its conflict, if a pass has work for the object.
-    pub(super) fn object(&self, pass: Pass, id: u64) -> Option<(Item, Option<String>)> {
+    pub(super) fn object(
+        &self,
+        pass: RestorePass,
+        id: u64,
+    ) -> Option<(ChangedObject, Option<String>)> {
         let mut item = self.outline(id).filter(|item| match pass {
-            Pass::InPlace => item.base.is_some(),
-            Pass::Arrivals => item.arrives,
+            RestorePass::InPlace => item.base.is_some(),
+            RestorePass::Arrivals => item.arrives,
             _ => true,
         })?;
         let mut conflict = self.conflict(&item);
@@ -111,7 +122,7 @@ impl Sides<'_> {
 
     /// Returns the folders with the branch's files. An inherited table has one folder for all its
     /// branches, so that merges add no further ones.
-    fn folders(&self, item: &Item) -> Vec<String> {
+    fn folders(&self, item: &ChangedObject) -> Vec<String> {
         let table = item.fork.as_ref().map(|at| &at.object).filter(|it| it.kind == Kind::Table);
         let Some(table) = table else { return Vec::new() };
         if item.base.is_some() {
@@ -123,7 +134,7 @@ impl Sides<'_> {
     }
 
     /// Returns the reason why the lake's change of an object excludes that of the branch.
-    fn conflict(&self, item: &Item) -> Option<String> {
+    fn conflict(&self, item: &ChangedObject) -> Option<String> {
         let base = item.base.as_ref()?;
         let Some(lake) = &item.lake else {
             let why = "the branch has changed it, and main has dropped it. Drop it on the branch, \
@@ -166,11 +177,11 @@ impl Sides<'_> {
     }
 
     /// Finds the predecessor of an object that arrives. Fails if the object cannot have the name.
-    fn take_name(&self, item: &mut Item) -> Result<(), String> {
+    fn take_name(&self, item: &mut ChangedObject) -> Result<(), String> {
         self.check_parent_database(&item.placed().levels)?;
         let Some(id) = self.holder(self.lake, item.placed()) else { return Ok(()) };
         let taken = "another table or view has this name in main. Rename or drop one of the two";
-        let holder = self.outline(id).filter(Item::leaves).ok_or(taken)?;
+        let holder = self.outline(id).filter(ChangedObject::leaves).ok_or(taken)?;
         item.replaces = item.base.is_none() && holder.fork.is_none();
         item.predecessor.clone_from(&holder.lake);
         self.conflict(&holder).filter(|_| item.replaces).map_or(Ok(()), Err)?;

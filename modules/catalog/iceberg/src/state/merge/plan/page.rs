@@ -4,46 +4,48 @@ use std::collections::BTreeSet;
 
 use quorate_guest::ReadStore;
 
-use super::{Plan, Sides, Step, Subject};
+use super::{MergePlan, MergeSides, MergeStep, MergeSubject};
 use crate::state::branches::{Branch, Branched};
 use crate::state::keys;
-use crate::state::restore::plan::parts::{Cursor, Pass};
+use crate::state::restore::plan::parts::{Cursor, RestorePass};
 
 /// Some objects with all their steps.
-pub struct Page {
-    pub plan: Plan,
+pub struct MergePlanPage {
+    pub plan: MergePlan,
     /// The steps of other pages that create the databases of these objects, and free their names.
-    pub ground: Vec<Step>,
+    pub ground: Vec<MergeStep>,
 }
 
-impl Page {
+impl MergePlanPage {
     /// Returns at most `size` objects whose last steps come after a cursor.
     pub fn of(store: &dyn ReadStore, branch: &Branch, from: Cursor, size: usize) -> Self {
         let fork = &Branched::new(store, branch);
-        let sides = Sides { lake: store, base: &fork.past, fork, branch };
-        let mut plan = sides.part(from, size, Step::is_last);
+        let sides = MergeSides { lake: store, base: &fork.past, fork, branch };
+        let mut plan = sides.part(from, size, MergeStep::is_last);
         let mut own = BTreeSet::new();
         let mut needed = BTreeSet::new();
         for step in &plan.steps {
             let levels = match &step.subject {
-                Subject::Database(database) => &database.levels,
-                Subject::Object(item) => &item.placed().levels,
+                MergeSubject::Database(database) => &database.levels,
+                MergeSubject::Object(item) => &item.placed().levels,
             };
             let ancestors = (1..=levels.len()).map(|end| &levels[..end]);
             let ancestors =
                 ancestors.filter_map(|it| keys::namespace_id(fork, branch.warehouse, it));
-            needed.extend(ancestors.map(|id| (Pass::Databases, id)));
-            if let Some(item) = step.item().filter(|_| step.at.pass == Pass::Arrivals) {
-                own.extend(step.at.after.map(|id| (Pass::InPlace, id)));
-                let holder = item.predecessor.as_ref().map(|it| (Pass::InPlace, it.object.id));
+            needed.extend(ancestors.map(|id| (RestorePass::Databases, id)));
+            if let Some(item) = step.item().filter(|_| step.at.pass == RestorePass::Arrivals) {
+                own.extend(step.at.after.map(|id| (RestorePass::InPlace, id)));
+                let holder =
+                    item.predecessor.as_ref().map(|it| (RestorePass::InPlace, it.object.id));
                 if item.replaces { own.extend(holder) } else { needed.extend(holder) }
             }
         }
         let step = |(pass, id)| sides.step(Cursor { pass, after: Some(id) }, id);
         plan.steps.extend(own.into_iter().filter_map(step));
         // The drops of databases keep their order, from the highest id down.
-        plan.steps
-            .sort_by_key(|it| (it.at.pass, it.at.after.filter(|_| it.at.pass != Pass::Drops)));
+        plan.steps.sort_by_key(|it| {
+            (it.at.pass, it.at.after.filter(|_| it.at.pass != RestorePass::Drops))
+        });
         for Cursor { pass, after } in plan.steps.iter().map(|it| it.at) {
             after.iter().for_each(|id| _ = needed.remove(&(pass, *id)));
         }

@@ -1,6 +1,6 @@
 //! The tables and databases whose folders have passed to others since the moment.
 
-use super::{Item, Placed, Plan, Sides};
+use super::{Item, Placed, Plan, RestoreSides};
 use crate::format::folders;
 use crate::state::holds::former::former_ids;
 use crate::state::keys::{self, DEFINITIONS, OWNERS, WAREHOUSES};
@@ -10,7 +10,7 @@ use crate::state::owners::{self, Part, databases};
 use crate::state::removal;
 use crate::state::rules::lost;
 
-impl Sides<'_> {
+impl RestoreSides<'_> {
     /// Returns the record of a table at the moment. Earlier releases have given a dropped table a
     /// new id when it was registered.
     pub(super) fn then(&self, id: u64) -> Option<Placed> {

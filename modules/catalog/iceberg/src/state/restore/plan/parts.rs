@@ -2,7 +2,7 @@
 
 use quorate_guest::{ReadStore, codec};
 
-use super::{Database, Item, Plan, Sides};
+use super::{Database, Item, Plan, RestoreSides};
 use crate::format::metadata::columns;
 use crate::shared::keys::{Tail, tag};
 use crate::state::keys::{DEFINITIONS, NAMESPACES, OBJECTS};
@@ -17,7 +17,7 @@ const DEFINED_BYTES_MAX: usize = 1 << 20;
 
 /// A walk through the ids that have undo rows. The passes have the order of the changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub enum Pass {
+pub enum RestorePass {
     /// All tables and views that may differ.
     #[default]
     Survey,
@@ -31,12 +31,12 @@ pub enum Pass {
     Drops,
     End,
 }
-codec!(enum Pass { 0 = Survey, 1 = Databases, 2 = InPlace, 3 = Arrivals, 4 = Drops, 5 = End });
+codec!(enum RestorePass { 0 = Survey, 1 = Databases, 2 = InPlace, 3 = Arrivals, 4 = Drops, 5 = End });
 
 /// The beginning of a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Cursor {
-    pub pass: Pass,
+    pub pass: RestorePass,
     /// The last id that the pass has done.
     pub after: Option<u64>,
 }
@@ -46,11 +46,11 @@ impl Cursor {
     /// Returns the beginning of the next pass.
     pub fn next_pass(self) -> Self {
         let pass = match self.pass {
-            Pass::Survey => Pass::Databases,
-            Pass::Databases => Pass::InPlace,
-            Pass::InPlace => Pass::Arrivals,
-            Pass::Arrivals => Pass::Drops,
-            Pass::Drops | Pass::End => Pass::End,
+            RestorePass::Survey => RestorePass::Databases,
+            RestorePass::Databases => RestorePass::InPlace,
+            RestorePass::InPlace => RestorePass::Arrivals,
+            RestorePass::Arrivals => RestorePass::Drops,
+            RestorePass::Drops | RestorePass::End => RestorePass::End,
         };
         Self { pass, after: None }
     }
@@ -58,11 +58,11 @@ impl Cursor {
     /// Returns the next id of the pass. It may be one of another catalog.
     pub(crate) fn next_id(self, store: &dyn ReadStore) -> Option<u64> {
         let tag = match self.pass {
-            Pass::Survey | Pass::InPlace | Pass::Arrivals => tag::LAKE_OBJECTS,
-            Pass::Databases | Pass::Drops => tag::NAMESPACES,
-            Pass::End => return None,
+            RestorePass::Survey | RestorePass::InPlace | RestorePass::Arrivals => tag::LAKE_OBJECTS,
+            RestorePass::Databases | RestorePass::Drops => tag::NAMESPACES,
+            RestorePass::End => return None,
         };
-        let reverse = self.pass == Pass::Drops;
+        let reverse = self.pass == RestorePass::Drops;
         let ends = match reverse {
             true => [0, self.after.unwrap_or(u64::MAX)],
             false => [self.after.map_or(0, |id| id.saturating_add(1)), u64::MAX],
@@ -86,17 +86,17 @@ impl Plan {
     ) -> (Self, Cursor) {
         let (warehouse, top) = (restore.warehouse, restore.reach.levels());
         let past = Past::new(store, warehouse, restore.at.lsn);
-        let sides = Sides { now: store, past: &past, warehouse };
+        let sides = RestoreSides { now: store, past: &past, warehouse };
         let erased = if cursor == Cursor::default() { sides.erased(top) } else { Vec::new() };
         let mut plan = Self { warehouse, databases: Vec::new(), items: Vec::new(), erased };
-        let (mut bytes, is_survey) = (0, cursor.pass == Pass::Survey);
+        let (mut bytes, is_survey) = (0, cursor.pass == RestorePass::Survey);
         for _ in 0..VISITED_MAX {
             let Some(id) = cursor.next_id(store) else {
                 cursor = cursor.next_pass();
                 break;
             };
             cursor.after = Some(id);
-            if matches!(cursor.pass, Pass::Databases | Pass::Drops) {
+            if matches!(cursor.pass, RestorePass::Databases | RestorePass::Drops) {
                 let is_covered = |_: &Database| covers.row(store, &NAMESPACES.stored_key(&id));
                 plan.databases.extend(sides.database_in(cursor.pass, top, id).filter(is_covered));
             } else if let Some(item) = sides.item_in(cursor.pass, top, id)
@@ -109,7 +109,8 @@ impl Plan {
                 break;
             }
         }
-        let goes = |id| sides.item_in(Pass::Survey, top, id).is_some_and(|it| it.then.is_none());
+        let goes =
+            |id| sides.item_in(RestorePass::Survey, top, id).is_some_and(|it| it.then.is_none());
         sides.spare(&mut plan, is_survey, goes);
         sides.keep_later(&mut plan, covers, is_survey);
         (plan, cursor)
@@ -121,7 +122,7 @@ impl Plan {
     }
 
     /// Keeps the first `size` differences of a part, at least one. Returns the cursor after them.
-    pub(crate) fn shorten(&mut self, pass: Pass, size: usize) -> Cursor {
+    pub(crate) fn shorten(&mut self, pass: RestorePass, size: usize) -> Cursor {
         self.databases.truncate(size);
         self.items.truncate(size);
         let database = self.databases.last().map(|last| last.on.database);
@@ -135,25 +136,25 @@ fn defined_bytes(store: &dyn ReadStore, id: u64) -> usize {
     columns::bytes(&definition.columns) + properties.sum::<usize>()
 }
 
-impl Sides<'_> {
-    fn item_in(&self, pass: Pass, top: &[String], id: u64) -> Option<Item> {
+impl RestoreSides<'_> {
+    fn item_in(&self, pass: RestorePass, top: &[String], id: u64) -> Option<Item> {
         let item = self.item(id)?.below(top)?;
         match pass {
-            Pass::InPlace if item.is_dropped => None,
-            Pass::Arrivals if !item.is_dropped => {
+            RestorePass::InPlace if item.is_dropped => None,
+            RestorePass::Arrivals if !item.is_dropped => {
                 item.is_renamed().then_some(Item { rewinds: false, ..item })
             }
             _ => Some(item),
         }
     }
 
-    fn database_in(&self, pass: Pass, top: &[String], id: u64) -> Option<Database> {
-        let side = if pass == Pass::Drops { self.now } else { self.past };
+    fn database_in(&self, pass: RestorePass, top: &[String], id: u64) -> Option<Database> {
+        let side = if pass == RestorePass::Drops { self.now } else { self.past };
         let record = NAMESPACES.get(side, &id).filter(|it| it.warehouse == self.warehouse)?;
         let found = self.database(record.levels).filter(|found| found.on.database == id)?;
         // The databases around the restored one are brought back, but not changed.
         let is_around = found.now.is_none() && top.starts_with(&found.levels);
-        let is_due = found.wanted.is_none() == (pass == Pass::Drops);
+        let is_due = found.wanted.is_none() == (pass == RestorePass::Drops);
         (is_due && (is_around || found.levels.starts_with(top))).then_some(found)
     }
 }

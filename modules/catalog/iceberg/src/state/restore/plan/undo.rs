@@ -2,7 +2,7 @@
 
 use quorate_guest::ReadStore;
 
-use super::{Plan, Sides};
+use super::{Plan, RestoreSides};
 use crate::state::keys::{self, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES, OBJECTS};
 use crate::state::publication::lease::Covers;
 
@@ -11,7 +11,7 @@ const NAME_TAKEN: &str =
 const CHANGED_LATER: &str = "it has changed again since, and that change is taken back too";
 const STAYS: &str = "it stays, because it has later tables, views or databases";
 
-impl Sides<'_> {
+impl RestoreSides<'_> {
     pub(super) fn covers_database(&self, covers: Covers, levels: &[String]) -> bool {
         let mut stores = [self.past as &dyn ReadStore, self.now].into_iter();
         let id = stores.find_map(|store| keys::namespace_id(store, self.warehouse, levels));

@@ -1,12 +1,12 @@
 //! The types of the JSON of a change. An expression can name only these members.
 
-use crate::format::cel::Members;
+use crate::format::cel::ObjectMembers;
 use crate::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, Word};
 use crate::format::metadata::ALL_UPDATES;
 
 /// The variables of an expression.
 #[doc(hidden)]
-pub const CHANGE: Members = &[
+pub const CHANGE: ObjectMembers = &[
     ("operation", OPERATION),
     ("kind", Word(&["table", "view"])),
     ("before", SIDE),

@@ -19,7 +19,7 @@ const TOTALS: [&str; 5] = ["rows", "files", "bytes", "position-deletes", "equali
 const COUNTED: [&str; 2] = ["deleted-rows", "total-rows"];
 
 /// The values of [`TOTALS`].
-pub(crate) type Totals = [Option<u64>; 5];
+pub(crate) type TotalValues = [Option<u64>; 5];
 
 /// The snapshots of a change, and those before it.
 pub struct Data<'a> {
@@ -75,7 +75,7 @@ impl<'a> Data<'a> {
         &self,
         out: &mut Output,
         moves: Option<&[Move]>,
-        known: Option<[Totals; 2]>,
+        known: Option<[TotalValues; 2]>,
     ) {
         let totals = known.unwrap_or_else(|| self.totals(self.heads));
         out.field("totals").open('{');
@@ -152,7 +152,7 @@ impl<'a> Data<'a> {
     }
 
     /// Returns the [`TOTALS`] at a snapshot before the change, and at one after it.
-    fn totals(&self, [from, to]: [Option<i64>; 2]) -> [Totals; 2] {
+    fn totals(&self, [from, to]: [Option<i64>; 2]) -> [TotalValues; 2] {
         let (store, history) = (self.case.store, self.case.object.history.0);
         let stored = |id: i64| {
             let counted = self.counts.get(&id).copied().filter(|_| !self.case.is_replaced);
@@ -166,14 +166,14 @@ impl<'a> Data<'a> {
 }
 
 /// Returns the totals of a table at its current snapshot.
-pub(crate) fn totals_of(store: &dyn ReadStore, table: &Object) -> Totals {
+pub(crate) fn totals_of(store: &dyn ReadStore, table: &Object) -> TotalValues {
     let Some(id) = table.current else { return [Some(0); 5] };
     let deleted = NOTES.get(store, &(table.history.0, id)).unwrap_or_default().deleted;
     let found = history::find(store, table.history.0, id);
     found.map(|commit| totals(&commit.snapshot, deleted)).unwrap_or_default()
 }
 
-fn totals(snapshot: &SnapshotSummary, deleted: Deleted) -> Totals {
+fn totals(snapshot: &SnapshotSummary, deleted: Deleted) -> TotalValues {
     let (rows, stated) = (deleted.total_rows(snapshot), deleted.stated);
     [rows, snapshot.total_files, snapshot.total_bytes, stated.positions, stated.equalities]
 }

@@ -1,6 +1,6 @@
 //! Finds the structures before and after a change, and the parts in which the two sides differ.
 
-use super::structure::Members;
+use super::structure::StructureMembers;
 use super::{FullCase, Operation};
 use crate::format::metadata::structure::Structure;
 use crate::state::rules::structures::{self, STRUCTURES};
@@ -17,14 +17,14 @@ const PARTS: [&str; 8] = [
     "order",
 ];
 
-pub struct Sides<'a> {
+pub struct ChangeSides<'a> {
     case: &'a FullCase<'a>,
     old: Structure,
     /// `None` if the old structure stays.
     new: Option<Structure>,
 }
 
-impl<'a> Sides<'a> {
+impl<'a> ChangeSides<'a> {
     /// `old` is the structure before the change, if the command has it.
     pub fn of(case: &'a FullCase<'a>, old: Option<Structure>) -> Self {
         let old = old.or_else(|| STRUCTURES.get(case.store, &case.object.id)).unwrap_or_default();
@@ -32,11 +32,11 @@ impl<'a> Sides<'a> {
     }
 
     /// Returns the members of the sides that exist and are shown.
-    pub fn members(&self, shown: super::Shown) -> [Option<Members>; 2] {
-        let before = self.case.before.filter(|_| shown[0]).map(|_| Members::of(&self.old));
+    pub fn members(&self, shown: super::ShownMembers) -> [Option<StructureMembers>; 2] {
+        let before = self.case.before.filter(|_| shown[0]).map(|_| StructureMembers::of(&self.old));
         let after = self.case.after.filter(|_| shown[1]).map(|_| match (&self.new, &before) {
             (None, Some(same)) => same.clone(),
-            (new, _) => Members::of(new.as_ref().unwrap_or(&self.old)),
+            (new, _) => StructureMembers::of(new.as_ref().unwrap_or(&self.old)),
         });
         [before, after]
     }

@@ -14,9 +14,9 @@ const NAMES: [&str; 4] = ["schema", "fields", "partition", "order"];
 
 /// The JSON of the members that are known and fit.
 #[derive(Clone, Default)]
-pub struct Members([Option<String>; 4]);
+pub struct StructureMembers([Option<String>; 4]);
 
-impl Members {
+impl StructureMembers {
     pub fn of(Structure { schema, spec, order }: &Structure) -> Self {
         let parsed = schema.as_deref().and_then(|text| Schema::parse(text).ok());
         let mut flat = Flat::default();

@@ -3,7 +3,7 @@
 use catalog::AnyCommand;
 use catalog_format::metadata::Summary;
 use catalog_iceberg::state::command::{Swap, Target};
-use catalog_iceberg::state::merge::{Merge, Merged, SmallMerge};
+use catalog_iceberg::state::merge::{Merge, MergedDocument, SmallMerge};
 use catalog_iceberg::state::model::Pointer;
 use catalog_iceberg::state::publication::PortableChange;
 use catalog_iceberg::state::restore::large::Stage;
@@ -33,7 +33,9 @@ fn a_merge_is_logged_and_stored_in_these_bytes() {
     let bytes = [b"\x04", &swap.pack()[..], b"\x01\x01d\x01\x01f\x01\x08"].concat();
     let (levels, folders) = (vec!["d".into()], vec!["f".into()]);
     assert_golden(
-        &PortableChange::Merge(Merged { swap, levels, folders, predecessor: Some(8) }.into()),
+        &PortableChange::Merge(
+            MergedDocument { swap, levels, folders, predecessor: Some(8) }.into(),
+        ),
         &bytes,
     );
 }
