@@ -18,11 +18,12 @@ mod paths;
 #[path = "tidy/promises.rs"]
 mod promises;
 
-/// Maximum length of a source file, in lines.
+/// Maximum length of a source file, in lines of code. Comments and blank lines do not count, so a
+/// limit never argues against an explanation.
 const FILE_LINES_MAX: usize = 500;
 /// Maximum length of a line, in characters.
 const LINE_CHARS_MAX: usize = 100;
-/// Maximum length of a function, in lines.
+/// Maximum length of a function, in lines of code.
 const FUNCTION_LINES_MAX: usize = 100;
 /// Openings of comments that name neither a subject nor a verb.
 const BANNED_OPENINGS: [&str; 8] = [
@@ -144,13 +145,24 @@ fn the_library_depends_on_no_module() {
 
 #[test]
 fn files_are_short_and_lines_fit() {
-    let length = |(name, text): (String, String)| (name, text.lines().count());
+    let length = |(name, text): (String, String)| (name, count_code(text.lines()));
     let long = files().into_iter().map(length).filter(|(_, lines)| *lines > FILE_LINES_MAX);
     report(&long.map(|(name, lines)| format!("{name}: {lines} lines")).collect::<Vec<_>>());
     check_lines(|name, line| {
         let is_long = !stands_in_one_piece(name, line) && line.chars().count() > LINE_CHARS_MAX;
         is_long.then(|| format!("over {LINE_CHARS_MAX} characters"))
     });
+}
+
+/// Counts the lines that are neither blank nor a comment.
+fn count_code<'t>(lines: impl Iterator<Item = &'t str>) -> usize {
+    lines.map(str::trim_start).filter(|line| !line.is_empty() && !line.starts_with("//")).count()
+}
+
+#[test]
+fn comments_and_blank_lines_do_not_count_as_length() {
+    let function = ["fn f() {", "    // A reason.", "    g(); // Another.", "", "}", "fn g() {}"];
+    assert_eq!(function_lines(&function), 3);
 }
 
 /// Returns whether a line may be longer: lines with string literals, rows of tables, and lines of
@@ -191,7 +203,8 @@ fn function_lines(lines: &[&str]) -> usize {
         let code = line.strip_prefix(indentation).unwrap_or_default();
         !code.starts_with(' ') && code.ends_with([';', '}'])
     };
-    lines.iter().position(is_last).map_or(lines.len(), |last| last + 1)
+    let end = lines.iter().position(is_last).map_or(lines.len(), |last| last + 1);
+    count_code(lines[..end].iter().copied())
 }
 
 #[test]
