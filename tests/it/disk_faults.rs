@@ -88,6 +88,41 @@ fn a_log_whose_writes_are_refused_waits_for_room_and_loses_nothing() {
 }
 
 #[test]
+fn a_state_whose_flush_is_refused_waits_for_room_and_loses_nothing() {
+    let dir = crate::folder();
+    let mut frontend = Frontend::new(dir.path(), None, None);
+    expose(dir.path(), &mut frontend, "meta/state");
+    frontend.start_and_wait();
+    let client = frontend.mariadb();
+    let mut acknowledged = Vec::new();
+    for (call, errno) in [("write", EDQUOT), ("write", ENOSPC), ("sync", EDQUOT)] {
+        let name = format!("w_{call}_{errno}");
+        client.ok("CREATE DATABASE dropped; ALTER SYSTEM CREATE IMAGE");
+
+        // These changes exist only in the memory of the database whose flush fails.
+        switch_on(dir.path(), &format!("{call} {errno}"));
+        client.ok(&format!("DROP DATABASE dropped FORCE; CREATE DATABASE {name}"));
+        eventually("the frontend has seen the refusal", || {
+            (frontend.metric("quorate_low_on_disk") == Some(1.0)).then_some(())
+        });
+        client.error("CREATE DATABASE refused", "ERROR 1021");
+        assert_present(&client, std::slice::from_ref(&name));
+
+        switch_off(dir.path());
+        eventually("writes are accepted again", || {
+            client.run(&format!("CREATE DATABASE {name}_after")).ok()
+        });
+        acknowledged.extend([format!("{name}_after"), name]);
+        assert_present(&client, &acknowledged);
+    }
+    client.ok("ALTER SYSTEM CREATE IMAGE");
+    frontend.kill();
+    frontend.start_and_wait();
+    assert_present(&client, &acknowledged);
+    assert_eq!(client.databases("dropped"), [""; 0]);
+}
+
+#[test]
 fn a_failed_fence_ends_the_frontend() {
     ends("meta/fence", &format!("sync {EIO}"), DISK, &["fence", "has stopped", "restart"]);
 }

@@ -104,8 +104,6 @@ fn a_leader_without_room_hands_over_and_then_still_votes_and_replicates() {
     let small = cluster.frontends[0].mariadb();
     small.ok("CREATE DATABASE before");
 
-    // A flush of the catalog's megabytes must not be under way when the disk fills up.
-    small.ok("ALTER SYSTEM CREATE IMAGE");
     disk.leave(LOW_BYTES / 2);
     let leader = eventually("another frontend leads", || {
         // A client of the full frontend notices nothing, also during the transfer.

@@ -57,12 +57,15 @@ pub(super) async fn flush_state(cluster: Cluster, disk: Arc<Disk>) {
     while applied.changed().await.is_ok() {
         let (machine, disk) = (cluster.machine().clone(), Arc::clone(&disk));
         let low_bytes = cluster.config().get().min_free_disk_bytes;
-        // A flush that the disk refuses would end the frontend, and the log has the same changes.
+        // A flush that the disk refuses would take the log's last room, and replace the database.
         let flush = move || {
             disk.prepare_write(low_bytes, machine.backlog_room_bytes()).then(|| machine.flush())
         };
         match cluster.blocking(flush).await {
-            Ok(Some(Err(error))) => tracing::error!("cannot flush the state: {error}"),
+            Ok(Some(Err(error))) => {
+                tracing::error!("cannot flush the state: {error}");
+                applied.mark_changed();
+            }
             Ok(None) => applied.mark_changed(),
             _ => {}
         }

@@ -424,7 +424,10 @@ fn open_databases(
     });
     let (device, reserve) = (device?, Arc::clone(&disk));
     device.on_lack_of_room(move || reserve.make_room());
-    Ok((disk, Log::open(device, LogOptions::default())?, Arc::new(state?)))
+    let log = Log::open(device, LogOptions::default())?;
+    let (state, reserve) = (state?, Arc::clone(&disk));
+    state.on_lack_of_room(move || reserve.make_room());
+    Ok((disk, log, Arc::new(state)))
 }
 
 /// Opens the snapshots. Rebuilds the state from one of them if an operator has removed it.

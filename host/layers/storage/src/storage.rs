@@ -22,6 +22,7 @@
 pub mod directory;
 mod disk_error;
 mod folder;
+mod lack_of_room;
 pub mod log;
 mod record;
 mod rocks_options;

@@ -104,7 +104,7 @@ impl Disk {
         self.hidden_limit() != Some(HiddenLimit::Reached)
     }
 
-    /// Notes that the disk has refused a write of the log, and makes room for it. Blocks.
+    /// Notes that the disk has refused a write of the log or the state, and makes room. Blocks.
     pub fn make_room(&self) {
         let mut history = self.history.lock();
         *self.refusal.lock() = Some((HiddenLimit::Reached, Instant::now()));

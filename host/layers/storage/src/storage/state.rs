@@ -13,6 +13,7 @@ mod shared_map;
 mod snapshot;
 #[cfg(test)]
 mod tests;
+mod unflushed;
 
 use std::path::Path;
 use std::sync::Arc;

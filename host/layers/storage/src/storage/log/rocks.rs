@@ -15,8 +15,7 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
@@ -29,6 +28,7 @@ use rocksdb::{
 use super::device::{Change, LoadedRecords, LogDevice, Slot, collect_bytes, entry_key};
 use super::error::LogError;
 use crate::faults;
+use crate::storage::lack_of_room::RoomMaker;
 use crate::storage::rocks_options::shared_options;
 use crate::storage::{DiskError, LOG_BUFFER_BYTES, StorageErrorKind, sync_directory};
 use crate::storage::{Space, Watermarks};
@@ -55,9 +55,6 @@ const FLUSH_THREADS: i32 = 2;
 /// Number of table files in level 0 at which RocksDB delays or stops writes. It is so high that
 /// this never happens.
 const LEVEL0_FILES_MAX: i32 = 10_000;
-/// The time for which a write is repeated while the disk lacks room, and the pause in between.
-const ROOM_PATIENCE: Duration = Duration::from_secs(20);
-const ROOM_PAUSE: Duration = Duration::from_millis(500);
 
 /// The log's device on disk. The database is in `db/` in the log's directory.
 pub struct RocksLogDevice {
@@ -67,7 +64,7 @@ pub struct RocksLogDevice {
     write_buffer_bytes: usize,
     /// The changes since the last fsync, which a failed write may lose.
     unsynced: Mutex<Vec<Change>>,
-    make_room: OnceLock<Box<dyn Fn() + Send + Sync>>,
+    room_maker: RoomMaker,
     fence: File,
     fence_path: PathBuf,
 }
@@ -100,15 +97,16 @@ impl RocksLogDevice {
             DB::open(&options(write_buffer_bytes), &path)
         });
         let db = opened.map_err(|e| DiskError::from_rocks(&path, &e))?;
-        let (db, unsynced, make_room) = (RwLock::new(Some(db)), Mutex::default(), OnceLock::new());
-        Ok(Arc::new(Self { db, path, write_buffer_bytes, unsynced, make_room, fence, fence_path }))
+        let db = RwLock::new(Some(db));
+        let (unsynced, room_maker) = Default::default();
+        Ok(Arc::new(Self { db, path, write_buffer_bytes, unsynced, room_maker, fence, fence_path }))
     }
 
     /// Sets the function that is called whenever the disk refuses a write for lack of room. Only
     /// with such a function is the write repeated.
     #[doc(hidden)]
     pub fn on_lack_of_room(&self, make_room: impl Fn() + Send + Sync + 'static) {
-        self.make_room.get_or_init(|| Box::new(make_room));
+        self.room_maker.set(make_room);
     }
 
     fn db(&self) -> Result<MappedRwLockReadGuard<'_, DB>, DiskError> {
@@ -116,31 +114,11 @@ impl RocksLogDevice {
             .map_err(|_| DiskError::new(StorageErrorKind::Full, &self.path, "the log is closed"))
     }
 
-    /// Calls `attempt` while the last write has failed for lack of room, but not for ever.
-    fn repeat_for_room(
-        &self,
-        mut result: Result<(), DiskError>,
-        mut attempt: impl FnMut() -> Result<(), DiskError>,
-    ) -> Result<(), DiskError> {
-        let Some(make_room) = self.make_room.get() else { return result };
-        let began = Instant::now();
-        while let Err(error) = &result
-            && error.kind == StorageErrorKind::Full
-            && began.elapsed() < ROOM_PATIENCE
-        {
-            crate::logging::warn!("the log waits for room: {}", error.reason);
-            make_room();
-            std::thread::sleep(ROOM_PAUSE);
-            result = attempt();
-        }
-        result
-    }
-
     /// Opens the database again after `error`, and makes `changes` durable. It may have the first
     /// of them already, which does no harm. Readers wait meanwhile.
     fn write_again(&self, error: DiskError, changes: &[Change]) -> Result<(), DiskError> {
         let mut db = self.db.write();
-        self.repeat_for_room(Err(error), || {
+        self.room_maker.repeat(Err(error), || {
             *db = None;
             let mut options = options(self.write_buffer_bytes);
             options.create_if_missing(false);
@@ -315,7 +293,7 @@ impl LogDevice for RocksLogDevice {
                 .and_then(|()| self.fence.sync_data())
                 .map_err(|e| self.fence_error(e))
         };
-        self.repeat_for_room(write(), write)
+        self.room_maker.repeat(write(), write)
     }
 }
 

@@ -8,18 +8,27 @@
 //! To install a snapshot, a new state is created from it in the next folder, and then put in force.
 //! After a crash either the old or the new state is in force, and opening removes the other one.
 //! Views of the old state keep its database open. Dropping the last view removes its folder.
+//!
+//! RocksDB takes no write after the disk has refused one of its flushes or merges, and views keep
+//! the database from being opened again. So a *successor* replaces that database in the same way:
+//! it links the flushed files, and copies the [unflushed changes](UnflushedChanges).
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use bytes::Bytes;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 
 use crate::faults::crash_point;
 use crate::storage::directory::{DirectoryError, Lines, read_lines, write_lines};
+use crate::storage::disk_error::is_lack_of_room;
 use crate::storage::folder::{names, remove};
-use crate::storage::state::rocks::Failures;
+use crate::storage::lack_of_room::RoomMaker;
+use crate::storage::state::rocks::{Failures, note};
+use crate::storage::state::unflushed::{KeyChange, UnflushedChanges};
 use crate::storage::state::{RocksState, RocksStateOptions, StateError, StateStore};
 use crate::storage::{DiskError, StorageErrorKind, sync_directory};
 use crate::types::{View, Writes};
@@ -37,14 +46,14 @@ const PEEK: RocksStateOptions = RocksStateOptions::with_block_cache(1 << 20);
 pub struct StateDirectories {
     path: PathBuf,
     options: RocksStateOptions,
-    current: ArcSwap<Numbered>,
+    current: ArcSwap<RocksState>,
     /// The first failure of any of the databases.
     failure: Arc<Failures>,
-}
-
-struct Numbered {
-    number: u64,
-    state: RocksState,
+    /// The highest number that was in force. Commits and flushes share this lock, and a
+    /// replacement of the database takes it alone.
+    highest_number: RwLock<u64>,
+    unflushed: Mutex<UnflushedChanges>,
+    room_maker: RoomMaker,
 }
 
 /// An empty folder for the next state.
@@ -95,8 +104,16 @@ impl StateDirectories {
         let state = RocksState::open(&path.join(name(number)), options)?;
         let state = state.reporting_with(Arc::clone(&failure));
         sync_directory(path).map_err(failed)?;
-        let current = ArcSwap::from_pointee(Numbered { number, state });
-        let generations = Self { path: path.to_owned(), options, current, failure };
+        let current = ArcSwap::from_pointee(state);
+        let generations = Self {
+            path: path.to_owned(),
+            options,
+            current,
+            failure,
+            highest_number: RwLock::new(number),
+            unflushed: Mutex::default(),
+            room_maker: RoomMaker::default(),
+        };
         if !path.join(CURRENT).exists() {
             generations.point_at(number)?;
         }
@@ -116,14 +133,22 @@ impl StateDirectories {
         self.failure.subscribe()
     }
 
+    /// Sets the function that is called whenever the disk refuses a write for lack of room. Only
+    /// with such a function is the write repeated. Call this before the first commit.
+    #[doc(hidden)]
+    pub fn on_lack_of_room(&self, make_room: impl Fn() + Send + Sync + 'static) {
+        assert_eq!(self.written_bytes(), 0, "a successor would lack the earlier commits");
+        self.room_maker.set(make_room);
+    }
+
     /// Calls `read` with the state in force, which stays open until `read` returns.
     pub(in crate::storage) fn with_current<T>(&self, read: impl FnOnce(&RocksState) -> T) -> T {
-        read(&self.current.load_full().state)
+        read(&self.current.load_full())
     }
 
     /// Creates an empty folder for the next state.
     pub(in crate::storage) fn stage(&self) -> Result<Staged, StateError> {
-        let number = self.current.load().number + 1;
+        let number = *self.highest_number.read() + 1;
         let path = self.path.join(name(number));
         remove(&path)
             .and_then(|()| fs::create_dir(&path))
@@ -149,10 +174,68 @@ impl StateDirectories {
         staged: Staged,
         state: RocksState,
     ) -> Result<(), StateError> {
+        let mut highest_number = self.highest_number.write();
         self.point_at(staged.number)?;
         crash_point("install-committed");
-        let old = self.current.swap(Arc::new(Numbered { number: staged.number, state }));
-        old.state.retire();
+        *highest_number = staged.number.max(*highest_number);
+        *self.unflushed.lock() = UnflushedChanges::default();
+        self.current.swap(Arc::new(state)).retire();
+        Ok(())
+    }
+
+    /// Replaces the database in force by a successor, if the disk has refused one of its writes.
+    fn replace_refused(&self) -> Result<(), StateError> {
+        let mut highest_number = self.highest_number.write();
+        let predecessor = self.current.load_full();
+        let Err(refusal) = predecessor.ensure_unrefused() else { return Ok(()) };
+        let changes = self.unflushed.lock().catch_up().ok_or(refusal)?;
+
+        // An installation may be under way in the folder with the next number.
+        let number = *highest_number + 2;
+        let path = self.path.join(name(number));
+        remove(&path).map_err(|error| DiskError::from_io(&path, &error))?;
+        predecessor.link_flushed(&path)?;
+        let successor = RocksState::open(&path, self.options)?;
+        let successor = successor.reporting_with(Arc::clone(&self.failure));
+        successor.catch_up(&predecessor, &changes)?;
+
+        // After a failure `current` may name the new folder, which no later attempt may remove.
+        *highest_number = number;
+        self.point_at(number)?;
+        self.current.swap(Arc::new(successor)).retire();
+        Ok(())
+    }
+
+    /// Makes a commit by `attempt`, and repeats that while the disk lacks room. A commit cannot be
+    /// left out, so the frontend must stop if the last attempt fails.
+    fn commit_patiently(
+        &self,
+        mut attempt: impl FnMut(&RocksState) -> Result<(), StateError>,
+    ) -> Result<(), StateError> {
+        let mut attempt_in_force = || {
+            let _stays_in_force = self.highest_number.read();
+            self.with_current(&mut attempt)
+        };
+        let Err(StateError(error)) = attempt_in_force() else { return Ok(()) };
+
+        let repeated = self.room_maker.repeat(Err(error), || {
+            self.replace_refused().and_then(|()| attempt_in_force()).map_err(|error| error.0)
+        });
+        repeated.map_err(|error| note(&self.failure, error))
+    }
+
+    /// Lists changes after their commit. A flush that begins later then surely has them.
+    fn list_unflushed(&self, changes: impl IntoIterator<Item = KeyChange>) {
+        if self.room_maker.is_set() {
+            self.unflushed.lock().extend(changes);
+        }
+    }
+
+    fn flush_in_force(&self) -> Result<(), StateError> {
+        let _stays_in_force = self.highest_number.read();
+        let covered = self.unflushed.lock().next_number();
+        self.with_current(StateStore::flush)?;
+        self.unflushed.lock().mark_durable(covered);
         Ok(())
     }
 
@@ -170,6 +253,9 @@ fn name(number: u64) -> String {
 fn pointer(path: &Path, error: &DirectoryError) -> StateError {
     let (kind, reason) = match error {
         DirectoryError::Damaged { reason, .. } => (StorageErrorKind::Damage, reason.clone()),
+        DirectoryError::Unwritable { source, .. } if is_lack_of_room(source) => {
+            (StorageErrorKind::Full, source.to_string())
+        }
         _ => (StorageErrorKind::Disk, error.to_string()),
     };
     DiskError::new(kind, path.join(CURRENT), reason).into()
@@ -177,31 +263,51 @@ fn pointer(path: &Path, error: &DirectoryError) -> StateError {
 
 impl StateStore for StateDirectories {
     fn view(&self) -> Arc<dyn View> {
-        self.current.load().state.view()
+        self.current.load().view()
     }
 
-    fn commit(&self, writes: Writes) -> Result<(), StateError> {
-        self.current.load().state.commit(writes)
+    fn commit(&self, mut writes: Writes) -> Result<(), StateError> {
+        self.commit_patiently(|state| {
+            state.write(&writes)?;
+            self.list_unflushed(std::mem::take(&mut writes).into_keys().map(KeyChange::Written));
+            Ok(())
+        })
     }
 
     fn remove(&self, low: &[u8], high: &[u8]) -> Result<(), StateError> {
-        self.with_current(|state| state.remove(low, high))
+        if low >= high {
+            return Ok(());
+        }
+        self.commit_patiently(|state| {
+            state.remove(low, high)?;
+            let range = [low, high].map(Bytes::copy_from_slice);
+            self.list_unflushed([KeyChange::Removed(Box::new(range))]);
+            Ok(())
+        })
     }
 
+    /// A flush that finds no room stops no frontend, because the log has the same changes. The
+    /// flush is repeated only once: each attempt takes the last room for a moment.
     fn flush(&self) -> Result<(), StateError> {
-        self.with_current(StateStore::flush)
+        match self.flush_in_force() {
+            Err(StateError(error)) if self.room_maker.answer(&error) => {
+                self.replace_refused()?;
+                self.flush_in_force()
+            }
+            result => result,
+        }
     }
 
     fn compact(&self, from: &[u8]) -> Option<Vec<u8>> {
-        self.current.load_full().state.compact(from)
+        self.current.load_full().compact(from)
     }
 
     fn backlog_room_bytes(&self) -> u64 {
-        self.current.load_full().state.backlog_room_bytes()
+        self.current.load_full().backlog_room_bytes()
     }
 
     fn written_bytes(&self) -> u64 {
-        self.current.load_full().state.written_bytes()
+        self.current.load_full().written_bytes()
     }
 
     fn checkpoint(&self, dir: &Path) -> Result<(), StateError> {

@@ -5,8 +5,8 @@
 //! after it, so a WAL would only store the same changes once more.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -20,6 +20,7 @@ use tokio::sync::watch;
 use super::known_ranges::Sample;
 use super::row_cache::RowCache;
 use super::snapshot::OwnedSnapshot;
+use super::unflushed::CatchUp;
 use super::{StateError, StateStore, is_void, portion};
 use crate::faults::crash_point;
 use crate::logging::cost;
@@ -98,6 +99,10 @@ pub struct RocksState {
     rows: Arc<RowCache>,
     failure: Arc<Failures>,
     written_bytes: AtomicU64,
+    /// The first write that has found no room. The database takes no commit after it.
+    refusal: OnceLock<DiskError>,
+    /// True if a `StateDirectories` owns the database, and decides what follows from a refusal.
+    is_replaceable: bool,
 }
 
 /// The first failure of a state database, published to the task that stops the frontend.
@@ -130,13 +135,14 @@ impl RocksState {
     fn new(db: DB, path: &Path) -> Self {
         let (database, path) = (Arc::new(Folder::new(path.to_owned(), db)), path.to_owned());
         let failure = Arc::new(watch::Sender::new(None));
-        let (view, rows, written_bytes) = Default::default();
-        Self { database, path, view, rows, failure, written_bytes }
+        let (view, rows, written_bytes, refusal) = Default::default();
+        Self { database, path, view, rows, failure, written_bytes, refusal, is_replaceable: false }
     }
 
     /// Publishes failures through `failure`, which all databases of a `StateDirectories` share.
     pub(super) fn reporting_with(mut self, failure: Arc<Failures>) -> Self {
         self.failure = failure;
+        self.is_replaceable = true;
         self
     }
 
@@ -156,7 +162,79 @@ impl RocksState {
     }
 
     fn failed(&self, error: &rocksdb::Error) -> StateError {
-        note(&self.failure, DiskError::from_rocks(&self.path, error))
+        let error = DiskError::from_rocks(&self.path, error);
+        if error.kind == StorageErrorKind::Full && self.is_replaceable {
+            return self.refusal.get_or_init(|| error).clone().into();
+        }
+        note(&self.failure, error)
+    }
+
+    /// Fails if the disk has refused a write of this database.
+    pub(super) fn ensure_unrefused(&self) -> Result<(), StateError> {
+        match self.refusal.get() {
+            Some(refusal) => Err(refusal.clone().into()),
+            None => Ok(()),
+        }
+    }
+
+    /// Lets the database act as if the disk had refused one of its flushes.
+    #[cfg(test)]
+    pub(super) fn refuse(&self) {
+        self.refusal.get_or_init(|| DiskError::new(StorageErrorKind::Full, &self.path, "a test"));
+    }
+
+    /// Does the work of [`StateStore::commit`], and leaves the writes to the caller.
+    pub(super) fn write(&self, writes: &Writes) -> Result<(), StateError> {
+        let committing = self.rows.begin(writes);
+        self.ensure_unrefused()?;
+        let size = size_of_writes(writes, RECORD_BYTES);
+        self.written_bytes.fetch_add(size as u64, Ordering::Relaxed);
+        let longest = writes.values().flatten().map(Bytes::len).max().unwrap_or_default();
+        let mut batch = WriteBatch::with_capacity_bytes(size);
+        let mut record = Vec::with_capacity(longest + RECORD_BYTES);
+        for (key, value) in writes {
+            cost("row");
+            match value {
+                Some(value) => {
+                    seal_to(&mut record, key, value);
+                    batch.put(key, &record);
+                }
+                None => batch.delete(key),
+            }
+        }
+        crash_point("state-before-commit");
+        let result = self.db().write_without_wal(batch).map_err(|e| self.failed(&e));
+        crash_point("state-after-commit");
+        drop(committing);
+        *self.view.lock() = None;
+        result
+    }
+
+    /// Creates the directory `path` with the state as of the last flush. The table files are hard
+    /// links, so the copy needs hardly any room.
+    pub(super) fn link_flushed(&self, path: &Path) -> Result<(), StateError> {
+        // RocksDB flushes first only if its WAL has the given size.
+        Checkpoint::new(self.db())
+            .and_then(|checkpoint| checkpoint.create_checkpoint_with_log_size(path, u64::MAX))
+            .map_err(|e| DiskError::from_rocks(path, &e).into())
+    }
+
+    /// Copies the changes that `predecessor` has only in memory. They make one commit, so that no
+    /// flush stores a state between two entries of the log.
+    pub(super) fn catch_up(&self, predecessor: &Self, changes: &CatchUp) -> Result<(), StateError> {
+        let mut batch = WriteBatch::default();
+        for [low, high] in &changes.removed {
+            batch.delete_range(low, high);
+        }
+        for key in &changes.written {
+            match predecessor.db().get_pinned(key).map_err(|e| predecessor.failed(&e))? {
+                Some(record) => batch.put(key, &record),
+                None => batch.delete(key),
+            }
+        }
+
+        self.written_bytes.store(predecessor.written_bytes(), Ordering::Relaxed);
+        self.db().write_without_wal(batch).map_err(|e| self.failed(&e))
     }
 
     /// Reports damage that was found outside of the database's own reads. The frontend must stop.
@@ -165,7 +243,7 @@ impl RocksState {
     }
 }
 
-fn note(failure: &Failures, error: DiskError) -> StateError {
+pub(super) fn note(failure: &Failures, error: DiskError) -> StateError {
     let error = StateError(error);
     failure.send_if_modified(|first| {
         let is_first = first.is_none();
@@ -179,9 +257,12 @@ impl StateStore for RocksState {
     fn view(&self) -> Arc<dyn View> {
         let mut view = self.view.lock();
         let view = view.get_or_insert_with(|| {
+            // The cache has the rows of a refused commit, which the database lacks.
+            let commit = self.rows.last_commit();
+            let is_refused = self.refusal.get().is_some();
             Arc::new(RocksView {
-                rows: Arc::clone(&self.rows),
-                commit: self.rows.last_commit(),
+                rows: if is_refused { Arc::default() } else { Arc::clone(&self.rows) },
+                commit,
                 snapshot: OwnedSnapshot::take(&self.database),
                 path: self.path.clone(),
                 failure: Arc::clone(&self.failure),
@@ -191,28 +272,7 @@ impl StateStore for RocksState {
     }
 
     fn commit(&self, writes: Writes) -> Result<(), StateError> {
-        let committing = self.rows.begin(&writes);
-        let size = size_of_writes(&writes, RECORD_BYTES);
-        self.written_bytes.fetch_add(size as u64, Ordering::Relaxed);
-        let longest = writes.values().flatten().map(Bytes::len).max().unwrap_or_default();
-        let mut batch = WriteBatch::with_capacity_bytes(size);
-        let mut record = Vec::with_capacity(longest + RECORD_BYTES);
-        for (key, value) in writes {
-            cost("row");
-            match value {
-                Some(value) => {
-                    seal_to(&mut record, &key, &value);
-                    batch.put(&key, &record);
-                }
-                None => batch.delete(&key),
-            }
-        }
-        crash_point("state-before-commit");
-        let result = self.db().write_without_wal(batch).map_err(|e| self.failed(&e));
-        crash_point("state-after-commit");
-        drop(committing);
-        *self.view.lock() = None;
-        result
+        self.write(&writes)
     }
 
     /// Removes all pairs by one record, a range tombstone.
@@ -221,6 +281,7 @@ impl StateStore for RocksState {
             return Ok(());
         }
         let committing = self.rows.begin_removal(low, high);
+        self.ensure_unrefused()?;
         let mut batch = WriteBatch::default();
         batch.delete_range(low, high);
         let result = self.db().write_without_wal(batch).map_err(|e| self.failed(&e));
@@ -230,6 +291,7 @@ impl StateStore for RocksState {
     }
 
     fn flush(&self) -> Result<(), StateError> {
+        self.ensure_unrefused()?;
         self.db().flush().map_err(|e| self.failed(&e))
     }
 

@@ -176,6 +176,50 @@ fn a_process_that_is_killed_loses_only_the_commits_since_the_last_flush() {
 }
 
 #[test]
+fn the_successor_of_a_refused_database_has_all_commits_and_spares_views_and_installations() {
+    let dir = tempfile::tempdir().unwrap();
+    let state = StateDirectories::open(dir.path(), small()).unwrap();
+    state.on_lack_of_room(|| {});
+    state.commit(put(&[(1, b"kept"), (2, b"deleted"), (3, b"removed"), (4, b"removed")])).unwrap();
+    state.flush().unwrap();
+    state.commit(Writes::from([(key(2), None)])).unwrap();
+    state.remove(&key(3), &key(5)).unwrap();
+    state.commit(put(&[(4, b"written again"), (5, b"unflushed")])).unwrap();
+    let (old_view, staged) = (state.view(), state.stage().unwrap());
+    std::fs::write(staged.path().join("incoming"), "part of a snapshot").unwrap();
+
+    state.with_current(RocksState::refuse);
+    state.commit(put(&[(5, b"repeated")])).unwrap();
+    let expected = [(1, "kept"), (4, "written again"), (5, "repeated")];
+    let expected = expected.map(|(number, value)| (key(number), Bytes::from(value)));
+    assert_eq!(all(&state), expected);
+    assert_eq!(old_view.get(&key(5)).unwrap().unwrap(), "unflushed");
+    assert!(staged.path().join("incoming").exists());
+    assert_eq!(*state.failure().borrow(), None);
+
+    // A second successor needs the changes that the first one has not flushed either.
+    state.with_current(RocksState::refuse);
+    state.flush().unwrap();
+    drop((old_view, state));
+    assert_eq!(all(&StateDirectories::open(dir.path(), small()).unwrap()), expected);
+}
+
+#[test]
+fn a_refused_commit_is_in_no_view_and_stops_a_tool_that_cannot_make_room() {
+    let dir = tempfile::tempdir().unwrap();
+    let state = StateDirectories::open(dir.path(), small()).unwrap();
+    state.commit(put(&[(1, b"old")])).unwrap();
+    // The row cache remembers only rows that were read.
+    assert_eq!(state.view().get(&key(1)).unwrap().unwrap(), "old");
+    state.commit(put(&[(2, b"other")])).unwrap();
+
+    state.with_current(RocksState::refuse);
+    let error = state.commit(put(&[(1, b"refused")])).unwrap_err();
+    assert_eq!(state.view().get(&key(1)).unwrap().unwrap(), "old");
+    assert_eq!(*state.failure().borrow(), Some(error));
+}
+
+#[test]
 fn a_damaged_value_is_named_and_never_served() {
     let dir = tempfile::tempdir().unwrap();
     RocksState::open(dir.path(), small())
