@@ -1,10 +1,20 @@
-//! Applies the commands of the Iceberg catalog.
+//! Applies the commands of the Iceberg catalog to the replicated state.
 //!
-//! The state may have changed since the request was evaluated, so `apply` checks everything again:
-//! that each pointer is still the one that the new document replaces, that names are free, and that
-//! folders do not overlap. The evaluation runs the command on a draft first and tells the client
-//! each refusal. So a refusal here is the result of a race: [`logged`] makes the host evaluate the
-//! request again. Only expressions that have judged the same commit for the same names are spared.
+//! A request runs in two stages. The *evaluation* (`prepare`) reads the state, writes metadata
+//! files (*documents*) and builds a command. Every frontend then applies that command from the log,
+//! through [`logged`]. This file runs the checks that all commands share and dispatches the action.
+//! Each submodule adds the methods for one kind of action to `Change`.
+//!
+//! The state may have changed between the stages, so `apply` checks everything again: that each
+//! table still points to the document that the new one replaces, that names are free, and that
+//! locations (*folders*) do not overlap. The evaluation *rehearses* the command on a *draft*, a
+//! store that only collects writes, and tells the client each refusal. So a refusal here is the
+//! result of a race, and [`logged`] makes the host evaluate the request again. One check is not
+//! repeated: that of rule expressions which have accepted the same commit for the same names.
+//!
+//! In this module, a *warehouse* is a catalog, a *namespace* is a database, and an *object* is a
+//! table or view. Methods named `hear*` run commit rules; methods named `tell*` record an event in
+//! `quorate.changes`.
 
 use std::cell::{Cell, RefCell};
 
@@ -88,7 +98,8 @@ pub fn conflict(refusal: Refusal) -> Failure {
     }
 }
 
-/// Works as [`logged`], with the facts that the evaluation has found.
+/// Works as [`logged`]. `seen` has facts that only the evaluation could find out, such as the
+/// folders that were empty.
 fn observed(
     context: &Context,
     store: &mut dyn WriteStore,
@@ -104,8 +115,13 @@ fn observed(
         _ => false,
     };
     let is_commit = command.action.only_swap().is_some();
+
     let run =
         |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
+
+    // A draft cannot tell the host which rules must stay installed, so only this path does. Commits
+    // and restores read the same rows many times, and each read from the host costs fuel, so they
+    // get a cache.
     match binding {
         Some(name) => rules::retaining(store, &name, run),
         None if is_long => run(&mut Cached::new(store)),
@@ -132,7 +148,7 @@ pub struct Rehearsal {
     pub reply: Result<Reply, Refusal>,
     /// The commit rule that has refused the command.
     pub refused: Option<Refused>,
-    /// The consent of the expressions to the last change of the command.
+    /// The record that the rule expressions have accepted the last change of the command.
     pub accepted: Option<Accepted>,
 }
 
@@ -150,15 +166,18 @@ pub(crate) fn rehearse_with(
     command: Command,
     seen: &Observed,
 ) -> Rehearsal {
-    // With several changes, a later one could read the rows.
+    // Nothing reads the draft after a single commit, so its upkeep can be skipped. With several
+    // changes, a later one could read the rows that the upkeep writes.
     let upkeep = command.action.only_swap().map_or(Upkeep::Done, |_| Upkeep::Skipped);
     let store = &mut Recorder::new(draft, Stamp::of(context));
     let mut change = Change { upkeep, ..Change::new(context, store, seen) };
     change.verdicts.get_mut().is_rehearsal = true;
+
     let reply = run_in(&mut change, command);
     Rehearsal { reply, refused: change.verdicts.take().refused, accepted: change.accepted.get() }
 }
 
+/// Runs a command through a `Recorder`, which keeps the earlier values of rows for time travel.
 fn run_with(
     context: &Context,
     store: &mut dyn WriteStore,
@@ -169,20 +188,27 @@ fn run_with(
     run_in(&mut Change::new(context, store, seen), command)
 }
 
+/// Runs the checks that all commands share, then the action, and builds the reply.
 fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Result<Reply, Refusal> {
     let context = change.context;
     let key = match client {
         Client::Sql => None,
         Client::Http { key } | Client::Engine { key } => key,
     };
+
+    // A client may repeat a request with the same `Idempotency-Key`. If another attempt was applied
+    // since the evaluation, this one must not take effect a second time.
     let keys: Vec<_> = action.further().iter().filter_map(|one| one.key).chain(key).collect();
     if keys.iter().any(|key| OUTCOMES.contains(change.store, key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
+
     let is_engine = matches!(client, Client::Engine { .. });
     change.check_privileges(&action)?;
     change.check_unprotected(&action)?;
     change.pass_gate(&action)?;
+
+    // Restores and maintenance build their own replies, and store no answer for a repetition.
     if let Action::Restore(step) = action {
         return change.restore(*step, None).map(|reply| change.warned(reply, true));
     }
@@ -193,14 +219,18 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
         change.verdicts.get_mut().is_exempt = true;
         return change.maintain(*step);
     }
+
     let mut warnings = if client == Client::Sql { warnings::of(&action) } else { Vec::new() };
     let Done { answer, object, with_keys } = change.run(action, is_engine)?;
     warnings.append(&mut change.notes);
+
+    // A repeated request gets this answer again. The stored answer has no storage credentials.
     for key in keys {
         let (time_us, caller) = (context.time_us, context.caller.id);
         let outcome = Outcome { time_us, caller, answer: answer.clone(), object };
         outcome::record(change.store, key, &outcome);
     }
+
     let reply = match client {
         Client::Sql => warnings.into_iter().fold(Reply::done(), |reply, text| {
             reply.with_warning(errors::UNSUPPORTED.number, text)
@@ -211,17 +241,19 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
     Ok(change.warned(reply, client == Client::Sql))
 }
 
-/// The command that is being applied.
+/// The command that is being applied, with its store and the results of its checks so far.
 struct Change<'a> {
     store: &'a mut dyn WriteStore,
+    /// The LSN and the time of the log entry.
     stamp: Stamp,
     context: &'a Context,
+    /// The facts that only the evaluation could find out.
     seen: &'a Observed,
     verdicts: RefCell<rules::RuleVerdicts>,
-    /// The consent of the expressions to the last change.
+    /// The record that the rule expressions have accepted the last change.
     accepted: Cell<Option<Accepted>>,
     upkeep: Upkeep,
-    /// Further warnings for a statement.
+    /// Warnings for the reply to an SQL statement, besides those of commit rules.
     notes: Vec<String>,
 }
 
@@ -229,7 +261,7 @@ struct Change<'a> {
 struct Done {
     answer: HttpAnswer,
     object: Option<u64>,
-    /// The answer with the keys of the storage, if the client wants and gets any.
+    /// The same answer with vended credentials, if the client asks for them and may have them.
     with_keys: Option<HttpAnswer>,
 }
 
@@ -246,6 +278,7 @@ impl<'a> Change<'a> {
         Self { store, stamp, context, seen, verdicts, accepted, upkeep, notes }
     }
 
+    /// Dispatches an action that has passed the checks of privileges and locks.
     fn run(&mut self, action: Action, is_engine: bool) -> Result<Done, Refusal> {
         let asked = self.seen.asked.unwrap_or(Ways::KEYS);
         match action {
@@ -293,6 +326,8 @@ impl<'a> Change<'a> {
                 return self.run(Action::Transaction { swaps, unchanged: Vec::new() }, false);
             }
             Action::Transaction { swaps, unchanged } => {
+                // The transaction has requirements on these tables, although it does not change
+                // them.
                 for (id, version) in unchanged {
                     self.at_version(id, version)?;
                 }
@@ -364,7 +399,8 @@ impl<'a> Change<'a> {
         }
     }
 
-    /// Describes a drop by this command. No levels stand for the warehouse itself.
+    /// Returns the record of who drops something from which namespace, and when. Empty `levels`
+    /// mean the warehouse itself.
     fn dropped(&self, warehouse: Warehouse, levels: Vec<String>) -> DroppedPlace {
         let Warehouse { id, name: catalog, .. } = warehouse;
         let user = self.context.caller.name.clone();
@@ -376,7 +412,7 @@ impl<'a> Change<'a> {
         self.tell(Securable::catalog(warehouse.id), warehouse, &[], None, &event);
     }
 
-    /// Tells who changed what. `name` is the table or view in the namespace.
+    /// Records an event in `quorate.changes`. `name` is the table or view in the namespace.
     fn tell(
         &mut self,
         on: Securable,
@@ -388,7 +424,7 @@ impl<'a> Change<'a> {
         self.tell_details(on, warehouse, &dotted(levels, name), event, &Details::default());
     }
 
-    /// Tells of a change with its details. `rest` is the name in the warehouse.
+    /// Works as `tell`, with details. `rest` is the dotted name without that of the warehouse.
     fn tell_details(
         &mut self,
         on: Securable,

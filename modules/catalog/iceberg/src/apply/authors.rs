@@ -1,5 +1,8 @@
-//! Notes who sets a rule of a table, view or database, so that it stops no restore of their work.
-//! Tells them if the rule is no obstacle to others.
+//! Records who sets a commit rule on a table, view or database, and warns if the rule is weak.
+//!
+//! Each change of properties or bindings calls this file. The *author* is recorded (`provenance`)
+//! so that a writer cannot stop the restore of a table by setting a rule afterwards. The author
+//! gets a warning if the rule has no effect on a branch, or if other users can end it.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -15,7 +18,7 @@ use crate::state::rules::{self, Switches, provenance};
 const GRANTS_MAX: usize = 256;
 
 impl Change<'_> {
-    /// Takes in the new properties of a table, view or database.
+    /// Records the author of each rule that the new properties set or end, and adds the warnings.
     pub(super) fn note_rules(
         &mut self,
         warehouse: &Warehouse,
@@ -27,11 +30,16 @@ impl Change<'_> {
             if old == new || self.verdicts.get_mut().is_restore {
                 continue;
             }
+
+            // The creator of a table has not chosen a rule that the catalog gives to all new
+            // tables.
             let is_given =
                 before.is_none() && given(warehouse).iter().any(|all| all.get(rule) == new);
             self.note_author(on, rule, new.is_some() && !is_given);
+
             if let Some(branch) = branches::of(self.store, warehouse) {
-                // The ids of a branch's own objects follow its number.
+                // Objects that the branch has created have higher ids than its number. All others
+                // are main's.
                 self.notes.extend((provenance::id_of(on) < branch.number).then(|| {
                     format!("{rule} has no effect on a branch, and is not merged. Set it in main")
                 }));
@@ -50,6 +58,7 @@ impl Change<'_> {
             let mut grants = GRANTS.scan_prefix(store, set).take(GRANTS_MAX);
             grants.any(|((_, id), it)| id != caller && it.privileges.has(ObjectPrivilege::Alter))
         };
+
         let (kind, above) = match on.object_type {
             ObjectType::Catalog => return,
             ObjectType::Database => ("database", "the catalog"),
@@ -63,7 +72,8 @@ impl Change<'_> {
         }
     }
 
-    /// Takes in that the caller has set a property or a binding, or has ended it.
+    /// Records that the caller has set a rule, or has ended it. An administrator is recorded as no
+    /// author.
     pub(super) fn note_author(&mut self, on: Securable, rule: &str, is_set: bool) {
         let user = match self.verdicts.borrow().is_merge {
             true => Some(provenance::BRANCH),

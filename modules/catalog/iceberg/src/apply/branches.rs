@@ -1,4 +1,11 @@
-//! Commands and jobs that create, renew and end branches. [`run`] runs a command on a branch.
+//! Applies the commands and jobs that create, renew and end the branches of a catalog.
+//!
+//! A branch is a record, a tag of the same name that keeps the point in time (*moment*) at which it
+//! begins, and a *layer* with the rows that it has changed. The *lake* is its main catalog. Each
+//! merge *renews* the branch: one *incarnation* ends and the next begins, with a new `number`, an
+//! empty layer and new locations. The `id` stays.
+//!
+//! [`run`] runs an ordinary command, such as a commit, on a branch.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Context, Job, Key, ReadStore, Reply, WriteStore, errors};
@@ -115,6 +122,7 @@ pub fn redate(
     })
 }
 
+/// Returns the branch, unless it was merged or dropped since the evaluation saw this incarnation.
 fn in_incarnation(store: &dyn ReadStore, id: u64, number: u64) -> Result<Branch, Refusal> {
     branches::by_id(store, id).filter(|branch| branch.number == number).ok_or_else(ended)
 }
@@ -144,7 +152,8 @@ fn job(tag: u8, number: u64, due_us: u64) -> Job {
     Job { key: [&[tag][..], &number.to_be_bytes()].concat(), due_us, payload: Vec::new() }
 }
 
-/// Plans the next look at the last use. A command on the branch leaves this job as it is.
+/// Plans the job that drops an unused branch. A use of the branch does not move the job, so the job
+/// checks the time of the last use again.
 pub(super) fn plan_expiry(store: &mut dyn WriteStore, branch: &Branch) {
     if let Some(due_us) = branch.expires_us() {
         store.put_job(&job(tag::LAKE_BRANCHES, branch.id, due_us));
@@ -162,15 +171,20 @@ impl Change<'_> {
         let lake = self.warehouse(warehouse)?;
         self.check_naming(&lake, &name)?;
         check_name("branch", &name)?;
-        // The old branch may be all that keeps the moment. Only a later job would remove its rows.
+
+        // Check the moment before a replaced branch is dropped: that branch may be all that keeps
+        // the moment. Its undo rows outlast the drop, because only a later job would remove them.
         at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
         if replaces && let Some(old) = branches::find(self.store, warehouse, &name) {
             self.drop_branch(&self.own_branch(old.id)?)?;
         }
+
         self.check_untagged(warehouse, &name)?;
         self.check_branchable(&lake)?;
         self.check_branch_share(&lake)?;
         self.note_name(&lake, &name);
+
+        // `begin_incarnation` fills in the id, the number and the values that depend on them.
         let (caller, now) = (&self.context.caller, self.stamp);
         let branch = self.begin_incarnation(Branch {
             id: 0,
@@ -191,10 +205,13 @@ impl Change<'_> {
             version: 0,
             merging: None,
         });
+
+        // An administrator can use every branch, and needs no grant.
         if !self.access().is_full() {
             let grant = Grant { privileges: Usage.into(), grantable: Usage.into() };
             GRANTS.put(self.store, &(branch.securable(), caller.id), &grant);
         }
+
         plan_expiry(self.store, &branch);
         self.tell_of_branch(&branch, "create branch");
         Ok(())
@@ -214,6 +231,7 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
         migration::finish(self.store)?;
+
         // Earlier releases let clients choose this folder.
         let (folder, parts) =
             (root(&lake.location), [Part::Databases, Part::Locations, Part::Paths]);
@@ -254,6 +272,7 @@ impl Change<'_> {
             used_us: now.time_us,
             ..branch
         };
+
         BRANCHES.put(self.store, &branch.key(), &branch);
         let tag = Tag { at: branch.at, user: branch.user.clone(), created: now };
         TAGS.put(self.store, &branch.key(), &tag);
@@ -292,10 +311,12 @@ impl Change<'_> {
             let message = format!("Catalog {} has branches. Drop them, or use FORCE", lake.name);
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
+
         all.iter().for_each(|branch| self.end_branch(branch));
         Ok(())
     }
 
+    /// Drops a branch that was unused for its time of expiry, unless a merge is running.
     fn expire_branch(&mut self, id: u64) {
         let Some(branch) = branches::by_id(self.store, id) else { return };
         let now_us = self.stamp.time_us;

@@ -1,4 +1,13 @@
-//! The exchange of pointers to metadata documents.
+//! Applies a commit: points a table or view to a new metadata file.
+//!
+//! Every creation, commit and registration ends here, also those of a restore, a merge or
+//! maintenance. The evaluation has written the file (the *document*) already, and `apply` cannot
+//! read it. So the command carries a [`Swap`]: the new pointer, the version that it replaces, and a
+//! [`Summary`] of the change. From the summaries, the state keeps a [`Definition`] of each table: a
+//! copy of its columns and properties for SQL and commit rules.
+//!
+//! This file decides whether the commit may happen; `state::lifecycle` writes its rows. To *stage*
+//! a table is to reserve its locations before the commit that creates the table.
 
 use std::borrow::Cow;
 
@@ -22,7 +31,7 @@ use crate::state::removal::{self, Removal, STAGED_US};
 use crate::state::rules::object_facts::ObjectFacts;
 use crate::state::rules::{self, FullCase, Operation, Side, Switches, provenance};
 
-/// The size of the properties in a definition, in bytes, from which only essential ones are added.
+/// The size of a definition's properties, in bytes, above which only essential ones are added.
 const PROPERTIES_BYTES_MAX: usize = 300_000;
 
 impl Change<'_> {
@@ -31,8 +40,13 @@ impl Change<'_> {
         let returning = self.returning(&swap);
         let Swap { target, metadata, uuid, location, summary } = swap;
         let mut is_replaced = matches!(target, Target::Replaced { .. });
+
+        // Fail first if another commit has come between the evaluation and this command.
         let (mut object, place, mut old) = self.aim(target, metadata)?;
         let is_new = old.is_none();
+
+        // A summary has only the changed properties. A file that replaces the table starts from an
+        // empty definition, so that no property of the old table survives.
         let mut before = old.as_ref().map(|old| keys::definition(self.store, old));
         let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
         let after = defined(base, &summary);
@@ -45,6 +59,9 @@ impl Change<'_> {
             let at = (self.stamp.time_us, place.warehouse.id);
             registration::check(self.store, at, &object.metadata, &location)?;
         }
+
+        // The registered file of a dropped table brings that table back under its old id, so that
+        // its rules judge the file and a restore still finds the table.
         let mut last = None;
         if let Some(dropped) = returning {
             let back = self.bring_back(dropped, &place, &object)?;
@@ -55,6 +72,7 @@ impl Change<'_> {
             object = Object { version, metadata, ..back.clone() };
             (old, is_replaced) = (Some(back), true);
         }
+
         let Self { context, seen, upkeep, .. } = *self;
         let effects = summary.effects.clone().unwrap_or_default();
         let is_registered = settings::is_registered(&summary) && !self.verdicts.borrow().is_restore;
@@ -63,6 +81,8 @@ impl Change<'_> {
         let commit_change =
             CommitChange { old: old.as_ref(), new: &new, summary: &summary, seen, is_registered };
         let (place, before) = (&place, before.as_ref());
+
+        // A replaced table begins a new history, so its old record is no base for the details.
         let continued = old.as_ref().zip(before).filter(|_| !is_replaced);
         let details = Details::of_commit(self.store, continued, &summary);
         let counts = &details.counts;
@@ -75,15 +95,23 @@ impl Change<'_> {
             is_replaced,
             upkeep,
         };
+
+        // Write the rows. The closure claims the table's locations, and refuses the commit if they
+        // overlap with those of another table.
         let object = lifecycle::committed(context, self.store, commit, |store| {
             let Object { id, kind, ref name, ref uuid, .. } = new;
             let is_empty = summary.effects.is_some() && effects.snapshots == 0;
             let who = Claimant { id, kind, place, name, uuid, effects: &effects, is_empty };
             Change::new(context, store, seen).hold(&who, Holder::Live, &new.location)
         })?;
+
+        // No row check has seen the earlier snapshots of a file that replaces the table.
         if is_replaced {
             provenance::note_arrival(self.store, object.id, self.stamp.lsn);
         }
+
+        // The rules have judged a returning table as a new one. They must also judge the difference
+        // to the dropped table, or a drop and a registration would get around them.
         last.map(|last| self.compare(Operation::Register, &last, &object)).transpose()?;
 
         let action = match (object.kind, summary.operation.as_str()) {
@@ -95,12 +123,15 @@ impl Change<'_> {
         let on = object.securable(place.warehouse.id);
         self.note_rules(&place.warehouse, on, (before.map(|it| &it.properties), &after.properties));
         self.check_weakening(place, &object, before.map(|it| &it.properties), &after, &summary)?;
+
         // An engine shows no warning, so its commit leaves the warning in `quorate.changes`.
         for text in effects.warnings.iter().filter(|_| !summary.added.is_empty()) {
             let rule = Some(["deletion vectors", text.as_str()]);
             let event = Event { action: "rule warning", rule, ..Event::default() };
             self.tell(on, &place.warehouse, &place.namespace.levels, Some(&object.name), &event);
         }
+
+        // One command may carry the appends of several requests. Each gets an event of its own.
         for summary in &of_requests(&summary, &effects) {
             let (table, summary) = (Some(&object), Some(&**summary));
             let event = Event { action, object: table, summary, ..Event::default() };
@@ -110,14 +141,17 @@ impl Change<'_> {
         Ok(object)
     }
 
-    /// Checks a table as if it were created, and reserves its folders. Returns the keys for them.
+    /// Checks a table as if it were created, and reserves its folders. Returns credentials for
+    /// them.
     pub(super) fn stage(&mut self, swap: &Swap) -> Result<Option<Keys>, Refusal> {
         let Swap { target, metadata, uuid, location, summary } = swap;
         let (object, place, _) = self.aim(target.clone(), metadata.clone())?;
         let after = defined(Definition::default(), summary);
         self.judge((&place, &object), (None, &after), (summary, location, false))?;
-        // The commit that creates the table gets the warnings.
+
+        // The commit that creates the table is judged again, and would repeat these warnings.
         self.verdicts.get_mut().withdraw();
+
         let Object { id, kind, namespace, name, .. } = object;
         let (user, effects) = (self.context.caller.id, summary.effects.clone().unwrap_or_default());
         let (place, effects) = (&place, &effects);
@@ -125,12 +159,14 @@ impl Change<'_> {
         let holder = Holder::Staged { namespace, name: name.clone(), uuid: uuid.clone(), user };
         self.hold(&who, holder, location)?;
         STAGED.put(self.store, &(namespace, name.clone(), user, id), &id);
+
+        // The client may never create the table, so a job frees the folders later.
         removal::begin_at(self.store, self.stamp.time_us + STAGED_US, &Removal::Staged { id });
         Ok(Keys::of_stagings(&self.access(), place, &name, user))
     }
 
-    /// Checks a new document against the commit rules, and its exceptions from them. `object` has
-    /// the format and the location from before.
+    /// Runs the commit rules on a new document, and checks that the caller may set its properties.
+    /// `object` still has the old format and location.
     fn judge(
         &self,
         (Place { warehouse, namespace }, object): (&Place, &Object),
@@ -139,6 +175,9 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
         let old = before.map(|before| &before.properties);
+
+        // Properties can set and end rules. Only new values are checked, so that a value which is
+        // stored already stops no commit.
         let set = summary.properties.iter().filter_map(|it| Some((&it.name, it.value.as_ref()?)));
         match old {
             Some(old) => {
@@ -148,20 +187,26 @@ impl Change<'_> {
         }
         settings::check_commit(&self.access(), warehouse, object, summary)?;
         switches.check_object(&self.access(), old, &after.properties)?;
-        // The rules judge the merge of a branch.
+
+        // No rule judges a commit on a branch. The rules judge the merge instead.
         if self.is_on_branch(warehouse) {
             return super::branches::run::check_properties(object.kind, &after.properties);
         }
+
         let operation = match before {
             _ if self.verdicts.borrow().is_restore => Operation::Restore,
             _ if settings::is_registered(summary) => Operation::Register,
             None => Operation::Create,
             Some(_) => Operation::Commit,
         };
+
+        // The catalog may remove client settings in the same commit. The rules see only the
+        // writer's part, because the writer is not responsible for the rest.
         let own =
             before.and_then(|before| client_settings::writers_change(warehouse, before, summary));
         let (before, summary) =
             own.as_ref().map_or((before, summary), |own| (Some(&own.before), &own.summary));
+
         let side = |definition| Side::of(&namespace.levels, object, definition);
         let after = Side { format: summary.format_version, location, ..side(after) };
         let case = FullCase::of(self.store, operation, (warehouse, object), after);
@@ -185,6 +230,8 @@ impl Change<'_> {
                 self.check_free(&place.namespace, &name, |taken, full| {
                     Refusal::taken(kind, taken, &full)
                 })?;
+
+                // `commit` fills in the UUID, the location and the format after the rules have run.
                 let id = keys::new_id(self.store);
                 let object = Object {
                     id,
@@ -205,6 +252,7 @@ impl Change<'_> {
                 return Ok((object, place, None));
             }
         };
+
         let object = self.at_version(id, old_version)?;
         let place = self.place(object.namespace)?;
         // A registered document may have a higher number than the last one.
@@ -234,12 +282,13 @@ fn of_requests<'s>(summary: &'s Summary, effects: &Effects) -> Vec<Cow<'s, Summa
     summary.added.iter().map(of_append).collect()
 }
 
-/// Returns a definition after a change.
+/// Returns `definition` with the columns and properties that a summary changes.
 fn defined(mut definition: Definition, summary: &Summary) -> Definition {
     if let Some(columns) = &summary.columns {
         definition.columns.clone_from(columns);
         definition.extent = summary.extent;
     }
+
     let properties = &mut definition.properties;
     let mut bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
     for PropertyChange { name, value } in &summary.properties {
@@ -250,6 +299,7 @@ fn defined(mut definition: Definition, summary: &Summary) -> Definition {
             properties.insert(name.clone(), value.clone());
         }
     }
+
     definition.dialects.clone_from(&summary.dialects);
     definition
 }

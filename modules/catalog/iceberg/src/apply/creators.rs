@@ -7,6 +7,9 @@
 //! - The creator of a database gets nothing on its tables, which may come from elsewhere. The
 //!   creator can neither drop these with the database, nor expose them to maintenance.
 //! - A table in a folder that has files gives nothing, and cannot get such a folder later.
+//!
+//! Each commit of a client passes through `commit_for_caller` here, and each new database through
+//! `grant_database`. A *folder* is a location in the warehouse.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -74,6 +77,7 @@ impl Change<'_> {
         {
             return Ok(());
         }
+
         for (_, entry) in OBJECT_NAMES.scan_prefix(self.store, &id) {
             *checked += 1;
             let what = match may_drop(entry.kind, entry.id) {
@@ -108,16 +112,19 @@ impl Change<'_> {
         check_database(&access, warehouse, &names.iter().copied().map(inherited).collect())
     }
 
-    /// Works as [`commit`](Self::commit), for the request of a client.
+    /// Works as [`commit`](Self::commit), for the request of a client. The creator of a new table
+    /// or view also gets its privileges.
     pub(super) fn commit_for_caller(&mut self, swap: Swap) -> Result<Object, Refusal> {
         let known = match swap.target {
             Target::New { .. } => self.returning(&swap).map(|(_, dropped)| dropped.object.id),
             Target::Existing { id, .. } | Target::Replaced { id, .. } => Some(id),
         };
+
         match known {
             Some(id) if self.is_plain_request() => self.commit_guarded(id, swap),
             Some(_) => self.commit(swap),
             None => {
+                // A registered table has data that existed before, so it gives no privileges.
                 let grants = self.is_plain_request() && !is_registered(&swap.summary);
                 let object = self.commit(swap)?;
                 self.hear_of_namesake(&object)?;
@@ -126,14 +133,18 @@ impl Change<'_> {
         }
     }
 
+    /// Gives the caller the privileges on a new table or view, unless its folders may have files of
+    /// others.
     fn grant_object(&mut self, object: &Object) -> Result<(), Refusal> {
         let Place { warehouse, namespace } = self.place(object.namespace)?;
         let on = object.securable(warehouse.id);
+
         // A writer of the whole database needs no row for each table, and keeps nothing after a
         // `REVOKE`.
         if !is_entitled(&self.access(), &warehouse) || self.has_all(on) {
             return Ok(());
         }
+
         // A script that runs again finds the files of its own dropped table.
         let before = keys::last_dropped(self.store, warehouse.id, &namespace.levels, &object.name)
             .filter(|dropped| self.has_all(dropped.object.securable(warehouse.id)))
@@ -155,9 +166,11 @@ impl Change<'_> {
     fn commit_guarded(&mut self, id: u64, swap: Swap) -> Result<Object, Refusal> {
         let (before, is_registered) = (OWNERS.get(self.store, &id), is_registered(&swap.summary));
         let object = self.commit(swap)?;
+
         if before.is_none() || before == OWNERS.get(self.store, &id) {
             return Ok(object);
         }
+
         let Place { warehouse, namespace } = self.place(object.namespace)?;
         if warehouse.properties.contains_key(PROPERTY)
             && !self.uses_tables(warehouse.id, namespace.id)

@@ -1,4 +1,11 @@
-//! Since when and with whom a table has a folder, and how long it keeps one that it has left.
+//! Records whether other programs may have files in a table's locations (*folders*).
+//!
+//! `apply::folders` calls this file when a table gets a folder. The folder's [`Sharing`] tells the
+//! cleanup what it may delete there: also orphans in an `Own` folder, which was empty; only the
+//! files of expired snapshots in a `Shared` one; nothing in a `Foreign` one.
+//!
+//! [`fit_keys`] limits the folders of a table to those that one policy of vended credentials
+//! (*keys*) can name.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +22,8 @@ use crate::state::keys::WAREHOUSES;
 use crate::state::owners::{self, Folder, Owner, Part, Role};
 
 impl Change<'_> {
-    /// Decides the sharing of the folders that an owner is about to get, once and for good. Their
-    /// earlier owners must not have given way yet.
+    /// Decides the sharing of each folder that an owner is about to get. Call this before the
+    /// earlier owners lose the folders, because their sharing may pass on.
     pub(super) fn sharing_of_new(
         &self,
         who: &Claimant<'_>,
@@ -33,6 +40,8 @@ impl Change<'_> {
                 .or_else(|| sharing::known(self.store, Some(who.id), who.uuid, who.effects, url))
                 .or_else(|| gained.get(location).copied().filter(|_| is_in(url, location)))
                 .unwrap_or(Sharing::Shared);
+
+            // A user could make any file in the folder look expired, and so have it deleted.
             let is_foreign =
                 sharing == Sharing::Shared && !owner.contains(url) && !self.may_adopt(who, url);
             gained.insert(url.to_owned(), if is_foreign { Sharing::Foreign } else { sharing });
@@ -96,6 +105,7 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
         let opened: Vec<_> = owner.folders.iter().filter(is_opened).map(|one| &*one.url).collect();
         fits_policy(owner.location(), &opened)
     };
+
     let is_left = |one: &Folder| matches!(one.role, Role::Earlier | Role::EarlierPath);
     while who.is_empty
         && Ways::offered(warehouse).keys
@@ -104,6 +114,8 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
     {
         new.folders.remove(oldest);
     }
+
+    // Refuse only a commit that adds a folder, so that a table which is over the limit still works.
     let is_added = |one: &Folder| old.folders.iter().all(|known| known.url != one.url);
     let has_grown = new.folders.iter().any(is_added) && new.folders.iter().any(is_left);
     if !Ways::offered(warehouse).keys || !has_grown || fits(new) {

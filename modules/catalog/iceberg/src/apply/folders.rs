@@ -1,9 +1,17 @@
-//! Decides who may take a folder.
+//! Decides which table, view or database may take a location (a *folder*).
 //!
-//! The users of a table get keys for all its folders, and its files can be deleted with it. So a
-//! folder of a table or view overlaps with none of another one, and contains no database. With
-//! privileges on all tables of a catalog, a user may choose any such folder, and may let tables
-//! share a path.
+//! Each commit and staging calls `hold`, and each new or moved database calls `place_database`. The
+//! result is an [`Owner`] in the index of folders. A table owns its `location`, its *paths* (the
+//! folders that `write.*.path` properties name), and the earlier ones of both. A folder *is
+//! checked* if the catalog has verified that the table may have it for itself.
+//!
+//! The users of a table get credentials (*keys*) for all its folders, and its files can be deleted
+//! with it. So a folder of a table or view overlaps with none of another one, and contains no
+//! database. With privileges on all tables of a catalog, a user may choose any such folder, and may
+//! let tables share a path.
+//!
+//! In a state of schema 1, a `migration` fills the index in steps. A check that needs the whole
+//! index calls `migration::finish`, which fails until the index is complete.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -72,12 +80,15 @@ impl Change<'_> {
             assert_eq!(object.location, location, "no commit on a branch moves a table");
             return Ok(object.left);
         }
+
         self.inherit_database(&who.place.warehouse, who.place.namespace.id);
         let old = OWNERS.get(self.store, &who.id);
         let new = Owner { warehouse: who.place.warehouse.id, holder, folders: Vec::new() };
         let mut owner = old.clone().unwrap_or(new);
         let gained = self.sharing_of_new(who, &owner, location);
+
         if owner.location() != location {
+            // A table that returns to one of its earlier locations needs no new check.
             let own = owner.folders.iter().find(|one| !one.is_path() && one.url == location);
             let chosen_us = self.chosen_us(&owner, location, who.effects.origin == Origin::Chosen);
             let is_checked = match own.map(|own| own.is_checked) {
@@ -87,6 +98,7 @@ impl Change<'_> {
             owner.move_to(location, is_checked, chosen_us);
         }
         self.take_paths(who, &mut owner)?;
+
         // The newest document is all that a view needs.
         if who.kind == Kind::View {
             owner.folders.retain(|one| !matches!(one.role, Role::Earlier | Role::EarlierPath));
@@ -94,6 +106,7 @@ impl Change<'_> {
         if let Some(old) = old.as_ref().filter(|_| who.kind == Kind::Table) {
             folder_sharing::fit_keys(who, old, &mut owner)?;
         }
+
         who.check_count(&owner)?;
         assert_eq!(owner.location(), location, "a table owns the folder of its files");
         if old.as_ref() != Some(&owner) {
@@ -115,6 +128,7 @@ impl Change<'_> {
         if !is_in(url, &warehouse.location) {
             return Err(folders::outside(url, &warehouse.location));
         }
+
         let is_complete = migration::advance(self.store);
         let is_assigned = who.effects.origin == Origin::Assigned;
         let is_staged = owners::within(self.store, Part::Locations, url).into_iter().any(|id| {
@@ -129,9 +143,11 @@ impl Change<'_> {
                 migration::finish(self.store)?;
             }
         }
+
         if !is_assigned && !is_staged && !owner.contains(url) {
             self.check_choice(warehouse, namespace, url)?;
         }
+
         self.check_no_database(url)?;
         let mut others = owners::overlapping(self.store, Part::Locations, url, "");
         let floor = self.floor(warehouse, url);
@@ -146,6 +162,8 @@ impl Change<'_> {
         let is_for = |one: &Folder, path: &Path| one.url == path.url && one.role == role(path);
         let mut added: Vec<Folder> = Vec::new();
         for path in paths {
+            // Setting a path again lets a user who may choose it get the path checked, and so get
+            // keys.
             let is_unchecked =
                 |one: &Folder| one.is_path() && one.url == path.url && !one.is_checked;
             if path.is_new
@@ -155,6 +173,7 @@ impl Change<'_> {
                 let own = owner.folders.iter_mut().filter(|one| is_unchecked(one));
                 own.for_each(|one| one.is_checked = true);
             }
+
             if owner.folders.iter().chain(&added).any(|one| is_for(one, path)) {
                 continue;
             }
@@ -167,6 +186,9 @@ impl Change<'_> {
             };
             added.push(Folder { url: path.url.clone(), role: role(path), is_checked, chosen_us });
         }
+
+        // A path that the properties no longer name may still have files of the table, so it stays
+        // as an earlier path.
         let (old, locations): (Vec<_>, Vec<_>) = owner.folders.drain(..).partition(Folder::is_path);
         owner.folders = locations;
         for mut one in old {
@@ -186,6 +208,7 @@ impl Change<'_> {
             }
             owner.folders.push(one);
         }
+
         owner.folders.extend(added);
         // The order must not depend on the last change, or each commit would write the owner.
         owner.folders.sort_by_key(Folder::is_path);
@@ -202,16 +225,21 @@ impl Change<'_> {
         if owner.contains(url) {
             return Ok(false);
         }
+
+        // A path that the catalog gives to all new tables is shared by design. It only must not lie
+        // in another table's location.
         let is_given = is_given(&who.place.warehouse, url);
         if !is_given {
             migration::finish(self.store)?;
         }
+
         let inside = format!("{url}/");
         let outer = owners::around(self.store, Part::Locations, &inside, "");
         self.displace(who, owner, url, outer.into_iter().map(|(_, id)| id).collect())?;
         if is_given {
             return Ok(false);
         }
+
         let mut containing_warehouse = None;
         for (_, warehouse) in WAREHOUSES.iter(self.store) {
             if is_in(url, &warehouse.location) {
@@ -223,6 +251,7 @@ impl Change<'_> {
         let Some(warehouse) = containing_warehouse else { return Ok(false) };
         self.check_choice(&warehouse, &who.place.namespace, url)?;
         self.check_no_database(url)?;
+
         let mut others = owners::within(self.store, Part::Locations, url);
         if !self.uses_tables(warehouse.id, ALL) {
             let floor = self.floor(&warehouse, url);
@@ -247,13 +276,14 @@ impl Change<'_> {
                 .all(|id| *id == who.id)
     }
 
-    /// Returns the folder of the database or warehouse around a folder. A path that contains this
-    /// one is no table's own, so it is in nobody's way.
+    /// Returns the folder of the database or warehouse around `url`. The search for overlapping
+    /// paths stops there: a path that contains a whole database is no table's own.
     fn floor<'u>(&self, warehouse: &'u Warehouse, url: &'u str) -> &'u str {
         databases::around(self.store, url).map_or(&warehouse.location, |(folder, _)| folder)
     }
 
-    /// Fails unless all other owners give way. Returns false if one of them shares the folder.
+    /// Makes the other owners of a folder give it up, or fails. Only staged and dropped tables can
+    /// give way. Returns false if one of them goes on to share the folder.
     fn displace(
         &mut self,
         who: &Claimant<'_>,
@@ -262,9 +292,12 @@ impl Change<'_> {
         others: Vec<u64>,
     ) -> Result<bool, Refusal> {
         let mut is_alone = true;
+
+        // The search for owners stops at this limit, so there may be more that were not seen.
         if let Some(id) = others.get(OVERLAPS_MAX - 1) {
             return Err(self.taken(url, *id));
         }
+
         for id in others.into_iter().filter(|id| *id != who.id) {
             let Some(other) = owners::find(self.store, id) else { continue };
             let Place { warehouse, namespace } = who.place;
@@ -289,6 +322,10 @@ impl Change<'_> {
                     let is_purged = !DEFINITIONS.contains(self.store, &id);
                     let is_trusted = uses(dropped.object.namespace)
                         || is_namesake && !is_registered && !gives_keys(warehouse);
+
+                    // The same table is registered again, a script creates its dropped table anew,
+                    // or the dropped table can no longer be recovered. In all other cases its files
+                    // must stay apart.
                     if is_back {
                         is_alone &=
                             lifecycle::registered_again(self.store, &key, &dropped, who.id, owner);
@@ -324,9 +361,9 @@ impl Change<'_> {
         live.or(inner.get(OVERLAPS_MAX - 1)).map_or(Ok(()), |id| Err(self.taken(url, *id)))
     }
 
-    /// Checks that the caller may choose a folder for something in a database. Tables that the
-    /// catalog has forgotten may have left files in any other than those directly in that of the
-    /// database, and keys would open them.
+    /// Checks that the caller may choose a folder for something in a database. With vended keys,
+    /// most users may choose only a folder directly in that of the database: elsewhere, forgotten
+    /// tables may have left files, which the keys would open.
     fn check_choice(
         &self,
         warehouse: &Warehouse,
@@ -347,6 +384,7 @@ impl Change<'_> {
         self.check_all_tables(warehouse, url, &why)
     }
 
+    /// Fails unless the caller may read and write all tables of the catalog.
     fn check_all_tables(&self, warehouse: &Warehouse, url: &str, why: &str) -> Result<(), Refusal> {
         if self.uses_tables(warehouse.id, ALL) {
             return Ok(());
@@ -373,6 +411,8 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         migration::finish(self.store)?;
         let branch = branches::of(self.store, warehouse);
+
+        // On a branch, a location in the main catalog is ignored, so that no file is written there.
         let counts = |text: &&String| {
             databases::is_folder(text) && !branch.as_ref().is_some_and(|it| it.is_of_lake(text))
         };
@@ -383,10 +423,12 @@ impl Change<'_> {
             databases::assign(self.store, namespace, &url, true);
             return Ok(());
         };
+
         let url = folders::resolve(wanted)?;
         if OWNERS.get(self.store, &namespace.id).is_some_and(|own| own.location() == url) {
             return Ok(());
         }
+
         if !is_in(&url, &warehouse.location) {
             return Err(folders::outside(&url, &warehouse.location));
         }
@@ -395,6 +437,7 @@ impl Change<'_> {
         if let Some(other) = databases::obstacle(self.store, warehouse, namespace, &url) {
             return Err(self.taken(&url, other));
         }
+
         let had = |own: Owner| own.folders.iter().any(|one| one.url == url);
         if gives_keys(warehouse)
             && !OWNERS.get(self.store, &namespace.id).is_some_and(had)

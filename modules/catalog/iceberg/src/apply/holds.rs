@@ -1,4 +1,13 @@
-//! Commands that begin and end holds.
+//! Applies the commands that begin and end pins (*holds*): stored reasons to keep files that
+//! maintenance would otherwise delete.
+//!
+//! - A backup pins the state of all catalogs at one LSN, as a tag does.
+//! - The *take-over* of a warehouse from another cluster pins that warehouse until `RELEASE
+//!   WAREHOUSE`.
+//! - A shared location (*folder*) limits what the cleanup deletes there.
+//!
+//! [`PinCommand`] also carries reports of maintenance workers, and ordinary commands with the facts
+//! that their evaluation has observed.
 
 use std::collections::BTreeSet;
 
@@ -99,6 +108,7 @@ impl Change<'_> {
         WAREHOUSES.iter(self.store).map(|(id, _)| id).collect()
     }
 
+    /// Pins the present state of all catalogs, and answers with its LSN.
     fn hold_backup(&mut self, for_us: Option<u64>) -> Result<Reply, Refusal> {
         check_backups(&self.access())?;
         let (warehouses, at) = (self.warehouses(), self.stamp);
@@ -106,6 +116,8 @@ impl Change<'_> {
         if warehouses.is_empty() {
             return Ok(Reply::rows(columns, Vec::new()));
         }
+
+        // The LSN names the pin. If two backups shared one, the release of either would end both.
         if BACKUPS.contains(self.store, &at.lsn) {
             return Err(Refusal::new(
                 Reason::Busy,
@@ -119,6 +131,7 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+
         let until_us = for_us.map(|for_us| at.time_us.saturating_add(for_us));
         BACKUPS.put(self.store, &at.lsn, &BackupHold { time_us: at.time_us, until_us });
         plan_release(self.store, at.lsn, until_us);
@@ -133,12 +146,15 @@ impl Change<'_> {
             BACKUPS.delete(self.store, lsn);
             self.store.delete_job(&BACKUPS.stored_key(lsn));
             for id in &warehouses {
+                // A catalog that was created after the backup has no such pin.
                 if TAG_ORDER.contains(self.store, &(*id, *lsn, BACKUP_MOMENT.to_owned())) {
                     self.give_up_moment(*id, BACKUP_MOMENT, *lsn);
                     released.insert(*id);
                 }
             }
         }
+
+        // These backups may have been the last that needed the files of ended branches.
         released.into_iter().for_each(|id| self.review_saved_incarnations(id));
         Ok(())
     }
@@ -158,6 +174,7 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+
         // The earlier owner may have published or deleted the prepared documents.
         if let Some(lock) = Lock::within(self.store, id) {
             self.give_up(&lock, given_up("the warehouse was taken over"))?;
@@ -177,6 +194,7 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Changes the pins of a warehouse. A real change makes a cleanup due, and records an event.
     fn amend_holds(
         &mut self,
         id: u64,
@@ -187,6 +205,7 @@ impl Change<'_> {
             (self.warehouse(id)?, WAREHOUSE_HOLDS.get(self.store, &id).unwrap_or_default());
         let mut new = old.clone();
         amend(&mut new);
+
         if new != old {
             WAREHOUSE_HOLDS.put(self.store, &id, &new);
             reach::search_again(self.store, id);
@@ -196,6 +215,7 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Sets the sharing of all folders of a table, which decides what a cleanup may delete there.
     fn share_folders(&mut self, id: u64, sharing: Sharing) -> Result<(), Refusal> {
         self.check_administrator()?;
         migration::finish(self.store)?;
@@ -203,6 +223,7 @@ impl Change<'_> {
         let (namespace, object) = queue::live(self.store, id).ok_or_else(dropped)?;
         let warehouse = self.warehouse(namespace.warehouse)?;
         self.pass_lock_of(warehouse.id)?;
+
         let folders = OWNERS.get(self.store, &id).expect("a table has folders").folders;
         FOLDER_SHARINGS.put(
             self.store,
@@ -210,6 +231,7 @@ impl Change<'_> {
             &folders.into_iter().map(|one| (one.url, sharing)).collect(),
         );
         due::table_littered(self.store, self.stamp.time_us, warehouse.id, id);
+
         let action = if sharing == Sharing::Own { "own folders" } else { "share folders" };
         let (on, event) = (object.securable(warehouse.id), Event { action, ..Event::default() });
         self.tell(on, &warehouse, &namespace.levels, Some(&object.name), &event);

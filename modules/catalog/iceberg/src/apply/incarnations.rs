@@ -1,5 +1,9 @@
-//! Follows an incarnation of a branch from its end until the catalog [forgets](incarnations) the
-//! incarnation.
+//! Tracks the files of a branch after its merge or drop, until a cleanup can delete them.
+//!
+//! An *incarnation* is a branch from its creation or last merge until its next merge or its drop.
+//! `apply::branches` reports its end here. While a backup has the incarnation, it is *saved*, and
+//! its files stay. Then it is *ended*: its files are garbage, unless a table names them. After 90
+//! days a job [forgets](incarnations) it.
 
 use std::collections::BTreeSet;
 
@@ -57,21 +61,27 @@ fn forget_old(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
 }
 
 impl Change<'_> {
-    /// Takes in the end of an incarnation. The branch must still have its moment and its layer.
+    /// Records an incarnation that ends as saved or as garbage. The branch must still have its
+    /// point in time and its layer.
     pub(super) fn outlive(&mut self, branch: &Branch) {
         let (key, lsns) = ((branch.warehouse, branch.number), (branch.began.lsn, self.stamp.lsn));
         let lake = WAREHOUSES.get(self.store, &branch.warehouse);
         let Some(lake) = lake.filter(|_| has_backup(self.store, lsns)) else {
             return self.note_garbage(key, Garbage::Incarnation(branch.incarnation.clone()));
         };
+
+        // A restored backup would have the branch open, and needs its files and its point in time.
         let incarnation = Incarnation::of(self.store, &lake, branch);
         let saved = Saved { incarnation, branch: branch.name.clone(), moment: branch.at.lsn, lsns };
         SAVED.put(self.store, &key, &saved);
         self.keep_moment(lake.id, &incarnations::moment(branch.number), branch.at);
     }
 
+    /// Hands files to the next cleanup.
     fn note_garbage(&mut self, key @ (warehouse, _): (u64, u64), garbage: Garbage) {
         let time_us = self.stamp.time_us;
+
+        // One job serves all rows of a warehouse, and plans itself again while there are any.
         if ENDED.scan_prefix(self.store, &warehouse).next().is_none() {
             plan(self.store, ENDED.prefix(&warehouse), time_us + PURGED_US, 0);
         }
@@ -94,6 +104,7 @@ impl Change<'_> {
         }
     }
 
+    /// Ends the saved incarnations that no backup has any more, beginning at the number `from`.
     fn release_incarnations(&mut self, warehouse: u64, from: u64) {
         let (all, exists) = (SAVED.prefix(&warehouse), WAREHOUSES.contains(self.store, &warehouse));
         let rows =
@@ -121,9 +132,11 @@ impl Change<'_> {
         let merged =
             last.iter().flat_map(|it| &it.left).filter(|url| is_in(url, &root(warehouse_location)));
         let mut folders: BTreeSet<_> = merged.cloned().collect();
+
         // A table that was registered again has passed its merged folders on to the new id.
         let last = last.or_else(|| Some(HELD.scan_prefix(store, &id).next()?.1.object));
         folders.extend(last.map(|table| of_table(warehouse_location, id, &table.uuid)));
+
         if incarnations::exist(store, warehouse.id) {
             for folder in folders {
                 let key = (warehouse.id, keys::new_id(self.store));

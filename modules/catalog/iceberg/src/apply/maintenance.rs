@@ -1,4 +1,9 @@
-//! The commands of maintenance.
+//! Applies the commands that hand out and finish maintenance tasks.
+//!
+//! A *worker* claims a task and gets a *lease* on it, renews the lease while it works, and reports
+//! the result. A user can also *order* a task for one table. An expiry of snapshots runs in
+//! *rounds*, each of which may commit a metadata file. `state::maintenance` keeps the queue; this
+//! file checks the privileges. No commit rule judges these commands.
 
 use quorate_guest::Reply;
 use quorate_sql::ObjectPrivilege;
@@ -15,9 +20,12 @@ impl Change<'_> {
     /// Checks the privileges for a step, and applies it.
     pub(super) fn maintain(&mut self, step: Step) -> Result<Reply, Refusal> {
         let now_us = self.stamp.time_us;
+
+        // An order, and the expiry that it starts, need `ALTER` on the table instead.
         if !matches!(step, Step::Order { .. } | Step::Expire(..)) {
             check_worker(&self.access())?;
         }
+
         match step {
             Step::Pause(is_paused) => leases::pause(self.store, is_paused),
             Step::Claim(claim) => return Ok(leases::claim(self.store, now_us, &claim)),
@@ -80,6 +88,8 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::Invalid, message));
         }
         let usual_us = self.stamp.time_us.saturating_sub(around.file_age_us());
+
+        // Without `before_us`, the order uses the usual age of files.
         if order.before_us <= Some(usual_us) && own.is_on(self.store) {
             return Ok(());
         }
@@ -91,6 +101,7 @@ impl Change<'_> {
         )
     }
 
+    /// Commits one round of an expiry, and records its progress in the task.
     fn expire(&mut self, task: (u64, Task), round: &Round) -> Result<(), Refusal> {
         if let Some(swap) = &round.swap {
             self.commit((**swap).clone())?;

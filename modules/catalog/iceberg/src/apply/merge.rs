@@ -1,4 +1,14 @@
-//! The commands of a merge.
+//! Applies `MERGE BRANCH`, which gives the main catalog all changes of a branch at one LSN.
+//!
+//! The evaluation (`prepare::merge`) has planned the merge, written the new metadata files, and
+//! turned the plan into *edits*: ordinary changes such as commits, renames and drops.
+//!
+//! - A *small* merge fits into one command, which [`run`] applies.
+//! - A *large* merge is an atomic publish (`state::publication`). `restore::large` runs its
+//!   commands, and calls `begin_merge` and `publish_merge` here.
+//! - [`rehearse`] and [`rehearse_frame`] try a merge on a draft, and store nothing.
+//!
+//! Each merge ends by *renewing* the branch: the branch begins again at the merged state.
 
 use quorate_guest::{Context, ReadStore, Reply, WriteStore};
 
@@ -53,11 +63,13 @@ pub fn rehearse(
     edits: &[PublicationEdit],
 ) -> Result<Vec<String>, Refusal> {
     let mut attempt = |mode| -> Result<Vec<String>, Refusal> {
+        // A nested draft keeps the partial writes of a refused attempt out of `draft`.
         let (mut own, nothing) = (Draft::new(draft), Observed::default());
         let mut change = Change::new(context, &mut own, &nothing);
         change.verdicts.get_mut().is_merge = true;
         change.edit(warehouse, edits.to_vec(), mode)?;
         let warnings = change.verdicts.take().warnings;
+
         for (key, value) in own.into_writes() {
             match value {
                 Some(value) => draft.put(&key, &value),
@@ -66,10 +78,12 @@ pub fn rehearse(
         }
         Ok(warnings.into_iter().map(|warning| warning.message).collect())
     };
+
     attempt(Mode::Checked).inspect_err(|_| drop(attempt(Mode::Unchecked)))
 }
 
-/// Checks what a merge needs besides its edits: a way back and, with `is_large`, a lock.
+/// Checks the needs of a merge besides its edits: room for the tag that allows an undo and, with
+/// `is_large`, the privilege to lock.
 ///
 /// # Errors
 /// Fails as the merge would.
@@ -86,10 +100,14 @@ pub fn rehearse_frame(
     if !change.retains_undo(branch.warehouse) {
         change.check_undo_room(branch.warehouse)?;
     }
+
     let catalog = Securable::catalog(branch.warehouse);
     if !is_large || change.check_locking(catalog).is_ok() {
         return Ok(());
     }
+
+    // The merge locks only the innermost database around its changes, so a privilege on that
+    // database is enough.
     let levels = MergePlan::whole(store, branch).and_then(|plan| plan.reach()).unwrap_or_default();
     let database = keys::namespace_id(store, branch.warehouse, &levels).unwrap_or(ALL);
     let on = Securable::database(branch.warehouse, database);
@@ -97,13 +115,22 @@ pub fn rehearse_frame(
 }
 
 impl Change<'_> {
+    /// Applies a small merge.
     fn merge(&mut self, small: SmallMerge) -> Result<Reply, Refusal> {
         let SmallMerge { merge, plan, edits, changed, warnings, generation } = small;
-        // The gate sees each change. A merge was planned with what is visible, and not stored yet.
+
+        // Readers see a published layer before its rows are stored, so the plan may rest on rows
+        // that this command cannot see. Locks that are not visible yet are checked for each edit.
         self.pass_locks(|lock, _| lock.warehouse == merge.warehouse && lock.visible.is_some())?;
+
+        // The renewal would discard a commit that the branch has got since the evaluation, so
+        // `Merge::branch` fails after such a commit.
         let (branch, warehouse) = (merge.branch(self.store)?, self.warehouse(merge.warehouse)?);
         check_right(&self.access(), &branch)?;
         branch.check_unfrozen(self.store, self.stamp.time_us)?;
+
+        // The edits were made from the main catalog as the evaluation saw it. Another digest means
+        // that a merged object has changed there, and the edits could overwrite that change.
         let Some(mut plan) = MergePlan::whole(self.store, &branch).filter(|it| it.digest() == plan)
         else {
             let message = "Cannot merge: writers in main keep changing tables that the branch has \
@@ -111,6 +138,8 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::Conflict, message));
         };
         plan.check(&self.access(), &branch)?;
+
+        // Keep the state before the merge, so that the user can undo the merge.
         let mut before = None;
         if !edits.is_empty() {
             self.verdicts.get_mut().is_merge = true;
@@ -118,6 +147,8 @@ impl Change<'_> {
             self.edit(warehouse.id, edits, Mode::Whole)?;
             before = Some((self.tell_merge(&branch, generation)?, tag));
         }
+
+        // Without the renewal, the next merge would bring the same changes again.
         self.renew_branch(&branch, self.stamp);
         let reach = Reach::Below(plan.reach().unwrap_or_default());
         let reply =
@@ -136,6 +167,8 @@ impl Change<'_> {
         let branch @ Branch { warehouse, at, .. } = merge.branch(self.store)?;
         check_right(&self.access(), &branch)?;
         self.verdicts.get_mut().is_merge = true;
+
+        // A large merge uses the record, the lock and the commands of a large restore.
         let (reach, user) = (Reach::Below(levels), self.context.caller.id);
         let restore = Restore { warehouse, reach, at, user, repeats: 0 };
         self.begin_large(
@@ -145,6 +178,8 @@ impl Change<'_> {
             lease_us,
         )?;
         MERGES.put(self.store, &number, merge);
+
+        // Freeze the branch: each later step plans its part from the branch, which must not change.
         BRANCHES.put(self.store, &branch.key(), &Branch { merging: Some(number), ..branch });
         Ok(())
     }
@@ -164,12 +199,14 @@ impl Change<'_> {
             let tag = self.keep_before(branch.warehouse)?;
             before = Some((self.tell_merge(&branch, generation)?, tag));
         }
+
+        // The renewal clears `merging`, but the branch must stay frozen until all is settled.
         let renewed = Branch { merging: branch.merging, ..self.renew_branch(&branch, self.stamp) };
         BRANCHES.put(self.store, &renewed.key(), &renewed);
         Ok(before)
     }
 
-    /// Tells of a merge as a whole. Returns the position before the merge.
+    /// Records the event of the merge as a whole. Returns the catalog version before the merge.
     fn tell_merge(&mut self, branch: &Branch, generation: u64) -> Result<String, Refusal> {
         let mut warehouse = self.warehouse(branch.warehouse)?;
         warehouse.name = format!("{}@{}", warehouse.name, branch.name);
@@ -181,37 +218,46 @@ impl Change<'_> {
         Ok(before)
     }
 
-    /// Commits a document with the content of a branch.
+    /// Commits the merged metadata file of one table or view to the main catalog.
     pub(super) fn commit_merged(
         &mut self,
         warehouse: u64,
         MergedDocument { mut swap, levels, folders, predecessor }: MergedDocument,
         mode: Mode,
     ) -> Result<(), Refusal> {
+        // The swap cannot know the id of the database, which an earlier edit may have created.
         if let Target::New { namespace, .. } = &mut swap.target {
             let found = keys::namespace_id(self.store, warehouse, &levels);
             *namespace = found.ok_or_else(|| Refusal::no_namespace(&levels))?;
         }
+
+        // A batch that is being settled was checked when it was tried. Only a small merge passes
+        // the gate, because a large one holds the lock itself.
         if mode != Mode::Unchecked {
             self.check_privileges(&Action::Commit(Box::new(swap.clone())))?;
         }
         if mode == Mode::Whole {
             self.pass_gate(&Action::Commit(Box::new(swap.clone())))?;
         }
+
+        // A table that replaces another one must not shed the grants and rules of that name.
         let object = match predecessor.and_then(|id| bindings::locate(self.store, warehouse, id)) {
             Some(predecessor) => self.commit_successor(swap, predecessor.on)?,
             None => self.commit_for_caller(swap)?,
         };
+
+        // The merged data files stay in the locations of the branch, so the table must own these.
         self.adopt_folders(object, folders)
     }
 
-    /// Creates a table or view with the grants and bindings of another one. The bindings already
-    /// judge the creation.
+    /// Creates a table or view with the grants and rule bindings of its predecessor `from`.
     fn commit_successor(&mut self, swap: Swap, from: Securable) -> Result<Object, Refusal> {
+        // The bindings must judge the creation too, so they pass to the id before the table exists.
         let id = NEXT_ID.get(self.store, &ID_COUNTER).unwrap_or(FIRST_ID);
         inherited_bindings::pass_on(self.store, from.catalog, from.object, id);
         let object = self.commit(swap)?;
         assert_eq!(object.id, id, "a new object gets the next id");
+
         inherited_bindings::note_succession(self.store, from.object, id);
         grants::copy(self.store, from, object.securable(from.catalog));
         Ok(object)
@@ -224,15 +270,19 @@ impl Change<'_> {
         if urls.is_empty() {
             return Ok(());
         }
+
         let earlier = |url| Folder { url, role: Role::Earlier, is_checked: true, chosen_us: None };
         let mut owner = old.clone();
         owner.folders.splice(0..0, urls.iter().cloned().map(earlier));
         object.left.splice(0..0, urls.iter().cloned());
+
+        // A merge obeys the same limits on a table's locations as any commit.
         let (place, effects) = (&self.place(object.namespace)?, &Effects::default());
         let Object { id, kind, ref name, ref uuid, .. } = object;
         let who = Claimant { id, kind, place, name, uuid, effects, is_empty: false };
         folder_sharing::fit_keys(&who, &old, &mut owner)?;
         who.check_count(&owner)?;
+
         lifecycle::adopted(self.store, &object, &owner);
         self.save_sharing(id, &owner, urls.into_iter().map(|url| (url, Sharing::Own)).collect());
         Ok(())

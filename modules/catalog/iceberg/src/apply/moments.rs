@@ -1,4 +1,10 @@
-//! Commands that set the retention, create and drop tags, and erase tables from the history.
+//! Applies the commands that decide which points in time (*moments*) a catalog keeps: they set the
+//! retention, create and drop tags, and erase tables from the history.
+//!
+//! A moment is read from *undo rows*, the earlier values of changed rows. The catalog's [`Journal`]
+//! says which of them are needed: its *floor* is the oldest moment that the retention keeps. When
+//! less is needed, a *sweep* plans the job that removes the rest. Branches and backups keep their
+//! moments through `keep_moment` too.
 
 use quorate_guest::Key;
 use quorate_guest::store::prefix_end;
@@ -31,7 +37,8 @@ pub(super) const TAGS_MAX: u64 = 10_000;
 const RELEASED_MAX: usize = 8;
 
 impl Change<'_> {
-    /// Returns the journal of a warehouse for a change of what it keeps.
+    /// Returns the journal of a warehouse with its floor brought up to date, for a command that
+    /// changes it.
     fn journal(&self, warehouse: u64) -> Journal {
         let mut journal = JOURNALS.get(self.store, &warehouse).unwrap_or(Journal {
             retention_us: 0,
@@ -60,6 +67,7 @@ impl Change<'_> {
         warehouse: &Warehouse,
         names: &[String],
     ) -> Result<(), Refusal> {
+        // A user who misspells the property would believe that the old retention has ended.
         let is_misspelt = |name: &&String| {
             let doubt = warehouse.properties.get(*name).and_then(|it| Doubt::of(name, it, true));
             *name != RETENTION && doubt.is_some_and(|doubt| doubt.is_about(RETENTION))
@@ -72,6 +80,7 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::Invalid, message));
         }
+
         let is_named = |wanted: &str| names.iter().any(|name| name == wanted);
         if !is_named(RETENTION) && !is_named(LONGEST_WRITE) {
             return Ok(());
@@ -87,6 +96,7 @@ impl Change<'_> {
             return Ok(());
         }
         let retention_us = retention_us.map_err(|why| Refusal::new(Reason::Invalid, why))?;
+
         let longest_us = Settings::of_catalog(warehouse).longest_write_us();
         if (1..longest_us).contains(&retention_us) {
             let message = format!(
@@ -98,8 +108,10 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::Invalid, message));
         }
+
         if retention_us != journal.retention_us {
             if journal.retention_us == 0 {
+                // Without a retention, earlier changes have left no undo rows for it.
                 journal.floor = self.stamp;
             }
             self.sweep(warehouse.id, Journal { retention_us, ..journal }, u64::MAX);
@@ -121,6 +133,7 @@ impl Change<'_> {
             let message = format!("Catalog {} has tags. Drop them, or use FORCE", warehouse.name);
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
+
         TAGS.delete_prefix(self.store, &warehouse.id);
         RESTORE_TAGS.delete_prefix(self.store, &warehouse.id);
         TAG_ORDER.delete_prefix(self.store, &warehouse.id);
@@ -132,6 +145,7 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Creates a user's tag, for the present if `at` is `None`.
     pub(super) fn create_tag(
         &mut self,
         warehouse: u64,
@@ -139,6 +153,8 @@ impl Change<'_> {
         at: Option<Stamp>,
     ) -> Result<(), Refusal> {
         at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
+
+        // The journal also counts the tags of restores, which do not count against the limit.
         let tags = JOURNALS.get(self.store, &warehouse).map_or(0, |journal| journal.tags);
         if let Some(beyond) = tags.checked_sub(TAGS_MAX)
             && !TAGS.contains(self.store, &(warehouse, name.clone()))
@@ -150,6 +166,7 @@ impl Change<'_> {
         self.put_tag(warehouse, name, at.unwrap_or(self.stamp))
     }
 
+    /// Fails if the retention has removed a moment since the evaluation.
     pub(super) fn check_kept(&self, warehouse: u64, at: Stamp) -> Result<(), Refusal> {
         match moments::is_kept(self.store, warehouse, at.lsn) {
             true => Ok(()),
@@ -195,8 +212,11 @@ impl Change<'_> {
             let message = format!("Unknown tag '{name}'. See SHOW TAGS FROM {}", warehouse.name);
             return Err(Refusal::new(Reason::NoWarehouse, message));
         };
+
         TAGS.delete(self.store, &key);
         let own = (warehouse.id, user, name.clone());
+
+        // The event for the tag of a restore is a part of that restore, which webhooks may skip.
         let first = RESTORE_TAGS.contains(self.store, &own).then(|| parts::begin(self.store));
         RESTORE_TAGS.delete(self.store, &own);
         self.give_up_moment(warehouse.id, &name, at.lsn);
@@ -226,9 +246,12 @@ impl Change<'_> {
         let all = TAG_ORDER.prefix(&warehouse);
         let last = self.store.scan(&all, &prefix_end(&all), true, 1).pairs.pop();
         let last_tag = last.and_then(|(key, _)| u64::decode_key(&mut &key[all.len()..]).ok());
+
         let mut journal = Journal { last_tag, ..self.journal(warehouse) };
         journal.tags -= u64::from(is_tagged(name));
-        // The backups of an idle lake make no work due.
+
+        // If a later pin keeps the same state, nothing becomes free. So the backups of an idle
+        // catalog cause no sweep.
         match last_tag > Some(lsn) && !moments::has_changed(self.store, warehouse, lsn) {
             true => JOURNALS.put(self.store, &warehouse, &journal),
             false => self.sweep(warehouse, journal, lsn),
@@ -266,13 +289,17 @@ impl Change<'_> {
                 ERASED.put(self.store, &(warehouse.id, *id), &self.stamp.lsn);
                 self.mark(warehouse.id, *id);
             }
+
             let held: Vec<_> = HELD.scan_prefix(self.store, id).take(RELEASED_MAX).collect();
             held.iter().for_each(|(key, _)| prune::release(self.store, key));
+
             let dropped = removal::dropped(self.store, *id);
             let definition = DEFINITIONS.get(self.store, id);
             if let Some(((key, dropped), definition)) = dropped.zip(definition) {
                 let others = owners::within(self.store, Part::Locations, &dropped.object.location);
-                // In a folder that it shares with its successor, its files are that one's garbage.
+
+                // If a successor shares the folder, a purge would delete its files too. The erased
+                // files are then left to the successor's cleanup.
                 let is_alone = others.iter().all(|other| other == id);
                 let has_left = UNREGISTERED.contains(self.store, id);
                 if has_left {
@@ -284,9 +311,11 @@ impl Change<'_> {
                 lifecycle::erased(self.store, self.stamp, key, &Dropped { purge, ..dropped });
             }
         }
+
         if has_history {
             self.sweep(warehouse.id, self.journal(warehouse.id), 0);
         }
+
         let live = tables.iter().find_map(|id| OBJECTS.get(self.store, id));
         let on = live.map_or(Securable::catalog(warehouse.id), |one| one.securable(warehouse.id));
         let event = Event { action: "erase table", ..Event::default() };

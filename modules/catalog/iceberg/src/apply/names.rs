@@ -1,4 +1,8 @@
-//! Commands that change warehouses and namespaces.
+//! Applies the commands that create, alter and drop catalogs (*warehouses*) and databases
+//! (*namespaces*). `Change::run` calls these methods after the check of privileges.
+//!
+//! A drop removes the name at once, and records the place in `DROPPED_PLACES`. The content may be
+//! too large for one command, so `content::remove` drops a first part, and jobs drop the rest.
 
 use quorate_guest::{HttpAnswer, ReadStore};
 
@@ -36,6 +40,7 @@ impl Change<'_> {
         check_warehouse(self.store, &location)?;
         check(&properties)?;
         settings::check_catalog(&properties, &properties)?;
+
         let warehouse = Warehouse {
             id: keys::new_id(self.store),
             name,
@@ -47,6 +52,7 @@ impl Change<'_> {
         self.set_retention(&warehouse, &names)?;
         // In a new state, this records that there is nothing to migrate.
         migration::advance(self.store);
+
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         let key = (fold(&warehouse.name), warehouse.name.clone());
         WAREHOUSE_NAMES.put(self.store, &key, &warehouse.id);
@@ -69,6 +75,7 @@ impl Change<'_> {
         settings::check_catalog(&set, &warehouse.properties)?;
         check_size(&warehouse.properties)?;
         self.set_retention(&warehouse, &names)?;
+
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
         self.configure((warehouse.id, warehouse.id), &set, remove);
         let event = Event { action: "alter catalog", ..Event::default() };
@@ -84,14 +91,19 @@ impl Change<'_> {
             let message = format!("Catalog {} is not empty", warehouse.name);
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
+
         self.hear_of_content(&warehouse, None)?;
         self.end_history(&warehouse, force)?;
+
         bindings::forget(self.store, warehouse.id, warehouse.id);
         WAREHOUSES.delete(self.store, &warehouse.id);
         due::forgotten(self.store, warehouse.id, warehouse.id);
         WAREHOUSE_NAMES.delete(self.store, &(fold(&warehouse.name), warehouse.name.clone()));
         grants::removal::begin(self.store, &Securable::catalog(warehouse.id).content());
         self.tell_of_catalog(&warehouse, "drop catalog");
+
+        // The content is dropped in steps, which need the name of the catalog after its row is
+        // gone.
         let (id, dropped) = (warehouse.id, self.dropped(warehouse, Vec::new()));
         DROPPED_PLACES.put(self.store, &id, &dropped);
         content::remove(self.store, self.stamp, Some(id));
@@ -115,6 +127,7 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::NamespaceExists, message));
         }
         check(&properties)?;
+
         let (id, created) = (keys::new_id(self.store), self.stamp);
         let mut namespace =
             Namespace { id, warehouse: warehouse.id, parent, levels, properties, created };
@@ -122,14 +135,18 @@ impl Change<'_> {
         settings::check_database(&self.access(), &warehouse, &namespace.properties)?;
         self.inherit_database(&warehouse, parent);
         self.place_database(&warehouse, &namespace)?;
+
         NAMESPACES.put(self.store, &id, &namespace);
         self.note_guards(&namespace);
         NAMESPACE_NAMES.put(self.store, &key, &id);
         self.configure((warehouse.id, id), &namespace.properties, &[]);
+
         let event = Event { action: "create namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, id);
         self.note_rules(&warehouse, on, (Some(&Properties::new()), &namespace.properties));
         self.tell(on, &warehouse, &namespace.levels, None, &event);
+
+        // Only the answer shows the default location. The stored properties do not have it.
         databases::show_location(self.store, &warehouse, &mut namespace);
         Ok(namespace)
     }
@@ -143,7 +160,8 @@ impl Change<'_> {
         guards::note(self.store, (*warehouse, levels, *id), Some(properties));
     }
 
-    /// Checks the exceptions from commit rules that the new properties of a namespace make.
+    /// Checks that the caller may set the properties with which a namespace weakens the commit
+    /// rules around it.
     fn check_exceptions(
         &self,
         warehouse: &Warehouse,
@@ -155,7 +173,7 @@ impl Change<'_> {
         switches.check_namespace(&self.access(), before, &namespace.properties)
     }
 
-    /// Returns the answer, which lists the changed properties.
+    /// Sets and removes properties of a namespace. Returns the answer, which lists them.
     pub(super) fn set_properties(
         &mut self,
         namespace: u64,
@@ -164,6 +182,7 @@ impl Change<'_> {
     ) -> Result<HttpAnswer, Refusal> {
         let Place { warehouse, mut namespace } = self.place(namespace)?;
         let before = namespace.properties.clone();
+
         let (mut removed, mut missing) = (Vec::new(), Vec::new());
         for name in remove {
             match namespace.properties.remove(name) {
@@ -175,6 +194,7 @@ impl Change<'_> {
         if set.is_empty() && removed.is_empty() {
             return Ok(answer);
         }
+
         rules::check_changes(&before, &set)?;
         settings::check_database(&self.access(), &warehouse, &set)?;
         self.check_removed(&warehouse, namespace.id, &removed)?;
@@ -185,9 +205,11 @@ impl Change<'_> {
         if is_moved {
             self.place_database(&warehouse, &namespace)?;
         }
+
         NAMESPACES.put(self.store, &namespace.id, &namespace);
         self.note_guards(&namespace);
         self.configure((warehouse.id, namespace.id), &set, remove);
+
         let event = Event { action: "alter namespace", ..Event::default() };
         let on = Securable::database(warehouse.id, namespace.id);
         self.note_rules(&warehouse, on, (Some(&before), &namespace.properties));
@@ -204,10 +226,13 @@ impl Change<'_> {
         } else {
             self.check_empty(&namespace)?;
         }
+
         let is_on_branch = self.is_on_branch(&warehouse);
         let dropped = self.dropped(warehouse, namespace.levels);
         content::detach(self.store, self.stamp, id, &dropped);
         content::remove(self.store, self.stamp, Some(id));
+
+        // A branch has no jobs that could drop the rest later.
         if is_on_branch { self.drop_content() } else { Ok(()) }
     }
 

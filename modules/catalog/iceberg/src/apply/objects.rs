@@ -1,4 +1,9 @@
 //! Commands that rename, drop, unregister and recover tables and views.
+//!
+//! `Change::run` calls these methods after the check of privileges. Each method checks names, lets
+//! the commit rules judge the change (`hear`), and has `state::lifecycle` write the rows.
+//! *Switches* are the rule properties of a catalog and its databases. To *unregister* a table is to
+//! drop it for another catalog to take, so its files are never deleted.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -18,6 +23,7 @@ use crate::state::rules::rows::{Inspected, inherited, meets_checks};
 use crate::state::rules::{FullCase, Operation, Side, Switches, provenance};
 
 impl Change<'_> {
+    /// Gives a table or view another name, in the same or another namespace.
     pub(super) fn rename(
         &mut self,
         wanted: &Named,
@@ -34,10 +40,13 @@ impl Change<'_> {
             let message = format!("Cannot rename {old_name} to {full}. {taken} already exists");
             Refusal::new(Reason::Exists, message)
         })?;
+
+        // The new version makes a commit that was evaluated before the rename run again.
         let version = object.version + 1;
         let old = object.clone();
         let object = Object { namespace, name, version, changed: self.stamp, ..object };
         let definition = keys::definition(self.store, &object);
+
         // The rules of both places judge a rename.
         let [left, switches] = [&old_place, &place]
             .map(|it| Switches::of(self.store, &it.warehouse, Some(it.namespace.clone())));
@@ -45,8 +54,12 @@ impl Change<'_> {
             switches.check_object(&self.access(), None, &definition.properties)?;
             left.check_departure(&self.access(), &definition.properties, &switches)?;
         }
+
         let before = Some(Side::of(&old_place.namespace.levels, &old, &definition));
         let after = Side::of(&place.namespace.levels, &object, &definition);
+
+        // A table must not bring unchecked rows into a database with row checks. A merge passes its
+        // findings in the edit before this one.
         let inspected = self.verdicts.get_mut().inspected.take();
         if meets_checks(&old, &definition.properties, [&left, &switches])
             && !self.is_on_branch(&place.warehouse)
@@ -56,16 +69,20 @@ impl Change<'_> {
             self.verdicts.get_mut().judge.further.rows = findings;
             provenance::note_arrival(self.store, old.id, self.stamp.lsn);
         }
+
         let case = FullCase::of(self.store, Operation::Rename, (&place.warehouse, &object), after);
         self.hear(&FullCase { before, ..case }, (&switches, Some(&left)))?;
+
         lifecycle::renamed(self.store, &old_place, &old, &place, &object, &definition);
         if old.namespace != namespace && !self.is_on_branch(&place.warehouse) {
             self.hear_of_return(&old, [&left, &switches])?;
         }
-        // A merge knows the predecessor.
+
+        // A merge compares the object with its predecessor in an edit of its own.
         if !self.verdicts.get_mut().is_merge {
             self.hear_of_namesake(&object)?;
         }
+
         let Place { warehouse, namespace: to } = place;
         let old_name = format!("{}.{old_name}", warehouse.name);
         let old_name = Some(old_name.as_str());
@@ -91,6 +108,9 @@ impl Change<'_> {
             let findings = Findings { rows: unknown(), not_null: unknown(), ..Findings::default() };
             return Ok((then != table.current).then_some(findings));
         }
+
+        // Only the evaluation can read rows. Its findings count while table and checks are the
+        // same.
         let is_fresh = |it: &&Inspected| {
             it.version == table.version && it.findings.inherited == inherited(switches)
         };
@@ -101,17 +121,21 @@ impl Change<'_> {
         }
     }
 
+    /// Drops a table or view. `purge` asks to delete its files when it can no longer be recovered.
     pub(super) fn drop(&mut self, wanted: &Named, purge: bool) -> Result<(), Refusal> {
         let object = self.named(wanted)?;
         let Place { warehouse, namespace } = self.place(object.namespace)?;
         let definition = keys::definition(self.store, &object);
+
         let switches = Switches::of(self.store, &warehouse, Some(namespace.clone()));
         let side = Side::of(&namespace.levels, &object, &definition);
         let case = FullCase::of(self.store, Operation::Drop, (&warehouse, &object), side);
         self.hear(&case, (&switches, None))?;
+
         // A branch only notes the wish, for its merge.
         let purge =
             purge && (may_delete_files(&definition.properties) || self.is_on_branch(&warehouse));
+
         OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
         let dropped = self.dropped(warehouse, namespace.levels);
         lifecycle::dropped(self.store, self.stamp, &dropped, object, purge);
@@ -127,6 +151,7 @@ impl Change<'_> {
             object.securable(warehouse.id),
             &object.name,
         )?;
+
         UNREGISTERED.put(self.store, &object.id, &self.stamp.time_us);
         self.drop(wanted, false)?;
         self.open_to_others(object.id);
@@ -157,15 +182,18 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::Argument, message));
         }
+
         let place = self.place(namespace)?;
         let Place { warehouse, namespace: to } = &place;
         self.check_free(to, &name, |_, taken| {
             Refusal::new(Reason::Exists, format!("Cannot recover {full}: {taken} already exists"))
         })?;
+
         // The plan of a restore warns of a shared folder.
         if !(self.verdicts.get_mut().is_restore && self.uses_tables(warehouse.id, ALL)) {
             self.check_recovery(id)?;
         }
+
         let version = old.version + 1;
         let object = Object { namespace, name, version, changed: self.stamp, ..old.clone() };
         let definition = keys::definition(self.store, &object);
@@ -176,6 +204,7 @@ impl Change<'_> {
         let side = Side::of(&to.levels, &object, &definition);
         let case = FullCase::of(self.store, Operation::Recover, (warehouse, &object), side);
         self.hear(&case, (&switches, None))?;
+
         lifecycle::recovered(self.store, &key, &old, &place, &object, &definition);
         let on = object.securable(warehouse.id);
         let event = Event { action: "recover", object: Some(&object), ..Event::default() };

@@ -1,4 +1,8 @@
-//! Applies `rule.merge-only` to databases, which no other rule judges.
+//! Applies `rule.merge-only` to the creation, change and drop of databases.
+//!
+//! That rule lets a catalog or database change only by the merge of a branch. The other commit
+//! rules judge only tables and views, so databases need this check of their own. It runs for each
+//! command and each edit, right after the check of privileges.
 
 use super::Change;
 use crate::format::metadata::properties::is_guard;
@@ -30,6 +34,9 @@ impl Change<'_> {
                     keys::namespace(self.store, *warehouse, above),
                 )
             }
+
+            // The properties that hold the rules must stay changeable, or nobody could end this
+            // rule.
             Action::SetProperties { set, remove, .. }
                 if set.keys().chain(remove).all(|name| is_guard(name)) =>
             {
@@ -45,7 +52,8 @@ impl Change<'_> {
         }
     }
 
-    /// `nearest` is the database itself, or the one around a new database.
+    /// Refuses the change of a database, or warns, as `rule.merge-only` says. `nearest` is the
+    /// database itself, or the parent of a new database.
     fn hear_of_database(
         &self,
         warehouse: u64,
@@ -54,9 +62,11 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let lake = WAREHOUSES.get(self.store, &warehouse).filter(|it| !self.is_on_branch(it));
         let Some(lake) = lake else { return Ok(()) };
+
         let on = nearest.as_ref().map(|it| Securable::database(warehouse, it.id));
         let on = on.unwrap_or(Securable::catalog(warehouse));
         let switches = Switches::of(self.store, &lake, nearest);
+
         let verdicts = &mut *self.verdicts.borrow_mut();
         let objection = match verdicts.way() {
             ChangeOrigin::Merge => None,
@@ -66,6 +76,7 @@ impl Change<'_> {
             ChangeOrigin::Direct => merge_only::to_direct(&switches, &Properties::new()),
         };
         let Some(objection) = objection else { return Ok(()) };
+
         let name = dotted(levels, None);
         let message = objection.message_about(&name);
         let object = format!("{}.{name}", lake.name);
@@ -74,6 +85,8 @@ impl Change<'_> {
             verdicts.warnings.push(Warning { on, object, rule, message });
             return Ok(());
         }
+
+        // Record the refusal for the count and the event of the rule.
         let user = self.context.caller.name.clone();
         let by = RefusalCount { rule, has_failed };
         let on = Securable::object(warehouse, on.database, ObjectType::Table, ALL);

@@ -1,4 +1,16 @@
-//! The incarnation of a [publication](crate::state::publication).
+//! Runs the stages of an atomic publish, a [publication](crate::state::publication), which makes
+//! the changes of many commands visible at one LSN.
+//!
+//! `restore::large` calls these methods for a large restore or merge, in this order:
+//!
+//! 1. `lock` stops other writers.
+//! 2. `try_batch` checks a batch of edits and writes its rows into a *layer* above the state, which
+//!    only later batches read.
+//! 3. `publish` shows the layer to all readers.
+//! 4. `settle` runs a batch again, on the state itself. The last batch ends the lock.
+//!
+//! `give_up` ends a publication before step 3. Each publication has one job ([`run_job`]), which
+//! gives up or settles if the client is gone, and removes the rows afterwards.
 
 use quorate_guest::store::{JOB_CHANGES_MAX, prefix_end};
 use quorate_guest::{Context, Failure, Job, Key, ReadStore, Reply, WriteStore};
@@ -27,13 +39,14 @@ pub(super) mod edits;
 pub mod gate;
 
 const MINUTE_US: u64 = 60_000_000;
-/// The longest preparation. Engines take its documents for orphans after a day at the earliest.
+/// The longest time from the lock to the publish. No table names the new metadata files until then,
+/// and engines may delete such files as orphans after a day.
 const PREPARED_US_MAX: u64 = 12 * 60 * MINUTE_US;
 /// The time after which jobs settle the batches if the statement does not.
 const TAKE_UP_US: u64 = MINUTE_US / 60;
 /// The time for which the result of a publication is known.
 const KEPT_US: u64 = 24 * 60 * MINUTE_US;
-/// The number of locks in all catalogs. Each request reads them.
+/// The maximum number of locks in all catalogs. Each request reads them all.
 const LOCKS_MAX: usize = 16;
 /// The estimated fuel of a batch with several objects. The rest of a command's is left to rules.
 const WORK_MAX: usize = 400_000_000;
@@ -48,9 +61,13 @@ const REMOVED_BATCHES: u32 = 16;
 const REMOVED_ROWS: u32 = 2048;
 
 impl Change<'_> {
-    /// Begins a publication for the caller. It owns `tag` from now on.
+    /// Takes the lock for a new publication, which owns `tag` from now on. `work` is the caller's
+    /// record of its progress.
     pub(super) fn lock(&mut self, lock: Lock, tag: String, work: Vec<u8>) -> Result<(), Refusal> {
         let busy = |why: &str| Err(Refusal::new(Reason::Busy, format!("{why}. Try again soon")));
+
+        // A catalog has at most one lock. Abandoned locks of other catalogs must not use up the
+        // limit.
         self.pass_locks(|other, _| other.warehouse == lock.warehouse)?;
         if Lock::all(self.store).len() >= LOCKS_MAX {
             let now_us = self.stamp.time_us;
@@ -59,10 +76,14 @@ impl Change<'_> {
         if Lock::all(self.store).len() >= LOCKS_MAX {
             return busy(&format!("{LOCKS_MAX} catalogs are being changed in steps"));
         }
+
+        // Jobs do not pass the gate, so those that could change the result of a batch must have
+        // ended.
         migration::finish(self.store)?;
         if DROPPED_PLACES.iter(self.store).any(|(_, place)| place.warehouse == lock.warehouse) {
             return busy("The tables of a dropped database are still being dropped one by one");
         }
+
         let (caller, began_us) = (self.context.caller.clone(), self.stamp.time_us);
         let user = (caller.id, caller.name, caller.roles);
         let (tried, settled, warnings, refusal) = Default::default();
@@ -87,6 +108,9 @@ impl Change<'_> {
             BATCHES.put(self.store, &(lock.number, publication.tried), &batch);
             publication.tried += 1;
         }
+
+        // Each step shows that the client is alive: put off the job that gives up, and renew the
+        // lease.
         let due_us = (self.stamp.time_us + IDLE_US).min(publication.began_us + PREPARED_US_MAX);
         self.save_publication(lock.number, &publication, due_us);
         let renewed = PublicationLease {
@@ -97,48 +121,61 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Runs edits with all checks on a draft, and moves the draft's rows into the layer.
     fn fill_layer(
         &mut self,
         lock: &Lock,
         publication: &Publication,
         edits: Vec<PublicationEdit>,
     ) -> Result<PublicationBatch, Refusal> {
+        // The edits must see the results of the earlier batches, which only the layer has.
         let context = Context { caller: publication.caller(), ..self.context.clone() };
         let layered = Layered::new(self.store, vec![lock.number]);
         let mut draft = Draft::new(&layered);
+
+        // The LSN of the publish is not known yet, so undo rows get a placeholder.
         let pending = Stamp { lsn: PENDING_LSN + lock.number, ..self.stamp };
         let recorder = &mut Recorder::new(&mut draft, pending);
         let mut change = Change::new(&context, recorder, self.seen);
         change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
         change.verdicts.get_mut().judge.moment = self.verdicts.borrow().judge.moment;
         let result = change.edit(lock.warehouse, edits.clone(), Mode::Checked);
+
+        // Pass a rule's refusal on before the error returns, so that the caller can record it.
         let RuleVerdicts { warnings, refused, .. } = change.verdicts.take();
         self.verdicts.get_mut().refused = refused;
         result?;
 
         let next_id = NEXT_ID.get(&draft, &ID_COUNTER).unwrap_or(FIRST_ID);
+
+        // Settling runs the batch again and must not fail, so the batch has to fit into a command.
         if is_too_large(&layered, &draft, &edits) {
             let message = format!("{}: the change is too large for one step", edits[0].heading);
             return Err(Refusal::new(Reason::TooLarge, message));
         }
         let writes = draft.into_writes();
         writes.into_iter().try_for_each(|row| layer::write(self.store, lock.number, row))?;
+
+        // Reserve the ids that the draft has used, so that settling assigns the same ones.
         Ok(PublicationBatch { edits, first_id: self.swap_next_id(next_id), warnings })
     }
 
+    /// Sets the counter of ids, and returns its old value.
     fn swap_next_id(&mut self, next: u64) -> u64 {
         let old = NEXT_ID.get(self.store, &ID_COUNTER).unwrap_or(FIRST_ID);
         NEXT_ID.put(self.store, &ID_COUNTER, &next);
         old
     }
 
-    /// Makes all tried changes visible. It settles the first batch at once, so that the times of
-    /// moments find this position. The last change must have told of the whole.
+    /// Makes all tried changes visible. Settles the first batch at once, so that a point in time
+    /// that is named by a time finds this LSN. The newest event must be that of the whole restore
+    /// or merge.
     pub(super) fn publish(&mut self, lock: Lock, publication: Publication) -> Result<(), Refusal> {
         // After an outage, the statement may come before the job that gives the publication up.
         if self.stamp.time_us > publication.began_us + PREPARED_US_MAX {
             return Err(given_up("it took more than 12 hours"));
         }
+
         let lock = Lock { visible: Some(self.stamp), ..lock };
         Lock::save(self.store, lock.number, Some(lock.clone()));
         parts::publish(self.store, lock.number);
@@ -164,6 +201,8 @@ impl Change<'_> {
         let key = (lock.number, publication.settled);
         if let Some(PublicationBatch { edits, first_id, warnings }) = BATCHES.get(self.store, &key)
         {
+            // Readers have seen the layer since the publish. So the batch runs with that LSN and
+            // time, and with its reserved ids, also if a job settles it.
             let at @ Stamp { lsn, time_us } = lock.visible.expect("the publication is visible");
             let caller = publication.caller();
             let context = Context { lsn, time_us, caller, ..self.context.clone() };
@@ -176,6 +215,8 @@ impl Change<'_> {
                 change.edit(lock.warehouse, edits, Mode::Unchecked)?;
                 let whole = WHOLES.get(change.store, &lock.number);
                 parts::end(change.store, first, whole);
+
+                // The rules do not run again, so record the warnings that they gave in the try.
                 change.verdicts.get_mut().warnings = warnings;
                 Ok::<_, Refusal>(change.warned(Reply::done(), false))
             })?;
@@ -183,6 +224,7 @@ impl Change<'_> {
             BATCHES.delete(self.store, &key);
             publication.settled += 1;
         }
+
         if publication.settled == publication.tried {
             return self.unlock(lock, &publication);
         }
@@ -198,8 +240,8 @@ impl Change<'_> {
         self.unlock(lock, &Publication { refusal: Some(why), ..lock.publication(self.store) })
     }
 
-    /// Lets a command pass the locks that `stops` names. The publications of those that have
-    /// lapsed end without any change, and their users can begin again.
+    /// Fails if a lock for which `stops` is true is still in force. A lock whose lease has run out
+    /// gives way instead: its publication ends without any change, and its user can begin again.
     pub(super) fn pass_locks(
         &mut self,
         stops: impl Fn(&Lock, &dyn ReadStore) -> bool,
@@ -210,6 +252,7 @@ impl Change<'_> {
             } else if !lock.has_lapsed(self.store, self.stamp.time_us) {
                 return Err(lock.refusal());
             }
+
             let lease = PublicationLease {
                 sequel: Sequel::Possible,
                 ..PublicationLease::of(self.store, lock.number)
@@ -222,6 +265,7 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Ends the lock and drops its tag. The job is due at once, and removes the layer.
     fn unlock(&mut self, lock: &Lock, publication: &Publication) -> Result<(), Refusal> {
         Lock::save(self.store, lock.number, None);
         self.save_publication(lock.number, publication, self.stamp.time_us);
@@ -244,6 +288,8 @@ pub(crate) fn is_too_large(
     let work = draft.sizes().map(|bytes| CALL_WORK + bytes * BYTE_WORK);
     let work = work.fold(store.work(), usize::saturating_add);
     let (notices, event_bytes) = draft.notices();
+
+    // The edits of one object cannot be split, however much fuel they take.
     let is_costly = work > WORK_MAX && edits.len() > OBJECT_EDITS_MAX;
     is_costly || notices > NOTICES_MAX || event_bytes > EVENT_BYTES_MAX
 }
@@ -253,6 +299,7 @@ pub(super) fn given_up(why: &str) -> Refusal {
     Refusal::new(Reason::Argument, format!("Given up without any change, because {why}"))
 }
 
+/// Sets the time and the payload of a publication's job.
 fn plan(store: &mut dyn WriteStore, number: u64, due_us: u64, payload: Vec<u8>) {
     store.put_job(&Job { key: PUBLICATIONS.stored_key(&number), due_us, payload });
 }
@@ -271,6 +318,7 @@ pub fn run_job(
         remove(store, number, payload, (context.time_us, publication.began_us + KEPT_US));
         return Some(Ok(()));
     };
+
     let nothing = Observed::default();
     let mut change = Change::new(context, store, &nothing);
     let result = match lock.visible {
@@ -291,6 +339,7 @@ fn remove(store: &mut dyn WriteStore, number: u64, from: &[u8], (now_us, end_us)
         let (low, high) = (from.max(&prefix), prefix_end(&prefix));
         (low < &high[..]).then(|| store.delete_some(low, &high, rows).next)?
     });
+
     match next {
         Some(next) => plan(store, number, now_us, next),
         None if now_us < end_us => plan(store, number, end_us, prefix_end(&LAYERS.prefix(&number))),

@@ -2,6 +2,9 @@
 //!
 //! `ALTER` on the catalog allows all of it. `CREATE BRANCH` allows only the caller's own ones, and
 //! leaves room for those of others.
+//!
+//! The commands for branches and tags call these checks. The *lake* is the main catalog. The name
+//! `main` needs `ALTER`, because `lake@main` otherwise means the catalog itself.
 
 use quorate_sql::ObjectPrivilege::Alter;
 
@@ -68,6 +71,7 @@ impl Change<'_> {
         Err(Refusal::new(Reason::Denied, message))
     }
 
+    /// Checks that a caller without `ALTER` leaves room for the branches of others.
     pub(super) fn check_branch_share(&self, lake: &Warehouse) -> Result<(), Refusal> {
         let own =
             branches::all(self.store, lake.id).filter(|it| it.creator == self.context.caller.id);
@@ -79,6 +83,7 @@ impl Change<'_> {
         Err(Refusal::new(Reason::TooLarge, message))
     }
 
+    /// Checks that the caller may create a tag with this name.
     pub(super) fn check_new_tag(&self, warehouse: u64, name: &str) -> Result<(), Refusal> {
         let lake = self.warehouse(warehouse)?;
         self.check_naming(&lake, name)?;
@@ -92,13 +97,16 @@ impl Change<'_> {
         Err(Refusal::new(Reason::TooLarge, message))
     }
 
+    /// Checks that the caller may drop a tag.
     pub(super) fn check_own_tag(&self, warehouse: u64, name: &str) -> Result<(), Refusal> {
         let lake = self.warehouse(warehouse)?;
         self.access().check_branching(lake.id, &lake.name)?;
         check_name("tag", name)?;
+
         let Some(tag) = TAGS.get(self.store, &(warehouse, name.to_owned())) else { return Ok(()) };
         let what = format!("tag {name}");
-        // A job must not take away the way back from its own merge.
+
+        // The user who has merged or restored must not be able to take away the undo.
         if RESTORE_TAGS.contains(self.store, &(warehouse, tag.user.clone(), name.to_owned())) {
             self.check_foreign(&lake, &what, "a merge or restore")?;
         } else if tag.user != self.context.caller.name {

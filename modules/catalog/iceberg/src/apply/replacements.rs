@@ -1,5 +1,14 @@
-//! Lets commit rules judge as one change what takes several steps: a table or view takes the name
-//! of another one, or comes back to a place in which rules have not seen its changes.
+//! Lets commit rules judge the sum of several changes, each of which they would allow alone.
+//!
+//! A rule that forbids dropping a column would be useless if a user could replace the table by one
+//! without that column. So the rules compare a table with an earlier one in three cases:
+//!
+//! - A merge gives a *successor* the name of its *predecessor*.
+//! - A new or renamed table is the *namesake* of one that was dropped within the last day.
+//! - A table *returns* to a database with rules, after it was changed elsewhere. `DEPARTURES` keeps
+//!   the facts about the table from when it left.
+//!
+//! *Switches* are the rule properties of a catalog and its databases.
 
 use super::{Change, Place};
 use crate::format::refusal::{Reason, Refusal};
@@ -34,10 +43,12 @@ impl Change<'_> {
         if self.verdicts.borrow().is_restore || !self.verdicts.borrow().judge.has_rules {
             return Ok(());
         }
+
         let Place { warehouse, namespace } = self.place(new.namespace)?;
         let dropped = keys::last_dropped(self.store, warehouse.id, &namespace.levels, &new.name);
         let recent = dropped.filter(|it| self.stamp.time_us < it.at.time_us + RECOVERABLE_US);
         let Some(dropped) = recent else { return Ok(()) };
+
         self.verdicts.borrow_mut().only_warns = true;
         let heard =
             self.compare(Operation::Commit, &ObjectFacts::of(self.store, &dropped.object), new);
@@ -45,8 +56,8 @@ impl Change<'_> {
         heard
     }
 
-    /// Takes in that the table or view `old` has moved from the place with the switches `left`.
-    /// Judges it against what it was, if it has left its new place before.
+    /// Handles the move of `old` out of the database with the switches `left`. If the object has
+    /// left its new database before, the rules compare it with its state of that time.
     pub(super) fn hear_of_return(
         &mut self,
         old: &Object,
@@ -56,17 +67,22 @@ impl Change<'_> {
         let is_restore = self.verdicts.get_mut().is_restore;
         if let Some(mut before) = DEPARTURES.get(self.store, &(new.id, new.namespace)) {
             DEPARTURES.delete(self.store, &(new.id, new.namespace));
-            // The move has checked the exceptions in these.
+
+            // The move has checked the present properties already, so they are left out of the
+            // comparison.
             before.definition.properties = keys::definition(self.store, &new).properties;
             if !is_restore && before.object.metadata != new.metadata {
                 self.compare(Operation::Commit, &before, &new)?;
             }
         }
+
+        // Remember the departure only if the object escapes a rule by it.
         let warehouse = self.place(new.namespace)?.warehouse.id;
         let own = left.ids().filter(|id| switches.ids().all(|other| other != *id));
         if bindings::of(self.store, warehouse, own).is_empty() && !left.is_stricter_than(switches) {
             return Ok(());
         }
+
         if !is_restore
             && DEPARTURES.scan_prefix(self.store, &new.id).nth(DEPARTURES_MAX - 1).is_some()
         {
@@ -77,6 +93,7 @@ impl Change<'_> {
             );
             return Err(Refusal::new(Reason::Argument, message));
         }
+
         let mut object_facts = ObjectFacts::of(self.store, old);
         object_facts.definition.properties.clear();
         DEPARTURES.put(self.store, &(old.id, old.namespace), &object_facts);
@@ -98,6 +115,7 @@ impl Change<'_> {
         let (object, summary) =
             (&Object { current, history, ..new.clone() }, before.summary(&after));
         let side = Side::of(levels, new, &after.definition);
+
         // No successor can have a client setting, so its absence is not the writer's change.
         let mut earlier = before.definition.clone();
         for name in client_settings::found(&warehouse, &earlier.properties) {
@@ -105,12 +123,15 @@ impl Change<'_> {
                 earlier.properties.remove(&name);
             }
         }
+
         let case = FullCase {
             before: Some(Side::of(levels, &before.object, &earlier)),
             summary: Some(&summary),
             is_replaced: history.0 != new.history.0,
             ..FullCase::of(self.store, operation, (&warehouse, object), side)
         };
+
+        // A row check cannot hold for a table that lacks a column of its condition.
         let totals = [before, &after].map(|it| it.totals[..].try_into().unwrap_or_default());
         let condition = ROWS.value_for(&switches, &after.definition.properties);
         let lost = condition

@@ -1,4 +1,14 @@
-//! The steps of a restore.
+//! Applies `RESTORE`, which gives a table, database or catalog the content of a point in time (a
+//! *moment*). `state::restore` has the overview, and `run_in` calls this file.
+//!
+//! The evaluation writes a new metadata file for each table that must go back. If that takes
+//! several requests, each earlier *step* only stores the pointers to its files, as *drafts*. The
+//! last step makes the plan again and runs all changes at one LSN. A restore that does not fit into
+//! that one command continues in [`large`].
+//!
+//! A restore owns up to two tags. `running_restore_<number>` keeps the moment between the steps.
+//! `before_restore_<lsn>` keeps the state before the restore for seven days, so that the restore
+//! can be undone. Merges get their tags from this file too.
 
 use std::collections::BTreeMap;
 
@@ -31,14 +41,17 @@ const RUNNING_MAX: usize = 16;
 const UNDO_TAGS_MAX: u64 = 200;
 
 impl Change<'_> {
-    /// Runs a step of a restore. Only the last one changes tables, views and databases.
+    /// Runs a step of a restore. Only the last step changes tables, views and databases. With
+    /// `until`, the restore is an undo, and leaves objects that have changed only after that LSN.
     pub(super) fn restore(&mut self, step: Step, until: Option<u64>) -> Result<Reply, Refusal> {
         let Step { number, first, rewound, last } = step;
         let is_first = first.is_some();
         let mut restore = first.map_or_else(|| running(self.context, self.store, number), Ok)?;
         let warehouse = self.warehouse(restore.warehouse)?;
         let ending = Ending::Restore { number };
+
         if let Some(end) = last {
+            // A restore in a single step has stored no drafts, and has nothing to clean up.
             let stored = (!is_first).then_some(number);
             let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end, until)?;
             if !is_first {
@@ -46,11 +59,15 @@ impl Change<'_> {
             }
             return Ok(reply);
         }
+
+        // Without a tag, the retention could remove the moment before the last step.
         if is_first {
             self.check_room(number)?;
             self.check_kept(warehouse.id, restore.at)?;
             self.put_own_tag(warehouse.id, &ending, restore.at)?;
         }
+
+        // A second draft for a table means that the first one was outdated. Count such steps.
         let is_known = |one: &Rewound| DRAFTS.contains(self.store, &(number, one.id));
         restore.repeats += u64::from(rewound.iter().any(is_known));
         RESTORES.put(self.store, &number, &restore);
@@ -58,6 +75,8 @@ impl Change<'_> {
         for rewound in rewound {
             DRAFTS.put(self.store, &(number, rewound.id), &Stored { time_us, rewound });
         }
+
+        // If the client never comes back, a job removes the drafts and the tag.
         ending.plan(self.store, time_us + IDLE_US);
         Ok(Reply::done())
     }
@@ -94,12 +113,16 @@ impl Change<'_> {
         end: &End,
         until: Option<u64>,
     ) -> Result<Reply, Refusal> {
+        // The new files were made from the tables as the evaluation saw them. Another digest means
+        // that one has changed since, so the request must be evaluated again.
         let outdated = || Refusal::new(Reason::Conflict, "a table has changed meanwhile");
         let mut plan = Plan::until(self.store, restore, until)?;
         if plan.digest() != end.plan {
             return Err(outdated());
         }
         plan.check(&self.access())?;
+
+        // Each table whose content goes back needs a file: from this step, or from an earlier one.
         let mut drafts: BTreeMap<_, _> = fresh.into_iter().map(|one| (one.id, one)).collect();
         for item in plan.items.iter().filter(|item| item.rewinds) {
             let stored = || draft(self.context, self.store, warehouse, stored?, item);
@@ -107,6 +130,9 @@ impl Change<'_> {
             drafts.insert(item.id(), draft);
         }
         let warnings = plan.all_warnings(&drafts);
+
+        // The plan has all that may differ. A draft without a swap says that its table has the
+        // content of the moment already, so that table changes only if its name does.
         let swaps: BTreeMap<_, _> =
             drafts.into_iter().filter_map(|(id, one)| Some((id, one.swap?))).collect();
         plan.items.retain(|item| item.changes_name() || swaps.contains_key(&item.id()));
@@ -118,9 +144,12 @@ impl Change<'_> {
         if changed == 0 {
             return Ok(answer::unchanged(warnings));
         }
+
+        // Keep the present state first, so that the user can undo the restore.
         let tag = self.keep_before(warehouse.id)?;
         self.verdicts.get_mut().judge.moment = Some(restore.at.lsn);
         self.edit(warehouse.id, edits::all(&plan, swaps), Mode::Whole)?;
+
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
         self.tell_restore(warehouse, restore, &plan, [&moment, &before]);
@@ -134,9 +163,12 @@ impl Change<'_> {
         if self.retains_undo(warehouse) {
             return Ok(None);
         }
+
+        // Commands of one log entry share an LSN, so an earlier one may have made this tag.
         if let Some(name) = ending.find_tag(self.store, warehouse, lsn) {
             return Ok(Some(name));
         }
+
         self.check_undo_room(warehouse)?;
         ending.plan(self.store, time_us + UNDO_US);
         self.put_own_tag(warehouse, &ending, Stamp { lsn, time_us }).map(Some)
@@ -155,12 +187,14 @@ impl Change<'_> {
         if caller.roles.contains(&ROOT_ROLE) {
             return Ok(());
         }
+
         let may_tag = self.access().may_branch(warehouse);
         let max = if may_tag { TAGS_MAX } else { UNDO_TAGS_MAX };
         let own = RESTORE_TAGS.scan_prefix(self.store, &(warehouse, caller.name.clone()));
         if own.filter(|(_, is_undo)| *is_undo).nth(max as usize - 1).is_none() {
             return Ok(());
         }
+
         let message = format!(
             "You have {max} tags for undo in this catalog; nothing was changed. Each ends \
              after seven days. An administrator can drop some (see SHOW TAGS), or restore for you"
@@ -168,19 +202,24 @@ impl Change<'_> {
         Err(Refusal::new(Reason::TooLarge, message))
     }
 
-    /// Creates the tag of a restore, whatever tags the catalog has. Returns its name.
+    /// Creates the tag of a restore or merge, without regard to the catalog's limit on tags.
+    /// Returns its name.
     fn put_own_tag(&mut self, warehouse: u64, of: &Ending, at: Stamp) -> Result<String, Refusal> {
         let noun = if self.verdicts.get_mut().is_merge { "merge" } else { "restore" };
         let name = of.free_tag(self.store, warehouse, noun);
+
+        // The tag's event is a part of the restore, which a webhook for the whole skips.
         let first = parts::begin(self.store);
         self.put_tag(warehouse, name.clone(), at)?;
         parts::end(self.store, first, None);
+
         let key = (warehouse, self.context.caller.name.clone(), name);
         RESTORE_TAGS.put(self.store, &key, &matches!(of, Ending::Undo { .. }));
         Ok(key.2)
     }
 
-    /// Tells of the restore as a whole, after the changes of its objects.
+    /// Records the event of the restore as a whole, after the events of its objects. `positions`
+    /// are the catalog versions of the moment and of the state before the restore.
     fn tell_restore(
         &mut self,
         warehouse: &Warehouse,
@@ -203,12 +242,13 @@ impl Change<'_> {
                 ("restore database", on.or(plan.databases.first().map(|one| one.on)), levels, None)
             }
         };
+
         let event = Event { action, restored: Some(positions), ..Event::default() };
         self.tell(on.unwrap_or(Securable::catalog(warehouse.id)), warehouse, levels, name, &event);
     }
 }
 
-/// Runs a job. Returns false if it is none of a restore.
+/// Runs the job that ends an idle restore or drops an undo tag. Returns false for any other job.
 pub fn run_job(context: &Context, store: &mut dyn WriteStore, payload: &[u8]) -> bool {
     let Ok(ending) = Ending::unpack(payload) else { return false };
     if let Some((warehouse, name)) = ending.finish(store) {

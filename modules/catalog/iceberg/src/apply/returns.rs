@@ -1,7 +1,9 @@
-//! The registration of a table or view that was dropped or unregistered.
+//! Brings a dropped or unregistered table or view back when its metadata file is registered.
 //!
-//! It comes back under its id, as by `RECOVER`, and the file then replaces its history, as with
-//! `overwrite`. So its rules judge the file, and a restore finds the table of its moment.
+//! `commit` asks `returning` whether a new table is such a case: the file has the UUID and the
+//! location of a dropped one. The table then comes back under its old id, as by `RECOVER`, and the
+//! file replaces its history, as a registration with `overwrite` does. So the table's rules judge
+//! the file, and a restore to an earlier point in time still finds the table.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -59,6 +61,7 @@ impl Change<'_> {
         self.check_recovery(old.id)?;
         let (namespace, name) = (new.namespace, new.name.clone());
         let back = Object { namespace, name, changed: self.stamp, ..old.clone() };
+
         let definition = keys::definition(self.store, &back);
         UNREGISTERED.delete(self.store, &old.id);
         lifecycle::recovered(self.store, &key, &old, place, &back, &definition);

@@ -1,4 +1,13 @@
 //! Lets commit rules judge the changes of a command, and changes their bindings.
+//!
+//! A *commit rule* can refuse the change of a table or view, or warn of it. A rule is set by a
+//! property (a *switch*) or by a *binding*, which `CREATE COMMIT RULE` attaches to a catalog,
+//! database or table.
+//!
+//! Each change describes itself as a *case*, with its *sides* before and after, and calls `hear`.
+//! `state::rules` returns the *objections*, and this file turns them into a refusal or into
+//! warnings. [`RuleVerdicts`] collects these for the command, and `warned` records the warnings at
+//! its end.
 
 use quorate_guest::{Failure, Reply, WriteStore, errors};
 use quorate_sql::ObjectPrivilege;
@@ -61,7 +70,7 @@ pub(super) struct RuleVerdicts {
     pub is_restore: bool,
     /// True if the command belongs to a merge, whose changes count as those of a client.
     pub is_merge: bool,
-    /// True while they are those of maintenance, which no rule judges, or were judged before.
+    /// True while no rule judges the changes: those of maintenance, and those judged before.
     pub is_exempt: bool,
     /// True while each objection is a warning.
     pub only_warns: bool,
@@ -72,6 +81,7 @@ pub(super) struct RuleVerdicts {
 }
 
 impl RuleVerdicts {
+    /// Returns whether the changes come from a merge, from a restore or from a client.
     pub fn way(&self) -> ChangeOrigin {
         match (self.is_merge, self.is_restore) {
             (true, _) => ChangeOrigin::Merge,
@@ -99,12 +109,16 @@ impl Change<'_> {
             verdicts.judge.further = InputExtras::default();
             return Ok(());
         }
+
         verdicts.judge.further.way = verdicts.way();
         let objections = verdicts.judge.objections_to(self.context, case, switches);
         self.accepted.set(verdicts.judge.accepted);
+
         for mut objection in objections {
             objection.warns |= verdicts.only_warns;
             let message = objection.message_on(case);
+
+            // A rule was bound after the evaluation, so the command lacks the facts for that rule.
             if verdicts.judge.is_outdated {
                 return Err(Refusal::new(Reason::Conflict, message));
             }
@@ -118,6 +132,7 @@ impl Change<'_> {
                 }
                 return Err(self.refuse(case, objection, verdicts));
             }
+
             // A replacement may meet the objection again that its last step has met.
             let is_repeated = case.before.is_some()
                 && verdicts.warnings.iter().any(|earlier| earlier.message == message);
@@ -132,9 +147,9 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Notes the objection that ends a command, and returns the error. Only a reader of the table
-    /// gets the values that break the rule. Values that may be another table's are not recorded,
-    /// and reach only a caller who may choose any folder.
+    /// Records the objection that ends a command, and returns the error. Only a reader of the table
+    /// gets the values that break the rule. Values that may come from another table's files are not
+    /// recorded, and reach only a caller who may use all tables.
     fn refuse(
         &self,
         case: &FullCase<'_>,
@@ -149,6 +164,7 @@ impl Change<'_> {
         // A later object may get the id of a refused one.
         let is_known = !is_new && bindings::locate(self.store, own.catalog, own.object).is_some();
         let on = if is_known { own } else { Securable { object: ALL, ..own } };
+
         let is_own = self.has_own_files(case, is_known.then_some(own.object), verdicts);
         let values = verdicts.judge.values.get(&objection.rule).filter(|it| !it.is_empty());
         let values = values.map_or(String::new(), |it| format!(". Values: {}", plain(it)));
@@ -161,6 +177,7 @@ impl Change<'_> {
         {
             message += RESTORE_ADVICE;
         }
+
         let Objection { rule, reason, has_failed, .. } = objection;
         verdicts.refused = Some(Refused {
             by: RefusalCount { rule, has_failed },
@@ -186,6 +203,7 @@ impl Change<'_> {
         if !reads_files {
             return true;
         }
+
         let is_staging = |owner: &Owner| {
             matches!(owner.holder, Holder::Staged { namespace, user, .. }
                 if (namespace, user) == (case.object.namespace, self.context.caller.id))
@@ -195,6 +213,7 @@ impl Change<'_> {
                 .find(|id| OWNERS.get(self.store, id).as_ref().is_some_and(is_staging))
         });
         let owner = id.and_then(|id| OWNERS.get(self.store, &id));
+
         let path_owners = PathOwners::of_owner(self.store, id, owner.clone());
         let is_own = |url: &str| match path_owners.of_folder(url) {
             PathOwner::Exclusive | PathOwner::Inherited => true,
@@ -204,6 +223,7 @@ impl Change<'_> {
             | PathOwner::Unknown
             | PathOwner::Foreign => false,
         };
+
         let folders = owner.map(|owner| owner.folders).unwrap_or_default();
         let path = match effects {
             Some(effects) => effects.paths.iter().find(|it| it.is_metadata).map(|it| &it.url),
@@ -220,7 +240,7 @@ impl Change<'_> {
         (warehouse, levels, object): (&Warehouse, &[String], &Object),
         switches: &Switches<'_>,
     ) -> Result<usize, Refusal> {
-        // A table that waits for its purge has none.
+        // A table that waits for its purge has no definition.
         let definition = DEFINITIONS.get(self.store, &object.id).unwrap_or_default();
         let side = Side::of(levels, object, &definition);
         let case = FullCase::of(self.store, operation, (warehouse, object), side);
@@ -236,9 +256,12 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let levels = top.map_or(&[][..], |top| &top.levels);
         let switches = Switches::of(self.store, warehouse, top.cloned());
+
+        // Without a rule that judges drops, a database of any size can go in one statement.
         if !guards::are_in(self.store, (warehouse.id, levels), &switches) {
             return Ok(());
         }
+
         let (mut count, mut bytes) = (0, 0);
         let mut spend = |more: usize| {
             (count, bytes) = (count + 1, bytes + more);
@@ -252,6 +275,7 @@ impl Change<'_> {
             );
             Err(Refusal::new(Reason::Forbidden, message))
         };
+
         let mut places = vec![top.map_or(warehouse.id, |top| top.id)];
         while let Some(id) = places.pop() {
             for (_, child) in NAMESPACE_NAMES.scan_prefix(self.store, &(warehouse.id, id)) {
@@ -332,15 +356,19 @@ impl Change<'_> {
             }
             (Edit::Drop, Some(old)) => (DROP, old),
         };
+
         let gone = || Refusal::new(Reason::NoTable, "The object of the rule was dropped");
         let found = bindings::locate(self.store, binding.warehouse, binding.place);
         // A table that has lost its definition can no longer be recovered.
         let found =
             found.filter(|it| !it.is_dropped || DEFINITIONS.contains(self.store, &binding.place));
         let found = found.ok_or_else(gone)?;
+
+        // A refusal must not reveal the name of an object that the caller cannot see.
         let is_seen = self.access().sees(found.on);
         let called = if is_seen { found.full_name() } else { format!("of commit rule {name}") };
         self.access().check(ObjectPrivilege::Alter, found.on, &called)?;
+
         let bytes: usize = binding.settings.iter().map(|(key, text)| key.len() + text.len()).sum();
         if bytes > SETTINGS_BYTES_MAX {
             let message = format!(
@@ -352,6 +380,7 @@ impl Change<'_> {
             expression::check(&binding.settings)
                 .map_err(|why| Refusal::new(Reason::Invalid, why))?;
         }
+
         match action {
             DROP => drop(bindings::remove(self.store, &name)),
             _ => BINDINGS.put(self.store, &name, &binding),
@@ -360,6 +389,7 @@ impl Change<'_> {
         if action == CREATE {
             self.note_exposure(found.on, &name);
         }
+
         let text = format!("USING {}{}", binding.rule, if binding.warns { " WARN" } else { "" });
         let rule = Some([name.as_str(), text.as_str()]);
         let who = (self.stamp, self.context.caller.name.as_str());

@@ -1,4 +1,8 @@
-//! The part of the Iceberg catalog in a pause of deletion, and in `MEND TIMES`.
+//! The Iceberg catalog's part in the repair of a wrong clock.
+//!
+//! After a clock has jumped, jobs would delete things too early, and stored times are wrong. While
+//! deletion is paused, [`deletes_by_age`] says which jobs must wait. `MEND TIMES` then corrects the
+//! times: [`mend`] those in a row of the state, and [`commit`] those in a metadata file.
 
 use quorate_guest::{Codec, Context, WriteStore};
 
@@ -21,6 +25,7 @@ use crate::state::times::mended;
 
 /// Returns whether a job deletes something because of its age.
 pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
+    // The key of these jobs is a tag of one byte and a number of eight.
     let is_of = |tag: u8| key.len() == 9 && key[0] == tag;
     if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_INCARNATIONS) {
         return true;
@@ -29,17 +34,19 @@ pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
     if is_of(tag::SAVED_INCARNATIONS) || is_of(tag::PUBLICATIONS) {
         return false;
     }
+
     use Removal::{Dropped, Moments, Staged};
     matches!(Removal::unpack(payload), Ok(Dropped { .. } | Staged { .. } | Moments { .. }))
         || matches!(Ending::unpack(payload), Ok(Ending::Undo { .. }))
         || matches!(PinCommand::unpack(payload), Ok(PinCommand::ReleaseBackups { .. }))
 }
 
-/// Mends a row of the Iceberg catalog, and plans its job anew. Leaves any other row. No moment
-/// records this: its rows are mended too.
+/// Corrects the times in a row of the Iceberg catalog, and plans its job anew. Leaves any other
+/// row. Writes no undo row, because the undo rows are corrected too.
 pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redating) {
     const DECODE: &str = "stored keys decode";
     let number = || decoded_key::<u64>(&key[1..]).expect(DECODE);
+
     let new = mended(key, value, to);
     match (key[0], &new) {
         // These two have an index of their times.
@@ -50,6 +57,7 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
         (_, Some(new)) => store.put(key, new),
         (_, None) => {}
     }
+
     // The host could only guess when these jobs are due.
     let value = new.as_deref().unwrap_or(value);
     match key[0] {

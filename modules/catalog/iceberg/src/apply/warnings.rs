@@ -1,4 +1,8 @@
-//! The warnings that a statement gets for its command.
+//! Finds the warnings for the properties that an SQL statement sets.
+//!
+//! The catalog stores any property, so a misspelt one would silently have no effect. `run_in` adds
+//! these warnings to the reply. For example, `rule.merge_only` gets "did you mean
+//! `rule.merge-only`?". HTTP clients show no warnings, and get none.
 
 use quorate_sql::is_catalog_property;
 use quorate_sql::limits::NEAR_CHARS_MAX;
@@ -55,6 +59,7 @@ fn misspelt_rule(name: &str, value: &str) -> Option<String> {
             || plain.ends_with(rule)
             || own.contains('-') && plain == own
     };
+
     let advice = match rules::properties().find(is_meant) {
         _ if name.starts_with(rules::PREFIX) || value.is_empty() => return None,
         Some(rule) => format!("did you mean {rule}?"),
@@ -63,6 +68,7 @@ fn misspelt_rule(name: &str, value: &str) -> Option<String> {
         }
         None => return None,
     };
+
     let name: String = name.chars().take(NEAR_CHARS_MAX).collect();
     Some(format!("Property '{name}' is kept but has no effect: {advice}"))
 }
@@ -74,6 +80,7 @@ fn outer(key: &str, value: &str) -> Option<String> {
     } else if let Some(doubt) = Doubt::of(key, value, true) {
         return Some(doubt.warning(key));
     }
+
     let why = match for_tables(key) {
         _ if !is_catalog_property(key) => "docs/reference/sql.md lists the properties of a catalog",
         Some(name) if switches_on(name, value) => "set maintenance, which all tables inherit",

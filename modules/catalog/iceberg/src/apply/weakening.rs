@@ -1,5 +1,9 @@
-//! The check of a commit that weakens a rule by other properties than the rule's own. Such a commit
-//! needs the privilege to end the rule, and gets a warning.
+//! Checks a commit that weakens a row check without touching the rule's own property.
+//!
+//! Row checks read the column statistics in manifests. A commit can *blind* them by turning off the
+//! metrics of a column; that needs the privilege to end the rule, and gets a warning. A metadata
+//! path that tables share also limits the checks, and only gets a warning. `commit` calls this file
+//! after it has written the table's rows.
 
 use super::Change;
 use crate::format::metadata::Summary;
@@ -29,6 +33,7 @@ impl Change<'_> {
         {
             return Ok(());
         }
+
         let switches = Switches::of(self.store, &place.warehouse, Some(place.namespace.clone()));
         if let Some(blinded) = Blinded::by(&switches, before.unwrap_or(&Properties::new()), after) {
             let why = blinded.explanation();
@@ -39,6 +44,7 @@ impl Change<'_> {
             }
             self.notes.push(why);
         }
+
         // Only an administrator can choose a folder that other tables may use.
         let folders = OWNERS.get(self.store, &table.id).map(|it| it.folders).unwrap_or_default();
         let path_owners = PathOwners::of_table(self.store, table);

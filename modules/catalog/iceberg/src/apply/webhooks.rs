@@ -1,4 +1,8 @@
-//! Creates and drops webhooks, and gives them to workers.
+//! Applies the commands that create and drop webhooks, and that hand them to workers.
+//!
+//! The module cannot send HTTP requests. So a *worker* claims a webhook, sends the events after its
+//! *cursor* in `quorate.changes`, and reports how far it got. The claim gives the worker a *lease*
+//! for 30 s, which is named by the LSN of the claim.
 //!
 //! A lease only saves duplicates. Each worker sends an event only after the receiver has accepted
 //! all earlier ones, so events first arrive in order even if two workers send.
@@ -68,10 +72,12 @@ pub fn apply(
             (finished(Webhook { generation, ..old }, report, now_us), Reply::done())
         }
     };
+
     WEBHOOKS.put(store, &name, &Webhook { version, ..webhook });
     Ok(reply)
 }
 
+/// Checks the owner, the name and the limits for a new webhook.
 fn check_new(access: &Access<'_>, name: &String, new: &Subscription) -> Result<(), Failure> {
     if new.owner != access.context.caller.id && !access.is_full() {
         return Err(Failure::of(errors::DENIED, "Access denied; FOR USER needs the role db_admin"));
@@ -90,6 +96,7 @@ fn check_new(access: &Access<'_>, name: &String, new: &Subscription) -> Result<(
             format!("Webhook '{name}' already exists{rest}"),
         ));
     }
+
     let owners = Vec::from_iter(WEBHOOKS.iter(access.store).map(|(_, it)| it.subscription.owner));
     let own = owners.iter().filter(|owner| **owner == new.owner).count();
     let has_share = own < OWN_MAX && owners.len() < WEBHOOKS_MAX - RESERVED;
@@ -102,7 +109,9 @@ fn check_new(access: &Access<'_>, name: &String, new: &Subscription) -> Result<(
     Ok(())
 }
 
+/// Returns a webhook after a worker's report, which ends the lease.
 fn finished(old: Webhook, report: DeliveryReport, now_us: u64) -> Webhook {
+    // Each failure in a row doubles the pause. Any delivery shows that the receiver works again.
     let earlier = if report.delivered > 0 { 0 } else { old.failures };
     let (failures, free_us) = match report.failure {
         Some(_) => (earlier + 1, now_us + (SECOND_US << earlier.min(DOUBLINGS_MAX))),

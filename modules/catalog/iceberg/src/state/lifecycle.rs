@@ -1,8 +1,12 @@
-//! The incarnation of a table or view: [`committed`], [`renamed`], [`dropped`], [`recovered`] and
-//! [`forgotten`], whether a client, a restore, the drop of a database or a job causes it.
+//! The life cycle of a table or view: [`committed`], [`renamed`], [`dropped`], [`recovered`] and
+//! [`forgotten`], whether a client, a restore, the drop of a database or a job causes the event.
 //!
-//! `apply` decides whether an event may happen. Only this file writes its records and tells owners,
-//! holds, rules, counts and tasks. A feature with rows for each table adds its calls here.
+//! `apply` decides whether an event may happen. Only this file writes its records and informs the
+//! index of locations (*owners*), the pins on files (*holds*), rules, counts and tasks. A feature
+//! with rows for each table adds its calls here.
+//!
+//! A dropped table can be recovered for a day. Then it has [`lapsed`], and loses its definition. It
+//! is forgotten at once, unless its files wait to be purged.
 
 use std::borrow::Cow;
 
@@ -44,7 +48,8 @@ pub(crate) const PURGED_US: u64 = 90 * RECOVERABLE_US;
 /// A commit that privileges and rules allow.
 pub struct AcceptedCommit<'a> {
     pub place: &'a Place,
-    /// Its new record still has the history and the earlier locations of the old one.
+    /// The old and the new record. The new one still has the history and the earlier locations of
+    /// the old one.
     pub commit_change: CommitChange<'a>,
     pub before: Option<&'a Definition>,
     pub after: &'a Definition,
@@ -77,6 +82,7 @@ pub fn committed(
         commit;
     let CommitChange { old, new, summary, .. } = commit_change;
     let (id, warehouse, now) = (new.id, place.warehouse.id, Stamp::of(context));
+
     if let Some(old) = old {
         assert!(old.id == id && old.version != new.version, "a commit outdates the version");
         migration::adopt(store, warehouse, Holder::Live, old);
@@ -86,42 +92,56 @@ pub fn committed(
     }
     if before != Some(after) {
         DEFINITIONS.put(store, &id, after);
+
+        // The index of guards lets the drop of a database find the tables that forbid drops.
         if before.into_iter().chain([after]).any(|one| guards::is_guarded(&one.properties)) {
             guards::note(store, (warehouse, &place.namespace.levels, id), Some(&after.properties));
         }
     }
+
     structures::record(store, id, summary);
     client_settings::record(store, id, summary, after);
     let none = Effects::default();
     let effects = summary.effects.as_ref().unwrap_or(&none);
+
+    // The table's branches and tags are only in its metadata file, so time travel needs their
+    // earlier values as undo rows.
     if old.is_some() && !is_replaced {
         moments::record_commit(store, now, (warehouse, new), effects.earlier.as_deref())?;
     }
+
     let mut object = Object { left: take_folders(store)?, ..new.clone() };
     remember(store, now, id, effects, is_replaced);
     if let Some(appended) = &effects.appended {
         appends::committed(store, id, appended);
     }
+
+    // The snapshots of a replaced table are not those of the new file, so a new history begins.
     if is_replaced {
         removal::begin(store, &Removal::history_of(&object));
         object.history = (keys::new_id(store), 0);
     }
+
     for snapshot in summary.added.iter().cloned() {
         let commit = Commit { snapshot, user: context.caller.name.clone(), at: now };
         history::add(store, object.history.0, object.history.1, &commit);
         object.history.1 += 1;
     }
     history::notes::record(store, &object, summary, counts);
+
     // The holds read the expired snapshots before these leave the history.
     let around = Settings::of(store, &place.warehouse, &place.namespace);
     let settings = around.with(id, Cow::Borrowed(&after.properties));
     let commit_change = CommitChange { new: &object, ..commit_change };
     let ledger = Ledger::record(store, &settings, &commit_change);
     OBJECTS.put(store, &id, &object);
+
     if upkeep == Upkeep::Skipped {
         return Ok(object);
     }
     retired::record(store, &settings, &ledger, &commit_change);
+
+    // One commit may expire more snapshots than a command can remove, so jobs take the rest.
     let (first, later) = summary.removed.split_at(summary.removed.len().min(REMOVED_MAX));
     history::remove(store, object.history.0, first, object.history.1);
     removal::expire(store, object.history, later);
@@ -149,6 +169,8 @@ fn remember(store: &mut dyn WriteStore, now: Stamp, id: u64, effects: &Effects, 
     recent.snapshots = effects.snapshots;
     recent.size.clone_from(&effects.size);
     recent.outline.clone_from(&effects.outline);
+
+    // The digests let the catalog recognise a request that a client repeats.
     recent.requests.extend(effects.request);
     recent.requests.extend(effects.further().iter().map(|one| one.request));
     recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
@@ -179,10 +201,12 @@ pub fn renamed(
         OBJECT_NAMES.delete(store, &key);
     }
     guards::note(store, (to.warehouse.id, &from.namespace.levels, old.id), None);
+
     arrive(store, to, new, definition);
     grants::relocate(store, old.securable(from.warehouse.id), new.securable(to.warehouse.id));
 }
 
+/// Stores a renamed or recovered table or view under its new name.
 fn arrive(store: &mut dyn WriteStore, at: &Place, object: &Object, definition: &Definition) {
     take_name(store, object);
     let key = (at.warehouse.id, &at.namespace.levels[..], object.id);
@@ -206,6 +230,7 @@ pub fn dropped(
     migration::adopt(store, place.warehouse, Holder::Live, &object);
     let holder = Holder::Dropped { levels: place.levels.clone(), name: object.name.clone() };
     owners::set_holder(store, object.id, holder);
+
     let event = Event {
         action: match (object.kind, purge) {
             _ if holds::UNREGISTERED.contains(store, &object.id) => "unregister table",
@@ -218,6 +243,7 @@ pub fn dropped(
     };
     let on = object.securable(place.warehouse);
     content::tell(store, now, place, (on, Some(object.name.as_str())), &event);
+
     let DroppedPlace { warehouse, levels, user, at, .. } = place.clone();
     let (id, name) = (object.id, object.name.clone());
     let key = (warehouse, Levels(levels), name, id);
@@ -242,6 +268,7 @@ pub fn recovered(
     {
         holds::recovered(store, key.0, &dropped);
     }
+
     DROPPED.delete(store, key);
     removal::cancel(store, old.id);
     arrive(store, to, new, definition);
@@ -262,6 +289,9 @@ pub fn registered_again(
     assert_ne!(old, id, "the holds pass to another table");
     holds::hand_on(store, key.0, dropped, id);
     reach::changed(store, id);
+
+    // If a point in time still has the dropped table, both tables own the locations, so neither has
+    // them for itself.
     let folders = OWNERS.get(store, &old).map(|it| it.folders).unwrap_or_default();
     let is_needed = DEFINITIONS.contains(store, &old)
         && moments::HELD.scan_prefix(store, &old).next().is_some();
@@ -269,6 +299,7 @@ pub fn registered_again(
         folder.is_checked &= !is_needed || folder.is_path();
         folder
     }));
+
     if is_needed {
         holds::UNREGISTERED.delete(store, &old);
         superseded(store, key, dropped.clone());
@@ -301,7 +332,8 @@ pub fn lapsed(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: 
         return forgotten(store, &key, dropped);
     }
     let (warehouse, Levels(levels), name, id) = key;
-    // A moment may have kept the table for longer than that.
+
+    // A moment may have kept the table beyond `PURGED_US`. The cleanup still needs time to purge.
     let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
     removal::begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
     end_recovery(store, warehouse, dropped);

@@ -7,6 +7,10 @@
 //!
 //! A small merge is the one command [`SmallMerge`]. A large merge has the record and the commands
 //! of a [large restore](super::restore::large), and a row in [`MERGES`].
+//!
+//! The *lake* is the main catalog, the *base* is its state when the branch began, and a *document*
+//! is a metadata file. This file has the command and the checks that evaluation and `apply::merge`
+//! share.
 
 use quorate_guest::{ReadStore, versioned};
 use quorate_sql::ObjectPrivilege;
@@ -32,7 +36,7 @@ pub struct SmallMerge {
     pub changed: u64,
     /// The first warnings, and the number of the others.
     pub warnings: (Vec<String>, u64),
-    /// The generation of the cluster, for the positions.
+    /// The epoch of the cluster, which the catalog versions in the answer and the event need.
     pub generation: u64,
 }
 versioned!(struct SmallMerge { 1 = { merge, plan, edits, changed, warnings, generation } });
@@ -44,7 +48,7 @@ impl Merge {
         Self { warehouse: branch.warehouse, name, state, with_appends }
     }
 
-    /// Returns the branch.
+    /// Returns the branch, if it is still as the evaluation saw it.
     ///
     /// # Errors
     /// Fails if the branch has changed, because its renewal would lose that change.

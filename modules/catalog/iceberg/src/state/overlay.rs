@@ -1,4 +1,8 @@
 //! Reads a store as if the rows of some layers had been written to the store.
+//!
+//! A *layer* is a numbered set of changed rows that is stored apart from the catalog's own rows.
+//! Branches and atomic publishes have layers, and their stores scan through this file. If the store
+//! has `a` and `b`, and a layer deletes `b` and adds `c`, a scan returns `a` and `c`.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +18,7 @@ type Scan<'a> = &'a dyn Fn(&[u8], &[u8], bool, u32) -> Page;
 
 /// The length of the tag and the number before the key of a row.
 pub const PREFIX_BYTES: usize = 9;
-/// The length of a key in a layer.
+/// The maximum length of a key in a layer.
 pub const LAYERED_BYTES_MAX: usize = KEY_BYTES_MAX - PREFIX_BYTES - 1;
 
 /// Some layers above other rows.
@@ -36,6 +40,7 @@ impl Overlay<'_> {
             let (low, high) = if reverse { (low, next) } else { (next, high) };
             page = self.merged(low, high, reverse, rows);
         }
+
         let kept = max_rows as usize;
         if page.pairs.len() > kept {
             page.next = Some(page.pairs[kept - usize::from(reverse)].0.clone());
@@ -48,8 +53,10 @@ impl Overlay<'_> {
     fn merged(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
         let page = (self.below)(low, high, reverse, max_rows);
         let (mut rows, mut ends) = (BTreeMap::from_iter(page.pairs), Vec::from_iter(page.next));
+
         for number in self.numbers {
             let [low, high] = [low, high].map(|end| {
+                // With the layer's prefix, a long bound would exceed the limit on keys.
                 let end = &end[..end.len().min(LAYERED_BYTES_MAX + 1)];
                 self.layers.stored_key(&(*number, Tail(end.to_vec())))
             });
@@ -62,6 +69,8 @@ impl Overlay<'_> {
                 };
             }
         }
+
+        // Beyond the end of the shortest page, an unread row could hide or precede those read.
         let next = if reverse { ends.into_iter().max() } else { ends.into_iter().min() };
         let mut pairs = Vec::from_iter(rows);
         pairs.retain(|(key, _)| next.as_ref().is_none_or(|next| (key < next) != reverse));

@@ -1,8 +1,9 @@
-//! A *publication* makes more changes than fit into a command visible at one position of the log.
+//! The records of an atomic publish (a *publication*), which makes more changes than fit into a
+//! command visible at one LSN. Large restores and merges use it; `apply::publication` runs it.
 //!
 //! 1. A [`Lock`] stops the other writers of what it changes, while its [`lease`] lasts.
 //! 2. Each step tries a [`PublicationBatch`] of changes, with privileges and rules. The rows that
-//! they would    write go into the [`layer`], which only later steps read.
+//!    they would write go into the [`layer`], which only later steps read.
 //! 3. One command makes the layer visible to all readers.
 //! 4. The batches are *settled*: they run on the state itself, as of the position of that command.
 //!    Readers notice nothing, because the layer has the result. Then lock and layer go.
@@ -65,7 +66,7 @@ pub struct Publication {
     pub warnings: Vec<String>,
     /// The reason for which it was given up.
     pub refusal: Option<Refusal>,
-    /// The record of the feature that makes the changes.
+    /// The encoded progress of the restore or merge (`restore::large::Large`).
     pub work: Vec<u8>,
 }
 versioned!(struct Publication {
@@ -95,7 +96,7 @@ codec!(struct Warning { on, object, rule, message });
 /// One of several changes that take effect together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublicationEdit {
-    /// The words before the reason if it is refused.
+    /// The start of the message if the change is refused, such as `Cannot merge table db.t`.
     pub heading: String,
     pub portable: PortableChange,
 }
@@ -114,7 +115,8 @@ pub enum PortableChange {
     Enter { levels: Vec<String>, action: Action },
     /// Commits a document with the content of a branch, to the version that the swap names.
     Merge(Box<MergedDocument>),
-    /// Lets the rules compare this record of before with the object that has its name now.
+    /// Lets the rules compare this record from before the merge with the object that has its name
+    /// now.
     Compare(Box<Object>),
     /// Gives the rules the findings on the rows of the table that moves next.
     Inspected(Box<Findings>),
@@ -158,7 +160,8 @@ impl Lock {
         PUBLICATIONS.get(store, &self.number).expect("a publication outlasts its lock")
     }
 
-    /// Returns whether the lock gives way to any writer. Jobs end a visible publication.
+    /// Returns whether the lease has run out, so that the lock gives way to any writer. The lock of
+    /// a visible publication never does, because its batches must still be settled.
     pub fn has_lapsed(&self, store: &dyn ReadStore, now_us: u64) -> bool {
         let PublicationLease { stepped_us, length_us, .. } =
             PublicationLease::of(store, self.number);

@@ -9,6 +9,10 @@
 //!
 //! [`ending`] removes the drafts and tags of a restore. One that does not fit into a command is
 //! [`large`]: a publication of the same [`edits`].
+//!
+//! A *moment* is a point in time, and a *document* is a metadata file. A *draft* here is the stored
+//! pointer to a new document. This file has the limits and the lookups that the evaluation and
+//! `apply::restore` share.
 
 use quorate_guest::{Context, ReadStore};
 
@@ -58,6 +62,7 @@ pub(crate) fn running(
     found.filter(|restore| restore.user == context.caller.id).ok_or_else(|| unknown(number))
 }
 
+/// Returns the refusal for a number that names no restore or merge of the caller.
 pub(crate) fn unknown(number: u64) -> Refusal {
     let message = format!(
         "You have no restore {number}, and no such merge: it has ended, or it was given up and has \
@@ -78,8 +83,12 @@ pub(crate) fn draft(
     let Stored { time_us, rewound } = DRAFTS.get(store, &(number, item.id()))?;
     let age_max_us = Settings::of_catalog(warehouse).longest_write_us().min(IDLE_US) / 2;
     let is_young = context.time_us.saturating_sub(time_us) <= age_max_us;
+
+    // A draft that was made while the catalog had no rules lacks the evidence that rules need.
     let precedes_rules = rewound.swap.as_ref().is_some_and(|it| !it.summary.carries::<Evidence>())
         && bindings::exist(store, warehouse.id);
     let is_current = rewound.version == item.now.object.version && !precedes_rules;
+
+    // A draft without a swap has no file that could be deleted, so its age does not matter.
     (is_current && (is_young || rewound.swap.is_none())).then_some(rewound)
 }

@@ -1,7 +1,9 @@
-//! Runs an ordinary command on a branch.
+//! Runs an ordinary command, such as a commit or a rename, on a branch.
 //!
-//! The command runs on a draft, and only its rows are taken from there. So the command can give the
-//! lake no job and no event.
+//! The command runs through the same code as in the main catalog (the *lake*), but on a *draft*
+//! above the branch, which only collects its writes. Then the rows that belong to a branch go into
+//! the branch's *layer*. So the command cannot change the lake's tables, and gives the lake no job
+//! and no event.
 
 use quorate_guest::{Context, Reply, WriteStore};
 
@@ -38,6 +40,7 @@ pub(super) fn logged(
     if let Action::Stage { swap, .. } = &command.action {
         seen.empty.extend([swap.location.clone()]);
     }
+
     branch.used_us = context.time_us;
     on_layer(store, branch, |branched| {
         let branched = branched.for_caller(context);
@@ -57,6 +60,8 @@ pub(super) fn on_layer<T>(
     // The moment may have the changes of a publication that is not settled yet.
     let (result, writes) =
         publication::layer::read(store, |lake| change(Branched::new(lake, &branch)))?;
+
+    // A merge compares the version, so that it cannot lose a change made after its evaluation.
     if writes.keys().any(|key| is_recorded(key)) {
         branch.version += 1 + BranchVersion::salt(branch.used_us);
     }
@@ -65,7 +70,7 @@ pub(super) fn on_layer<T>(
     Ok(result)
 }
 
-/// Checks that a branch takes a change from the caller now.
+/// Checks that a branch supports the action, and accepts changes from the caller now.
 pub fn admit(branched: &Branched<'_>, action: &Action) -> Result<(), Refusal> {
     let is_possible = match action {
         Action::Commit(swap) => !is_registered(&swap.summary),
@@ -82,20 +87,23 @@ pub fn admit(branched: &Branched<'_>, action: &Action) -> Result<(), Refusal> {
         | Action::CountConflict { .. } => true,
         _ => false,
     };
+
     if !is_possible {
         return Err(branches::only_in_lake(&branched.warehouse.name));
     }
+
     branched.check_open()?;
     layer::check_room(branched.past.present, &branched.branch)?;
     branched.check_unfrozen()
 }
 
-/// Checks the properties that a table or view gets on a branch.
+/// Refuses the properties with which an engine on a branch could write or delete the lake's files.
 pub fn check_properties(kind: Kind, properties: &Properties) -> Result<(), Refusal> {
     let paths = if kind == Kind::Table { &PATHS[..] } else { &[METADATA_PATH] };
     let path = paths.iter().copied().find(|name| properties.contains_key(*name));
     let deletes = kind == Kind::Table && may_delete_files(properties);
     let Some(name) = path.or(deletes.then_some(GC)) else { return Ok(()) };
+
     let message = format!(
         "Cannot change {name} on a branch: engines could then write or delete files of main. \
          Change the property in main, after the merge"

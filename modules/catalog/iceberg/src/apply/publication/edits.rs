@@ -1,4 +1,9 @@
-//! Runs changes that take effect together, as the commands that a client would send one by one.
+//! Runs the *edits* of a restore or merge: ordinary changes that take effect together.
+//!
+//! Each edit runs as the command that a client would send, so privileges, commit rules and events
+//! need no second implementation. An edit is *portable*: it names a database by its levels, because
+//! an earlier edit may create that database. This file resolves such names, and runs the checks
+//! that the [`Mode`] asks for.
 
 use crate::apply::Change;
 use crate::format::refusal::Refusal;
@@ -9,14 +14,16 @@ use crate::state::model::Place;
 use crate::state::publication::{PortableChange, PublicationEdit};
 use crate::state::webhooks::{next_change, parts};
 
-/// The occasion on which edits run.
+/// The stage in which edits run, which decides their checks.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// One command has all of them, and tells of the whole in its next change.
+    /// One command runs all edits with all checks. Its next event must be that of the whole restore
+    /// or merge.
     Whole,
-    /// A publication tries them.
+    /// A publication tries a batch, with privileges and rules. It holds the lock, and so skips the
+    /// gate.
     Checked,
-    /// A publication settles them. Privileges and rules have allowed them.
+    /// A publication settles a batch, which was checked when it was tried.
     Unchecked,
 }
 
@@ -30,11 +37,14 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let verdicts = self.verdicts.get_mut();
         (verdicts.is_restore, verdicts.is_exempt) = (!verdicts.is_merge, mode == Mode::Unchecked);
+
         let first = parts::begin(self.store);
         edits.into_iter().try_for_each(|PublicationEdit { heading, portable }| {
             self.run_deed(warehouse, portable, mode)
                 .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))
         })?;
+
+        // Mark the events as parts, so that a webhook which sends the whole can skip them.
         if mode == Mode::Whole {
             let whole = next_change(self.store);
             parts::end(self.store, first, Some(whole));
@@ -42,6 +52,7 @@ impl Change<'_> {
         Ok(())
     }
 
+    /// Turns a portable change into an action, checks the action, and runs it.
     fn run_deed(
         &mut self,
         warehouse: u64,
@@ -57,6 +68,7 @@ impl Change<'_> {
                 return Ok(());
             }
             PortableChange::Commit(mut swap) => {
+                // An earlier edit, such as a recovery, may have raised the version.
                 if let Target::Existing { id, version } | Target::Replaced { id, version } =
                     &mut swap.target
                 {
@@ -78,6 +90,7 @@ impl Change<'_> {
                 action
             }
         };
+
         if mode != Mode::Unchecked {
             self.check_privileges(&action)?;
             self.check_unprotected(&action)?;
@@ -85,6 +98,7 @@ impl Change<'_> {
         if mode == Mode::Whole {
             self.pass_gate(&action)?;
         }
+
         match action {
             Action::DropNamespace { namespace } => self.detach(namespace, mode),
             action => self.run(action, false).map(drop),
@@ -95,10 +109,13 @@ impl Change<'_> {
     /// because webhooks would take their events for parts of the whole.
     fn detach(&mut self, id: u64, mode: Mode) -> Result<(), Refusal> {
         let Place { warehouse, namespace } = self.place(id)?;
-        // A publication trusts its evaluation: no command can pass all names that a layer hides.
+
+        // A publication relies on its evaluation here: a layer may hide more names than one command
+        // can scan.
         if mode == Mode::Whole {
             self.check_empty(&namespace)?;
         }
+
         let dropped = self.dropped(warehouse, namespace.levels);
         content::detach(self.store, self.stamp, id, &dropped);
         DROPPED_PLACES.delete(self.store, &id);

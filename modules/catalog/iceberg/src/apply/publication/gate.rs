@@ -1,7 +1,15 @@
-//! Keeps out the commands that could change the result of a publication's batches.
+//! Refuses the commands that could change the result of a running atomic publish.
 //!
-//! These are the changes of what its lock covers, and those of the catalog's folders, rules and
-//! properties, on which the batches depend.
+//! A publication runs each batch twice: once to try it, and once to store it after readers have
+//! seen the result. Both runs must give the same rows. So each ordinary command passes this *gate*
+//! first, and must wait if it changes
+//!
+//! - a table, view, database or name that the lock *covers*, which means that a batch may change
+//!   it;
+//! - the catalog's locations, rules or properties, on which the batches depend.
+//!
+//! For example, during the merge of a branch that has changed only `orders`, a commit to `orders`
+//! waits, and a commit to `customers` passes.
 
 use quorate_guest::{Context, ReadStore, WriteStore};
 
@@ -45,8 +53,8 @@ impl Change<'_> {
     }
 }
 
-/// Takes in that the privileges on an object change. `loser` is the user or role of a `REVOKE`,
-/// which ends the publications that may have relied on the privilege.
+/// Checks a `GRANT` or `REVOKE` against the running publications. `loser` is the user or role of a
+/// `REVOKE`. A publication that may have relied on the privileges of `loser` is given up.
 ///
 /// # Errors
 /// Fails if such a publication is visible, or if a layer may have a copy of the object's grants.
@@ -72,12 +80,14 @@ pub fn granted(
     Ok(())
 }
 
+/// The decision of one lock on commands.
 struct Gate<'a> {
     store: &'a dyn ReadStore,
     lock: &'a Lock,
 }
 
 impl Gate<'_> {
+    /// Returns whether the action must wait for the end of the lock.
     fn stops(&self, action: &Action) -> bool {
         let (store, own) = (self.store, self.lock.warehouse);
         match action {
@@ -138,12 +148,16 @@ impl Gate<'_> {
                 (self.covers_object(*id), Some(object.location))
             }
         };
+
+        // A location that a client chooses could be one that a batch takes. One that the catalog
+        // has assigned has a random name.
         let effects = summary.effects.as_ref();
         let is_chosen = old.as_ref() != Some(location)
             && effects.is_none_or(|effects| effects.origin != Origin::Assigned)
             && !self.was_assigned(location);
         let paths = effects.iter().flat_map(|effects| &effects.paths).filter(|path| path.is_new);
         let mut chosen = paths.map(|path| &path.url).chain(is_chosen.then_some(location));
+
         let locked_warehouse = || WAREHOUSES.get(self.store, &self.lock.warehouse);
         is_covered
             || chosen.any(|url| {
@@ -171,13 +185,17 @@ impl Gate<'_> {
         };
         let id = warehouse.id;
         let Some(parent) = keys::below(self.store, (id, id), parents) else { return false };
+
         let (levels, properties, created) = (levels.to_vec(), Properties::new(), warehouse.created);
         let new = Namespace { id: 0, warehouse: id, parent, levels, properties, created };
+
+        // If the layer gives another default location, the new database and a batch want the same.
         let folder = |store: &dyn ReadStore| databases::choose(store, &warehouse, &new);
         self.covers_path(&new.levels)
             || folder(self.store) != folder(&Layered::new(self.store, vec![self.lock.number]))
     }
 
+    /// Returns whether the publication may change the row with this stored key.
     fn covers(&self, key: &[u8]) -> bool {
         PublicationLease::of(self.store, self.lock.number).covers.row(self.store, key)
     }
@@ -222,6 +240,7 @@ impl Gate<'_> {
         OBJECTS.get(self.store, &id).is_some_and(|object| self.is_below(object.namespace, top))
     }
 
+    /// Returns whether a namespace of the locked warehouse is at or below the levels `top`.
     fn is_below(&self, namespace: u64, top: &[String]) -> bool {
         let found = NAMESPACES.get(self.store, &namespace);
         found.is_some_and(|it| it.warehouse == self.lock.warehouse && it.levels.starts_with(top))

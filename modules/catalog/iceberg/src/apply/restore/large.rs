@@ -1,4 +1,11 @@
-//! The commands of a restore or merge that is a publication, and the cancelling of any restore.
+//! Applies the commands of a restore or merge that is too large for one command.
+//!
+//! Such work runs as an atomic publish (a *publication*, see `state::publication`). Its commands
+//! come in this order: `Begin` takes the lock, each `Prepare` tries one part of the plan, `Publish`
+//! makes all parts visible, and each `Settle` stores one part for good. `apply::publication` has
+//! the mechanism; this file adds the privileges, the tags and the progress of a restore or merge.
+//!
+//! `Cancel` is here too, and also ends a restore that is no publication.
 
 use quorate_guest::{Codec, Context, WriteStore};
 use quorate_sql::ObjectPrivilege;
@@ -33,7 +40,7 @@ impl From<Refusal> for FailedStep {
     }
 }
 
-/// Runs a command.
+/// Runs one command of a large restore or merge.
 ///
 /// # Errors
 /// Returns the reason if the state does not allow it.
@@ -54,6 +61,8 @@ pub fn run(
         Stage::BeginAgain { after } => change.begin_again(number, after),
         Stage::Prepare { from, to, edits, tally } => {
             let (lock, publication, mut large) = change.large_at(number, from)?;
+
+            // The rules get the restored moment. A merge has none: its changes count as a client's.
             let is_restore = !MERGES.contains(change.store, &number);
             change.verdicts.get_mut().judge.moment = is_restore.then_some(large.restore.at.lsn);
             large.cursor = to;
@@ -74,12 +83,14 @@ pub fn run(
     result.map_err(|why| FailedStep { why, refused: change.verdicts.take().refused.map(Box::new) })
 }
 
+/// Returns the refusal for a step that another command has overtaken.
 fn gone_on() -> Refusal {
     Refusal::new(Reason::Conflict, "the restore has gone on meanwhile")
 }
 
 impl Change<'_> {
-    /// Begins a restore. A merge and an undo name the rows that they cover.
+    /// Begins a publication for a restore or merge. Without `first`, it continues the small restore
+    /// with this number. A merge and an undo pass the rows that their lock `covers`.
     pub(in crate::apply) fn begin_large(
         &mut self,
         number: u64,
@@ -92,10 +103,15 @@ impl Change<'_> {
             None => running(self.context, self.store, number)?,
         };
         let (warehouse, levels) = (restore.warehouse, restore.reach.levels().to_vec());
+
+        // The undo tag is made only when the work is published. Check its room now, so that the
+        // work does not fail at its end.
         self.check_kept(warehouse, restore.at)?;
         if !self.retains_undo(warehouse) {
             self.check_undo_room(warehouse)?;
         }
+
+        // The database may have been dropped since the moment. Its old id then decides.
         let past = Past::new(self.store, warehouse, restore.at.lsn);
         let database = keys::namespace_id(self.store, warehouse, &levels)
             .or_else(|| keys::namespace_id(&past, warehouse, &levels));
@@ -104,12 +120,16 @@ impl Change<'_> {
             false => Securable::database(warehouse, database.unwrap_or(ALL)),
         };
         self.check_locking(on)?;
+
+        // If the restore began as a small one, the publication takes over its tag. Its job must go,
+        // or it would drop that tag.
         let ending = Ending::Restore { number };
         self.store.delete_job(&ending.key());
         let tag = match ending.finish(self.store) {
             Some((_, tag)) => tag,
             None => self.put_own_tag(warehouse, &ending, restore.at)?,
         };
+
         let (cursor, tally, before) = Default::default();
         let covers = covers.unwrap_or(Covers::Changed(restore.at.lsn, self.stamp.lsn));
         let large = Large { restore, on, cursor, tally, before };
@@ -122,20 +142,26 @@ impl Change<'_> {
         self.lock(Lock { number, warehouse, levels, visible: None }, tag, large.pack())
     }
 
-    /// Begins the work of a publication again whose lock has given way to a writer.
+    /// Begins the publication `after` again under a new number, because its lock has given way to a
+    /// writer.
     fn begin_again(&mut self, number: u64, after: u64) -> Result<(), Refusal> {
         let restore = Large::of(&own(self.context, self.store, after)?).restore;
         let old = PublicationLease::of(self.store, after);
         let lease_us = old.next_length_us(self.stamp.time_us).ok_or_else(gone_on)?;
+
         match MERGES.get(self.store, &after) {
             Some(merge) => {
                 self.begin_merge(number, &merge, restore.reach.levels().into(), lease_us)?
             }
             None => {
+                // An undo keeps the range that its statement names. A restore gets a new range,
+                // which includes the writer's change.
                 let covers = Some(old.covers).filter(|it| matches!(it, Covers::Undone { .. }));
                 self.begin_large(number, Some(restore), covers, lease_us)?;
             }
         }
+
+        // The user knows only the old number, so that number must lead to the new attempt.
         LEASES.put(self.store, &after, &PublicationLease { sequel: Sequel::Begun(number), ..old });
         Ok(())
     }
@@ -176,9 +202,12 @@ impl Change<'_> {
         }
     }
 
+    /// Makes a restore or merge visible, once all parts of its plan were tried.
     fn publish_large(&mut self, number: u64, generation: u64) -> Result<(), Refusal> {
         let end = Cursor { pass: RestorePass::End, after: None };
         let (lock, publication, mut large) = self.large_at(number, end)?;
+
+        // Without any batch nothing changes, so there is no undo tag and no event.
         if let Some(merge) = MERGES.get(self.store, &number) {
             large.before = self.publish_merge(&merge, generation, publication.tried > 0)?;
         } else if publication.tried > 0 {
@@ -191,30 +220,41 @@ impl Change<'_> {
             self.tell(large.on, &warehouse, levels, None, &event);
             large.before = Some((before, tag));
         }
+
         self.publish(lock, Publication { work: large.pack(), ..publication })
     }
 
+    /// Gives up a restore or merge of any size that is not visible yet.
     fn cancel_restore(&mut self, number: u64, why: Option<Refusal>) -> Result<(), Refusal> {
         let (lock, caller) = (Lock::of(self.store, number), &self.context.caller);
         let publication = PUBLICATIONS.get(self.store, &number);
         let lease = PublicationLease::of(self.store, number);
+
+        // The record of a publication outlasts its end. Only one that runs, or that could begin
+        // again, can be cancelled.
         let publication =
             publication.filter(|_| lock.is_some() || lease.sequel == Sequel::Possible);
         let restore = match &publication {
             Some(publication) => Some(Large::of(publication).restore),
             None => RESTORES.get(self.store, &number),
         };
+
+        // A caller without the right gets the same answer as for an unknown number.
         let may_cancel =
             |it: &Restore| it.user == caller.id || self.may_alter(Securable::catalog(it.warehouse));
         restore.filter(may_cancel).ok_or_else(|| unknown(number))?;
+
         let why = why.unwrap_or_else(|| given_up(&format!("{} has cancelled it", caller.name)));
         let Some(publication) = publication else { return self.forget_restore(number) };
         let Some(lock) = lock else {
+            // The lock has given way to a writer already. Only forbid a new attempt.
             let ended = Publication { refusal: Some(why), ..publication };
             LEASES.put(self.store, &number, &PublicationLease { sequel: Sequel::None, ..lease });
             PUBLICATIONS.put(self.store, &number, &ended);
             return Ok(());
         };
+
+        // Readers may have seen the changes, so these can no longer be withdrawn.
         if lock.visible.is_some() {
             let message = format!(
                 "The {} {number} is visible already. Wait for its end, and undo it: \

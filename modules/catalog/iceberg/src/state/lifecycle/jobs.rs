@@ -1,4 +1,8 @@
 //! Runs the jobs that remove what was dropped or has expired.
+//!
+//! A command has limited fuel, so it leaves large or delayed removals to a *job*, which the host
+//! runs later in a log entry of its own. The job's payload is a [`Removal`]. A job removes a
+//! limited number of rows, and plans a further job for the rest.
 
 use quorate_guest::{Codec, DecodeError, Failure, WriteStore};
 
@@ -47,8 +51,11 @@ pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(),
     if let Removal::Rule { rule } = &removal {
         bindings::release(store, rule);
     }
+
     let store = &mut Recorder::new(store, now);
     match removal {
+        // Another catalog may use the files of an unregistered table, so its locations stay
+        // reserved.
         Removal::Dropped { warehouse, id, .. }
             if UNREGISTERED.contains(store, &id) && WAREHOUSES.contains(store, &warehouse) =>
         {
@@ -57,12 +64,16 @@ pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(),
         Removal::Dropped { warehouse, levels, name, id } => {
             let key = (warehouse, Levels(levels), name, id);
             let Some(dropped) = DROPPED.get(store, &key) else { return Ok(()) };
+
+            // A point in time that holds the table keeps it recoverable.
             if HELD.scan_prefix(store, &id).next().is_none() || !DEFINITIONS.contains(store, &id) {
                 lapsed(store, now, key, &dropped);
             }
         }
         Removal::Moments { warehouse } => prune::run_job(store, now, warehouse),
         Removal::Maintenance(job) => jobs::run(store, now.time_us, job),
+
+        // A point in time still needs this history.
         Removal::UnheldHistory { id, history } if HELD.contains(store, &(id, history)) => {}
         Removal::History { history } | Removal::UnheldHistory { history, .. } => {
             if let Removal::UnheldHistory { id, .. } = removal {

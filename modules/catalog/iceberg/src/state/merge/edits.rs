@@ -1,4 +1,8 @@
-//! Turns the steps of a plan into changes.
+//! Turns the steps of a merge plan into *edits*: the commits, renames and drops that
+//! `apply::publication::edits` runs in the main catalog (the *lake*).
+//!
+//! A renamed table takes two steps. In the pass `InPlace` it gives up its old name, and in the pass
+//! `Arrivals` it takes the new one. So two tables can exchange their names.
 
 use super::MergedDocument;
 use super::plan::{ChangedObject, MergeStep, MergeSubject};
@@ -18,6 +22,9 @@ pub fn of(step: &MergeStep, swap: Option<Swap>) -> Vec<PublicationEdit> {
             [swap.map(|swap| commit(item, swap)), naming(item, step.at.pass)]
         }
     };
+
+    // If the object takes the name of another one, the rules judge that as one change of the name's
+    // table. Otherwise a replacement would get around them.
     let successor = step.item().filter(|_| step.at.pass == RestorePass::Arrivals);
     let predecessor = successor.and_then(|item| Some(Box::new(item.predecessor.clone()?.object)));
     let deeds = deeds.into_iter().flatten().chain(predecessor.map(PortableChange::Compare));
@@ -25,6 +32,8 @@ pub fn of(step: &MergeStep, swap: Option<Swap>) -> Vec<PublicationEdit> {
 }
 
 fn commit(item: &ChangedObject, swap: Swap) -> PortableChange {
+    // Only a new object inherits the grants and rules of its predecessor. A renamed one has its
+    // own.
     let predecessor = item.predecessor.as_ref().filter(|_| item.base.is_none());
     PortableChange::Merge(Box::new(MergedDocument {
         swap,

@@ -1,4 +1,8 @@
-//! Keys and signatures of a branch outlast its merge, and can then write files of the lake.
+//! Warns that credentials (*keys*) which were vended on a branch outlast its merge.
+//!
+//! A merge copies no data files: the main catalog's tables then name files in the branch's
+//! locations. Credentials and signatures for these locations cannot be withdrawn, so their holders
+//! can overwrite merged files until they expire. `prepare::merge` gets the warning from [`open`].
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -21,7 +25,7 @@ pub const REVOKED: Table<u64, u64> = Table::new(tag::REVOKED_BRANCHES);
 const S3_MINUTES: u64 = 15;
 const OTHER_MINUTES: u64 = 60;
 
-/// Takes in a `REVOKE` on any object.
+/// Records the time of a `REVOKE`, if its object is a branch.
 pub fn revoked(context: &Context, store: &mut dyn WriteStore, on: Securable) {
     if on.object_type == ObjectType::Catalog && branches::by_id(store, on.catalog).is_some() {
         REVOKED.put(store, &on.catalog, &context.time_us);
@@ -35,8 +39,8 @@ pub struct OpenKeys {
     pub are_own: bool,
 }
 
-/// Returns the note for a merge, unless the keys of the writers have ended. A load is not
-/// logged, so each user who may write can have keys.
+/// Returns the warning for a merge, unless all credentials of the branch have expired. The log has
+/// no record of who loaded a table, so each user who may write counts as a holder.
 pub fn open(
     (context, store): (&Context, &dyn ReadStore),
     (warehouse, branch): (&Warehouse, &Branch),
@@ -46,9 +50,12 @@ pub fn open(
     if !has_files || !gives_keys(warehouse) {
         return None;
     }
+
     let minutes = if warehouse.location.starts_with("s3:") { S3_MINUTES } else { OTHER_MINUTES };
     let start = "Credentials and signatures that were given out on the branch can still write the \
                  merged files";
+
+    // Users who still have a grant can get new credentials until the merge.
     if GRANTS.scan_prefix(store, &branch.securable()).any(|((_, id), _)| id != context.caller.id) {
         let text = format!(
             "{start} for {minutes} minutes after the merge, and others have USAGE on the branch. \
@@ -56,6 +63,8 @@ pub fn open(
         );
         return Some(OpenKeys { text, are_own: false });
     }
+
+    // A user whose grant was revoked keeps the last credentials until these expire.
     let valid_us = minutes * 60_000_000;
     let revoked_us = REVOKED.get(store, &branch.id);
     let end_us = revoked_us.unwrap_or(0).max(branch.used_us) + valid_us;

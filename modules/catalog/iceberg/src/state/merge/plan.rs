@@ -1,7 +1,14 @@
-//! Compares a branch and the lake with their base, part by part. Reads no document.
+//! Plans a merge: lists what a branch has changed, and finds the conflicts. Reads no metadata file.
 //!
-//! As in a restore, [`objects`] are matched by their ids and [`databases`] by their names, and the
-//! passes have the order of the changes.
+//! The plan compares three states: the *lake* (the main catalog now), the *fork* (the branch now)
+//! and the *base* (the main catalog when the branch began). [`objects`] are matched by their ids,
+//! and [`databases`] by their names. The evaluation makes its edits from the plan. `apply` makes
+//! the plan of a small merge again, and compares the digests.
+//!
+//! The changed ids are visited in *passes* ([`RestorePass`]), in the order in which the changes
+//! must run: databases are created, objects change in place or leave their names, objects arrive at
+//! their new names, and databases are dropped. A *step* is the work for one id in one pass. A large
+//! merge gets its plan in *parts*, each of which begins at a [`Cursor`].
 
 use quorate_guest::{Codec, Context, ReadStore};
 use quorate_sql::ObjectPrivilege;
@@ -56,11 +63,12 @@ struct MergeSides<'a> {
 impl MergePlan {
     /// Returns all changes, unless they are too many for one call.
     pub fn whole(store: &dyn ReadStore, branch: &Branch) -> Option<Self> {
+        // Skip the first pass, the survey, which makes no changes.
         let plan = Self::part(store, branch, Cursor::default().next_pass(), usize::MAX);
         (plan.next.pass == RestorePass::End).then_some(plan)
     }
 
-    /// Returns at most `size` steps. A part of the survey has steps of no other pass.
+    /// Returns at most `size` steps after `from`. A part that begins in the survey ends with it.
     pub fn part(store: &dyn ReadStore, branch: &Branch, from: Cursor, size: usize) -> Self {
         let fork = &Branched::new(store, branch);
         let sides = MergeSides { lake: store, base: &fork.past, fork, branch };
@@ -104,13 +112,14 @@ impl MergePlan {
         digest(&facts.collect::<Vec<_>>().concat())
     }
 
-    /// Removes what the caller may not see. Returns whether there was any.
+    /// Removes the steps that the caller may not see. Returns whether there were any.
     ///
     /// The caller may become the owner of a new table, and so must be one of its readers.
     pub fn hide(&mut self, context: &Context, store: &dyn ReadStore, branch: &Branch) -> bool {
         let fork = Branched::new(store, branch).for_caller(context);
         let (in_lake, on_branch) = (access_of(context, store), access_of(context, &fork));
         let on = |at: &Placed| at.object.securable(branch.warehouse);
+
         let count = self.steps.len();
         self.steps.retain(|step| match &step.subject {
             MergeSubject::Database(database) => {
@@ -139,6 +148,7 @@ impl MergePlan {
                            privilege, or has new ones that you cannot read. Ask an administrator";
             return Err(Refusal::new(Reason::Denied, message));
         }
+
         let found = self.steps.iter().find_map(|step| Some((step, step.conflict.as_ref()?)));
         found.map_or(Ok(()), |(step, why)| Err(step.refusal(Reason::Conflict, why)))
     }
@@ -190,11 +200,13 @@ impl MergeStep {
 }
 
 impl MergeSides<'_> {
+    /// Returns at most `size` steps after `from` for which `keeps` is true.
     fn part(&self, from: Cursor, size: usize, keeps: fn(&MergeStep) -> bool) -> MergePlan {
         let mut plan = MergePlan { steps: Vec::new(), next: from };
         let mut visits = 0..VISITED_MAX;
         while plan.next.pass != RestorePass::End {
             for id in self.ids(plan.next) {
+                // An id without a step costs fuel too, so the visits have a limit of their own.
                 if plan.steps.len() == size || visits.next().is_none() {
                     return plan;
                 }
@@ -217,6 +229,7 @@ impl MergeSides<'_> {
                 Box::new(branches::changed_namespaces(self.lake, self.branch, from))
             }
             RestorePass::Drops => {
+                // A nested database has a higher id than its parent, and must be dropped first.
                 let all = branches::changed_namespaces(self.lake, self.branch, 0);
                 let left: Vec<_> = all.take_while(|id| after.is_none_or(|end| *id < end)).collect();
                 Box::new(left.into_iter().rev())

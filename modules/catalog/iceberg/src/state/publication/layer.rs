@@ -1,4 +1,9 @@
-//! The rows that a publication will write, as a store above the state.
+//! The *layer* of an atomic publish: the rows that its batches will write, stored apart from the
+//! state under the number of the publication.
+//!
+//! Each tried batch adds its rows with [`write`](fn@write). [`Layered`] is a store that reads the
+//! layer first and then the state. Later batches read through it, and so do all readers ([`read`])
+//! from the publish until the batches are settled.
 
 use std::cell::Cell;
 
@@ -21,7 +26,8 @@ pub const PENDING_LSN: u64 = 1 << 62;
 pub const CALL_WORK: usize = 20_000;
 pub const BYTE_WORK: usize = 40;
 
-/// Returns whether a layer has such rows.
+/// Returns whether rows of this kind go into a layer. Counters, jobs and events do not, because all
+/// writers share them.
 pub fn is_layered(key: &[u8]) -> bool {
     Behaviour::of(key).is_published
 }
@@ -50,7 +56,7 @@ pub fn has_changed(store: &dyn ReadStore, lock: &Lock, id: u64) -> bool {
     LAYERS.contains(store, &(lock.number, Tail(OBJECTS.stored_key(&id))))
 }
 
-/// Adds a written or deleted row to a layer, if that has such rows.
+/// Adds a written or deleted row to a layer, unless layers have no rows of its kind.
 ///
 /// # Errors
 /// Fails if the key is too long.
@@ -67,10 +73,13 @@ pub fn write(
             "A name or location is too long for a change in steps. Change its table alone";
         return Err(Refusal::new(Reason::TooLarge, message));
     }
+
     let is_undo = key[0] == tag::UNDO;
     if let Some(lsn) = key.last_chunk_mut().filter(|_| is_undo) {
         *lsn = (PENDING_LSN + number).to_be_bytes();
     }
+
+    // An undo row has the value before the whole publication, so a later batch must not replace it.
     let key = (number, Tail(key));
     if !is_undo || !LAYERS.contains(store, &key) {
         LAYERS.put(store, &key, &value);

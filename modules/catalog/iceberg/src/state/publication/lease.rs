@@ -1,7 +1,9 @@
-//! The lease of a lock: the rows that the lock covers, and the time for which it stops writers.
+//! The lease of an atomic publish's lock: the rows that the lock covers, and the time for which it
+//! stops writers. The lease keeps a restore or merge whose client is gone from blocking a catalog.
 //!
-//! Each step renews the lease. After its end, the first writer that the lock would stop ends the
-//! publication instead. `RESUME` then begins the work again, under a new number.
+//! Each step renews the lease. After the lease has run out, the first writer that the lock would
+//! stop ends the publication instead. `RESUME` then begins a new *attempt* under a new number, to
+//! which the old lease points with its [`Sequel`].
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
@@ -16,7 +18,7 @@ pub const LEASE_US: u64 = 5_000_000;
 const LEASE_US_MAX: u64 = 32 * LEASE_US;
 /// The time without a step after which a publication cannot be resumed.
 pub const IDLE_US: u64 = 15 * 60_000_000;
-/// The number of attempts through which the number of the first one leads.
+/// The maximum number of attempts that [`latest`] follows from the first one.
 const ATTEMPTS_MAX: usize = 64;
 
 /// The lease of one publication.
@@ -60,7 +62,8 @@ pub enum Sequel {
 codec!(enum Sequel { 0 = None, 1 = Possible, 2 = Begun(number) });
 
 impl PublicationLease {
-    /// Returns the lease of a publication. One that the catalog 0.3.0 has begun has run out.
+    /// Returns the lease of a publication. The catalog 0.3.0 stored no leases, so a publication
+    /// that it began gets one that covers everything and has run out.
     pub fn of(store: &dyn ReadStore, number: u64) -> Self {
         let (covers, sequel) = (Covers::All, Sequel::None);
         let old = Self { covers, stepped_us: 0, length_us: LEASE_US, sequel };

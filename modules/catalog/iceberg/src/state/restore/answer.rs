@@ -1,4 +1,11 @@
-//! The answer to a restore, which says how to undo it.
+//! Builds the answer to a restore or merge: one row that says how to undo it.
+//!
+//! - `Changed` is the number of changed tables, views and databases.
+//! - `Before` is the catalog version (*position*) before the change, such as `1:4711`.
+//! - `Tag` keeps that version, unless the retention does.
+//! - `Undo` has the `RESTORE` statements that lead back there.
+//!
+//! The last three cells are passed around as an array of three optional texts.
 
 use quorate_guest::{ReadStore, Reply, Value, errors};
 use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
@@ -68,6 +75,9 @@ fn way_back(
     let moment = tag.as_ref().unwrap_or(&before);
     let lsn = before.rsplit(':').next().and_then(|lsn| lsn.parse().ok());
     let past = Past::new(store, catalog.id, lsn.expect("a position ends with its LSN"));
+
+    // SQL writes both `["a.b"]` and `["a", "b"]` as `a.b`. An `Undo` with such a name could restore
+    // the wrong database.
     let is_meant = |levels: &[String]| {
         let name = dotted(levels, None);
         if !name.contains('.') {
@@ -79,6 +89,7 @@ fn way_back(
         }
         matches!(&all[..], [one] if one.levels == levels)
     };
+
     if let Some((levels, _)) = targets.iter().find(|(levels, _)| !is_meant(levels)) {
         let warning = format!(
             "There is no Undo, because SQL cannot tell the database {levels:?} from another one. \
@@ -88,6 +99,8 @@ fn way_back(
         warnings.insert(0, warning);
         return [Some(before), tag, None];
     }
+
+    // The undo of a database or catalog must leave the objects that only later work has changed.
     let (generation, lsn) = position(&before).expect("the catalog has written this position");
     let is_wide = matches!(targets[..], [(_, None)]);
     let [before, tag, mut undo] = statements(&catalog.name, targets, (before, tag));
@@ -97,6 +110,7 @@ fn way_back(
     [before, tag, undo]
 }
 
+/// Returns the cells `Before`, `Tag` and `Undo`, with one `RESTORE` for each target.
 fn statements(
     catalog: &str,
     targets: Vec<RestoredName<'_>>,
@@ -116,6 +130,7 @@ fn statements(
         };
         RestoreStatement::Begin { target, moment: moment.clone(), explain: false }.to_string()
     };
+
     let undo: Vec<_> = targets.into_iter().map(statement).collect();
     [Some(before), tag, Some(undo.join("; "))]
 }

@@ -1,7 +1,12 @@
-//! Finds the tables, views and databases that may have changed since a moment.
+//! Finds the ids of the tables, views and databases that may have changed since a point in time (a
+//! *moment*), so that the plan of a small restore need not compare the whole catalog.
 //!
-//! There are three ways, and the first one that stays within its limit counts: the changes since
-//! the moment, the objects that have undo rows, and the content of the restored part.
+//! There are three searches, and the first one that stays within its limit counts:
+//!
+//! 1. The changes since the moment. These are few if the moment is recent.
+//! 2. The objects with *undo rows*, the stored earlier values. These are few if many commits went
+//!    to few tables.
+//! 3. All content of the restored database, which may be small in a busy catalog.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +22,8 @@ const PAGES_MAX: usize = 16;
 /// The number of scans among the undo rows. An object takes up to two.
 const SCANS_MAX: usize = 6000;
 
-/// Returns ids among which are those of all that has changed in or below the namespace with the
-/// levels `top`. Returns `None` if they are too many.
+/// Returns a superset of the ids that have changed in or below the namespace with the levels `top`.
+/// Returns `None` if they are too many.
 pub fn ids(past: &Past<'_>, top: &[String]) -> Option<BTreeSet<u64>> {
     let known = in_changes(past).or_else(|| with_undo_rows(past));
     known.filter(|ids| ids.len() <= COMPARED_MAX).or_else(|| content(past, top))
@@ -54,6 +59,7 @@ fn with_undo_rows(past: &Past<'_>) -> Option<BTreeSet<u64>> {
     Some(ids)
 }
 
+/// Returns the ids of all that is in or below `top`, now or at the moment.
 fn content(past: &Past<'_>, top: &[String]) -> Option<BTreeSet<u64>> {
     let (mut ids, warehouse) = (BTreeSet::new(), past.warehouse);
     for store in [past.present, past as &dyn ReadStore] {

@@ -1,4 +1,8 @@
-//! Says which rows the lock of a restore or merge covers.
+//! Says which rows a restore or merge may change: the rows that it *covers*.
+//!
+//! The gate of an atomic publish stops the writers of these rows, and the plan of a restore leaves
+//! out all others. A restore covers the rows that have changed in a range of LSNs, which the undo
+//! rows show. A merge covers the rows in its branch's layer.
 
 use quorate_guest::ReadStore;
 

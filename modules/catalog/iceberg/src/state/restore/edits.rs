@@ -1,4 +1,8 @@
-//! Turns the differences of a plan into changes.
+//! Turns the plan of a restore into *edits*: the ordinary changes that `apply::publication::edits`
+//! runs. A *swap* commits a new metadata file with the content of the restored point in time.
+//!
+//! A small restore takes [`all`] edits at once. A large one takes them pass by pass, from
+//! [`of_database`], [`in_place`] and [`arrival`].
 
 use std::collections::BTreeMap;
 
@@ -9,15 +13,20 @@ use crate::state::publication::{PortableChange, PublicationEdit};
 
 /// Returns all changes, in an order in which each finds its name and its folder free.
 pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<PublicationEdit> {
+    // Databases come first, because the tables that return need them.
     let (kept, gone): (Vec<_>, Vec<_>) = plan.databases.iter().partition(|it| it.wanted.is_some());
     let of_database = |database| of_database(plan.warehouse, database);
     let mut edits: Vec<_> = kept.into_iter().filter_map(of_database).collect();
+
+    // All names are freed before any is taken, so that two tables can exchange their names.
     for item in plan.items.iter().filter(|item| !item.is_dropped) {
         edits.extend(in_place(item, swaps.remove(&item.id())));
     }
     for item in &plan.items {
         edits.extend(arrival(plan.warehouse, item, swaps.remove(&item.id())));
     }
+
+    // A database is empty only now. In reverse order, nested ones go before their parents.
     edits.extend(gone.into_iter().rev().filter_map(of_database));
     edits
 }
@@ -63,6 +72,7 @@ pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<Publicati
     headed(item, [enters, swap.map(Box::new).map(PortableChange::Commit)])
 }
 
+/// Makes edits of the changes, with the heading that names the object in a refusal.
 fn headed(item: &Item, deeds: [Option<PortableChange>; 2]) -> Vec<PublicationEdit> {
     deeds
         .into_iter()

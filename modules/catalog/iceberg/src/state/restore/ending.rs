@@ -1,4 +1,13 @@
-//! The tags that restores create, and the jobs that remove them and the drafts.
+//! The tags that restores and merges create, and the jobs that remove them.
+//!
+//! An [`Ending`] is the payload of such a job, and also determines the name of its tag:
+//!
+//! - `running_restore_<number>` keeps the restored point in time while a restore runs in steps.
+//!   After an idle hour, the job removes the tag and the restore's stored drafts.
+//! - `before_restore_<lsn>` keeps the state before a restore for seven days, for an undo.
+//!
+//! The tags of a merge have `merge` in place of `restore`. `apply::restore` creates the tags and
+//! runs the jobs.
 
 use quorate_guest::{Codec, Job, Key, ReadStore, Table, WriteStore, codec};
 
@@ -16,7 +25,8 @@ pub const UNDO_US: u64 = 7 * 24 * IDLE_US;
 #[doc(hidden)]
 pub const RESTORE_TAGS: Table<(u64, String, String), bool> = Table::new(tag::RESTORE_TAGS);
 
-/// The work of a job. The tags differ from those of `Removal`.
+/// The work of a job. Its codec numbers differ from those of `Removal`, so that no payload decodes
+/// as both.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ending {
     /// Gives up a restore.
@@ -82,12 +92,14 @@ impl Ending {
         warehouse: u64,
         lsn: u64,
     ) -> Option<String> {
+        // A user's own tag may have a similar name, and must not be dropped in its place.
         let (plain, stems) = (self.tag(), [self.tag(), self.tag_of("merge")]);
         let has_stem = |name: &str| stems.iter().any(|it| name.split('-').next() == Some(it));
         let is_of_restore = |name: &String| {
             let user = TAGS.get(store, &(warehouse, name.clone())).map(|tag| tag.user);
             user.is_some_and(|user| RESTORE_TAGS.contains(store, &(warehouse, user, name.clone())))
         };
+
         let names = TAG_ORDER.scan_prefix(store, &(warehouse, lsn)).map(|((.., name), _)| name);
         // The tags of earlier releases have the plain name, and no row in `RESTORE_TAGS`.
         names.filter(|it| *it == plain || has_stem(it) && is_of_restore(it)).max()

@@ -1,4 +1,8 @@
-//! The record and the commands of a restore that is a publication. A large merge has them too.
+//! The stored progress and the commands of a *large* restore: one that does not fit into one
+//! command, and so runs as an atomic publish (`state::publication`). A large merge uses them too.
+//!
+//! Each command is a [`LargeStep`], which `apply::restore::large` applies. Between the commands,
+//! the publication keeps a [`Large`], whose cursor says where the plan goes on.
 
 use quorate_guest::{Codec, Context, ReadStore, codec, versioned};
 
@@ -55,7 +59,8 @@ codec!(struct LargeStep { number, stage });
 /// The work of a command. Never change or reuse a tag.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stage {
-    /// Locks the restored part. Without a restore, that is the one which has begun as a small one.
+    /// Locks the restored database or catalog. `None` continues the restore with this number, which
+    /// has begun as a small one.
     Begin(Option<Restore>),
     /// Tries the changes for a part of the plan.
     Prepare { from: Cursor, to: Cursor, edits: Vec<PublicationEdit>, tally: RestoreTally },
@@ -112,7 +117,8 @@ impl Reach {
     }
 }
 
-/// Returns the step size of a catalog. Any other value than a positive number is the user's own.
+/// Returns the catalog's `restore.step-size`. A value that is no positive number is ignored, as a
+/// property of the user's own.
 pub fn step_size(warehouse: &Warehouse) -> Option<usize> {
     let size: u32 = warehouse.properties.get(STEP_SIZE)?.parse().ok()?;
     (size > 0).then_some(size as usize)
@@ -125,9 +131,12 @@ pub fn step_size(warehouse: &Warehouse) -> Option<usize> {
 pub fn own(context: &Context, store: &dyn ReadStore, number: u64) -> Result<Publication, Refusal> {
     let found = PUBLICATIONS.get(store, &number).filter(|it| it.caller().id == context.caller.id);
     let publication = found.ok_or_else(|| unknown(number))?;
+
+    // The batches run with the roles with which the work began, so the caller must still have them.
     if publication.caller().roles.iter().all(|role| context.caller.roles.contains(role)) {
         return Ok(publication);
     }
+
     let noun = noun(store, number);
     let message = format!(
         "Access denied; {noun} {number} has begun with a role that is not active. Activate it \

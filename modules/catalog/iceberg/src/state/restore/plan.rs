@@ -1,7 +1,13 @@
-//! Compares a part of a catalog with the same part at a moment. Reads no document.
+//! Plans a restore: compares a table, database or catalog with its state at a point in time (the
+//! *moment*). Reads no metadata file.
 //!
-//! Tables and views are matched by their ids. Databases are matched by their names, because one
-//! that is created again has another id.
+//! The evaluation makes the plan to learn which files it must write. `apply::restore` makes the
+//! plan again, compares the digests, and runs it. `parts` makes the plan of a large restore.
+//!
+//! Throughout, `now` is the present and `then` is the moment. An [`Item`] *rewinds* if its content
+//! must go back, and has an *obstacle* if it cannot be restored. Tables and views are matched by
+//! their ids. Databases are matched by their names, because one that is created again has another
+//! id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -100,6 +106,7 @@ impl Placed {
         DEFINITIONS.contains(store, &id).then_some(Self { object: dropped.object, levels })
     }
 
+    /// Returns whether both have the same full name.
     pub(crate) fn is_at(&self, other: &Self) -> bool {
         self.levels == other.levels && self.object.name == other.object.name
     }
@@ -142,7 +149,9 @@ impl Item {
         format!("Cannot restore {} {}", self.now.object.kind.name(), self.name())
     }
 
-    /// Returns the item if it is or was in or below the namespace with the levels `top`.
+    /// Returns the item if it is or was in or below the namespace with the levels `top`. An item
+    /// that has moved across that border gets an obstacle, because its restore would change another
+    /// database.
     fn below(mut self, top: &[String]) -> Option<Self> {
         let is_inside = !self.is_dropped && self.now.levels.starts_with(top);
         let way = match self.then.as_ref().map(|then| then.levels.starts_with(top)) {
@@ -182,6 +191,9 @@ impl Plan {
             return Err(Refusal::new(Reason::NoWarehouse, message));
         }
         let past = Past::new(store, warehouse, restore.at.lsn);
+
+        // The tables of a dropped database are dropped by jobs. Until then they are neither live
+        // nor recoverable, so no plan can be made for them.
         let levels = restore.reach.levels();
         let overlaps = |other: &[String]| other.starts_with(levels) || levels.starts_with(other);
         let mut places = DROPPED_PLACES.iter(store).filter(|(_, one)| one.warehouse == warehouse);
@@ -190,14 +202,18 @@ impl Plan {
                            dropped one by one. Try again in a few seconds";
             return Err(Refusal::new(Reason::Busy, message));
         }
+
         let sides = RestoreSides { now: store, past: &past, warehouse };
         let (mut items, mut names) = match &restore.reach {
             Reach::Table { levels, name } => (sides.table(levels, name)?, BTreeSet::new()),
             Reach::Below(levels) => sides.below(levels)?,
         };
+
+        // An undo takes back only what its merge or restore has changed.
         let covers = Covers::of(restore, until);
         items.retain(|item| covers.row(store, &OBJECTS.stored_key(&item.id())));
         names.retain(|levels| until.is_none() || sides.covers_database(covers, levels));
+
         // The databases around something that comes back are brought back, but not changed.
         let mut around = BTreeSet::new();
         let kept = names.iter().filter(|levels| sides.then_database(levels).is_some());
@@ -207,9 +223,11 @@ impl Plan {
         }
         around.retain(|levels| keys::namespace_id(store, warehouse, levels).is_none());
         names.append(&mut around);
+
         let databases = names.into_iter().filter_map(|levels| sides.database(levels)).collect();
         let is_below = matches!(restore.reach, Reach::Below(_));
         let erased = if is_below { sides.erased(levels) } else { Vec::new() };
+
         let new = items.iter().filter(|item| item.then.is_none());
         let new: BTreeSet<_> = new.map(Item::id).collect();
         let mut plan = Self { warehouse, databases, items, erased };
@@ -231,6 +249,7 @@ impl Plan {
             self.databases.iter().map(|it| (dotted(&it.levels, None), &it.warnings[..]));
         let items = self.items.iter();
         let items = items.filter_map(|it| Some((it.name(), &drafts.get(&it.id())?.warnings[..])));
+
         let all = erased.chain(databases).chain(items);
         all.flat_map(|(name, texts)| texts.iter().map(move |text| format!("{name}: {text}")))
             .collect()
@@ -259,6 +278,9 @@ impl Plan {
             let now = now.as_ref().map_or(*on, |now| Securable::database(warehouse, now.id));
             access.sees(*on) && access.sees(now)
         };
+
+        // A hidden database that only has warnings does not change, and so must not refuse the
+        // restore.
         self.databases.retain(|database| database.differs() || sees(database));
         let count = self.databases.len() + self.items.len();
         self.databases.retain(sees);
@@ -277,11 +299,13 @@ impl Plan {
                            privilege. Restore single tables, or ask an administrator";
             return Err(Refusal::new(Reason::Denied, message));
         }
+
         if let Some((item, why)) =
             self.items.iter().find_map(|it| Some((it, it.obstacle.as_ref()?)))
         {
             return Err(item.refusal(Reason::Argument, why));
         }
+
         let databases = self.databases.iter().filter(|database| database.differs()).count();
         if databases + self.items.iter().filter(|item| item.surely_changes()).count() > CHANGED_MAX
         {
@@ -299,7 +323,8 @@ struct RestoreSides<'a> {
 }
 
 impl RestoreSides<'_> {
-    /// Returns the tables in or below a namespace that were erased from the moment or have left.
+    /// Returns the tables in or below `top` that a restore must skip, each with its warning: those
+    /// erased from the history since the moment, and those unregistered.
     fn erased(&self, top: &[String]) -> Vec<(Placed, String)> {
         let erased = ERASED.scan_prefix(self.now, &self.warehouse).take(ERASED_MAX);
         let erased = erased.filter(|(_, lsn)| self.past.lsn < *lsn);
@@ -315,6 +340,8 @@ impl RestoreSides<'_> {
         keys::namespace(self.past, self.warehouse, levels)
     }
 
+    /// Compares the database with these levels. Returns `None` if it needs no change and no
+    /// warning.
     fn database(&self, levels: Vec<String>) -> Option<Database> {
         let now = keys::namespace(self.now, self.warehouse, &levels);
         let then = self.then_database(&levels);
@@ -332,6 +359,7 @@ impl RestoreSides<'_> {
         });
         let dropped = now.as_ref().filter(|_| wanted.is_none());
         warnings.extend(dropped.and_then(|it| lost::with_database(self.now, it)));
+
         let database = Database { levels, now, wanted, on, warnings };
         (database.differs() || !database.warnings.is_empty()).then_some(database)
     }
@@ -341,15 +369,19 @@ impl RestoreSides<'_> {
         if self.past.is_erased(id) || UNREGISTERED.contains(self.now, &id) {
             return None;
         }
+
         let then = self.then(id);
         let (now, is_dropped, obstacle) = match Placed::live(self.now, self.warehouse, id) {
             Some(now) => (now, false, None),
             None => match (then.as_ref()?, Placed::dropped(self.now, id)) {
                 (_, Some(dropped)) => (dropped, true, None),
+
+                // The table lives on under another id, and is compared under that one.
                 _ if self.new_id(id).is_some() => return None,
                 (then, None) => (then.clone(), true, Some(self.way_back(then))),
             },
         };
+
         let rewinds = is_dropped
             || then.as_ref().is_some_and(|then| then.object.metadata != now.object.metadata);
         let item = Item { now, is_dropped, then, rewinds, obstacle };
@@ -367,21 +399,26 @@ impl RestoreSides<'_> {
             let message = format!("Table '{name}' exists neither now nor at that point in time");
             return Err(Refusal::new(Reason::NoTable, message));
         };
+
         if self.past.is_erased(id) {
             let name = dotted(levels, Some(name));
             let message = format!("Cannot restore table {name}: it was erased from the history");
             return Err(Refusal::new(Reason::Argument, message));
         }
+
         let id = self.new_id(id).unwrap_or(id);
         let is_away = UNREGISTERED.contains(self.now, &id) || !DEFINITIONS.contains(self.now, &id);
         if let Some(then) = self.then(id).filter(|_| is_away) {
             let message = format!("Cannot restore table {}: {}", then.name(), self.way_back(&then));
             return Err(Refusal::new(Reason::Argument, message));
         }
+
         let mut items: Vec<_> = self.item(id).into_iter().collect();
         // Another object gives the name up. It keeps its content.
         let other = holder.filter(|holder| *holder != id).and_then(|holder| self.item(holder));
         items.extend(other.map(|other| Item { rewinds: false, ..other }));
+
+        // Any further holder of a needed name is outside of this restore, and cannot make way.
         let ids: Vec<_> = items.iter().map(Item::id).collect();
         for item in &mut items {
             let holder =
@@ -400,9 +437,11 @@ impl RestoreSides<'_> {
     fn below(&self, top: &[String]) -> Result<(Vec<Item>, BTreeSet<Vec<String>>), Refusal> {
         let ids = changed::ids(self.past, top);
         let ids = ids.ok_or_else(|| too_large(COMPARED_MAX, "may have changed"))?;
+
         let (mut items, mut names) = (BTreeMap::new(), BTreeSet::new());
         for id in ids {
             let Some(item) = self.item(id) else {
+                // The id is no changed table or view, but may be that of a database.
                 let records =
                     [self.now, self.past as &dyn ReadStore].map(|store| NAMESPACES.get(store, &id));
                 let records = records.into_iter().flatten();

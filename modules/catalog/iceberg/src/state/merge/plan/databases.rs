@@ -1,5 +1,11 @@
-//! Compares the three states of a database. A database that the branch has dropped and created
-//! again stays in the lake, with its grants and rules.
+//! Plans the merge of one database, for `MergeSides::step`.
+//!
+//! The database is compared by its name in the *base* (where the branch began), the *lake* (the
+//! main catalog now) and the *fork* (the branch now). So a database that the branch has dropped and
+//! created again stays in the lake, with its grants and rules.
+//!
+//! Properties are merged one by one. *Guards*, the properties that say what may be changed or
+//! deleted or where files go, are not merged: a branch must not weaken the lake's protection.
 
 use std::collections::BTreeSet;
 
@@ -23,6 +29,7 @@ impl MergeSides<'_> {
         pass: RestorePass,
         id: u64,
     ) -> Option<(Database, Option<String>)> {
+        // A dropped database has a record only in the base.
         let side = if pass == RestorePass::Drops { self.base } else { self.fork };
         let own = keys::live_namespace(side, id)?;
         let (warehouse, levels) = (self.branch.warehouse, own.levels.clone());
@@ -30,6 +37,7 @@ impl MergeSides<'_> {
         let now = find(self.lake);
         let on = Securable::database(warehouse, now.as_ref().map_or(id, |now| now.id));
         let mut database = Database { levels, now, wanted: None, on, warnings: Vec::new() };
+
         if pass == RestorePass::Drops {
             let now = database.now.as_ref().filter(|_| find(self.fork).is_none())?;
             let why = "the branch has dropped it, and main has changed it or added to it. Create \
@@ -38,6 +46,7 @@ impl MergeSides<'_> {
             database.warnings.extend(rules::lost::with_database(self.lake, now));
             return Some((database, conflict));
         }
+
         let base = find(self.base).map(|base| base.properties);
         if base.as_ref() == Some(&own.properties) {
             return None;
@@ -65,7 +74,8 @@ impl MergeSides<'_> {
         )
     }
 
-    /// Returns the lake's switches for a database, which the lake may still lack.
+    /// Returns the lake's rule properties (*switches*) for a database. If the lake lacks the
+    /// database, they are those of its nearest ancestor.
     pub(super) fn switches<'w>(&self, warehouse: &'w Warehouse, levels: &[String]) -> Switches<'w> {
         let mut depths = (1..=levels.len()).rev();
         let nearest =
@@ -81,7 +91,8 @@ impl MergeSides<'_> {
             && nested.all(|(_, id)| NAMESPACES.contains(self.base, &id))
     }
 
-    /// Gives a database the properties that the branch has changed, without the guarding ones.
+    /// Sets `wanted` to the lake's properties with the changes of the branch. Fails if both sides
+    /// have given a property different new values.
     fn merge_properties(
         &self,
         Database { levels, now, wanted, warnings, .. }: &mut Database,
@@ -91,10 +102,14 @@ impl MergeSides<'_> {
         let wanted = wanted.insert(now.clone().map(|now| now.properties).unwrap_or_default());
         for name in BTreeSet::from_iter(base.keys().chain(fork.keys())) {
             let (old, new) = (base.get(name), fork.get(name));
+
+            // A location that belongs to the branch means nothing in the lake.
             let is_own = name == LOCATION && !new.is_some_and(|url| self.branch.is_of_lake(url));
             if new == old || new == wanted.get(name) || is_own {
                 continue;
             }
+
+            // A new database may bring a rule that is at least as strict as the lake's.
             if is_guard(name) && !(now.is_none() && self.tightens(levels, name, new)) {
                 warnings.push(format!("property {name} is not merged. Change it in main"));
             } else if wanted.get(name) != old {

@@ -1,4 +1,12 @@
-//! Compares the three states of a table or view.
+//! Plans the merge of one table or view, for `MergeSides::step`.
+//!
+//! The object is compared by its id in the *base* (where the branch began), the *lake* (the main
+//! catalog now) and the *fork* (the branch now). This file finds the conflicts of names, drops and
+//! rules. Conflicts of rows need the metadata files, and are left to the table merge.
+//!
+//! An object *arrives* if it takes a name in the lake, and *leaves* if it gives up its name there.
+//! If the branch drops `t` and creates a new `t`, the old table is the *predecessor*, and the new
+//! one is the *successor* that *replaces* it.
 
 use quorate_guest::ReadStore;
 
@@ -51,11 +59,13 @@ impl ChangedObject {
     }
 }
 
-/// Returns whether the lake has left the rows and the definition of an object as at the base.
+/// Returns whether the lake has at most maintained an object since the base, for example compacted
+/// it: rows, branches, tags and definition are the same.
 pub fn is_only_maintained(past: &Past<'_>, base: &Object, lake: &Object) -> bool {
     let defined = |store| {
         let mut definition = DEFINITIONS.get(store, &lake.id)?;
-        // The lake's guards judge a drop, and pass to a successor.
+
+        // A changed guard is no conflict: the lake's guards judge a drop, and pass to a successor.
         definition.properties.retain(|name, _| !is_guard(name));
         Some((definition.columns, definition.properties))
     };
@@ -75,6 +85,7 @@ impl MergeSides<'_> {
             // The table was erased from the base, or the lake has created the table since.
             return None;
         }
+
         let is_written = fork.as_ref().is_some_and(|at| self.branch.has_written(&at.object));
         let is_new_name = |new: &Placed| base.iter().chain(&lake).all(|old| !old.is_at(new));
         let arrives = fork.as_ref().is_some_and(is_new_name);
@@ -100,14 +111,17 @@ impl MergeSides<'_> {
             RestorePass::Arrivals => item.arrives,
             _ => true,
         })?;
+
         let mut conflict = self.conflict(&item);
         if item.fork.is_none() {
+            // The branch has dropped the object. A new object with its name is its successor.
             let holder = self.holder(self.fork, item.placed());
             item.successor = holder.filter(|id| self.fork.origin(*id).is_none());
             item.purge = removal::dropped(self.fork, id).is_some_and(|(_, it)| it.purge);
         } else if item.arrives {
             conflict = conflict.or(self.take_name(&mut item).err());
         }
+
         if item.is_written {
             item.snapshots = RECENT.get(self.fork, &id).unwrap_or_default().snapshots;
             item.folders = self.folders(&item);
@@ -115,6 +129,7 @@ impl MergeSides<'_> {
         Some((item, conflict))
     }
 
+    /// Returns the id of the table or view that has the name of `at` in a store.
     fn holder(&self, store: &dyn ReadStore, at: &Placed) -> Option<u64> {
         let namespace = keys::namespace_id(store, self.branch.warehouse, &at.levels)?;
         keys::entry(store, namespace, &at.object.name).map(|entry| entry.id)
@@ -126,6 +141,8 @@ impl MergeSides<'_> {
         let table = item.fork.as_ref().map(|at| &at.object).filter(|it| it.kind == Kind::Table);
         let Some(table) = table else { return Vec::new() };
         if item.base.is_some() {
+            // The location is `<table>/<incarnation>`, so its parent contains those of all
+            // incarnations.
             return Vec::from_iter(table.location.rsplit_once('/').map(|(all, _)| all.to_owned()));
         }
         let owned = OWNERS.get(self.fork, &table.id).into_iter().flat_map(|owner| owner.folders);
@@ -135,12 +152,14 @@ impl MergeSides<'_> {
 
     /// Returns the reason why the lake's change of an object excludes that of the branch.
     fn conflict(&self, item: &ChangedObject) -> Option<String> {
+        // A new object has no state in the lake that could conflict.
         let base = item.base.as_ref()?;
         let Some(lake) = &item.lake else {
             let why = "the branch has changed it, and main has dropped it. Drop it on the branch, \
                        or recover it in main";
             return Some(why.to_owned());
         };
+
         if item.leaves() && !lake.is_at(base) {
             let (old, new) = (base.name(), lake.name());
             let deed = if item.arrives { "given it another name" } else { "dropped it" };
@@ -148,6 +167,9 @@ impl MergeSides<'_> {
                 "main has renamed {old} to {new}, and the branch has {deed}. Undo one of the two"
             ));
         }
+
+        // The merge must not discard the lake's work, hide the branch's work under another name, or
+        // move a commit past the rules of its new database.
         let is_displaced = |at: &Placed| !at.is_at(lake) && self.holder(self.lake, at).is_some();
         let why = if item.fork.is_none()
             && !is_only_maintained(&self.fork.past, &base.object, &lake.object)
@@ -180,11 +202,17 @@ impl MergeSides<'_> {
     fn take_name(&self, item: &mut ChangedObject) -> Result<(), String> {
         self.check_parent_database(&item.placed().levels)?;
         let Some(id) = self.holder(self.lake, item.placed()) else { return Ok(()) };
+
+        // The name is taken, so the branch must have dropped or renamed its holder.
         let taken = "another table or view has this name in main. Rename or drop one of the two";
         let holder = self.outline(id).filter(ChangedObject::leaves).ok_or(taken)?;
         item.replaces = item.base.is_none() && holder.fork.is_none();
         item.predecessor.clone_from(&holder.lake);
+
+        // A replaced table counts as its successor, so the successor reports its conflict.
         self.conflict(&holder).filter(|_| item.replaces).map_or(Ok(()), Err)?;
+
+        // The holder was only renamed, but readers of the name would lose the lake's later changes.
         if let (Some(base), Some(lake), Some(_)) = (&holder.base, &holder.lake, &holder.fork)
             && !is_only_maintained(&self.fork.past, &base.object, &lake.object)
         {
@@ -192,6 +220,8 @@ impl MergeSides<'_> {
                        later changes of main. Repeat the work on a new branch, or rename in main";
             return Err(why.to_owned());
         }
+
+        // A rename must not leave the name with weaker rules than it has now.
         let properties = |id| DEFINITIONS.get(self.lake, &id).unwrap_or_default().properties;
         let lacks_rule = |own: &Placed| {
             let (own, other) = (properties(own.object.id), properties(id));

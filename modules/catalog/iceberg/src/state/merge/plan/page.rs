@@ -1,4 +1,8 @@
-//! A part of a plan that can be tried alone, without the results of the parts before it.
+//! Cuts a merge plan into pages for `EXPLAIN MERGE`, which tries each page on a draft.
+//!
+//! The statement stores nothing, so a page cannot see the results of the pages before it. A page
+//! therefore has all steps of its own objects, and also its *ground*: the steps of other pages on
+//! which these depend. For example, the ground of a new table is the creation of its database.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +26,9 @@ impl MergePlanPage {
         let fork = &Branched::new(store, branch);
         let sides = MergeSides { lake: store, base: &fork.past, fork, branch };
         let mut plan = sides.part(from, size, MergeStep::is_last);
+
+        // The plan has only the last step of each object so far. `own` collects the earlier steps
+        // of the same objects, and `needed` the steps of others.
         let mut own = BTreeSet::new();
         let mut needed = BTreeSet::new();
         for step in &plan.steps {
@@ -29,6 +36,7 @@ impl MergePlanPage {
                 MergeSubject::Database(database) => &database.levels,
                 MergeSubject::Object(item) => &item.placed().levels,
             };
+
             let ancestors = (1..=levels.len()).map(|end| &levels[..end]);
             let ancestors =
                 ancestors.filter_map(|it| keys::namespace_id(fork, branch.warehouse, it));
@@ -40,12 +48,16 @@ impl MergePlanPage {
                 if item.replaces { own.extend(holder) } else { needed.extend(holder) }
             }
         }
+
         let step = |(pass, id)| sides.step(Cursor { pass, after: Some(id) }, id);
         plan.steps.extend(own.into_iter().filter_map(step));
+
         // The drops of databases keep their order, from the highest id down.
         plan.steps.sort_by_key(|it| {
             (it.at.pass, it.at.after.filter(|_| it.at.pass != RestorePass::Drops))
         });
+
+        // A step of this page must not run a second time as ground.
         for Cursor { pass, after } in plan.steps.iter().map(|it| it.at) {
             after.iter().for_each(|id| _ = needed.remove(&(pass, *id)));
         }

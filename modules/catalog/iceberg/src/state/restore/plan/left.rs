@@ -1,4 +1,9 @@
-//! The tables and databases whose folders have passed to others since the moment.
+//! The special cases of a restore's plan in which a table has left the catalog since the point in
+//! time (the *moment*), or its location (*folder*) has passed to another owner.
+//!
+//! A table is *forgotten* if it has no definition any more, and so cannot be recovered. The plan
+//! skips such a table with a warning that says how to get it back. Earlier releases gave a dropped
+//! table a new id when its file was registered; `then` and `new_id` connect the two ids.
 
 use super::{Item, Placed, Plan, RestoreSides};
 use crate::format::folders;
@@ -20,7 +25,8 @@ impl RestoreSides<'_> {
             .or_else(|| former_ids(self.now, id).into_iter().filter(is_forgotten).find_map(then))
     }
 
-    /// Returns the id that such a table of the moment has now.
+    /// Returns the present id of a forgotten table of the moment, if it was registered under a new
+    /// id.
     pub(super) fn new_id(&self, id: u64) -> Option<u64> {
         let forgotten = (!DEFINITIONS.contains(self.now, &id)).then_some(id);
         let then = Placed::live(self.past, self.warehouse, forgotten?)?;
@@ -53,9 +59,9 @@ impl RestoreSides<'_> {
         }
     }
 
-    /// Leaves out the forgotten tables of a plan, with a warning if `warns`. Also warns of the
-    /// tables that come back into a folder of one that stays, as it does unless it `goes`, and of
-    /// those that come back without the rules or grants of their name.
+    /// Removes the forgotten tables from a plan. With `warns`, adds a warning for each, and for
+    /// each table that comes back without the rules or grants of its name, or into a folder that it
+    /// then shares. `goes` says whether the restore drops the table with an id.
     pub(super) fn spare(&self, plan: &mut Plan, warns: bool, goes: impl Fn(u64) -> bool) {
         let is_forgotten = |item: &mut Item| {
             item.is_dropped
@@ -66,9 +72,12 @@ impl RestoreSides<'_> {
         if !warns {
             return;
         }
+
         plan.erased
             .extend(lost.into_iter().map(|item| (item.now, item.obstacle.unwrap_or_default())));
         for item in plan.items.iter().filter(|item| item.is_dropped) {
+            // The table that has the name now may have rules or grants that the returning one
+            // lacks.
             plan.erased.extend(item.then.as_ref().and_then(|then| {
                 let namespace = keys::namespace_id(self.now, self.warehouse, &then.levels)?;
                 let present = keys::object(self.now, namespace, &then.object.name)?;
@@ -77,6 +86,8 @@ impl RestoreSides<'_> {
                     lost::with_name(self.now, self.warehouse, &present, &item.now.object)?,
                 ))
             }));
+
+            // A table that was created again under the same name may have taken over the folder.
             let folders = OWNERS.get(self.now, &item.id()).into_iter().flat_map(|it| it.folders);
             let mut shared =
                 folders.filter(|one| !one.is_path() && !one.is_checked).map(|it| it.url);

@@ -1,4 +1,9 @@
-//! The plan of a catalog or database of any size, part by part.
+//! Makes the plan of a large restore in *parts*, each of which fits into one command.
+//!
+//! The plan walks through the ids that have undo rows, because only those can have changed. It does
+//! so in several *passes* ([`RestorePass`]), in the order in which the changes must run. A
+//! [`Cursor`] names the pass and the last id, so that the next command can go on there. A merge
+//! uses the same passes and cursors.
 
 use quorate_guest::{ReadStore, codec};
 
@@ -67,6 +72,7 @@ impl Cursor {
             true => [0, self.after.unwrap_or(u64::MAX)],
             false => [self.after.map_or(0, |id| id.saturating_add(1)), u64::MAX],
         };
+
         let [low, high] = ends.map(|id| UNDO.prefix(&(Tail(vec![tag]), id)));
         let (stored, _) = store.scan(&low, &high, reverse, 1).pairs.pop()?;
         Some(undo::id_in(&stored[1..]))
@@ -90,12 +96,14 @@ impl Plan {
         let erased = if cursor == Cursor::default() { sides.erased(top) } else { Vec::new() };
         let mut plan = Self { warehouse, databases: Vec::new(), items: Vec::new(), erased };
         let (mut bytes, is_survey) = (0, cursor.pass == RestorePass::Survey);
+
         for _ in 0..VISITED_MAX {
             let Some(id) = cursor.next_id(store) else {
                 cursor = cursor.next_pass();
                 break;
             };
             cursor.after = Some(id);
+
             if matches!(cursor.pass, RestorePass::Databases | RestorePass::Drops) {
                 let is_covered = |_: &Database| covers.row(store, &NAMESPACES.stored_key(&id));
                 plan.databases.extend(sides.database_in(cursor.pass, top, id).filter(is_covered));
@@ -105,10 +113,15 @@ impl Plan {
                 bytes += defined_bytes(store, id).max(defined_bytes(&past, id));
                 plan.items.push(item);
             }
+
+            // Wide tables cost more fuel, so their size ends a part too.
             if plan.len() >= size || bytes > DEFINED_BYTES_MAX {
                 break;
             }
         }
+
+        // Several passes visit the same table. Only the survey warns, so that no warning is
+        // repeated.
         let goes =
             |id| sides.item_in(RestorePass::Survey, top, id).is_some_and(|it| it.then.is_none());
         sides.spare(&mut plan, is_survey, goes);
@@ -130,6 +143,7 @@ impl Plan {
     }
 }
 
+/// Returns the size of the columns and properties of a table or view.
 fn defined_bytes(store: &dyn ReadStore, id: u64) -> usize {
     let definition = DEFINITIONS.get(store, &id).unwrap_or_default();
     let properties = definition.properties.iter().map(|(name, value)| name.len() + value.len());
@@ -137,17 +151,20 @@ fn defined_bytes(store: &dyn ReadStore, id: u64) -> usize {
 }
 
 impl RestoreSides<'_> {
+    /// Returns the difference of a table or view, if the pass has work for it.
     fn item_in(&self, pass: RestorePass, top: &[String], id: u64) -> Option<Item> {
         let item = self.item(id)?.below(top)?;
         match pass {
             RestorePass::InPlace if item.is_dropped => None,
             RestorePass::Arrivals if !item.is_dropped => {
+                // The pass `InPlace` has restored the content already.
                 item.is_renamed().then_some(Item { rewinds: false, ..item })
             }
             _ => Some(item),
         }
     }
 
+    /// Returns the difference of a database, if the pass has work for it.
     fn database_in(&self, pass: RestorePass, top: &[String], id: u64) -> Option<Database> {
         let side = if pass == RestorePass::Drops { self.now } else { self.past };
         let record = NAMESPACES.get(side, &id).filter(|it| it.warehouse == self.warehouse)?;

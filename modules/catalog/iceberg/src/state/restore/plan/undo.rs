@@ -1,4 +1,9 @@
-//! Keeps the work that has come after a merge or restore out of its undo.
+//! Adjusts the plan of an *undo*, so that it keeps the work that came after the undone merge or
+//! restore.
+//!
+//! An undo is a restore that *covers* only the rows which have changed up to an LSN. For example, a
+//! merge creates a database, and a user then adds a table to it. The undo drops the merged tables,
+//! but keeps the database for the later table.
 
 use quorate_guest::ReadStore;
 
@@ -12,6 +17,7 @@ const CHANGED_LATER: &str = "it has changed again since, and that change is take
 const STAYS: &str = "it stays, because it has later tables, views or databases";
 
 impl RestoreSides<'_> {
+    /// Returns whether the undo may change the database with these levels.
     pub(super) fn covers_database(&self, covers: Covers, levels: &[String]) -> bool {
         let mut stores = [self.past as &dyn ReadStore, self.now].into_iter();
         let id = stores.find_map(|store| keys::namespace_id(store, self.warehouse, levels));
@@ -22,6 +28,8 @@ impl RestoreSides<'_> {
     pub(super) fn keep_later(&self, plan: &mut Plan, covers: Covers, warns: bool) {
         let Covers::Undone { until, .. } = covers else { return };
         for item in &mut plan.items {
+            // A later table that has the needed name is not covered, so the undo cannot move it
+            // away.
             let holder = item.then.as_ref().and_then(|at| {
                 let namespace = keys::namespace_id(self.now, self.warehouse, &at.levels)?;
                 keys::entry(self.now, namespace, &at.object.name)
@@ -32,6 +40,8 @@ impl RestoreSides<'_> {
                 plan.erased.push((item.now.clone(), CHANGED_LATER.to_owned()));
             }
         }
+
+        // A database cannot be dropped while it contains something that the undo keeps.
         for database in plan.databases.iter_mut().filter(|it| it.wanted.is_none()) {
             if let Some(now) = database.now.as_ref().filter(|it| self.has_later(covers, it.id)) {
                 database.wanted = Some(now.properties.clone());
