@@ -110,7 +110,7 @@ fn observed(
         Action::Bind { name, .. } => Some(name.clone()),
         _ => None,
     };
-    let is_long = match &command.action {
+    let ends_restore = match &command.action {
         Action::Restore(step) | Action::Undo { step, .. } => step.last.is_some(),
         _ => false,
     };
@@ -124,7 +124,7 @@ fn observed(
     // get a cache.
     match binding {
         Some(name) => rules::retaining(store, &name, run),
-        None if is_long => run(&mut Cached::new(store)),
+        None if ends_restore => run(&mut Cached::new(store)),
         None if is_commit => run(&mut Cached::small(store)),
         None => run(store),
     }
@@ -168,7 +168,8 @@ pub(crate) fn rehearse_with(
 ) -> Rehearsal {
     // Nothing reads the draft after a single commit, so its upkeep can be skipped. With several
     // changes, a later one could read the rows that the upkeep writes.
-    let upkeep = command.action.only_swap().map_or(Upkeep::Done, |_| Upkeep::Skipped);
+    let is_single_commit = command.action.only_swap().is_some();
+    let upkeep = if is_single_commit { Upkeep::Skipped } else { Upkeep::Done };
     let store = &mut Recorder::new(draft, Stamp::of(context));
     let mut change = Change { upkeep, ..Change::new(context, store, seen) };
     change.verdicts.get_mut().is_rehearsal = true;
@@ -198,7 +199,8 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
 
     // A client may repeat a request with the same `Idempotency-Key`. If another attempt was applied
     // since the evaluation, this one must not take effect a second time.
-    let keys: Vec<_> = action.further().iter().filter_map(|one| one.key).chain(key).collect();
+    let keys: Vec<_> =
+        action.further().iter().filter_map(|companion| companion.key).chain(key).collect();
     if keys.iter().any(|key| OUTCOMES.contains(change.store, key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
@@ -273,9 +275,16 @@ impl From<HttpAnswer> for Done {
 
 impl<'a> Change<'a> {
     fn new(context: &'a Context, store: &'a mut dyn WriteStore, seen: &'a Observed) -> Self {
-        let (stamp, upkeep) = (Stamp::of(context), Upkeep::Done);
-        let (verdicts, accepted, notes) = Default::default();
-        Self { store, stamp, context, seen, verdicts, accepted, upkeep, notes }
+        Self {
+            store,
+            stamp: Stamp::of(context),
+            context,
+            seen,
+            verdicts: RefCell::default(),
+            accepted: Cell::default(),
+            upkeep: Upkeep::Done,
+            notes: Vec::new(),
+        }
     }
 
     /// Dispatches an action that has passed the checks of privileges and locks.
@@ -306,14 +315,18 @@ impl<'a> Change<'a> {
             Action::Commit(swap) => {
                 let left_out = swap.summary.carried().map_or(Vec::new(), |it: Checked| it.left_out);
                 let object = self.commit_for_caller(*swap)?;
-                let keys =
-                    is_engine.then(|| Keys::of(&self.access(), &object)?.by(asked)).flatten();
+                let keys = if is_engine {
+                    Keys::of(&self.access(), &object).and_then(|keys| keys.by(asked))
+                } else {
+                    None
+                };
                 let with_keys = keys.map(|keys| answer::loaded(&object, Some(&keys)));
                 let answer = answer::naming(answer::loaded(&object, None), &left_out);
                 return Ok(Done { answer, object: Some(object.id), with_keys });
             }
             Action::Stage { swap, metadata } => {
-                let keys = self.stage(&swap)?.filter(|_| is_engine).and_then(|it| it.by(asked));
+                let keys = self.stage(&swap)?;
+                let keys = if is_engine { keys.and_then(|keys| keys.by(asked)) } else { None };
                 let keys = keys.map(|keys| keys.spelled(swap.metadata.spelling()));
                 let answer = |keys: Option<&Keys>| match &metadata {
                     Some(metadata) => answer::shown(None, metadata, None, keys),
@@ -331,7 +344,9 @@ impl<'a> Change<'a> {
                 for (id, version) in unchanged {
                     self.at_version(id, version)?;
                 }
-                swaps.into_iter().try_for_each(|swap| self.commit_for_caller(swap).map(drop))?;
+                for swap in swaps {
+                    self.commit_for_caller(swap)?;
+                }
             }
             Action::Rename { object, namespace, name } => self.rename(&object, namespace, name)?,
             Action::Drop { object, purge: false } if is_engine => {
@@ -370,7 +385,7 @@ impl<'a> Change<'a> {
     fn place(&self, namespace: u64) -> Result<Place, Refusal> {
         let missing = || Refusal::new(Reason::NoNamespace, "Namespace does not exist");
         let namespace = NAMESPACES.get(self.store, &namespace);
-        let namespace = namespace.filter(|one| keys::is_attached(self.store, one));
+        let namespace = namespace.filter(|found| keys::is_attached(self.store, found));
         let namespace = namespace.ok_or_else(missing)?;
         Ok(Place { warehouse: self.warehouse(namespace.warehouse)?, namespace })
     }
@@ -379,7 +394,7 @@ impl<'a> Change<'a> {
     fn named(&self, wanted: &Named) -> Result<Object, Refusal> {
         let object = OBJECTS.get(self.store, &wanted.id);
         let object =
-            object.filter(|one| one.namespace == wanted.namespace && one.name == wanted.name);
+            object.filter(|found| found.namespace == wanted.namespace && found.name == wanted.name);
         object.ok_or_else(|| {
             let message = format!("{} was renamed or dropped", wanted.name);
             Refusal::new(Reason::Conflict, message)

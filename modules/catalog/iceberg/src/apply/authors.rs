@@ -26,24 +26,27 @@ impl Change<'_> {
         (before, after): (Option<&Properties>, &Properties),
     ) {
         for rule in rules::properties() {
-            let (old, new) = (before.and_then(|all| all.get(rule)), after.get(rule));
+            let (old, new) = (before.and_then(|properties| properties.get(rule)), after.get(rule));
             if old == new || self.verdicts.get_mut().is_restore {
                 continue;
             }
 
             // The creator of a table has not chosen a rule that the catalog gives to all new
             // tables.
-            let is_given =
-                before.is_none() && given(warehouse).iter().any(|all| all.get(rule) == new);
+            let is_given = before.is_none()
+                && given(warehouse).iter().any(|properties| properties.get(rule) == new);
             self.note_author(on, rule, new.is_some() && !is_given);
 
             if let Some(branch) = branches::of(self.store, warehouse) {
                 // Objects that the branch has created have higher ids than its number. All others
                 // are main's.
-                self.notes.extend((provenance::id_of(on) < branch.number).then(|| {
-                    format!("{rule} has no effect on a branch, and is not merged. Set it in main")
-                }));
-            } else if let Some(new) = new.filter(|_| !is_given)
+                if provenance::id_of(on) < branch.number {
+                    self.notes.push(format!(
+                        "{rule} has no effect on a branch, and is not merged. Set it in main"
+                    ));
+                }
+            } else if !is_given
+                && let Some(new) = new
                 && Switches::above(self.store, warehouse, on).lacks(rule, new)
             {
                 self.note_exposure(on, rule);
@@ -82,7 +85,7 @@ impl Change<'_> {
             }
             false => Some(self.context.caller.id),
         };
-        let author = user.filter(|_| is_set).map(|user| (user, self.stamp.lsn));
+        let author = if is_set { user.map(|user| (user, self.stamp.lsn)) } else { None };
         provenance::note_author(self.store, on, rule, author);
     }
 }

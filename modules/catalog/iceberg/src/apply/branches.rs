@@ -133,7 +133,12 @@ fn ended() -> Refusal {
 
 /// Runs the expiry of a branch, or removes a part of a layer. Returns false for any other job.
 pub fn run_job(context: &Context, store: &mut dyn WriteStore, mut key: &[u8]) -> bool {
-    match <(u8, u64)>::decode_key(&mut key).ok().filter(|_| key.is_empty()) {
+    let decoded = <(u8, u64)>::decode_key(&mut key).ok();
+    if !key.is_empty() {
+        return false;
+    }
+
+    match decoded {
         Some((tag::LAKE_BRANCHES, id)) => {
             Change::new(context, store, &Observed::default()).expire_branch(id);
         }
@@ -174,7 +179,9 @@ impl Change<'_> {
 
         // Check the moment before a replaced branch is dropped: that branch may be all that keeps
         // the moment. Its undo rows outlast the drop, because only a later job would remove them.
-        at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
+        if let Some(at) = at {
+            self.check_kept(warehouse, at)?;
+        }
         if replaces && let Some(old) = branches::find(self.store, warehouse, &name) {
             self.drop_branch(&self.own_branch(old.id)?)?;
         }
@@ -233,8 +240,8 @@ impl Change<'_> {
         migration::finish(self.store)?;
 
         // Earlier releases let clients choose this folder.
-        let (folder, parts) =
-            (root(&lake.location), [Part::Databases, Part::Locations, Part::Paths]);
+        let folder = root(&lake.location);
+        let parts = [Part::Databases, Part::Locations, Part::Paths];
         if parts.into_iter().any(|part| owners::exactly(self.store, part, &folder).is_some()) {
             let message = format!(
                 "Branches need the location {folder}, which a database or table has. Find the \
@@ -312,7 +319,9 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
 
-        all.iter().for_each(|branch| self.end_branch(branch));
+        for branch in &all {
+            self.end_branch(branch);
+        }
         Ok(())
     }
 

@@ -42,14 +42,17 @@ impl Change<'_> {
         let mut is_replaced = matches!(target, Target::Replaced { .. });
 
         // Fail first if another commit has come between the evaluation and this command.
-        let (mut object, place, mut old) = self.aim(target, metadata)?;
+        let (mut object, place, mut old) = self.resolve_target(target, metadata)?;
         let is_new = old.is_none();
 
         // A summary has only the changed properties. A file that replaces the table starts from an
         // empty definition, so that no property of the old table survives.
         let mut before = old.as_ref().map(|old| keys::definition(self.store, old));
-        let base = before.clone().filter(|_| !is_replaced).unwrap_or_default();
-        let after = defined(base, &summary);
+        let base = match &before {
+            Some(before) if !is_replaced => before.clone(),
+            _ => Definition::default(),
+        };
+        let after = definition_after(base, &summary);
         self.judge(
             (&place, &object),
             (before.as_ref(), &after),
@@ -62,15 +65,17 @@ impl Change<'_> {
 
         // The registered file of a dropped table brings that table back under its old id, so that
         // its rules judge the file and a restore still finds the table.
-        let mut last = None;
+        let mut facts_at_drop = None;
         if let Some(dropped) = returning {
             let back = self.bring_back(dropped, &place, &object)?;
             let (version, metadata) = (object.version.max(back.version + 1), object.metadata);
-            last = (metadata.digest != back.metadata.digest)
-                .then(|| ObjectFacts::of(self.store, &back));
+            if metadata.digest != back.metadata.digest {
+                facts_at_drop = Some(ObjectFacts::of(self.store, &back));
+            }
             before = Some(keys::definition(self.store, &back));
             object = Object { version, metadata, ..back.clone() };
-            (old, is_replaced) = (Some(back), true);
+            old = Some(back);
+            is_replaced = true;
         }
 
         let Self { context, seen, upkeep, .. } = *self;
@@ -83,7 +88,7 @@ impl Change<'_> {
         let (place, before) = (&place, before.as_ref());
 
         // A replaced table begins a new history, so its old record is no base for the details.
-        let continued = old.as_ref().zip(before).filter(|_| !is_replaced);
+        let continued = if is_replaced { None } else { old.as_ref().zip(before) };
         let details = Details::of_commit(self.store, continued, &summary);
         let counts = &details.counts;
         let commit = AcceptedCommit {
@@ -112,7 +117,9 @@ impl Change<'_> {
 
         // The rules have judged a returning table as a new one. They must also judge the difference
         // to the dropped table, or a drop and a registration would get around them.
-        last.map(|last| self.compare(Operation::Register, &last, &object)).transpose()?;
+        if let Some(facts_at_drop) = facts_at_drop {
+            self.compare(Operation::Register, &facts_at_drop, &object)?;
+        }
 
         let action = match (object.kind, summary.operation.as_str()) {
             (Kind::Table, "create") if is_new => "create table",
@@ -121,18 +128,22 @@ impl Change<'_> {
             (_, operation) => operation,
         };
         let on = object.securable(place.warehouse.id);
-        self.note_rules(&place.warehouse, on, (before.map(|it| &it.properties), &after.properties));
-        self.check_weakening(place, &object, before.map(|it| &it.properties), &after, &summary)?;
+        let old_properties = before.map(|definition| &definition.properties);
+        self.note_rules(&place.warehouse, on, (old_properties, &after.properties));
+        self.check_weakening(place, &object, old_properties, &after, &summary)?;
 
         // An engine shows no warning, so its commit leaves the warning in `quorate.changes`.
-        for text in effects.warnings.iter().filter(|_| !summary.added.is_empty()) {
-            let rule = Some(["deletion vectors", text.as_str()]);
-            let event = Event { action: "rule warning", rule, ..Event::default() };
-            self.tell(on, &place.warehouse, &place.namespace.levels, Some(&object.name), &event);
+        if !summary.added.is_empty() {
+            for text in &effects.warnings {
+                let rule = Some(["deletion vectors", text.as_str()]);
+                let event = Event { action: "rule warning", rule, ..Event::default() };
+                let levels = &place.namespace.levels;
+                self.tell(on, &place.warehouse, levels, Some(&object.name), &event);
+            }
         }
 
         // One command may carry the appends of several requests. Each gets an event of its own.
-        for summary in &of_requests(&summary, &effects) {
+        for summary in &summaries_per_request(&summary, &effects) {
             let (table, summary) = (Some(&object), Some(&**summary));
             let event = Event { action, object: table, summary, ..Event::default() };
             let name = dotted(&place.namespace.levels, Some(&object.name));
@@ -145,8 +156,8 @@ impl Change<'_> {
     /// them.
     pub(super) fn stage(&mut self, swap: &Swap) -> Result<Option<Keys>, Refusal> {
         let Swap { target, metadata, uuid, location, summary } = swap;
-        let (object, place, _) = self.aim(target.clone(), metadata.clone())?;
-        let after = defined(Definition::default(), summary);
+        let (object, place, _) = self.resolve_target(target.clone(), metadata.clone())?;
+        let after = definition_after(Definition::default(), summary);
         self.judge((&place, &object), (None, &after), (summary, location, false))?;
 
         // The commit that creates the table is judged again, and would repeat these warnings.
@@ -202,10 +213,12 @@ impl Change<'_> {
 
         // The catalog may remove client settings in the same commit. The rules see only the
         // writer's part, because the writer is not responsible for the rest.
-        let own =
+        let by_writer =
             before.and_then(|before| client_settings::writers_change(warehouse, before, summary));
-        let (before, summary) =
-            own.as_ref().map_or((before, summary), |own| (Some(&own.before), &own.summary));
+        let (before, summary) = match &by_writer {
+            Some(change) => (Some(&change.before), &change.summary),
+            None => (before, summary),
+        };
 
         let side = |definition| Side::of(&namespace.levels, object, definition);
         let after = Side { format: summary.format_version, location, ..side(after) };
@@ -218,7 +231,7 @@ impl Change<'_> {
 
     /// Returns the object with its new pointer, its place, and its present record. Fails if the
     /// name of a new object is taken, or if an existing one has changed.
-    fn aim(
+    fn resolve_target(
         &mut self,
         target: Target,
         metadata: Pointer,
@@ -270,7 +283,7 @@ impl Change<'_> {
 }
 
 /// Returns the summary of each request that a commit serves.
-fn of_requests<'s>(summary: &'s Summary, effects: &Effects) -> Vec<Cow<'s, Summary>> {
+fn summaries_per_request<'s>(summary: &'s Summary, effects: &Effects) -> Vec<Cow<'s, Summary>> {
     if effects.further().is_empty() {
         return vec![Cow::Borrowed(summary)];
     }
@@ -283,7 +296,7 @@ fn of_requests<'s>(summary: &'s Summary, effects: &Effects) -> Vec<Cow<'s, Summa
 }
 
 /// Returns `definition` with the columns and properties that a summary changes.
-fn defined(mut definition: Definition, summary: &Summary) -> Definition {
+fn definition_after(mut definition: Definition, summary: &Summary) -> Definition {
     if let Some(columns) = &summary.columns {
         definition.columns.clone_from(columns);
         definition.extent = summary.extent;

@@ -46,7 +46,7 @@ pub(super) fn presumed(action: &Action) -> Observed {
 }
 
 /// Returns the privileges that an object of an Iceberg catalog can have.
-fn all(on: Securable) -> Privileges {
+fn all_privileges(on: Securable) -> Privileges {
     let internal = ObjectPrivilege::CreateMaterializedView;
     on.object_type.privileges().without(internal.into())
 }
@@ -128,7 +128,10 @@ impl Change<'_> {
                 let grants = self.is_plain_request() && !is_registered(&swap.summary);
                 let object = self.commit(swap)?;
                 self.hear_of_namesake(&object)?;
-                if grants { self.grant_object(&object).map(|()| object) } else { Ok(object) }
+                if grants {
+                    self.grant_object(&object)?;
+                }
+                Ok(object)
             }
         }
     }
@@ -164,7 +167,8 @@ impl Change<'_> {
     /// Commits to a table or view, unless the caller would reach files of others through it. The
     /// guard also holds while the property is false, because earlier creators keep their grants.
     fn commit_guarded(&mut self, id: u64, swap: Swap) -> Result<Object, Refusal> {
-        let (before, is_registered) = (OWNERS.get(self.store, &id), is_registered(&swap.summary));
+        let before = OWNERS.get(self.store, &id);
+        let is_registered = is_registered(&swap.summary);
         let object = self.commit(swap)?;
 
         if before.is_none() || before == OWNERS.get(self.store, &id) {
@@ -192,13 +196,13 @@ impl Change<'_> {
     }
 
     fn has_all(&self, on: Securable) -> bool {
-        all(on).iter().all(|privilege| self.access().may(privilege, on))
+        all_privileges(on).iter().all(|privilege| self.access().may(privilege, on))
     }
 
     fn grant_all(&mut self, on: Securable) {
         let privileges = match on.object_type {
-            ObjectType::Database => all(on).with(all(on).marks()),
-            _ => all(on),
+            ObjectType::Database => all_privileges(on).with(all_privileges(on).marks()),
+            _ => all_privileges(on),
         };
         let grant = Grant { privileges, ..Grant::default() };
         GRANTS.put(self.store, &(on, self.context.caller.id), &grant);

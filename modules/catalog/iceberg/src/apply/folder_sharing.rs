@@ -32,14 +32,20 @@ impl Change<'_> {
     ) -> BTreeMap<String, Sharing> {
         let mut gained = BTreeMap::new();
         let urls = [location].into_iter().chain(who.effects.paths.iter().map(|path| &*path.url));
-        for url in urls.filter(|url| owner.folders.iter().all(|one| one.url != *url)) {
+        for url in urls.filter(|url| owner.folders.iter().all(|folder| folder.url != *url)) {
             let is_assigned = url == location && who.effects.origin == Origin::Assigned;
             let is_empty = is_assigned || self.seen.empty.iter().any(|empty| empty == url);
-            let sharing = is_empty
-                .then_some(Sharing::Own)
-                .or_else(|| sharing::known(self.store, Some(who.id), who.uuid, who.effects, url))
-                .or_else(|| gained.get(location).copied().filter(|_| is_in(url, location)))
-                .unwrap_or(Sharing::Shared);
+            let sharing = if is_empty {
+                Sharing::Own
+            } else if let Some(known) =
+                sharing::known(self.store, Some(who.id), who.uuid, who.effects, url)
+            {
+                known
+            } else if is_in(url, location) {
+                gained.get(location).copied().unwrap_or(Sharing::Shared)
+            } else {
+                Sharing::Shared
+            };
 
             // A user could make any file in the folder look expired, and so have it deleted.
             let is_foreign =
@@ -52,7 +58,7 @@ impl Change<'_> {
     /// Returns whether the caller may make the files in a folder those of a table.
     fn may_adopt(&self, who: &Claimant<'_>, url: &str) -> bool {
         let containing_warehouse =
-            WAREHOUSES.iter(self.store).find(|(_, one)| is_in(url, &one.location));
+            WAREHOUSES.iter(self.store).find(|(_, warehouse)| is_in(url, &warehouse.location));
         self.uses_tables(containing_warehouse.map_or(who.place.warehouse.id, |(id, _)| id), ALL)
     }
 
@@ -65,7 +71,7 @@ impl Change<'_> {
     ) {
         let mut all = FOLDER_SHARINGS.get(self.store, &id).unwrap_or_default();
         all.extend(gained);
-        all.retain(|url, _| owner.folders.iter().any(|one| one.url == *url));
+        all.retain(|url, _| owner.folders.iter().any(|folder| folder.url == *url));
         FOLDER_SHARINGS.put(self.store, &id, &all);
     }
 
@@ -74,17 +80,19 @@ impl Change<'_> {
     pub(super) fn open_to_others(&mut self, id: u64) {
         let Some(owner) = owners::find(self.store, id) else { return };
         let all = sharing::of(self.store, id, &owner).into_iter();
-        let own = all.filter(|(one, it)| *it == Sharing::Own && !branches::is_within(&one.url));
-        let shared = own.map(|(one, _)| (one.url.clone(), Sharing::Shared)).collect();
+        let own =
+            all.filter(|(folder, it)| *it == Sharing::Own && !branches::is_within(&folder.url));
+        let shared = own.map(|(folder, _)| (folder.url.clone(), Sharing::Shared)).collect();
         self.save_sharing(id, &owner, shared);
     }
 
     /// Returns [`Folder::chosen_us`] for a folder that an owner is about to get. A folder keeps its
     /// time when it passes from a staged, dropped or sharing table to another one.
     pub(super) fn chosen_us(&self, owner: &Owner, url: &str, is_chosen: bool) -> Option<u64> {
-        let has = |one: &&Folder| one.url == url || !one.is_path() && is_in(url, &one.url);
+        let has =
+            |folder: &&Folder| folder.url == url || !folder.is_path() && is_in(url, &folder.url);
         let around = owner.folders.iter().filter(has);
-        let own = around.max_by_key(|one| one.url.len()).cloned();
+        let own = around.max_by_key(|folder| folder.url.len()).cloned();
         let other = |part| owners::exactly(self.store, part, url);
         match own.or_else(|| other(Part::Locations)).or_else(|| other(Part::Paths)) {
             Some(known) => known.chosen_us,
@@ -99,14 +107,15 @@ impl Change<'_> {
 pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Result<(), Refusal> {
     let warehouse = &who.place.warehouse;
     let fits = |owner: &Owner| {
-        let is_opened = |one: &&Folder| {
-            !one.is_path() || one.is_checked && is_in(&one.url, &warehouse.location)
+        let is_opened = |folder: &&Folder| {
+            !folder.is_path() || folder.is_checked && is_in(&folder.url, &warehouse.location)
         };
-        let opened: Vec<_> = owner.folders.iter().filter(is_opened).map(|one| &*one.url).collect();
+        let opened: Vec<_> =
+            owner.folders.iter().filter(is_opened).map(|folder| &*folder.url).collect();
         fits_policy(owner.location(), &opened)
     };
 
-    let is_left = |one: &Folder| matches!(one.role, Role::Earlier | Role::EarlierPath);
+    let is_left = |folder: &Folder| matches!(folder.role, Role::Earlier | Role::EarlierPath);
     while who.is_empty
         && Ways::offered(warehouse).keys
         && let Some(oldest) = new.folders.iter().position(is_left)
@@ -116,7 +125,7 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
     }
 
     // Refuse only a commit that adds a folder, so that a table which is over the limit still works.
-    let is_added = |one: &Folder| old.folders.iter().all(|known| known.url != one.url);
+    let is_added = |folder: &Folder| old.folders.iter().all(|known| known.url != folder.url);
     let has_grown = new.folders.iter().any(is_added) && new.folders.iter().any(is_left);
     if !Ways::offered(warehouse).keys || !has_grown || fits(new) {
         return Ok(());

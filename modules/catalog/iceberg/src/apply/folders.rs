@@ -89,7 +89,8 @@ impl Change<'_> {
 
         if owner.location() != location {
             // A table that returns to one of its earlier locations needs no new check.
-            let own = owner.folders.iter().find(|one| !one.is_path() && one.url == location);
+            let own =
+                owner.folders.iter().find(|folder| !folder.is_path() && folder.url == location);
             let chosen_us = self.chosen_us(&owner, location, who.effects.origin == Origin::Chosen);
             let is_checked = match own.map(|own| own.is_checked) {
                 Some(is_checked) => is_checked,
@@ -101,9 +102,13 @@ impl Change<'_> {
 
         // The newest document is all that a view needs.
         if who.kind == Kind::View {
-            owner.folders.retain(|one| !matches!(one.role, Role::Earlier | Role::EarlierPath));
+            owner
+                .folders
+                .retain(|folder| !matches!(folder.role, Role::Earlier | Role::EarlierPath));
         }
-        if let Some(old) = old.as_ref().filter(|_| who.kind == Kind::Table) {
+        if who.kind == Kind::Table
+            && let Some(old) = &old
+        {
             folder_sharing::fit_keys(who, old, &mut owner)?;
         }
 
@@ -113,8 +118,8 @@ impl Change<'_> {
             owners::save(self.store, who.id, Some(&owner));
             self.save_sharing(who.id, &owner, gained);
         }
-        let earlier = owner.folders.into_iter().filter(|one| one.role == Role::Earlier);
-        Ok(earlier.map(|one| one.url).collect())
+        let earlier = owner.folders.into_iter().filter(|folder| folder.role == Role::Earlier);
+        Ok(earlier.map(|folder| folder.url).collect())
     }
 
     /// Checks a new location. Returns whether it is certain that no other owner overlaps with it.
@@ -159,25 +164,30 @@ impl Change<'_> {
     fn take_paths(&mut self, who: &Claimant<'_>, owner: &mut Owner) -> Result<(), Refusal> {
         let paths = &who.effects.paths;
         let role = |path: &Path| if path.is_metadata { Role::Metadata } else { Role::Data };
-        let is_for = |one: &Folder, path: &Path| one.url == path.url && one.role == role(path);
+        let is_for =
+            |folder: &Folder, path: &Path| folder.url == path.url && folder.role == role(path);
         let mut added: Vec<Folder> = Vec::new();
         for path in paths {
             // Setting a path again lets a user who may choose it get the path checked, and so get
             // keys.
             let is_unchecked =
-                |one: &Folder| one.is_path() && one.url == path.url && !one.is_checked;
+                |folder: &Folder| folder.is_path() && folder.url == path.url && !folder.is_checked;
             if path.is_new
                 && owner.folders.iter().any(is_unchecked)
                 && self.may_open(who, &path.url)
             {
-                let own = owner.folders.iter_mut().filter(|one| is_unchecked(one));
-                own.for_each(|one| one.is_checked = true);
+                for folder in &mut owner.folders {
+                    if is_unchecked(&*folder) {
+                        folder.is_checked = true;
+                    }
+                }
             }
 
-            if owner.folders.iter().chain(&added).any(|one| is_for(one, path)) {
+            if owner.folders.iter().chain(&added).any(|folder| is_for(folder, path)) {
                 continue;
             }
-            let own = owner.folders.iter().find(|one| one.is_path() && one.url == path.url);
+            let own =
+                owner.folders.iter().find(|folder| folder.is_path() && folder.url == path.url);
             let is_chosen = path.is_new && who.effects.origin != Origin::Registered;
             let chosen_us = self.chosen_us(owner, &path.url, is_chosen);
             let is_checked = match own.map(|own| own.is_checked) {
@@ -191,22 +201,22 @@ impl Change<'_> {
         // as an earlier path.
         let (old, locations): (Vec<_>, Vec<_>) = owner.folders.drain(..).partition(Folder::is_path);
         owner.folders = locations;
-        for mut one in old {
-            if !paths.iter().any(|path| is_for(&one, path)) {
+        for mut folder in old {
+            if !paths.iter().any(|path| is_for(&folder, path)) {
                 // The migration records the folder around a path that it knows only in part.
                 let is_replaced = |path: &Path| {
-                    path.url == one.url
-                        || one.role != Role::EarlierPath
+                    path.url == folder.url
+                        || folder.role != Role::EarlierPath
                             && !path.is_new
-                            && is_in(&path.url, &one.url)
+                            && is_in(&path.url, &folder.url)
                             && added.iter().any(|new| new.url == path.url)
                 };
-                if owner.contains(&one.url) || paths.iter().any(is_replaced) {
+                if owner.contains(&folder.url) || paths.iter().any(is_replaced) {
                     continue;
                 }
-                one.role = Role::EarlierPath;
+                folder.role = Role::EarlierPath;
             }
-            owner.folders.push(one);
+            owner.folders.push(folder);
         }
 
         owner.folders.extend(added);
@@ -358,7 +368,10 @@ impl Change<'_> {
     fn check_no_database(&self, url: &str) -> Result<(), Refusal> {
         let inner = owners::within(self.store, Part::Databases, url);
         let live = inner.iter().find(|id| live_namespace(self.store, **id).is_some());
-        live.or(inner.get(OVERLAPS_MAX - 1)).map_or(Ok(()), |id| Err(self.taken(url, *id)))
+        match live.or(inner.get(OVERLAPS_MAX - 1)) {
+            Some(id) => Err(self.taken(url, *id)),
+            None => Ok(()),
+        }
     }
 
     /// Checks that the caller may choose a folder for something in a database. With vended keys,
@@ -398,8 +411,8 @@ impl Change<'_> {
 
     /// Returns whether the caller may read and write all tables of a database, or of [`ALL`].
     pub(super) fn uses_tables(&self, warehouse: u64, namespace: u64) -> bool {
-        let (access, all) =
-            (self.access(), Securable::object(warehouse, namespace, Kind::Table, ALL));
+        let access = self.access();
+        let all = Securable::object(warehouse, namespace, Kind::Table, ALL);
         access.may(ObjectPrivilege::Select, all) && access.may(ObjectPrivilege::Insert, all)
     }
 
@@ -438,7 +451,7 @@ impl Change<'_> {
             return Err(self.taken(&url, other));
         }
 
-        let had = |own: Owner| own.folders.iter().any(|one| one.url == url);
+        let had = |own: Owner| own.folders.iter().any(|folder| folder.url == url);
         if gives_keys(warehouse)
             && !OWNERS.get(self.store, &namespace.id).is_some_and(had)
             && databases::choose(self.store, warehouse, namespace).as_ref() != Some(&url)
@@ -454,7 +467,7 @@ impl Change<'_> {
     pub(super) fn check_recovery(&mut self, id: u64) -> Result<(), Refusal> {
         migration::finish(self.store)?;
         let folders = OWNERS.get(self.store, &id).map(|owner| owner.folders).unwrap_or_default();
-        for Folder { url, .. } in folders.iter().filter(|one| !one.is_path()) {
+        for Folder { url, .. } in folders.iter().filter(|folder| !folder.is_path()) {
             let mut others = owners::overlapping(self.store, Part::Locations, url, "").into_iter();
             let is_live = |id: &u64| {
                 owners::find(self.store, *id).is_some_and(|other| other.holder == Holder::Live)

@@ -89,9 +89,9 @@ pub fn run_job(
     store: &mut dyn WriteStore,
     payload: &[u8],
 ) -> Option<Result<(), Failure>> {
-    let pin_command = PinCommand::unpack(payload)
-        .ok()
-        .filter(|it| matches!(it, PinCommand::ReleaseBackups { .. }))?;
+    let Ok(pin_command @ PinCommand::ReleaseBackups { .. }) = PinCommand::unpack(payload) else {
+        return None;
+    };
     Some(apply(context, store, pin_command).map(drop))
 }
 
@@ -135,7 +135,9 @@ impl Change<'_> {
         let until_us = for_us.map(|for_us| at.time_us.saturating_add(for_us));
         BACKUPS.put(self.store, &at.lsn, &BackupHold { time_us: at.time_us, until_us });
         plan_release(self.store, at.lsn, until_us);
-        warehouses.into_iter().for_each(|id| self.keep_moment(id, BACKUP_MOMENT, at));
+        for id in warehouses {
+            self.keep_moment(id, BACKUP_MOMENT, at);
+        }
         Ok(Reply::rows(columns, vec![vec![at.lsn.cast_signed().into()]]))
     }
 
@@ -155,7 +157,9 @@ impl Change<'_> {
         }
 
         // These backups may have been the last that needed the files of ended branches.
-        released.into_iter().for_each(|id| self.review_saved_incarnations(id));
+        for id in released {
+            self.review_saved_incarnations(id);
+        }
         Ok(())
     }
 
@@ -201,8 +205,8 @@ impl Change<'_> {
         action: &str,
         amend: impl FnOnce(&mut WarehouseHolds),
     ) -> Result<(), Refusal> {
-        let (warehouse, old) =
-            (self.warehouse(id)?, WAREHOUSE_HOLDS.get(self.store, &id).unwrap_or_default());
+        let warehouse = self.warehouse(id)?;
+        let old = WAREHOUSE_HOLDS.get(self.store, &id).unwrap_or_default();
         let mut new = old.clone();
         amend(&mut new);
 
@@ -239,8 +243,11 @@ impl Change<'_> {
     }
 
     fn check_administrator(&self) -> Result<(), Refusal> {
+        if self.access().is_full() {
+            return Ok(());
+        }
         let message = "Access denied; this lets maintenance delete files in the locations, so you \
                        need the role root or db_admin";
-        self.access().is_full().then_some(()).ok_or_else(|| Refusal::new(Reason::Denied, message))
+        Err(Refusal::new(Reason::Denied, message))
     }
 }

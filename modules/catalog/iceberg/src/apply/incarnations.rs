@@ -29,8 +29,12 @@ const STEP_INCARNATIONS: usize = 64;
 
 /// Runs a job for the ended or saved incarnations of a warehouse. Returns false for any other job.
 pub fn run_job(context: &Context, store: &mut dyn WriteStore, mut key: &[u8], from: &[u8]) -> bool {
-    let key = <(u8, u64)>::decode_key(&mut key).ok().filter(|_| key.is_empty());
-    match key.zip(u64::unpack(from).ok()) {
+    let decoded = <(u8, u64)>::decode_key(&mut key).ok();
+    if !key.is_empty() {
+        return false;
+    }
+
+    match decoded.zip(u64::unpack(from).ok()) {
         Some(((tag::ENDED_INCARNATIONS, warehouse), _)) => {
             forget_old(store, context.time_us, warehouse)
         }
@@ -64,10 +68,12 @@ impl Change<'_> {
     /// Records an incarnation that ends as saved or as garbage. The branch must still have its
     /// point in time and its layer.
     pub(super) fn outlive(&mut self, branch: &Branch) {
-        let (key, lsns) = ((branch.warehouse, branch.number), (branch.began.lsn, self.stamp.lsn));
+        let key = (branch.warehouse, branch.number);
+        let lsns = (branch.began.lsn, self.stamp.lsn);
         let lake = WAREHOUSES.get(self.store, &branch.warehouse);
-        let Some(lake) = lake.filter(|_| has_backup(self.store, lsns)) else {
-            return self.note_garbage(key, Garbage::Incarnation(branch.incarnation.clone()));
+        let lake = match lake {
+            Some(lake) if has_backup(self.store, lsns) => lake,
+            _ => return self.note_garbage(key, Garbage::Incarnation(branch.incarnation.clone())),
         };
 
         // A restored backup would have the branch open, and needs its files and its point in time.
@@ -106,7 +112,8 @@ impl Change<'_> {
 
     /// Ends the saved incarnations that no backup has any more, beginning at the number `from`.
     fn release_incarnations(&mut self, warehouse: u64, from: u64) {
-        let (all, exists) = (SAVED.prefix(&warehouse), WAREHOUSES.contains(self.store, &warehouse));
+        let all = SAVED.prefix(&warehouse);
+        let exists = WAREHOUSES.contains(self.store, &warehouse);
         let rows =
             SAVED.scan_from(self.store, &(warehouse, from), &all).take(STEP_INCARNATIONS + 1);
         for (count, (key, saved)) in Vec::from_iter(rows).into_iter().enumerate() {

@@ -90,7 +90,8 @@ impl Change<'_> {
         let usual_us = self.stamp.time_us.saturating_sub(around.file_age_us());
 
         // Without `before_us`, the order uses the usual age of files.
-        if order.before_us <= Some(usual_us) && own.is_on(self.store) {
+        let keeps_usual_age = order.before_us.is_none_or(|before_us| before_us <= usual_us);
+        if keeps_usual_age && own.is_on(self.store) {
             return Ok(());
         }
         check_deletion(

@@ -45,10 +45,14 @@ pub fn run(
     store: &mut dyn WriteStore,
     small: SmallMerge,
 ) -> (Result<Reply, Refusal>, Option<Refused>) {
-    let (store, nothing) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
+    let store = &mut Recorder::new(store, Stamp::of(context));
+    let nothing = Observed::default();
     let mut change = Change::new(context, store, &nothing);
     let branch = small.merge.name.clone();
-    (change.merge(small), change.verdicts.take().refused.map(|it| it.of_merge(&branch)))
+
+    let reply = change.merge(small);
+    let refused = change.verdicts.take().refused.map(|refused| refused.of_merge(&branch));
+    (reply, refused)
 }
 
 /// Runs edits on a draft, and returns the warnings of the rules. The draft also gets edits that
@@ -64,7 +68,8 @@ pub fn rehearse(
 ) -> Result<Vec<String>, Refusal> {
     let mut attempt = |mode| -> Result<Vec<String>, Refusal> {
         // A nested draft keeps the partial writes of a refused attempt out of `draft`.
-        let (mut own, nothing) = (Draft::new(draft), Observed::default());
+        let mut own = Draft::new(draft);
+        let nothing = Observed::default();
         let mut change = Change::new(context, &mut own, &nothing);
         change.verdicts.get_mut().is_merge = true;
         change.edit(warehouse, edits.to_vec(), mode)?;
@@ -79,7 +84,12 @@ pub fn rehearse(
         Ok(warnings.into_iter().map(|warning| warning.message).collect())
     };
 
-    attempt(Mode::Checked).inspect_err(|_| drop(attempt(Mode::Unchecked)))
+    let result = attempt(Mode::Checked);
+    if result.is_err() {
+        // Later edits may depend on these, and would otherwise fail only for their absence.
+        drop(attempt(Mode::Unchecked));
+    }
+    result
 }
 
 /// Checks the needs of a merge besides its edits: room for the tag that allows an undo and, with
@@ -125,7 +135,8 @@ impl Change<'_> {
 
         // The renewal would discard a commit that the branch has got since the evaluation, so
         // `Merge::branch` fails after such a commit.
-        let (branch, warehouse) = (merge.branch(self.store)?, self.warehouse(merge.warehouse)?);
+        let branch = merge.branch(self.store)?;
+        let warehouse = self.warehouse(merge.warehouse)?;
         check_right(&self.access(), &branch)?;
         branch.check_unfrozen(self.store, self.stamp.time_us)?;
 
@@ -169,7 +180,8 @@ impl Change<'_> {
         self.verdicts.get_mut().is_merge = true;
 
         // A large merge uses the record, the lock and the commands of a large restore.
-        let (reach, user) = (Reach::Below(levels), self.context.caller.id);
+        let reach = Reach::Below(levels);
+        let user = self.context.caller.id;
         let restore = Restore { warehouse, reach, at, user, repeats: 0 };
         self.begin_large(
             number,
@@ -192,8 +204,10 @@ impl Change<'_> {
         generation: u64,
         has_changes: bool,
     ) -> Result<Option<(String, Option<String>)>, Refusal> {
-        let (branch, mut before) = (merge.branch(self.store)?, None);
+        let branch = merge.branch(self.store)?;
         check_right(&self.access(), &branch)?;
+
+        let mut before = None;
         if has_changes {
             self.verdicts.get_mut().is_merge = true;
             let tag = self.keep_before(branch.warehouse)?;
@@ -211,7 +225,7 @@ impl Change<'_> {
         let mut warehouse = self.warehouse(branch.warehouse)?;
         warehouse.name = format!("{}@{}", warehouse.name, branch.name);
         let [base, before] =
-            [branch.at.lsn, self.stamp.lsn - 1].map(|it| format!("{generation}:{it}"));
+            [branch.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{generation}:{lsn}"));
         let restored = Some([&*base, &*before]);
         let event = Event { action: "merge branch", restored, ..Event::default() };
         self.tell(Securable::catalog(warehouse.id), &warehouse, &[], None, &event);

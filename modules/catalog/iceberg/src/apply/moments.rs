@@ -152,7 +152,9 @@ impl Change<'_> {
         name: String,
         at: Option<Stamp>,
     ) -> Result<(), Refusal> {
-        at.map_or(Ok(()), |at| self.check_kept(warehouse, at))?;
+        if let Some(at) = at {
+            self.check_kept(warehouse, at)?;
+        }
 
         // The journal also counts the tags of restores, which do not count against the limit.
         let tags = JOURNALS.get(self.store, &warehouse).map_or(0, |journal| journal.tags);
@@ -252,9 +254,11 @@ impl Change<'_> {
 
         // If a later pin keeps the same state, nothing becomes free. So the backups of an idle
         // catalog cause no sweep.
-        match last_tag > Some(lsn) && !moments::has_changed(self.store, warehouse, lsn) {
-            true => JOURNALS.put(self.store, &warehouse, &journal),
-            false => self.sweep(warehouse, journal, lsn),
+        let has_later_pin = last_tag.is_some_and(|last| last > lsn);
+        if has_later_pin && !moments::has_changed(self.store, warehouse, lsn) {
+            JOURNALS.put(self.store, &warehouse, &journal);
+        } else {
+            self.sweep(warehouse, journal, lsn);
         }
     }
 
@@ -291,7 +295,9 @@ impl Change<'_> {
             }
 
             let held: Vec<_> = HELD.scan_prefix(self.store, id).take(RELEASED_MAX).collect();
-            held.iter().for_each(|(key, _)| prune::release(self.store, key));
+            for (key, _) in &held {
+                prune::release(self.store, key);
+            }
 
             let dropped = removal::dropped(self.store, *id);
             let definition = DEFINITIONS.get(self.store, id);

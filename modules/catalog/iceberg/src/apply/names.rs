@@ -260,13 +260,11 @@ fn check(properties: &Properties) -> Result<(), Refusal> {
 
 fn check_size(properties: &Properties) -> Result<(), Refusal> {
     let bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
-    match bytes > PROPERTIES_BYTES_MAX {
-        true => {
-            let message = format!(
-                "the properties have {bytes} bytes, at most {PROPERTIES_BYTES_MAX} can be stored"
-            );
-            Err(Refusal::new(Reason::TooLarge, message))
-        }
-        false => Ok(()),
+    if bytes > PROPERTIES_BYTES_MAX {
+        let message = format!(
+            "the properties have {bytes} bytes, at most {PROPERTIES_BYTES_MAX} can be stored"
+        );
+        return Err(Refusal::new(Reason::TooLarge, message));
     }
+    Ok(())
 }

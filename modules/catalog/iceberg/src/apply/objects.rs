@@ -48,11 +48,11 @@ impl Change<'_> {
         let definition = keys::definition(self.store, &object);
 
         // The rules of both places judge a rename.
-        let [left, switches] = [&old_place, &place]
+        let [old_switches, switches] = [&old_place, &place]
             .map(|it| Switches::of(self.store, &it.warehouse, Some(it.namespace.clone())));
         if old.namespace != namespace {
             switches.check_object(&self.access(), None, &definition.properties)?;
-            left.check_departure(&self.access(), &definition.properties, &switches)?;
+            old_switches.check_departure(&self.access(), &definition.properties, &switches)?;
         }
 
         let before = Some(Side::of(&old_place.namespace.levels, &old, &definition));
@@ -61,21 +61,23 @@ impl Change<'_> {
         // A table must not bring unchecked rows into a database with row checks. A merge passes its
         // findings in the edit before this one.
         let inspected = self.verdicts.get_mut().inspected.take();
-        if meets_checks(&old, &definition.properties, [&left, &switches])
+        if meets_checks(&old, &definition.properties, [&old_switches, &switches])
             && !self.is_on_branch(&place.warehouse)
         {
-            let findings =
-                inspected.map_or_else(|| self.findings_on(&old, &switches), |it| Ok(Some(it)))?;
+            let findings = match inspected {
+                Some(findings) => Some(findings),
+                None => self.findings_on(&old, &switches)?,
+            };
             self.verdicts.get_mut().judge.further.rows = findings;
             provenance::note_arrival(self.store, old.id, self.stamp.lsn);
         }
 
         let case = FullCase::of(self.store, Operation::Rename, (&place.warehouse, &object), after);
-        self.hear(&FullCase { before, ..case }, (&switches, Some(&left)))?;
+        self.hear(&FullCase { before, ..case }, (&switches, Some(&old_switches)))?;
 
         lifecycle::renamed(self.store, &old_place, &old, &place, &object, &definition);
         if old.namespace != namespace && !self.is_on_branch(&place.warehouse) {
-            self.hear_of_return(&old, [&left, &switches])?;
+            self.hear_of_return(&old, [&old_switches, &switches])?;
         }
 
         // A merge compares the object with its predecessor in an edit of its own.
@@ -168,9 +170,11 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let full = dotted(&levels, Some(&old_name));
         let key = (warehouse, Levels(levels), old_name, id);
-        let dropped = DROPPED.get(self.store, &key);
         // The definition is removed when the time for recovery is over.
-        let dropped = dropped.filter(|_| DEFINITIONS.contains(self.store, &id));
+        let dropped = match DROPPED.get(self.store, &key) {
+            Some(dropped) if DEFINITIONS.contains(self.store, &id) => Some(dropped),
+            _ => None,
+        };
         let Some(Dropped { object: old, .. }) = dropped else {
             let message = format!("Cannot recover {full}: it was dropped more than a day ago");
             return Err(Refusal::new(Reason::NoTable, message));

@@ -84,7 +84,8 @@ impl Change<'_> {
             return busy("The tables of a dropped database are still being dropped one by one");
         }
 
-        let (caller, began_us) = (self.context.caller.clone(), self.stamp.time_us);
+        let caller = self.context.caller.clone();
+        let began_us = self.stamp.time_us;
         let user = (caller.id, caller.name, caller.roles);
         let (tried, settled, warnings, refusal) = Default::default();
         let new = Publication { user, began_us, tag, tried, settled, warnings, refusal, work };
@@ -103,7 +104,9 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         if !edits.is_empty() {
             let batch = self.fill_layer(lock, &publication, edits)?;
-            publication.warnings.extend(batch.warnings.iter().map(|one| one.message.clone()));
+            publication
+                .warnings
+                .extend(batch.warnings.iter().map(|warning| warning.message.clone()));
             publication.warnings.truncate(WARNINGS_MAX);
             BATCHES.put(self.store, &(lock.number, publication.tried), &batch);
             publication.tried += 1;
@@ -154,7 +157,9 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
         let writes = draft.into_writes();
-        writes.into_iter().try_for_each(|row| layer::write(self.store, lock.number, row))?;
+        for row in writes {
+            layer::write(self.store, lock.number, row)?;
+        }
 
         // Reserve the ids that the draft has used, so that settling assigns the same ones.
         Ok(PublicationBatch { edits, first_id: self.swap_next_id(next_id), warnings })
@@ -249,7 +254,8 @@ impl Change<'_> {
         for lock in Lock::all(self.store) {
             if !stops(&lock, self.store) {
                 continue;
-            } else if !lock.has_lapsed(self.store, self.stamp.time_us) {
+            }
+            if !lock.has_lapsed(self.store, self.stamp.time_us) {
                 return Err(lock.refusal());
             }
 
@@ -312,7 +318,10 @@ pub fn run_job(
     payload: &[u8],
 ) -> Option<Result<(), Failure>> {
     let mut rest = key.strip_prefix(&[tag::PUBLICATIONS])?;
-    let number = u64::decode_key(&mut rest).ok().filter(|_| rest.is_empty())?;
+    let number = u64::decode_key(&mut rest).ok()?;
+    if !rest.is_empty() {
+        return None;
+    }
     let publication = PUBLICATIONS.get(store, &number)?;
     let Some(lock) = Lock::of(store, number) else {
         remove(store, number, payload, (context.time_us, publication.began_us + KEPT_US));
@@ -337,7 +346,7 @@ fn remove(store: &mut dyn WriteStore, number: u64, from: &[u8], (now_us, end_us)
         [(BATCHES.prefix(&number), REMOVED_BATCHES), (LAYERS.prefix(&number), REMOVED_ROWS)];
     let next = parts.into_iter().find_map(|(prefix, rows)| {
         let (low, high) = (from.max(&prefix), prefix_end(&prefix));
-        (low < &high[..]).then(|| store.delete_some(low, &high, rows).next)?
+        if low < &high[..] { store.delete_some(low, &high, rows).next } else { None }
     });
 
     match next {

@@ -44,13 +44,13 @@ impl Change<'_> {
 
     /// Warns of a new branch or tag whose name has meant the catalog itself.
     pub(super) fn note_name(&mut self, lake: &Warehouse, name: &str) {
-        let catalog = &lake.name;
-        self.notes.extend((name == MAIN).then(|| {
-            format!(
+        if name == MAIN {
+            let catalog = &lake.name;
+            self.notes.push(format!(
                 "{catalog}@{MAIN} means {catalog} itself whenever no branch or tag has this name. \
                  Choose another name"
-            )
-        }));
+            ));
+        }
     }
 
     /// Checks that the caller may change a branch or tag that is not the caller's own.

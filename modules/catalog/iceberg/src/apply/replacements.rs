@@ -34,7 +34,10 @@ impl Change<'_> {
         }
         let successor = keys::object(self.store, predecessor.namespace, &predecessor.name);
         let before = &ObjectFacts::of(self.store, predecessor);
-        successor.map_or(Ok(()), |successor| self.compare(Operation::Commit, before, &successor))
+        match successor {
+            Some(successor) => self.compare(Operation::Commit, before, &successor),
+            None => Ok(()),
+        }
     }
 
     /// Warns if a table or view takes the name of one that an earlier command has dropped, and the
@@ -134,9 +137,10 @@ impl Change<'_> {
         // A row check cannot hold for a table that lacks a column of its condition.
         let totals = [before, &after].map(|it| it.totals[..].try_into().unwrap_or_default());
         let condition = ROWS.value_for(&switches, &after.definition.properties);
-        let lost = condition
-            .filter(|_| new.kind == Kind::Table)
-            .and_then(|it| before.lost_column(&after, it));
+        let lost = match condition {
+            Some(condition) if new.kind == Kind::Table => before.lost_column(&after, condition),
+            _ => None,
+        };
         let rows = lost.map(|name| Findings { rows: Verdict::lost(&name), ..Findings::default() });
         self.verdicts.borrow_mut().judge.further =
             InputExtras { totals: Some(totals), rows, ..InputExtras::default() };

@@ -46,13 +46,16 @@ impl Change<'_> {
     pub(super) fn restore(&mut self, step: Step, until: Option<u64>) -> Result<Reply, Refusal> {
         let Step { number, first, rewound, last } = step;
         let is_first = first.is_some();
-        let mut restore = first.map_or_else(|| running(self.context, self.store, number), Ok)?;
+        let mut restore = match first {
+            Some(restore) => restore,
+            None => running(self.context, self.store, number)?,
+        };
         let warehouse = self.warehouse(restore.warehouse)?;
         let ending = Ending::Restore { number };
 
         if let Some(end) = last {
             // A restore in a single step has stored no drafts, and has nothing to clean up.
-            let stored = (!is_first).then_some(number);
+            let stored = if is_first { None } else { Some(number) };
             let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end, until)?;
             if !is_first {
                 self.forget_restore(number)?;
@@ -68,7 +71,7 @@ impl Change<'_> {
         }
 
         // A second draft for a table means that the first one was outdated. Count such steps.
-        let is_known = |one: &Rewound| DRAFTS.contains(self.store, &(number, one.id));
+        let is_known = |table: &Rewound| DRAFTS.contains(self.store, &(number, table.id));
         restore.repeats += u64::from(rewound.iter().any(is_known));
         RESTORES.put(self.store, &number, &restore);
         let time_us = self.stamp.time_us;
@@ -85,7 +88,10 @@ impl Change<'_> {
     fn forget_restore(&mut self, number: u64) -> Result<(), Refusal> {
         let ending = Ending::Restore { number };
         self.store.delete_job(&ending.key());
-        ending.finish(self.store).map_or(Ok(()), |(warehouse, name)| self.drop_tag(warehouse, name))
+        match ending.finish(self.store) {
+            Some((warehouse, name)) => self.drop_tag(warehouse, name),
+            None => Ok(()),
+        }
     }
 
     /// Checks that the caller can begin a restore in steps.
@@ -93,15 +99,15 @@ impl Change<'_> {
         if RESTORES.contains(self.store, &number) || PUBLICATIONS.contains(self.store, &number) {
             return Err(Refusal::new(Reason::Conflict, "another restore has begun meanwhile"));
         }
-        let mut own =
-            RESTORES.iter(self.store).filter(|(_, one)| one.user == self.context.caller.id);
-        own.nth(RUNNING_MAX - 1).map_or(Ok(()), |(number, _)| {
-            let message = format!(
-                "You have {RUNNING_MAX} unfinished restores. End one, for example with RESUME \
-                 RESTORE {number}, or wait an hour"
-            );
-            Err(Refusal::new(Reason::TooLarge, message))
-        })
+
+        let caller = self.context.caller.id;
+        let mut own = RESTORES.iter(self.store).filter(|(_, restore)| restore.user == caller);
+        let Some((number, _)) = own.nth(RUNNING_MAX - 1) else { return Ok(()) };
+        let message = format!(
+            "You have {RUNNING_MAX} unfinished restores. End one, for example with RESUME \
+             RESTORE {number}, or wait an hour"
+        );
+        Err(Refusal::new(Reason::TooLarge, message))
     }
 
     /// Makes all changes. `stored` is the number under which earlier steps have left drafts.
@@ -123,7 +129,8 @@ impl Change<'_> {
         plan.check(&self.access())?;
 
         // Each table whose content goes back needs a file: from this step, or from an earlier one.
-        let mut drafts: BTreeMap<_, _> = fresh.into_iter().map(|one| (one.id, one)).collect();
+        let mut drafts: BTreeMap<_, _> =
+            fresh.into_iter().map(|rewound| (rewound.id, rewound)).collect();
         for item in plan.items.iter().filter(|item| item.rewinds) {
             let stored = || draft(self.context, self.store, warehouse, stored?, item);
             let draft = drafts.remove(&item.id()).or_else(stored).ok_or_else(outdated)?;
@@ -134,7 +141,7 @@ impl Change<'_> {
         // The plan has all that may differ. A draft without a swap says that its table has the
         // content of the moment already, so that table changes only if its name does.
         let swaps: BTreeMap<_, _> =
-            drafts.into_iter().filter_map(|(id, one)| Some((id, one.swap?))).collect();
+            drafts.into_iter().filter_map(|(id, rewound)| Some((id, rewound.swap?))).collect();
         plan.items.retain(|item| item.changes_name() || swaps.contains_key(&item.id()));
         plan.databases.retain(Database::differs);
         let changed = plan.items.len() + plan.databases.len();
@@ -159,7 +166,8 @@ impl Change<'_> {
     /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the tag, if it takes one.
     pub(super) fn keep_before(&mut self, warehouse: u64) -> Result<Option<String>, Refusal> {
         let Stamp { lsn: now, time_us } = self.stamp;
-        let (lsn, ending) = (now - 1, Ending::Undo { warehouse, lsn: now - 1 });
+        let lsn = now - 1;
+        let ending = Ending::Undo { warehouse, lsn };
         if self.retains_undo(warehouse) {
             return Ok(None);
         }
@@ -177,7 +185,9 @@ impl Change<'_> {
     /// Returns whether the retention keeps the moment before this log entry for [`UNDO_US`].
     pub(super) fn retains_undo(&self, warehouse: u64) -> bool {
         let journal = JOURNALS.get(self.store, &warehouse);
-        journal.is_some_and(|it| it.retention_us >= UNDO_US && it.floor.lsn < self.stamp.lsn)
+        journal.is_some_and(|journal| {
+            journal.retention_us >= UNDO_US && journal.floor.lsn < self.stamp.lsn
+        })
     }
 
     /// Checks that the caller can have one more tag for undo. None is dropped to make room, because
@@ -215,7 +225,8 @@ impl Change<'_> {
 
         let key = (warehouse, self.context.caller.name.clone(), name);
         RESTORE_TAGS.put(self.store, &key, &matches!(of, Ending::Undo { .. }));
-        Ok(key.2)
+        let (_, _, name) = key;
+        Ok(name)
     }
 
     /// Records the event of the restore as a whole, after the events of its objects. `positions`

@@ -23,7 +23,11 @@ impl Change<'_> {
     /// Returns the dropped table or view whose file a swap registers under a free name.
     pub(super) fn returning(&self, swap: &Swap) -> Option<(DroppedKey, Dropped)> {
         let Target::New { kind, namespace, .. } = swap.target else { return None };
-        let place = is_registered(&swap.summary).then(|| self.place(namespace))?.ok()?;
+        if !is_registered(&swap.summary) {
+            return None;
+        }
+
+        let place = self.place(namespace).ok()?;
         let owners = owners::overlapping(self.store, Part::Locations, &swap.location, "");
         let dropped = owners.into_iter().filter_map(|id| removal::dropped(self.store, id));
         let same = dropped.filter(|(key, dropped)| {

@@ -140,7 +140,9 @@ impl Change<'_> {
                 let (side, Warehouse { id, name, .. }) = (case.named(), case.warehouse);
                 let object = format!("{name}.{}", dotted(side.levels, Some(side.name)));
                 let on = case.object.securable(*id);
-                verdicts.failed.extend(objection.has_failed.then_some(verdicts.warnings.len()));
+                if objection.has_failed {
+                    verdicts.failed.push(verdicts.warnings.len());
+                }
                 verdicts.warnings.push(Warning { on, object, rule: objection.rule, message });
             }
         }
@@ -443,11 +445,16 @@ pub(super) fn retaining(
     let old = BINDINGS.get(store, name).map(|binding| binding.rule);
     let reply = command(store)?;
     let new = BINDINGS.get(store, name).map(|binding| binding.rule);
-    if let Some(new) = new.as_ref().filter(|rule| new != old && *rule != expression::RULE) {
+    if new != old
+        && let Some(new) = &new
+        && new != expression::RULE
+    {
         quorate_guest::rules::retain(store, new).map_err(|why| {
             Failure::of(errors::OTHER, format!("Commit rule '{name}' cannot use {new}: {why}"))
         })?;
     }
-    old.iter().for_each(|old| bindings::release(store, old));
+    if let Some(old) = &old {
+        bindings::release(store, old);
+    }
     Ok(reply)
 }

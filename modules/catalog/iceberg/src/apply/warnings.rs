@@ -23,20 +23,23 @@ pub(super) fn of(action: &Action) -> Vec<String> {
     match action {
         Action::CreateWarehouse { properties: set, .. }
         | Action::AlterWarehouse { set, .. }
-        | Action::AmendWarehouse { set, .. } => {
-            set.iter().filter_map(|(name, value)| outer(name, value)).take(WARNINGS_MAX).collect()
-        }
+        | Action::AmendWarehouse { set, .. } => set
+            .iter()
+            .filter_map(|(name, value)| of_catalog_property(name, value))
+            .take(WARNINGS_MAX)
+            .collect(),
         Action::CreateNamespace { properties: set, .. } | Action::SetProperties { set, .. } => {
             let place = set.get(LOCATION).filter(|text| !is_folder(text));
             let place =
                 place.map(|_| format!("'{LOCATION}' is no URL: the default location is used"));
-            let doubts = set.iter().filter_map(|(name, value)| inner(name, value));
+            let doubts = set.iter().filter_map(|(name, value)| of_object_property(name, value));
             doubts.chain(place).take(WARNINGS_MAX).collect()
         }
         Action::Commit(swap) => {
             let found = swap.summary.effects.iter().flat_map(|effects| effects.warnings.clone());
             let set = swap.summary.properties.iter();
-            let doubts = set.filter_map(|one| inner(&one.name, one.value.as_deref()?));
+            let doubts =
+                set.filter_map(|change| of_object_property(&change.name, change.value.as_deref()?));
             let removed = swap.summary.carried().into_iter().flat_map(Checked::warnings);
             found.chain(doubts.take(WARNINGS_MAX)).chain(removed).collect()
         }
@@ -45,7 +48,7 @@ pub(super) fn of(action: &Action) -> Vec<String> {
 }
 
 /// Returns the warning for a property of a database, table or view.
-fn inner(name: &str, value: &str) -> Option<String> {
+fn of_object_property(name: &str, value: &str) -> Option<String> {
     misspelt_rule(name, value).or_else(|| Some(Doubt::of(name, value, false)?.warning(name)))
 }
 
@@ -74,7 +77,7 @@ fn misspelt_rule(name: &str, value: &str) -> Option<String> {
 }
 
 /// Returns the warning for a property of a catalog.
-fn outer(key: &str, value: &str) -> Option<String> {
+fn of_catalog_property(key: &str, value: &str) -> Option<String> {
     if let Some(warning) = misspelt_rule(for_tables(key).unwrap_or(key), value) {
         return Some(warning);
     } else if let Some(doubt) = Doubt::of(key, value, true) {
@@ -84,7 +87,7 @@ fn outer(key: &str, value: &str) -> Option<String> {
     let why = match for_tables(key) {
         _ if !is_catalog_property(key) => "docs/reference/sql.md lists the properties of a catalog",
         Some(name) if switches_on(name, value) => "set maintenance, which all tables inherit",
-        name => return inner(name?, value),
+        name => return of_object_property(name?, value),
     };
     let key: String = key.chars().take(NEAR_CHARS_MAX).collect();
     Some(format!("Property '{key}' is kept but has no effect: {why}"))

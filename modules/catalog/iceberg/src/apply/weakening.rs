@@ -54,13 +54,16 @@ impl Change<'_> {
         let rule = [ROWS, NOT_NULL]
             .into_iter()
             .find(|it| it.value_for(&switches, &after.properties).is_some());
-        self.notes.extend(rule.filter(|_| is_shared && changes(METADATA_PATH)).map(|rule| {
-            format!(
+        if let Some(rule) = rule
+            && is_shared
+            && changes(METADATA_PATH)
+        {
+            self.notes.push(format!(
                 "Commit rule {} cannot check the tables that share a {METADATA_PATH} if their \
                  data files lie outside of their own locations. Give each table a path of its own",
                 rule.property
-            )
-        }));
+            ));
+        }
         Ok(())
     }
 }

@@ -47,7 +47,9 @@ pub fn apply(
             (Webhook { generation, ..new }, Reply::done())
         }
         WebhookStep::Drop => {
-            found.filter(|it| manages(&access, it)).ok_or_else(|| unknown(&name))?;
+            if !found.is_some_and(|webhook| manages(&access, &webhook)) {
+                return Err(unknown(&name));
+            }
             WEBHOOKS.delete(store, &name);
             return Ok(Reply::done());
         }
@@ -136,8 +138,10 @@ pub fn manages(access: &Access<'_>, webhook: &Webhook) -> bool {
 
 /// Checks that the caller may read the events of all owners.
 fn check_sender(access: &Access<'_>) -> Result<(), Failure> {
-    let denied = || Failure::of(errors::DENIED, "Access denied; sending needs the role db_admin");
-    access.is_full().then_some(()).ok_or_else(denied)
+    if access.is_full() {
+        return Ok(());
+    }
+    Err(Failure::of(errors::DENIED, "Access denied; sending needs the role db_admin"))
 }
 
 /// Returns the webhook of a lease. A lease counts until the next claim.

@@ -94,7 +94,7 @@ pub fn committed(
         DEFINITIONS.put(store, &id, after);
 
         // The index of guards lets the drop of a database find the tables that forbid drops.
-        if before.into_iter().chain([after]).any(|one| guards::is_guarded(&one.properties)) {
+        if before.into_iter().chain([after]).any(|side| guards::is_guarded(&side.properties)) {
             guards::note(store, (warehouse, &place.namespace.levels, id), Some(&after.properties));
         }
     }
@@ -130,8 +130,8 @@ pub fn committed(
     history::notes::record(store, &object, summary, counts);
 
     // The holds read the expired snapshots before these leave the history.
-    let around = Settings::of(store, &place.warehouse, &place.namespace);
-    let settings = around.with(id, Cow::Borrowed(&after.properties));
+    let inherited = Settings::of(store, &place.warehouse, &place.namespace);
+    let settings = inherited.with(id, Cow::Borrowed(&after.properties));
     let commit_change = CommitChange { new: &object, ..commit_change };
     let ledger = Ledger::record(store, &settings, &commit_change);
     OBJECTS.put(store, &id, &object);
@@ -172,7 +172,7 @@ fn remember(store: &mut dyn WriteStore, now: Stamp, id: u64, effects: &Effects, 
 
     // The digests let the catalog recognise a request that a client repeats.
     recent.requests.extend(effects.request);
-    recent.requests.extend(effects.further().iter().map(|one| one.request));
+    recent.requests.extend(effects.further().iter().map(|companion| companion.request));
     recent.requests.drain(..recent.requests.len().saturating_sub(REQUESTS_MAX));
     if effects.is_repartitioned || is_replaced {
         recent.partitioned_us = now.time_us;
@@ -315,7 +315,9 @@ pub fn superseded(store: &mut dyn WriteStore, key: &DroppedKey, dropped: Dropped
     let id = dropped.object.id;
     DROPPED.put(store, key, &Dropped { purge: false, ..dropped });
     if let Some(mut owner) = OWNERS.get(store, &id) {
-        owner.folders.iter_mut().for_each(|folder| folder.is_checked = false);
+        for folder in &mut owner.folders {
+            folder.is_checked = false;
+        }
         OWNERS.put(store, &id, &owner);
     }
 }
@@ -328,7 +330,8 @@ pub fn erased(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: 
 
 /// Ends the time in which a table or view can be recovered or, after that, be purged.
 pub fn lapsed(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: &Dropped) {
-    if !dropped.purge || !DEFINITIONS.contains(store, &key.3) {
+    let (.., id) = key;
+    if !dropped.purge || !DEFINITIONS.contains(store, &id) {
         return forgotten(store, &key, dropped);
     }
     let (warehouse, Levels(levels), name, id) = key;

@@ -34,8 +34,13 @@ pub struct Overlay<'a> {
 impl Overlay<'_> {
     /// Returns at most `max_rows` rows, and none only at the end of the range.
     pub fn scan(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
-        let (mut page, mut rows) = (self.merged(low, high, reverse, max_rows), max_rows);
-        while let Some(next) = page.next.as_deref().filter(|_| page.pairs.is_empty()) {
+        let mut rows = max_rows;
+        let mut page = self.merged(low, high, reverse, rows);
+
+        // A layer may hide all rows of a page. Larger pages get past such a range in fewer reads.
+        while page.pairs.is_empty()
+            && let Some(next) = page.next.as_deref()
+        {
             rows = PAGE_ROWS_MAX.min(2 * rows);
             let (low, high) = if reverse { (low, next) } else { (next, high) };
             page = self.merged(low, high, reverse, rows);
@@ -43,7 +48,9 @@ impl Overlay<'_> {
 
         let kept = max_rows as usize;
         if page.pairs.len() > kept {
-            page.next = Some(page.pairs[kept - usize::from(reverse)].0.clone());
+            // `next` is an inclusive lower bound, or in reverse an exclusive upper bound.
+            let bound = if reverse { kept - 1 } else { kept };
+            page.next = Some(page.pairs[bound].0.clone());
             page.pairs.truncate(kept);
         }
         page
@@ -52,7 +59,8 @@ impl Overlay<'_> {
     /// Merges a page from below with one of each layer, as far as all of them reach.
     fn merged(&self, low: &[u8], high: &[u8], reverse: bool, max_rows: u32) -> Page {
         let page = (self.below)(low, high, reverse, max_rows);
-        let (mut rows, mut ends) = (BTreeMap::from_iter(page.pairs), Vec::from_iter(page.next));
+        let mut rows = BTreeMap::from_iter(page.pairs);
+        let mut ends = Vec::from_iter(page.next);
 
         for number in self.numbers {
             let [low, high] = [low, high].map(|end| {

@@ -130,7 +130,9 @@ impl Change<'_> {
 
     /// Drops the rest of a dropped database at once, because a branch has no jobs.
     pub(in crate::apply) fn drop_content(&mut self) -> Result<(), Refusal> {
-        (1..DROP_STEPS_MAX).for_each(|_| content::remove(self.store, self.stamp, None));
+        for _ in 1..DROP_STEPS_MAX {
+            content::remove(self.store, self.stamp, None);
+        }
         if DROPPED_PLACES.iter(self.store).next().is_none() {
             return Ok(());
         }

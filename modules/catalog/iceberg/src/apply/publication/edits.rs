@@ -36,13 +36,14 @@ impl Change<'_> {
         mode: Mode,
     ) -> Result<(), Refusal> {
         let verdicts = self.verdicts.get_mut();
-        (verdicts.is_restore, verdicts.is_exempt) = (!verdicts.is_merge, mode == Mode::Unchecked);
+        verdicts.is_restore = !verdicts.is_merge;
+        verdicts.is_exempt = mode == Mode::Unchecked;
 
         let first = parts::begin(self.store);
-        edits.into_iter().try_for_each(|PublicationEdit { heading, portable }| {
-            self.run_deed(warehouse, portable, mode)
-                .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))
-        })?;
+        for PublicationEdit { heading, portable } in edits {
+            self.run_change(warehouse, portable, mode)
+                .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))?;
+        }
 
         // Mark the events as parts, so that a webhook which sends the whole can skip them.
         if mode == Mode::Whole {
@@ -53,7 +54,7 @@ impl Change<'_> {
     }
 
     /// Turns a portable change into an action, checks the action, and runs it.
-    fn run_deed(
+    fn run_change(
         &mut self,
         warehouse: u64,
         portable: PortableChange,

@@ -67,7 +67,7 @@ pub fn granted(
     for lock in Lock::all(store).iter().filter(|lock| [lock.warehouse, ALL].contains(&on.catalog)) {
         let owner = Context { caller: lock.publication(store).caller(), ..context.clone() };
         let access = access_of(&owner, store);
-        if !access.is_full() && access.grantees().any(|one| Some(one) == loser) {
+        if !access.is_full() && access.grantees().any(|grantee| Some(grantee) == loser) {
             let why = given_up("its user has lost a privilege");
             Change::new(context, store, &Observed::default()).give_up(lock, why)?;
         } else if layer::prepared(store, lock, on.object)
@@ -89,25 +89,25 @@ struct Gate<'a> {
 impl Gate<'_> {
     /// Returns whether the action must wait for the end of the lock.
     fn stops(&self, action: &Action) -> bool {
-        let (store, own) = (self.store, self.lock.warehouse);
+        let (store, locked) = (self.store, self.lock.warehouse);
         match action {
             Action::CreateWarehouse { .. }
             | Action::CreateTag { .. }
             | Action::Refuse(_)
             | Action::CountConflict { .. } => false,
             Action::DropTag { warehouse, name } => {
-                *warehouse == own && *name == self.lock.publication(store).tag
+                *warehouse == locked && *name == self.lock.publication(store).tag
             }
             Action::DropWarehouse { warehouse }
             | Action::ForceDropWarehouse { warehouse }
             | Action::AlterWarehouse { warehouse, .. }
-            | Action::AmendWarehouse { warehouse, .. } => warehouse.id == own,
+            | Action::AmendWarehouse { warehouse, .. } => warehouse.id == locked,
             Action::CreateNamespace { warehouse, levels, properties } => {
-                *warehouse == own
+                *warehouse == locked
                     && (properties.contains_key(LOCATION) || self.stops_database(levels))
             }
             Action::Recover { warehouse, .. } | Action::Erase { warehouse, .. } => {
-                *warehouse == own
+                *warehouse == locked
             }
             Action::SetProperties { namespace, .. }
             | Action::DropNamespace { namespace }
@@ -125,7 +125,7 @@ impl Gate<'_> {
             // The gate also sees each change of a small restore.
             Action::Restore(step) | Action::Undo { step, .. } => {
                 let restore = step.first.clone().or_else(|| RESTORES.get(store, &step.number));
-                self.lock.visible.is_some() && restore.is_some_and(|it| it.warehouse == own)
+                self.lock.visible.is_some() && restore.is_some_and(|it| it.warehouse == locked)
             }
             Action::Maintain(step) => match &**step {
                 Step::Order { table, .. } => self.is_object_below(*table, &[]),
@@ -133,8 +133,8 @@ impl Gate<'_> {
                 Step::Pause(_) | Step::Claim(_) | Step::Renew(_) | Step::Finish(..) => false,
             },
             Action::Bind { name, edit } => match **edit {
-                Edit::Create { warehouse, .. } => warehouse == own,
-                _ => BINDINGS.get(store, name).is_some_and(|old| old.warehouse == own),
+                Edit::Create { warehouse, .. } => warehouse == locked,
+                _ => BINDINGS.get(store, name).is_some_and(|old| old.warehouse == locked),
             },
         }
     }
@@ -172,7 +172,10 @@ impl Gate<'_> {
         let ids = owners::at(self.store, Part::Locations, url);
         ids.filter_map(|id| OWNERS.get(self.store, &id)).any(|owner| {
             matches!(owner.holder, Holder::Staged { .. })
-                && owner.folders.iter().any(|one| one.url == url && one.chosen_us.is_none())
+                && owner
+                    .folders
+                    .iter()
+                    .any(|folder| folder.url == url && folder.chosen_us.is_none())
         })
     }
 
@@ -221,8 +224,12 @@ impl Gate<'_> {
 
     /// Returns whether the publication may change a database with these levels, or one around it.
     fn covers_path(&self, levels: &[String]) -> bool {
+        if !is_possible(levels, "") {
+            return false;
+        }
+
         let mut parent = self.lock.warehouse;
-        for name in levels.iter().filter(|_| is_possible(levels, "")) {
+        for name in levels {
             let key = (self.lock.warehouse, parent, name.clone());
             if self.covers(&NAMESPACE_NAMES.stored_key(&key)) {
                 return true;

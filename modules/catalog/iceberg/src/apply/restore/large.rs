@@ -99,10 +99,14 @@ impl Change<'_> {
         lease_us: u64,
     ) -> Result<(), Refusal> {
         let restore = match first {
-            Some(restore) => self.check_room(number).map(|()| restore)?,
+            Some(restore) => {
+                self.check_room(number)?;
+                restore
+            }
             None => running(self.context, self.store, number)?,
         };
-        let (warehouse, levels) = (restore.warehouse, restore.reach.levels().to_vec());
+        let warehouse = restore.warehouse;
+        let levels = restore.reach.levels().to_vec();
 
         // The undo tag is made only when the work is published. Check its room now, so that the
         // work does not fail at its end.
@@ -131,6 +135,7 @@ impl Change<'_> {
         };
 
         let (cursor, tally, before) = Default::default();
+        // By default, the lock stops only writers of rows that have changed since the moment.
         let covers = covers.unwrap_or(Covers::Changed(restore.at.lsn, self.stamp.lsn));
         let large = Large { restore, on, cursor, tally, before };
         let (stepped_us, sequel) = (self.stamp.time_us, Sequel::None);
@@ -168,9 +173,12 @@ impl Change<'_> {
 
     /// Checks that the caller may stop the writers in a catalog or database.
     pub(in crate::apply) fn check_locking(&self, on: Securable) -> Result<(), Refusal> {
-        let message = match self.verdicts.borrow().is_merge {
-            _ if self.may_alter(on) => return Ok(()),
-            true if self.access().may_branch(on.catalog) => return Ok(()),
+        let is_merge = self.verdicts.borrow().is_merge;
+        if self.may_alter(on) || is_merge && self.access().may_branch(on.catalog) {
+            return Ok(());
+        }
+
+        let message = match is_merge {
             true => {
                 "Access denied; a merge of so many objects stops other writers, so you need ALTER \
                  on the catalog, or on a database with all of them, or CREATE BRANCH. Ask an \
@@ -226,23 +234,27 @@ impl Change<'_> {
 
     /// Gives up a restore or merge of any size that is not visible yet.
     fn cancel_restore(&mut self, number: u64, why: Option<Refusal>) -> Result<(), Refusal> {
-        let (lock, caller) = (Lock::of(self.store, number), &self.context.caller);
+        let lock = Lock::of(self.store, number);
+        let caller = &self.context.caller;
         let publication = PUBLICATIONS.get(self.store, &number);
         let lease = PublicationLease::of(self.store, number);
 
         // The record of a publication outlasts its end. Only one that runs, or that could begin
         // again, can be cancelled.
-        let publication =
-            publication.filter(|_| lock.is_some() || lease.sequel == Sequel::Possible);
+        let is_open = lock.is_some() || lease.sequel == Sequel::Possible;
+        let publication = if is_open { publication } else { None };
         let restore = match &publication {
             Some(publication) => Some(Large::of(publication).restore),
             None => RESTORES.get(self.store, &number),
         };
 
         // A caller without the right gets the same answer as for an unknown number.
-        let may_cancel =
-            |it: &Restore| it.user == caller.id || self.may_alter(Securable::catalog(it.warehouse));
-        restore.filter(may_cancel).ok_or_else(|| unknown(number))?;
+        let may_cancel = restore.is_some_and(|restore| {
+            restore.user == caller.id || self.may_alter(Securable::catalog(restore.warehouse))
+        });
+        if !may_cancel {
+            return Err(unknown(number));
+        }
 
         let why = why.unwrap_or_else(|| given_up(&format!("{} has cancelled it", caller.name)));
         let Some(publication) = publication else { return self.forget_restore(number) };

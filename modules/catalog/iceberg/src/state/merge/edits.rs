@@ -14,9 +14,9 @@ use crate::state::restore::plan::parts::RestorePass;
 
 /// Returns the changes of a step. `swap` has the new document, if the step commits one.
 pub fn of(step: &MergeStep, swap: Option<Swap>) -> Vec<PublicationEdit> {
-    let deeds = match &step.subject {
-        MergeSubject::Database(it) => {
-            [of_database(it.on.catalog, it).map(|edit| edit.portable), None]
+    let changes = match &step.subject {
+        MergeSubject::Database(database) => {
+            [of_database(database.on.catalog, database).map(|edit| edit.portable), None]
         }
         MergeSubject::Object(item) => {
             [swap.map(|swap| commit(item, swap)), naming(item, step.at.pass)]
@@ -25,16 +25,20 @@ pub fn of(step: &MergeStep, swap: Option<Swap>) -> Vec<PublicationEdit> {
 
     // If the object takes the name of another one, the rules judge that as one change of the name's
     // table. Otherwise a replacement would get around them.
-    let successor = step.item().filter(|_| step.at.pass == RestorePass::Arrivals);
-    let predecessor = successor.and_then(|item| Some(Box::new(item.predecessor.clone()?.object)));
-    let deeds = deeds.into_iter().flatten().chain(predecessor.map(PortableChange::Compare));
-    deeds.map(|portable| PublicationEdit { heading: step.heading(), portable }).collect()
+    let predecessor = match step.item() {
+        Some(item) if step.at.pass == RestorePass::Arrivals => {
+            item.predecessor.as_ref().map(|placed| Box::new(placed.object.clone()))
+        }
+        _ => None,
+    };
+    let changes = changes.into_iter().flatten().chain(predecessor.map(PortableChange::Compare));
+    changes.map(|portable| PublicationEdit { heading: step.heading(), portable }).collect()
 }
 
 fn commit(item: &ChangedObject, swap: Swap) -> PortableChange {
     // Only a new object inherits the grants and rules of its predecessor. A renamed one has its
     // own.
-    let predecessor = item.predecessor.as_ref().filter(|_| item.base.is_none());
+    let predecessor = if item.base.is_none() { item.predecessor.as_ref() } else { None };
     PortableChange::Merge(Box::new(MergedDocument {
         swap,
         levels: item.placed().levels.clone(),
@@ -45,7 +49,11 @@ fn commit(item: &ChangedObject, swap: Swap) -> PortableChange {
 
 /// Returns the change with which an object of the lake leaves its name, or takes the new one.
 fn naming(item: &ChangedObject, pass: RestorePass) -> Option<PortableChange> {
-    let now = &item.lake.as_ref().filter(|_| item.leaves())?.object;
+    if !item.leaves() {
+        return None;
+    }
+
+    let now = &item.lake.as_ref()?.object;
     let object = Named { id: now.id, namespace: now.namespace, name: now.name.clone() };
     match (pass, &item.fork) {
         (RestorePass::InPlace, None) => {

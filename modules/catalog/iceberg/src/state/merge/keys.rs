@@ -68,14 +68,13 @@ pub fn open(
     let valid_us = minutes * 60_000_000;
     let revoked_us = REVOKED.get(store, &branch.id);
     let end_us = revoked_us.unwrap_or(0).max(branch.used_us) + valid_us;
-    (context.time_us < end_us).then(|| {
-        let end = timestamp_text(end_us);
-        let text = format!(
-            "{start} until about {end} UTC. If you do not trust its writers, merge after that"
-        );
-        OpenKeys {
-            text,
-            are_own: revoked_us.is_none_or(|at_us| at_us + valid_us <= context.time_us),
-        }
-    })
+    if context.time_us >= end_us {
+        return None;
+    }
+
+    let end = timestamp_text(end_us);
+    let text =
+        format!("{start} until about {end} UTC. If you do not trust its writers, merge after that");
+    let are_own = revoked_us.is_none_or(|at_us| at_us + valid_us <= context.time_us);
+    Some(OpenKeys { text, are_own })
 }

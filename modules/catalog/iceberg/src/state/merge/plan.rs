@@ -85,14 +85,15 @@ impl MergePlan {
 
     /// Returns the levels of the innermost database around all changes, if there are changes.
     pub fn reach(&self) -> Option<Vec<String>> {
-        let all = self.steps.iter().flat_map(|step| match &step.subject {
+        let paths = self.steps.iter().flat_map(|step| match &step.subject {
             MergeSubject::Database(database) => vec![&database.levels[..]],
             MergeSubject::Object(item) => {
                 item.lake.iter().chain([item.placed()]).map(|at| &at.levels[..]).collect()
             }
         });
-        let common = all.reduce(|one, other| {
-            &one[..one.iter().zip(other).take_while(|(left, right)| left == right).count()]
+        let common = paths.reduce(|common, path| {
+            let shared = common.iter().zip(path).take_while(|(left, right)| left == right).count();
+            &common[..shared]
         });
         common.map(<[String]>::to_vec)
     }
@@ -149,8 +150,12 @@ impl MergePlan {
             return Err(Refusal::new(Reason::Denied, message));
         }
 
-        let found = self.steps.iter().find_map(|step| Some((step, step.conflict.as_ref()?)));
-        found.map_or(Ok(()), |(step, why)| Err(step.refusal(Reason::Conflict, why)))
+        for step in &self.steps {
+            if let Some(why) = &step.conflict {
+                return Err(step.refusal(Reason::Conflict, why));
+            }
+        }
+        Ok(())
     }
 }
 

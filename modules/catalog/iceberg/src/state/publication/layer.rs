@@ -75,7 +75,7 @@ pub fn write(
     }
 
     let is_undo = key[0] == tag::UNDO;
-    if let Some(lsn) = key.last_chunk_mut().filter(|_| is_undo) {
+    if is_undo && let Some(lsn) = key.last_chunk_mut() {
         *lsn = (PENDING_LSN + number).to_be_bytes();
     }
 
@@ -120,8 +120,12 @@ impl<'a> Layered<'a> {
 impl ReadStore for Layered<'_> {
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
         let may_have = is_layered(key) && key.len() <= LAYERED_BYTES_MAX;
-        let mut numbers = self.numbers.iter().filter(|_| may_have);
-        let own = numbers.find_map(|number| LAYERS.get(self.base, &(*number, Tail(key.to_vec()))));
+        let own = if may_have {
+            let read = |number: &u64| LAYERS.get(self.base, &(*number, Tail(key.to_vec())));
+            self.numbers.iter().find_map(read)
+        } else {
+            None
+        };
         let value = own.unwrap_or_else(|| self.base.get(key));
         self.count(value.as_ref().map_or(0, Vec::len));
         value

@@ -83,11 +83,11 @@ fn way_back(
         if !name.contains('.') {
             return true;
         }
-        let mut all = meanings(&past, catalog.id, &name).take(1).collect::<Vec<_>>();
-        if all.is_empty() {
-            all.extend(meanings(store, catalog.id, &name));
+        let mut candidates = meanings(&past, catalog.id, &name).take(1).collect::<Vec<_>>();
+        if candidates.is_empty() {
+            candidates.extend(meanings(store, catalog.id, &name));
         }
-        matches!(&all[..], [one] if one.levels == levels)
+        matches!(&candidates[..], [only] if only.levels == levels)
     };
 
     if let Some((levels, _)) = targets.iter().find(|(levels, _)| !is_meant(levels)) {
@@ -104,7 +104,7 @@ fn way_back(
     let (generation, lsn) = position(&before).expect("the catalog has written this position");
     let is_wide = matches!(targets[..], [(_, None)]);
     let [before, tag, mut undo] = statements(&catalog.name, targets, (before, tag));
-    if let Some(undo) = undo.as_mut().filter(|_| is_wide) {
+    if is_wide && let Some(undo) = undo.as_mut() {
         *undo += &format!(" {ONLY_UNTIL} '{generation}:{}'", lsn + 1);
     }
     [before, tag, undo]
@@ -141,7 +141,7 @@ type RestoredName<'a> = (&'a [String], Option<&'a str>);
 /// Returns what must be restored to undo a restore. A table is named as it was before.
 fn targets<'a>(reach: &'a Reach, items: &'a [Item]) -> Vec<RestoredName<'a>> {
     let table = |item: &'a Item| {
-        let then = item.then.as_ref().filter(|_| item.is_dropped);
+        let then = if item.is_dropped { item.then.as_ref() } else { None };
         let Placed { object, levels } = then.unwrap_or(&item.now);
         (&levels[..], Some(&*object.name))
     };
@@ -169,7 +169,9 @@ pub fn with_warnings(reply: Reply, mut warnings: Vec<String>) -> Reply {
 /// Keeps the first warnings and cuts long ones. Returns the number of the others.
 pub(crate) fn cut(warnings: &mut Vec<String>) -> u64 {
     let left_out = warnings.drain(warnings.len().min(WARNINGS_MAX)..).count();
-    warnings.iter_mut().for_each(|text| *text = text.chars().take(WARNING_CHARS_MAX).collect());
+    for text in warnings {
+        *text = text.chars().take(WARNING_CHARS_MAX).collect();
+    }
     left_out as u64
 }
 

@@ -30,7 +30,8 @@ pub fn ids(past: &Past<'_>, top: &[String]) -> Option<BTreeSet<u64>> {
 }
 
 fn in_changes(past: &Past<'_>) -> Option<BTreeSet<u64>> {
-    let (mut ids, mut cursor) = (BTreeSet::new(), None::<Vec<u8>>);
+    let mut ids = BTreeSet::new();
+    let mut cursor: Option<Vec<u8>> = None;
     for _ in 0..PAGES_MAX {
         let part = moments::changed(past, cursor.as_deref());
         ids.extend(part.namespaces.into_iter().chain(part.objects));
@@ -44,15 +45,23 @@ fn in_changes(past: &Past<'_>) -> Option<BTreeSet<u64>> {
 
 /// Jumps from object to object, however many rows each has. Also finds those of other catalogs.
 fn with_undo_rows(past: &Past<'_>) -> Option<BTreeSet<u64>> {
-    let (mut ids, mut scans) = (BTreeSet::new(), 0..SCANS_MAX);
+    let mut ids = BTreeSet::new();
+    let mut scans_left = 0..SCANS_MAX;
     for tag in [tag::NAMESPACES, tag::LAKE_OBJECTS] {
         let end = UNDO.stored_key(&Tail(vec![tag + 1]));
         let mut from = UNDO.stored_key(&Tail(vec![tag]));
         while let Some((stored, _)) = past.present.scan(&from, &end, false, 1).pairs.pop() {
-            scans.next()?;
+            scans_left.next()?;
             let (key, lsn) = undo::split(&stored)?;
-            ids.extend((lsn > past.lsn).then(|| undo::id_in(key)));
-            let next = if lsn > past.lsn { u64::MAX } else { past.lsn + 1 };
+
+            // One row after the moment proves a change, so skip the object's other rows. After an
+            // earlier row, jump to the object's first row after the moment.
+            let next = if lsn > past.lsn {
+                ids.insert(undo::id_in(key));
+                u64::MAX
+            } else {
+                past.lsn + 1
+            };
             from = UNDO.stored_key(&undo::key(key, next));
         }
     }

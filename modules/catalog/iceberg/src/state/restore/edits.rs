@@ -14,7 +14,8 @@ use crate::state::publication::{PortableChange, PublicationEdit};
 /// Returns all changes, in an order in which each finds its name and its folder free.
 pub fn all(plan: &Plan, mut swaps: BTreeMap<u64, Swap>) -> Vec<PublicationEdit> {
     // Databases come first, because the tables that return need them.
-    let (kept, gone): (Vec<_>, Vec<_>) = plan.databases.iter().partition(|it| it.wanted.is_some());
+    let (kept, gone): (Vec<_>, Vec<_>) =
+        plan.databases.iter().partition(|database| database.wanted.is_some());
     let of_database = |database| of_database(plan.warehouse, database);
     let mut edits: Vec<_> = kept.into_iter().filter_map(of_database).collect();
 
@@ -59,7 +60,7 @@ pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<PublicationEdit> {
 
 /// Returns the changes that give an object the name of the moment, and a dropped one its content.
 pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<PublicationEdit> {
-    let then = item.then.as_ref().filter(|_| item.changes_name());
+    let then = if item.changes_name() { item.then.as_ref() } else { None };
     let enters = then.map(|Placed { object, levels }| {
         let (namespace, name) = (object.namespace, object.name.clone());
         let from = (item.now.levels.clone(), item.now.object.name.clone());
@@ -73,8 +74,8 @@ pub fn arrival(warehouse: u64, item: &Item, swap: Option<Swap>) -> Vec<Publicati
 }
 
 /// Makes edits of the changes, with the heading that names the object in a refusal.
-fn headed(item: &Item, deeds: [Option<PortableChange>; 2]) -> Vec<PublicationEdit> {
-    deeds
+fn headed(item: &Item, changes: [Option<PortableChange>; 2]) -> Vec<PublicationEdit> {
+    changes
         .into_iter()
         .flatten()
         .map(|portable| PublicationEdit { heading: item.heading(), portable })

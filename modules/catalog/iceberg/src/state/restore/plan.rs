@@ -196,7 +196,8 @@ impl Plan {
         // nor recoverable, so no plan can be made for them.
         let levels = restore.reach.levels();
         let overlaps = |other: &[String]| other.starts_with(levels) || levels.starts_with(other);
-        let mut places = DROPPED_PLACES.iter(store).filter(|(_, one)| one.warehouse == warehouse);
+        let mut places =
+            DROPPED_PLACES.iter(store).filter(|(_, place)| place.warehouse == warehouse);
         if places.any(|(_, place)| overlaps(&place.levels)) {
             let message = "Cannot restore yet: the tables of a dropped database are still being \
                            dropped one by one. Try again in a few seconds";
@@ -215,14 +216,14 @@ impl Plan {
         names.retain(|levels| until.is_none() || sides.covers_database(covers, levels));
 
         // The databases around something that comes back are brought back, but not changed.
-        let mut around = BTreeSet::new();
+        let mut missing_parents = BTreeSet::new();
         let kept = names.iter().filter(|levels| sides.then_database(levels).is_some());
         let namespaces = items.iter().filter_map(|item| Some(&item.then.as_ref()?.levels));
         for levels in namespaces.chain(kept).collect::<BTreeSet<_>>() {
-            around.extend((1..=levels.len()).map(|end| levels[..end].to_vec()));
+            missing_parents.extend((1..=levels.len()).map(|end| levels[..end].to_vec()));
         }
-        around.retain(|levels| keys::namespace_id(store, warehouse, levels).is_none());
-        names.append(&mut around);
+        missing_parents.retain(|levels| keys::namespace_id(store, warehouse, levels).is_none());
+        names.append(&mut missing_parents);
 
         let databases = names.into_iter().filter_map(|levels| sides.database(levels)).collect();
         let is_below = matches!(restore.reach, Reach::Below(_));
@@ -300,10 +301,10 @@ impl Plan {
             return Err(Refusal::new(Reason::Denied, message));
         }
 
-        if let Some((item, why)) =
-            self.items.iter().find_map(|it| Some((it, it.obstacle.as_ref()?)))
-        {
-            return Err(item.refusal(Reason::Argument, why));
+        for item in &self.items {
+            if let Some(why) = &item.obstacle {
+                return Err(item.refusal(Reason::Argument, why));
+            }
         }
 
         let databases = self.databases.iter().filter(|database| database.differs()).count();
@@ -329,10 +330,11 @@ impl RestoreSides<'_> {
         let erased = ERASED.scan_prefix(self.now, &self.warehouse).take(ERASED_MAX);
         let erased = erased.filter(|(_, lsn)| self.past.lsn < *lsn);
         let erased = erased.filter_map(|((_, id), _)| Placed::live(self.now, self.warehouse, id));
-        let left = UNREGISTERED.iter(self.now).take(ERASED_MAX);
-        let left = left.filter_map(|(id, _)| Placed::live(self.past, self.warehouse, id));
-        let left = left.map(|table| (table.clone(), self.way_back(&table)));
-        let all = erased.map(|table| (table, WAS_ERASED.to_owned())).chain(left);
+        let unregistered = UNREGISTERED.iter(self.now).take(ERASED_MAX);
+        let unregistered =
+            unregistered.filter_map(|(id, _)| Placed::live(self.past, self.warehouse, id));
+        let unregistered = unregistered.map(|table| (table.clone(), self.way_back(&table)));
+        let all = erased.map(|table| (table, WAS_ERASED.to_owned())).chain(unregistered);
         all.filter(|(table, _)| table.levels.starts_with(top)).collect()
     }
 
@@ -351,14 +353,20 @@ impl RestoreSides<'_> {
             let last = now.clone().or_else(|| self.past.last_of_dropped(then.id));
             let last = last.as_ref().unwrap_or(&then);
             let mut wanted = restored(&last.properties, &then.properties, &mut warnings);
-            if let Some(url) = self.taken_folder(last).filter(|_| now.is_none()) {
+            if let Some(url) = self.taken_folder(last)
+                && now.is_none()
+            {
                 warnings.push(format!("it gets a default location, because {url} is taken"));
                 wanted.remove(LOCATION);
             }
             wanted
         });
-        let dropped = now.as_ref().filter(|_| wanted.is_none());
-        warnings.extend(dropped.and_then(|it| lost::with_database(self.now, it)));
+
+        if wanted.is_none()
+            && let Some(dropped) = &now
+        {
+            warnings.extend(lost::with_database(self.now, dropped));
+        }
 
         let database = Database { levels, now, wanted, on, warnings };
         (database.differs() || !database.warnings.is_empty()).then_some(database)
@@ -408,7 +416,7 @@ impl RestoreSides<'_> {
 
         let id = self.new_id(id).unwrap_or(id);
         let is_away = UNREGISTERED.contains(self.now, &id) || !DEFINITIONS.contains(self.now, &id);
-        if let Some(then) = self.then(id).filter(|_| is_away) {
+        if is_away && let Some(then) = self.then(id) {
             let message = format!("Cannot restore table {}: {}", then.name(), self.way_back(&then));
             return Err(Refusal::new(Reason::Argument, message));
         }

@@ -39,7 +39,12 @@ impl MergeSides<'_> {
         let mut database = Database { levels, now, wanted: None, on, warnings: Vec::new() };
 
         if pass == RestorePass::Drops {
-            let now = database.now.as_ref().filter(|_| find(self.fork).is_none())?;
+            let now = database.now.as_ref()?;
+            if find(self.fork).is_some() {
+                return None;
+            }
+
+            // The drop must not take along what the lake has changed or added since the base.
             let why = "the branch has dropped it, and main has changed it or added to it. Create \
                        it again on the branch";
             let conflict = (*now != own || !self.is_emptied(now)).then(|| why.to_owned());
@@ -62,16 +67,14 @@ impl MergeSides<'_> {
     pub(super) fn check_parent_database(&self, levels: &[String]) -> Result<(), String> {
         let has =
             |store, levels| keys::namespace_id(store, self.branch.warehouse, levels).is_some();
-        let mut around = (1..=levels.len()).map(|end| &levels[..end]);
-        around.find(|levels| !has(self.lake, levels) && has(self.base, levels)).map_or(
-            Ok(()),
-            |at| {
-                Err(format!(
-                    "main has dropped database {}. Create it there again",
-                    dotted(at, None)
-                ))
-            },
-        )
+        for end in 1..=levels.len() {
+            let ancestor = &levels[..end];
+            if !has(self.lake, ancestor) && has(self.base, ancestor) {
+                let name = dotted(ancestor, None);
+                return Err(format!("main has dropped database {name}. Create it there again"));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the lake's rule properties (*switches*) for a database. If the lake lacks the
@@ -104,8 +107,9 @@ impl MergeSides<'_> {
             let (old, new) = (base.get(name), fork.get(name));
 
             // A location that belongs to the branch means nothing in the lake.
-            let is_own = name == LOCATION && !new.is_some_and(|url| self.branch.is_of_lake(url));
-            if new == old || new == wanted.get(name) || is_own {
+            let is_branch_location =
+                name == LOCATION && !new.is_some_and(|url| self.branch.is_of_lake(url));
+            if new == old || new == wanted.get(name) || is_branch_location {
                 continue;
             }
 
@@ -128,10 +132,15 @@ impl MergeSides<'_> {
 
     /// Returns whether a property of a new database is a rule that allows no more than the lake.
     fn tightens(&self, levels: &[String], name: &str, value: Option<&String>) -> bool {
-        let warehouse = WAREHOUSES.get(self.lake, &self.branch.warehouse);
-        warehouse.filter(|_| name.starts_with(rules::PREFIX)).is_some_and(|warehouse| {
-            let (switches, none) = (self.switches(&warehouse, levels), Properties::new());
-            !rules::is_weaker(name, value.map(String::as_str), switches.value(&none, name))
-        })
+        if !name.starts_with(rules::PREFIX) {
+            return false;
+        }
+        let Some(warehouse) = WAREHOUSES.get(self.lake, &self.branch.warehouse) else {
+            return false;
+        };
+
+        let switches = self.switches(&warehouse, levels);
+        let none = Properties::new();
+        !rules::is_weaker(name, value.map(String::as_str), switches.value(&none, name))
     }
 }

@@ -49,7 +49,7 @@ pub struct ChangedObject {
 impl ChangedObject {
     /// Returns the object under the name that it has after the merge, or else under its last name.
     pub fn placed(&self) -> &Placed {
-        let moved = self.fork.as_ref().filter(|_| self.arrives);
+        let moved = if self.arrives { self.fork.as_ref() } else { None };
         moved.or(self.lake.as_ref()).or(self.base.as_ref()).expect("a new object arrives")
     }
 
@@ -143,11 +143,13 @@ impl MergeSides<'_> {
         if item.base.is_some() {
             // The location is `<table>/<incarnation>`, so its parent contains those of all
             // incarnations.
-            return Vec::from_iter(table.location.rsplit_once('/').map(|(all, _)| all.to_owned()));
+            return Vec::from_iter(
+                table.location.rsplit_once('/').map(|(parent, _)| parent.to_owned()),
+            );
         }
         let owned = OWNERS.get(self.fork, &table.id).into_iter().flat_map(|owner| owner.folders);
-        let others = owned.filter(|one| !one.is_path() && one.url != table.location);
-        others.map(|one| one.url).chain([table.location.clone()]).collect()
+        let others = owned.filter(|folder| !folder.is_path() && folder.url != table.location);
+        others.map(|folder| folder.url).chain([table.location.clone()]).collect()
     }
 
     /// Returns the reason why the lake's change of an object excludes that of the branch.
@@ -210,7 +212,11 @@ impl MergeSides<'_> {
         item.predecessor.clone_from(&holder.lake);
 
         // A replaced table counts as its successor, so the successor reports its conflict.
-        self.conflict(&holder).filter(|_| item.replaces).map_or(Ok(()), Err)?;
+        if let Some(why) = self.conflict(&holder)
+            && item.replaces
+        {
+            return Err(why);
+        }
 
         // The holder was only renamed, but readers of the name would lose the lake's later changes.
         if let (Some(base), Some(lake), Some(_)) = (&holder.base, &holder.lake, &holder.fork)

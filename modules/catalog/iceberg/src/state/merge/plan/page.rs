@@ -38,13 +38,17 @@ impl MergePlanPage {
             };
 
             let ancestors = (1..=levels.len()).map(|end| &levels[..end]);
-            let ancestors =
-                ancestors.filter_map(|it| keys::namespace_id(fork, branch.warehouse, it));
+            let ancestors = ancestors
+                .filter_map(|ancestor| keys::namespace_id(fork, branch.warehouse, ancestor));
             needed.extend(ancestors.map(|id| (RestorePass::Databases, id)));
-            if let Some(item) = step.item().filter(|_| step.at.pass == RestorePass::Arrivals) {
+
+            if let Some(item) = step.item()
+                && step.at.pass == RestorePass::Arrivals
+            {
+                // The object must leave its old name first, and its predecessor the new one.
                 own.extend(step.at.after.map(|id| (RestorePass::InPlace, id)));
                 let holder =
-                    item.predecessor.as_ref().map(|it| (RestorePass::InPlace, it.object.id));
+                    item.predecessor.as_ref().map(|at| (RestorePass::InPlace, at.object.id));
                 if item.replaces { own.extend(holder) } else { needed.extend(holder) }
             }
         }
@@ -53,13 +57,16 @@ impl MergePlanPage {
         plan.steps.extend(own.into_iter().filter_map(step));
 
         // The drops of databases keep their order, from the highest id down.
-        plan.steps.sort_by_key(|it| {
-            (it.at.pass, it.at.after.filter(|_| it.at.pass != RestorePass::Drops))
+        plan.steps.sort_by_key(|step| {
+            let id = if step.at.pass == RestorePass::Drops { None } else { step.at.after };
+            (step.at.pass, id)
         });
 
         // A step of this page must not run a second time as ground.
-        for Cursor { pass, after } in plan.steps.iter().map(|it| it.at) {
-            after.iter().for_each(|id| _ = needed.remove(&(pass, *id)));
+        for Cursor { pass, after } in plan.steps.iter().map(|step| step.at) {
+            if let Some(id) = after {
+                needed.remove(&(pass, id));
+            }
         }
         Self { ground: needed.into_iter().filter_map(step).collect(), plan }
     }

@@ -28,8 +28,11 @@ impl RestoreSides<'_> {
     /// Returns the present id of a forgotten table of the moment, if it was registered under a new
     /// id.
     pub(super) fn new_id(&self, id: u64) -> Option<u64> {
-        let forgotten = (!DEFINITIONS.contains(self.now, &id)).then_some(id);
-        let then = Placed::live(self.past, self.warehouse, forgotten?)?;
+        if DEFINITIONS.contains(self.now, &id) {
+            return None;
+        }
+
+        let then = Placed::live(self.past, self.warehouse, id)?;
         owners::at(self.now, Part::Locations, &then.object.location).find(|other| {
             DEFINITIONS.contains(self.now, other)
                 && self.then(*other).is_some_and(|it| it.object.id == id)
@@ -90,7 +93,7 @@ impl RestoreSides<'_> {
             // A table that was created again under the same name may have taken over the folder.
             let folders = OWNERS.get(self.now, &item.id()).into_iter().flat_map(|it| it.folders);
             let mut shared =
-                folders.filter(|one| !one.is_path() && !one.is_checked).map(|it| it.url);
+                folders.filter(|folder| !folder.is_path() && !folder.is_checked).map(|it| it.url);
             let stays =
                 |id: &u64| Placed::live(self.now, self.warehouse, *id).is_some() && !goes(*id);
             let url = shared.find(|url| {

@@ -95,7 +95,8 @@ impl Plan {
         let sides = RestoreSides { now: store, past: &past, warehouse };
         let erased = if cursor == Cursor::default() { sides.erased(top) } else { Vec::new() };
         let mut plan = Self { warehouse, databases: Vec::new(), items: Vec::new(), erased };
-        let (mut bytes, is_survey) = (0, cursor.pass == RestorePass::Survey);
+        let is_survey = cursor.pass == RestorePass::Survey;
+        let mut bytes = 0;
 
         for _ in 0..VISITED_MAX {
             let Some(id) = cursor.next_id(store) else {
@@ -105,8 +106,11 @@ impl Plan {
             cursor.after = Some(id);
 
             if matches!(cursor.pass, RestorePass::Databases | RestorePass::Drops) {
-                let is_covered = |_: &Database| covers.row(store, &NAMESPACES.stored_key(&id));
-                plan.databases.extend(sides.database_in(cursor.pass, top, id).filter(is_covered));
+                if let Some(database) = sides.database_in(cursor.pass, top, id)
+                    && covers.row(store, &NAMESPACES.stored_key(&id))
+                {
+                    plan.databases.push(database);
+                }
             } else if let Some(item) = sides.item_in(cursor.pass, top, id)
                 && covers.row(store, &OBJECTS.stored_key(&id))
             {

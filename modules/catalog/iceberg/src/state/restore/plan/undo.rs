@@ -42,8 +42,10 @@ impl RestoreSides<'_> {
         }
 
         // A database cannot be dropped while it contains something that the undo keeps.
-        for database in plan.databases.iter_mut().filter(|it| it.wanted.is_none()) {
-            if let Some(now) = database.now.as_ref().filter(|it| self.has_later(covers, it.id)) {
+        for database in plan.databases.iter_mut().filter(|found| found.wanted.is_none()) {
+            if let Some(now) =
+                database.now.as_ref().filter(|found| self.has_later(covers, found.id))
+            {
                 database.wanted = Some(now.properties.clone());
                 database.warnings = vec![STAYS.to_owned()];
             }
@@ -59,9 +61,9 @@ impl RestoreSides<'_> {
             if rows.chain([NAMESPACES.stored_key(&id)]).any(|key| !covers.row(self.now, &key)) {
                 return true;
             }
-            waiting.extend(
-                NAMESPACE_NAMES.scan_prefix(self.now, &(self.warehouse, id)).map(|it| it.1),
-            );
+
+            let nested = NAMESPACE_NAMES.scan_prefix(self.now, &(self.warehouse, id));
+            waiting.extend(nested.map(|(_, child)| child));
         }
         false
     }
