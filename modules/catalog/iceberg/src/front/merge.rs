@@ -1,4 +1,10 @@
-//! The statements of a merge. Chooses between one command and a publication.
+//! Parses and evaluates `MERGE BRANCH`, `EXPLAIN MERGE BRANCH`, `RESUME MERGE` and `CANCEL MERGE`.
+//! The module's router offers SQL texts to [`evaluate`], and `prepare/merge.rs` makes the commands.
+//!
+//! A *small* merge is one command. A *large* merge is a *publication* (an atomic publish): it locks
+//! the catalog, prepares its changes in many commands, and shows them all at one LSN. Each of its
+//! steps names `RESUME MERGE <number>` as the *follow-up*, the statement that the host runs next.
+//! Large restores take the same steps, so `restore/large.rs` drives both.
 
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
@@ -24,7 +30,9 @@ mod explain;
 
 /// The evaluation of a statement.
 pub enum MergeEvaluation {
+    /// An answer, a read, or the one command of a small merge.
     Small(Box<Evaluation<SmallMerge>>),
+    /// A step of a publication.
     Large(Box<Evaluation<LargeStep>>),
 }
 
@@ -47,10 +55,13 @@ pub fn evaluate(
     text: &str,
 ) -> Result<Option<MergeEvaluation>, Failure> {
     let (scope, mut tokens) = (&Scope::of(statement), Tokens::new(text));
+
     let resumes = tokens.accept("RESUME MERGE");
     if resumes || tokens.accept("CANCEL MERGE") {
         let (number, is_alone) = (tokens.number()?, resumes && tokens.accept("ALONE"));
         tokens.end()?;
+
+        // A merge whose lock has lapsed goes on under a new number.
         let number = latest(scope.store, number);
         let merge = MERGES.get(scope.store, &number).ok_or_else(|| unknown(number))?;
         let cancel = LargeStep { number, stage: Stage::Cancel(None) };
@@ -59,6 +70,7 @@ pub fn evaluate(
             false => Evaluation::Write(tried(scope, None, cancel)?),
         }))));
     }
+
     let explains = tokens.accept("EXPLAIN MERGE BRANCH");
     if !explains && !tokens.accept("MERGE BRANCH") {
         return Ok(None);
@@ -69,9 +81,11 @@ pub fn evaluate(
     let wanted = WantedBranch::parse(name, &mut tokens)?;
     let progress = explains.then(|| ExplainProgress::parse(&mut tokens)).transpose()?;
     tokens.end()?;
+
     let warehouse = &Lake::open(statement, &catalog)?.warehouse;
     scope.access().check_seen(Securable::catalog(warehouse.id), &catalog)?;
     let branch = &wanted.existing(scope.store, warehouse)?;
+
     let merger = Merger { scope, warehouse, branch, with_appends };
     let Some(progress) = progress else { return Ok(Some(choose(&merger, &wanted)?)) };
     wanted.check(branch.state())?;
@@ -87,8 +101,10 @@ fn unknown(number: u64) -> Refusal {
 fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation, Refusal> {
     let Merger { scope, warehouse, branch, with_appends } = *merger;
     check_right(&scope.access(), branch)?;
+
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
         // A client that has lost its connection knows no number, and sends its statement again.
+        // That statement resumes the running merge.
         let is_own = lock.publication(scope.store).caller().id == scope.context.caller.id;
         let same = MERGES.get(scope.store, &lock.number).filter(|running| {
             is_own && running.name == branch.name && running.with_appends == with_appends
@@ -105,7 +121,11 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
             return Err(lock.refusal());
         }
     }
+
     wanted.check(branch.state())?;
+
+    // Try one command first. If that is too large, `levels` names the innermost database around all
+    // changes.
     let mut levels = Vec::new();
     if let Some(mut plan) = MergePlan::whole(scope.store, branch) {
         plan.check(&scope.access(), branch)?;
@@ -114,6 +134,7 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
             result => return result.map(Box::new).map(MergeEvaluation::Small),
         }
     }
+
     let number = scope.context.lsn;
     let stage = Stage::BeginMerge { merge: Merge::of(branch, with_appends), levels };
     let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;

@@ -1,4 +1,9 @@
-//! Many writers on one table.
+//! The parts of a commit that protect a table with many writers. `commit.rs` makes an [`Appends`]
+//! for each commit to a table, and calls it in its stages `admit`, `rebase` and `check`.
+//!
+//! A commit has *lost a race* if another one has moved the branch since its writer loaded the
+//! table. A table's *turn* is its advisory lock. A *clean* is a cleanup of unused files, and
+//! *merging* here means rebasing, as in the name of the table property.
 //!
 //! - [`check`] refuses an append whose manifest list provably lacks rows.
 //! - [`missing`] refuses a snapshot whose list a clean may have deleted.
@@ -67,8 +72,11 @@ pub struct Appends<'a> {
     object: &'a Object,
     company: &'a Company<'a>,
     counts: Counts,
+    /// True if appends are checked for lost rows.
     is_checking: bool,
+    /// True if appends are rebased.
     is_merging: bool,
+    /// True if the table's maintenance is on.
     is_maintained: bool,
 }
 
@@ -109,6 +117,7 @@ impl<'a> Appends<'a> {
         let namespace = NAMESPACES.get(store, &object.namespace).expect("a table has a namespace");
         let around = Settings::of(store, warehouse, &namespace);
         let settings = around.table(store, object.id);
+
         let is_checking = settings.is_true(CHECK_APPENDS).unwrap_or(true);
         let (is_merging, is_maintained) = (is_merging(&settings), settings.is_on(store));
         let counts = COUNTS.get(store, &object.id).unwrap_or_default();
@@ -168,6 +177,7 @@ impl<'a> Appends<'a> {
         SNAPSHOTS.contains(self.scope.store, &(self.object.history.0, snapshot))
     }
 
+    /// Returns a reader for at most `count` files of the table, with `bytes` bytes together.
     fn files(&self, count: usize, bytes: u64) -> Files<'a> {
         Files::new(self.scope, self.object, count, bytes)
     }

@@ -1,4 +1,9 @@
-//! The parts in which a commit on a branch differs from a commit in the lake.
+//! The steps in which a commit on a branch differs from a commit in the main catalog (the *lake*).
+//!
+//! A table on a branch shares its older files with the lake, and engines delete files without
+//! asking the catalog. So [`fence`] refuses each commit after which an engine could delete those
+//! files. A *fork* is the table on the branch once it has had a commit there. An *incarnation* is
+//! the branch from one merge to the next, and has its own locations.
 
 use std::borrow::Cow;
 
@@ -46,22 +51,28 @@ impl<'a> Scope<'a> {
         let added = commit.valid_snapshots();
         let is_known = |id| SNAPSHOTS.contains(self.store, &(table.history.0, id));
         let is_earlier = |list: &String| !list.contains(&branch.incarnation);
+
+        // The location of a manifest list tells in which incarnation its writer has worked.
         let list = added.first().and_then(|(_, list)| list.as_deref());
         let incarnation =
             list.and_then(|it| incarnation_of(&branch.name, it)).filter(|it| *it != branch.number);
-        // A replay gives the rows another snapshot, so only the incarnation of the commit can tell.
+
+        // A rebase in the merge has given the rows another snapshot id. Only the requests that the
+        // earlier incarnation has recorded can show that.
         let requests = incarnation.and_then(|number| layer::requests(self.store, number, table.id));
         if requests.is_some_and(|all| all.contains(&commit.fingerprint(self.context.caller.id))) {
             return true;
         }
+
+        // Otherwise the merge has kept the ids, so the table's history has them.
         branch.previous.or(incarnation).is_some()
             && !added.is_empty()
             && added.iter().all(|(one, list)| list.iter().any(is_earlier) && is_known(one.id))
     }
 }
 
-/// Checks that engines can delete no file of the lake after a commit on a branch. The first
-/// document of a fork must not even name its predecessor.
+/// Checks that engines can delete no file of the lake after a commit on a branch. Also empties the
+/// metadata log of a fork's first document, from which an engine could delete the lake's file.
 pub(super) fn fence<'m>(
     (branch, object): (&Branch, &Object),
     old: &Metadata<'m>,
@@ -75,11 +86,13 @@ pub(super) fn fence<'m>(
         );
         return Err(Refusal::new(Reason::Argument, message));
     }
+
     check_properties(object.kind, new.properties())?;
     let (Metadata::Table(old), Metadata::Table(new)) = (old, new) else { return Ok(()) };
     if new.lacks_parts_of(old) {
         return Err(no_removal(object));
     }
+
     if !branch.has_written(object) {
         new.clear_metadata_log();
     }

@@ -1,16 +1,22 @@
-//! Commits: changes of existing tables and views.
+//! Prepares a commit: turns a client's updates to an existing table or view into the next metadata
+//! file (*document*), and the *swap* that points the catalog at that file.
+//!
+//! The REST routes and SQL's `ALTER TABLE` call [`Scope::prepare_commit`]. The call changes
+//! nothing. If it lacks a file, it returns [`Prepared::Read`], and the host calls it again.
 //!
 //! Each stage is a method of [`Committing`]. It goes on, or says with a [`CommitStop`] why not.
 //!
-//! 1. `admit` decides what the state alone can: privileges, repetitions, lost races, the turn.
-//! 2. `on_thin`, or else `on_whole`, reads the [`SourceMetadata`] on which the further stages work.
-//! 3. `rebase` may replace the commit by one that stands for several appends.
-//! 4. `change` checks the requirements and applies the updates.
-//! 5. `check` looks at the manifest lists of new snapshots, and `check_rows` at their manifests.
-//!    On a branch, `copy_deletes` takes delete files out of the lake's folders.
-//! 6. `keep` takes back what moments and backups need, if the client will notice that.
-//! 7. `write` makes the document and the command. Only a `write` that succeeds asks the host to
-//!    splice or delete a file, so the stages from 3 on can run again.
+//! - `admit` decides what needs no metadata: privileges, repeated requests, lost races, and the
+//!   table's *turn* (its advisory lock).
+//! - `on_thin`, or else `on_whole`, reads the [`SourceMetadata`]. A *thin* table is parsed without
+//!   its *cold* items, such as old snapshots, which is faster for a long history.
+//! - `rebase` may replace the commit by one that stands for several appends.
+//! - `change` checks the requirements and applies the updates.
+//! - `check` looks at the manifest lists of new snapshots, and `check_rows` at their manifests. On
+//!   a branch, `copy_deletes` takes delete files out of the main catalog's locations.
+//! - `keep` puts back the removed snapshots that points in time and backups need.
+//! - `write` makes the document and the swap. Only a `write` that succeeds asks the host to splice
+//!   or delete a file, so the stages from `rebase` on can run again.
 
 use std::collections::BTreeSet;
 
@@ -118,7 +124,8 @@ impl Scope<'_> {
         self.commit_with(kind, name, commit, &mut self.random(), company)
     }
 
-    /// Works as [`commit`](Self::commit). The commits of a transaction share `random`.
+    /// Works as [`prepare_commit`](Self::prepare_commit). The commits of a transaction share
+    /// `random`, so that each draws other values.
     pub(super) fn commit_with(
         &self,
         kind: Kind,
@@ -131,17 +138,20 @@ impl Scope<'_> {
             let place = self.place_for(Some(kind.creation()), warehouse, levels)?;
             return self.end_staging(&place, name, commit, random, company);
         }
+
         let object = &self.object(kind, warehouse, levels, name)?;
         let mut warehouse = self.warehouse(warehouse)?;
         let branch = branches::of(self.store, &warehouse);
         // A fork lies outside of the folder that a branch shows as its warehouse.
         branch.iter().for_each(|branch| warehouse.location.clone_from(&branch.warehouse_location));
         let (warehouse, branch) = (&warehouse, branch.as_ref());
+
         let table = (kind == Kind::Table).then(|| Appends::of(self, (warehouse, object), company));
         let appends = table.as_ref();
         let (scope, request) = (self, commit.fingerprint(self.context.caller.id));
         let one =
             Committing { scope, warehouse, branch, object, commit, request, company, appends };
+
         one.run(random).or_else(|stop| match stop {
             CommitStop::Read(locations) => Ok(Prepared::Read(locations)),
             CommitStop::Cold => unreachable!("whole metadata decides each commit"),
@@ -173,13 +183,17 @@ impl Scope<'_> {
         if !deletes_old_documents(&new.properties) {
             return;
         }
+
+        // A metadata log may name any file, so only files in the table's own locations may go.
         let mut own = owners::own_paths(self.store, object.id, &warehouse.location);
         own.push(object.location.clone());
         let mut obsolete = obsolete_documents((old, &object.metadata.location), new, &own);
+
         let mut holds = holds::list::of_object(self.store, self.context.time_us, warehouse, object);
         // A registered log may have them in another spelling.
         holds.extend(pinned(self.store, warehouse, object).into_iter().map(Hold::Document));
         obsolete.retain(|url| !holds.iter().any(|hold| hold.keeps(url)));
+
         assert!(!obsolete.contains(&object.metadata.normal()), "the replaced document stays");
         obsolete.iter().take(count).for_each(|url| delete_after_command(self.store, url));
     }
@@ -201,6 +215,7 @@ impl Scope<'_> {
 }
 
 impl<'r> Committing<'r> {
+    /// Runs all stages: on the thin table if that suffices, else on the whole metadata.
     fn run(self, random: &mut Random) -> Passed<Prepared> {
         self.admit()?;
         match self.on_thin(random) {
@@ -209,22 +224,31 @@ impl<'r> Committing<'r> {
         }
     }
 
+    /// Stops a commit whose result is known without the table's metadata.
     fn admit(self) -> Passed<()> {
         let Self { scope, object, commit, .. } = self;
         let (access, on) = (scope.access(), object.securable(self.warehouse.id));
+
+        // Refuse a caller without privileges before any file is read. `change` checks the exact
+        // privileges later.
         if object.kind == Kind::Table {
             Need::check(&commit.needs_of_snapshots()?, &access, on, &object.name)?;
         }
         if commit.is_empty() || !scope.may_write(on) {
             access.check(if commit.is_empty() { Select } else { Alter }, on, &object.name)?;
         }
-        // Ids of snapshots are random, so this is no new wish, even if it could be applied again.
+
+        // Ids of snapshots are random. So a known request with snapshots is a retry, even if it
+        // could be applied again.
         let is_recent = self.is_recent();
         let was_merged = self.branch.is_some_and(|branch| scope.was_merged(branch, object, commit));
         if commit.adds_snapshots() && is_recent || was_merged {
             return Err(CommitStop::Repeated);
         }
-        // After a merge, only the lake has the snapshots. Success would let an engine delete them.
+
+        // A branch removes no snapshots: after a success, an engine would delete files that the
+        // main catalog needs. An expiry by a client that deletes no files succeeds, and does
+        // nothing.
         if self.branch.is_some() && commit.removes_snapshots() {
             let is_harmless = commit.cleanup == Cleanup::Nothing && commit.only_expires();
             return Err(if is_harmless {
@@ -233,21 +257,27 @@ impl<'r> Committing<'r> {
                 no_removal(object).into()
             });
         }
+
         let Some(appends) = self.appends else { return Ok(()) };
         // The turn comes before any read, so that each round of a transaction takes the same turn.
         let lost = appends.lost(commit).filter(|_| !is_recent);
         if lost.is_none() && !appends.gets_turn() {
             return Err(CommitStop::Wait);
         }
+
+        // A missing list must be reported before a conflict. After a conflict, the writer would try
+        // again with data files that are gone too.
         appends.check_old_lists(commit)?;
         let Some(why) = lost else { return Ok(()) };
         Err(if appends.counts_conflict(commit) { CommitStop::Lost(why) } else { why.into() })
     }
 
-    /// Goes on without the cold items of the table, and if need be with its recent snapshots.
+    /// Tries the commit on the thin table: first without cold items, then with the recent
+    /// snapshots. Stops with [`CommitStop::Cold`] if only the whole metadata can decide.
     fn on_thin(self, random: &mut Random) -> Passed<Prepared> {
         let outlined = self.scope.outlined(self.object).filter(|_| !self.is_recent());
         let (outline, held) = outlined.ok_or(CommitStop::Cold)?;
+
         let wanted = outline.wanted_by(self.commit);
         for recent in [false, true] {
             let thin = outline.thin(&held, Wanted { recent, ..wanted }).ok_or(CommitStop::Cold)?;
@@ -256,9 +286,12 @@ impl<'r> Committing<'r> {
             let (metadata, thin) = (&Metadata::Table(table), Some((&thin, &held)));
             let source = SourceMetadata { metadata, outline: Some(&outline), thin };
             source.decides(self.commit)?;
+
             match self.rebase(&source, random) {
                 Err(CommitStop::Cold) => {}
-                // The reason may be a cold item that seems to be missing.
+
+                // A failed requirement is certain. Any other refusal may only be due to a cold item
+                // that the thin table lacks, so the whole metadata must decide.
                 Err(CommitStop::Refused(_)) if !is_outdated => break,
                 decided => return decided,
             }
@@ -266,13 +299,16 @@ impl<'r> Committing<'r> {
         Err(CommitStop::Cold)
     }
 
+    /// Runs the commit on the whole metadata.
     fn on_whole(self, random: &mut Random) -> Passed<Prepared> {
         let Self { scope, object, commit, appends, .. } = self;
         let Some(json) = scope.shown_metadata(self.warehouse, object)? else {
+            // Ask for the manifest lists at once, which saves a trip to the store.
             let mut wanted = vec![scope.to_read(object)];
             wanted.extend(appends.into_iter().flat_map(|appends| appends.first_reads(commit)));
             return Err(CommitStop::Read(wanted));
         };
+
         let metadata = &Metadata::parse(object.kind, &json).map_err(|why| damaged(object, &why))?;
         let outline = scope.outlined(object).map(|(outline, _)| outline);
         self.rebase(&SourceMetadata { metadata, outline: outline.as_ref(), thin: None }, random)
@@ -285,9 +321,13 @@ impl<'r> Committing<'r> {
             _ => None,
         };
         let Some(mut merged) = merged else { return self.finish(source, None, random) };
+
         let request = std::mem::take(&mut merged.request);
         let commit = &Commit::parse(request.as_bytes())?;
         source.decides(commit)?;
+
+        // `own` is the client's commit. Both it and the rebased commit skip the check of appends,
+        // because the rebase has read the lists.
         let own = Self { appends: None, ..self };
         Committing { commit, ..own }.finish(source, Some(merged), random).or_else(|stop| match stop
         {
@@ -306,9 +346,14 @@ impl<'r> Committing<'r> {
         merged: Option<Merged>,
         random: &mut Random,
     ) -> Passed<Prepared> {
+        // A retry fails here, because its first attempt has changed the table. It must get a
+        // success all the same.
         let (mut new, needs) = self.change(source.metadata).map_err(|stop| {
             if self.is_repetition(source.metadata, &stop) { CommitStop::Repeated } else { stop }
         })?;
+
+        // A property must not steer other clients, and on a branch nothing may let an engine delete
+        // the main catalog's files.
         client_settings::check(
             self.warehouse,
             Some(source.metadata.properties()),
@@ -317,18 +362,25 @@ impl<'r> Committing<'r> {
         if let Some(branch) = self.branch {
             fence((branch, self.object), source.metadata, &mut new)?;
         }
+
+        // A view has no files to check.
         let (needs, request) = (needs.into_iter().collect(), Some(self.request));
         let common = Effects { needs, request, ..Effects::default() };
         let (Metadata::Table(old), Metadata::Table(table)) = (source.metadata, &mut new) else {
             let results = Results { effects: common, ..Results::default() };
             return Ok(self.write(source, &new, results, random)?.into());
         };
+
+        // Refuse snapshots that provably lose rows. A rebase brings its own lists and counts.
         let checked = self.check(old, table)?;
         let (mut lists, appended) = merged.map_or((Vec::new(), checked.appended), |merged| {
             let count = old.snapshot_count() + merged.lists.len() as u64;
             assert_eq!(table.snapshot_count(), count, "each merged append becomes a snapshot");
             (merged.lists, Some(merged.appended))
         });
+
+        // Refuse changes that alter stored rows unnoticed: another initial default, or a lost
+        // deletion vector (these exist from format 3 on). The rules judge the findings later.
         meaning::check_defaults(old, table)?;
         let change = self.row_change(old, table, &lists);
         let warnings = match table.format_version {
@@ -336,9 +388,13 @@ impl<'r> Committing<'r> {
             _ => vectors::check(self.scope, &change, self.commit)?,
         };
         let findings = self.scope.check_rows(&change)?;
+
+        // Protect files: new delete files from the main catalog's orphan removal, and those of
+        // points in time from this commit's expiry.
         lists.extend(self.copy_deletes(old, table, random)?);
         let earlier = self.keep(old, table)?;
         let retained_snapshots = retained_snapshots(self.object, self.commit, table)?;
+
         let effects = Effects { appended, earlier, warnings, ..common };
         let results = Results { effects, findings, deletes: checked.deletes, documents: lists };
         let mut finished = self.write(source, &new, results, random)?;
@@ -348,7 +404,8 @@ impl<'r> Committing<'r> {
         Ok(finished.into())
     }
 
-    /// Returns the new metadata and the privileges that it needs, which the caller has.
+    /// Applies the updates. Returns the new metadata and the privileges that the change needs, and
+    /// fails if the caller lacks one.
     fn change(self, old: &Metadata<'r>) -> Passed<(Metadata<'r>, BTreeSet<Need>)> {
         let Self { scope, object, commit, .. } = self;
         let table = match old {
@@ -358,18 +415,23 @@ impl<'r> Committing<'r> {
                 return Ok((Metadata::View(new), [Need::Alter].into()));
             }
         };
-        // A writer that lost a race must learn that, and not that it may not go back.
+
+        // Requirements come before privileges. The commit of a writer that has lost a race looks
+        // like a rollback, but that writer must get a conflict, and not a denial.
         commit.check_requirements(table)?;
         let mut needs = commit.needs(table)?;
+
         let recent = RECENT.get(scope.store, &object.id).unwrap_or_default();
         let since_ms = recent.partitioned_us.max(object.created.time_us) / 1000;
         let (location, since_ms) = (&object.metadata.location, since_ms.cast_signed());
         let changed = commit.change_since(table, location, scope.now_ms(), since_ms);
-        // The race may also show only in the parent of its snapshot.
+
+        // The same holds if the lost race shows only in the parent of the new snapshot.
         if !(commit.adds_snapshots() && matches!(changed, Err(Error::Conflict(_)))) {
             let on = object.securable(self.warehouse.id);
             Need::check(&needs, &scope.access(), on, &object.name)?;
         }
+
         let new = changed?.ok_or(CommitStop::Unchanged)?;
         assert!(new.last_sequence_number >= table.last_sequence_number, "no number is used twice");
         // Even a document that differs only in its time is a change.
@@ -379,7 +441,8 @@ impl<'r> Committing<'r> {
         Ok((Metadata::Table(new), needs))
     }
 
-    /// Returns the findings in the manifest lists.
+    /// Checks the manifest lists of the new snapshots: that they are no other table's, and that no
+    /// compaction or append loses rows.
     fn check(self, old: &Table<'_>, new: &Table<'_>) -> Passed<CheckedLists> {
         self.scope.check_lists(Some(self.object.id), new, self.commit)?;
         self.appends.map(|all| all.check_replaces(self.commit, new)).transpose()?;
@@ -387,6 +450,7 @@ impl<'r> Committing<'r> {
         Ok(checked.transpose()?.unwrap_or_default())
     }
 
+    /// Describes the commit for the checks that read manifests.
     fn row_change<'c>(
         &'c self,
         old: &'c Table<'c>,
@@ -398,6 +462,7 @@ impl<'r> Committing<'r> {
         RowChange { warehouse, namespace, object, old, new, lists, tables }
     }
 
+    /// On a branch, points `new` at copies of misplaced delete files. Returns the files to write.
     fn copy_deletes(
         self,
         old: &Table<'_>,
@@ -412,7 +477,8 @@ impl<'r> Committing<'r> {
         Ok(copies.files)
     }
 
-    /// Returns the values that the commit replaces, if the catalog keeps moments.
+    /// Puts back into `new` the snapshots and metadata files that points in time and pins need.
+    /// Returns the values that the commit replaces, if the catalog keeps points in time.
     fn keep(self, old: &Table<'r>, new: &mut Table<'r>) -> Passed<Option<Box<Earlier>>> {
         let (store, table) = (self.scope.store, (self.warehouse.id, self.object));
         if old.is_thin() && moments::may_remove(store, table, old, new) {
@@ -436,16 +502,20 @@ impl<'r> Committing<'r> {
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new) {
             scope.delete_obsolete(warehouse, object, old, new, self.company.deletions_max);
         }
-        // Setting a path again has it checked, if the catalog 1.0.0 has accepted it.
+
+        // The catalog 1.0.0 accepted paths without a check. A path that the commit sets again
+        // counts as new, so that it is checked now.
         for url in commit.paths().iter().filter_map(|value| folders::resolve(value).ok()) {
             next.paths.iter_mut().for_each(|path| path.is_new |= path.url == url);
         }
+
         self.switch_again(new.properties(), &mut next.swap.summary.properties);
         Ok(scope.finish(warehouse, [source.metadata, new], Cause::Commit(commit), next, results))
     }
 
-    /// Lists the switch of maintenance as changed if a commit sets a stored value that has no
-    /// effect yet. A writer that repeats all properties with a snapshot does not mean that.
+    /// Lists the property that switches maintenance on as changed, if the table stores it without
+    /// effect and the commit sets it again. Commits with snapshots do not count, because a writer
+    /// may repeat all properties with each snapshot.
     fn switch_again(self, all: &Properties, changes: &mut Vec<PropertyChange>) {
         let Self { scope, warehouse, object, commit, .. } = self;
         if all.contains_key(SWITCH)
@@ -459,8 +529,9 @@ impl<'r> Committing<'r> {
         }
     }
 
-    /// Returns whether `change` has stopped only because the commit was applied before. One without
-    /// snapshots may also be a new wish with the same text, whose refusal the client must learn.
+    /// Returns whether `change` has stopped only because the commit was applied before. A commit
+    /// without snapshots may also be a new request with the same text, whose refusal the client
+    /// must get.
     fn is_repetition(self, old: &Metadata<'r>, stop: &CommitStop) -> bool {
         let CommitStop::Refused(why) = stop else { return self.is_recent() };
         let (commit, is_conflict) = (self.commit, why.reason == Reason::Conflict);

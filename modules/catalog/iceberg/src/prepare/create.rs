@@ -1,4 +1,8 @@
-//! New tables and views.
+//! Prepares a new table or view, for the REST routes and for `CREATE TABLE`: chooses its location,
+//! and makes its first metadata file and the *swap* that points the catalog at the file.
+//!
+//! A *staged* table, as for `CREATE TABLE AS`, only gets its location here. The client writes data
+//! there, and then creates the table with a commit (`staging.rs`).
 
 use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument};
@@ -35,14 +39,18 @@ impl Scope<'_> {
             (request.name.clone(), request.is_staged, self.random());
         let effects = with_origin(request.location.as_ref());
         let (table, mut documents) = self.new_table(place, request, &mut random)?;
+
         // The table has no rows, but its condition must fit its columns.
         if let Err(halt) = self.check_rows(&RowChange::creating(place, &table, 1)) {
             return halt.into_step();
         }
+
         let staged = is_staged.then(|| table.to_json()).transpose()?;
         let next =
             created(self, place, name, &Metadata::Table(table), Cause::Document, &mut random)?;
         let Some(json) = staged else { return Ok(next.commit(effects, documents)) };
+
+        // The metadata of a staged table travels in the command, unless it is too long for that.
         let mut swap = Box::new(next.finish(effects).0);
         let mut metadata = None;
         if json.len() <= LOGGED_BYTES_MAX {
@@ -80,13 +88,16 @@ impl Scope<'_> {
         self.keep_to_branch(&place.warehouse, &mut request.location, &mut request.properties);
         let (name, mut random) = (request.name.clone(), self.random());
         let effects = with_origin(request.location.as_ref());
+
         let location = self.new_location(place, request.location.take(), &name, &mut random)?;
         let view = Metadata::View(request.build(&location, &random.uuid(), self.now_ms())?);
         client_settings::check(&place.warehouse, None, view.properties())?;
+
         let next = created(self, place, name, &view, Cause::Document, &mut random)?;
         Ok(next.commit(effects, Vec::new()))
     }
 
+    /// Returns the first metadata of a table, and the folders that it needs on a disk.
     fn new_table(
         &self,
         place: &Place,
@@ -96,6 +107,7 @@ impl Scope<'_> {
         self.check_creation(Kind::Table, place)?;
         self.check_free(place, &request.name)?;
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
+
         request.properties = with_given(given(&place.warehouse), request.properties);
         let mut table = request.build(&location, &random.uuid(), self.now_ms())?;
         client_settings::check(&place.warehouse, None, &table.properties)?;
@@ -120,6 +132,7 @@ impl Scope<'_> {
             let spelling = databases::spelling(self.store, warehouse, namespace);
             return Ok(spelling.write(&folders::new_folder(&database, name, random)));
         };
+
         let tidy = Spelling::of(&location).write(&in_warehouse(warehouse, &location)?);
         let path = location.split_once("://").map_or(&*location, |(_, path)| path);
         Ok(if path.trim_end_matches('/').contains("//") { tidy } else { location })
@@ -131,6 +144,7 @@ pub(super) fn staged_document(swap: &Swap) -> String {
     format!("{}.staged-{}.json", swap.metadata.spelling().write(&swap.location), swap.uuid)
 }
 
+/// Returns the effects that tell whether the client or the catalog has chosen the location.
 fn with_origin(wanted: Option<&String>) -> Effects {
     let origin = if wanted.is_some() { Origin::Chosen } else { Origin::Assigned };
     Effects { origin, ..Effects::default() }

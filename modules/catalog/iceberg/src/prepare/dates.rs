@@ -1,4 +1,8 @@
 //! The commits with which `MEND TIMES` replaces documents that are dated in the future.
+//!
+//! After a clock has been far ahead, a table's metadata file (*document*) has times in the future.
+//! The module's `route/times.rs` calls [`Scope::redate`] for such a table, which writes the same
+//! content with corrected times as the table's next version.
 
 use quorate_guest::{Evaluation, Then, Writing};
 
@@ -29,6 +33,8 @@ impl Scope<'_> {
         let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
         let Some(mended) = old.redated(self.now_ms())? else { return Ok(None) };
         let mut new = mended.repeated(&object.metadata.location, self.now_ms())?;
+
+        // As in any commit, what points in time and pins need must stay.
         let earlier = moments::keep(self.store, (warehouse.id, object), &mended, &mut new)?;
         new.keep_documents(&mended, || pinned(self.store, warehouse, object));
 
@@ -42,6 +48,7 @@ impl Scope<'_> {
                 Err(CommitStop::Refused(why)) => return Err(why),
                 Err(_) => unreachable!("whole metadata can be written"),
             };
+
         let mut documents = vec![(swap.metadata.location.clone(), document)];
         self.hand_over(&mut documents);
         let (claims, owned) = (Vec::new(), Vec::new());

@@ -1,4 +1,7 @@
-//! The places of metadata documents.
+//! Decides where a new metadata file (*document*) goes, and which old ones a commit may delete.
+//!
+//! The usual location is `<location of the table>/metadata/00007-<uuid>.metadata.json`. Old files
+//! are deleted only for a table that asks for it, when they leave its metadata log.
 
 use std::collections::BTreeSet;
 
@@ -33,10 +36,12 @@ pub fn obsolete_documents(
     if !deletes_old_documents(&new.properties) {
         return Vec::new();
     }
+
     let logged = |table: &Table<'_>| -> BTreeSet<String> {
         table.earlier_documents().filter_map(|url| folders::resolve(&url).ok()).collect()
     };
     let (before, after) = (logged(old), logged(new));
+
     let replaced = Spelling::undo(replaced);
     let may_go = |url: &&String| {
         **url != replaced

@@ -1,4 +1,9 @@
-//! Adds to a swap the facts for rules that only the documents have.
+//! Adds to a *swap*, the command's change of one table or view, the facts that commit rules need.
+//!
+//! Rules run when the command is applied, and can read no file then. So each new metadata file
+//! passes through [`Scope::add_rule_facts`], which copies the facts into the swap's summary: the
+//! *structure* (schema, partitioning and order), and the [`Evidence`] of what has changed. A
+//! *binding* attaches a user's rule to a catalog, database or table.
 
 use quorate_guest::Codec;
 
@@ -39,11 +44,15 @@ impl Scope<'_> {
             Target::New { .. } => None,
             Target::Existing { id, .. } | Target::Replaced { id, .. } => Some(id),
         };
+
+        // The state keeps the structure, so the swap carries it only if it is new.
         let is_stored = existing.is_some_and(|id| STRUCTURES.contains(self.store, &id));
         let is_changed = !is_stored || old.map(Metadata::parts) != Some(new.parts());
         if is_changed {
             summary.carry(&new.parts().structure());
         }
+
+        // Evidence makes the command larger, so it is added only if a rule will read it.
         let is_bound = match cause {
             Cause::Restore => bindings::exist(self.store, warehouse.id),
             _ => self.is_bound(warehouse, target),
@@ -58,6 +67,7 @@ impl Scope<'_> {
             let switches = Switches::of(self.store, warehouse, namespace);
             merge_only::to_direct(&switches, old.unwrap_or(new).properties()).is_some()
         };
+
         if is_bound || is_protected() {
             let mut evidence = match (old, new) {
                 (Some(Metadata::Table(old)), Metadata::Table(new)) => {
@@ -69,6 +79,7 @@ impl Scope<'_> {
                 }
                 (_, Metadata::View(_)) => Evidence { moves: Some(vec![]), ..Evidence::default() },
             };
+
             if let Cause::Commit(commit) = cause {
                 evidence.name_updates(commit);
             }
@@ -83,6 +94,7 @@ impl Scope<'_> {
         if !bindings::exist(self.store, warehouse.id) {
             return false;
         }
+
         let (namespace, object) = match *target {
             Target::New { namespace, .. } => (Some(namespace), None),
             Target::Existing { id, .. } | Target::Replaced { id, .. } => {

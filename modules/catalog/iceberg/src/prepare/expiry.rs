@@ -1,4 +1,10 @@
-//! The catalog's own expiry of snapshots, and the result of a client's.
+//! Removes old snapshots from a table's metadata, apart from those that must be kept.
+//!
+//! [`Scope::expire`] prepares the catalog's own expiry, for maintenance. It works in *rounds*, each
+//! of which is one commit. [`retained_snapshots`] checks the result of a client's expiry.
+//!
+//! A snapshot is *needed* while a point in time (*moment*) or a backup has it. A *hold* is the
+//! reserved Iceberg tag that marks such a snapshot.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -39,6 +45,7 @@ pub(super) fn retained_snapshots(
 ) -> Result<Option<RetainedSnapshots>, Refusal> {
     let retained_snapshots = RetainedSnapshots::of(commit, new);
     let Some(id) = retained_snapshots.ids.first() else { return Ok(None) };
+
     if commit.cleanup != Cleanup::Named {
         return Ok(Some(retained_snapshots));
     }
@@ -68,11 +75,14 @@ impl Scope<'_> {
         if appends::is_merging(&around.table(self.store, object.id)) {
             appends::take_turn(self, object)?;
         }
+
         let Some(document) = self.metadata(&object.metadata)? else { return Ok(None) };
         let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
         if !may_delete_files(&old.properties) {
             return Ok(Some(Planned::default()));
         }
+
+        // Choose the snapshots by the table's settings, which the order may override.
         let settings = around.with(object.id, Cow::Borrowed(&old.properties));
         let (mut policy, now_ms) = (settings.policy(), self.now_ms());
         let kept_ms = policy.age_ms.max((settings.file_age_us() / 1000).cast_signed());
@@ -80,6 +90,7 @@ impl Scope<'_> {
         if let Some(before_us) = order.before_us {
             policy.age_ms = now_ms - (before_us / 1000).cast_signed();
         }
+
         let table = (warehouse.id, object);
         let needed = moments::needed(self.store, table, &old, self.context.time_us);
         let used_us = Ledger::of(self.store, object).uses(self.store, object.history.0);
@@ -100,13 +111,17 @@ impl Scope<'_> {
         for (name, _) in old.holds().filter(|(_, id)| !needed.snapshots.contains_key(id)) {
             new.refs.remove(name);
         }
+
         let earlier = moments::keep(self.store, table, &old, &mut new)?;
+
+        // Write no file if everything was taken back.
         let is_same = new.snapshots.len() == old.snapshots.len()
             && new.holds().eq(old.holds())
             && new.own_refs() == old.own_refs();
         if is_same {
             return Ok(Some((Round { is_partial: false, ..round }, Vec::new())));
         }
+
         new.forget_documents(now_ms.saturating_sub(kept_ms));
         new.keep_documents(&old, || pinned(self.store, warehouse, object));
         self.delete_obsolete(warehouse, object, &old, &new, DELETIONS_MAX);
@@ -129,6 +144,7 @@ impl Scope<'_> {
 
 /// Cuts an expiry to one round, and finds out when the next one has something to do.
 fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) -> Round {
+    // Find the earliest time at which a further snapshot can go.
     let holds = || table.holds().map(|(_, id)| id);
     let waiting = expiry.snapshots.iter().copied().chain(holds());
     // Time does not free a snapshot that the present needs. A commit does, and makes an expiry due.
@@ -144,6 +160,7 @@ fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) ->
     let by_holds = holds().any(|id| is_free(&id)).then_some(now_us);
     let next_us = held.iter().flatten().copied().chain(by_policy).chain(by_holds).min();
 
+    // Cut the work to what one command can hold.
     let mut free = expiry.snapshots.iter().enumerate().filter(|(_, id)| is_free(id));
     let end = free.nth(ROUND_SNAPSHOTS).map(|(at, _)| at);
     let is_partial = end.is_some() || expiry.refs.len() > ROUND_REFS;

@@ -1,4 +1,8 @@
-//! The last stages of a change, which a commit and the merge of a table share.
+//! The last stage of a change, which a commit and a table merge share.
+//!
+//! `apply` can read no files. So all that the earlier stages have found in files, the [`Results`],
+//! is attached here to the *swap*: the part of the command that points a table or view at its new
+//! metadata file.
 
 use std::collections::BTreeMap;
 

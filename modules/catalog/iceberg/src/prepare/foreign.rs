@@ -1,5 +1,8 @@
 //! Refuses a snapshot whose manifest list lies in the folder of another table. A reader with more
 //! privileges than the writer would take the rows of that table for those of this one.
+//!
+//! Each commit that adds snapshots calls [`Scope::check_lists`], also one that creates its table.
+//! The check looks only at locations, and reads no file.
 
 use super::Scope;
 use crate::format::metadata::properties::METADATA_PATH;
@@ -26,6 +29,7 @@ impl Scope<'_> {
                 &folder
             });
         }
+
         for (snapshot, _, file) in commit.named_files() {
             let place = match path_owners.of_file(&file) {
                 PathOwner::Exclusive

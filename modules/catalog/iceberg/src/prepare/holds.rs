@@ -1,4 +1,10 @@
-//! Finds the facts about a change that only its evaluation can see.
+//! Collects the facts about a change that `apply` needs for its pins (*holds*), and that only the
+//! evaluation can see. The module's router calls [`observe`] once a request has its command.
+//!
+//! - Which new locations are empty, so that they have no files of other programs. A *survey* is the
+//!   host's listing of a location.
+//! - Whether the creator of a table has asked for remote signing.
+//! - Which streaming writers, such as Flink jobs, have written the snapshots.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +19,7 @@ use crate::state::holds::{Observed, sharing};
 use crate::state::keys::OBJECTS;
 use crate::state::maintenance::settings::is_registered;
 
-/// The number of folders that one change has listed. Further ones count as not empty.
+/// The number of folders that the host lists for one change. Further ones count as not empty.
 const SURVEYS_MAX: usize = 32;
 
 fn swaps(action: &Action) -> &[Swap] {
@@ -33,6 +39,7 @@ pub(super) fn new_folders<'a>(store: &dyn ReadStore, action: &'a Action) -> BTre
             Target::New { .. } => None,
             Target::Existing { id, .. } | Target::Replaced { id, .. } => OBJECTS.get(store, &id),
         };
+
         let is_chosen = effects.origin != Origin::Assigned
             && old.as_ref().is_none_or(|old| old.location != swap.location);
         let paths = effects.paths.iter().filter(|path| path.is_new).map(|path| &path.url);
@@ -61,11 +68,13 @@ pub fn observe(
     if !unread.is_empty() {
         return Err(unread);
     }
+
     if let Request::Http(request) = request
         && swaps.iter().any(|swap| !matches!(swap.target, Target::Existing { .. }))
     {
         seen.asked = Some(Ways::asked(request)).filter(|ways| ways.signatures);
     }
+
     if let [swap] = swaps
         && is_registered(&swap.summary)
     {
@@ -76,6 +85,7 @@ pub fn observe(
     } else if let Request::Http(request) = request
         && swaps.iter().any(|swap| !swap.summary.added.is_empty())
     {
+        // A rebase may have put the appends of waiting requests into this command.
         let waiting = if action.further().is_empty() { Vec::new() } else { turns::waiting(*store) };
         let requests = [request].into_iter().chain(&waiting);
         seen.writers = requests.flat_map(|one| streaming_writers(&one.body)).collect();

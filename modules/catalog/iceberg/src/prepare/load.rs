@@ -1,4 +1,9 @@
-//! The metadata of a table without its history, for clients that ask for `snapshots=refs`.
+//! Answers the REST load of a table with `snapshots=refs`: the metadata with only the snapshots
+//! that a branch or tag refers to.
+//!
+//! A large metadata file has an *outline*, which tells the byte ranges (*runs*) of its old, or
+//! *cold*, items. With an outline, the answer is made without parsing those. Without one, the whole
+//! file is parsed.
 
 use quorate_guest::{Evaluation, Reply};
 
@@ -37,9 +42,12 @@ impl Scope<'_> {
                 Some(table.without_history().to_json()?)
             }
         };
+
+        // If even the short form is too long for the module, the client gets the whole file.
         let Some(json) = json.filter(|json| json.len() <= SHOWN_BYTES_MAX) else {
             return Ok(Evaluation::Reply(Reply::http(answer::loaded(object, keys))));
         };
+
         let metadata = String::from_utf8(json).unwrap_or_default();
         let etag = answer::etag(object, true);
         let answer = answer::shown(Some(location), &metadata, Some(etag), keys);
@@ -52,12 +60,14 @@ impl Scope<'_> {
 fn without_cold(outline: &Outline, held: &dyn Held) -> Option<Option<Vec<u8>>> {
     let thin = outline.thin(held, Wanted::default())?;
     let table = thin.table().filter(|table| table.has_heads(true))?;
+
     let runs: Vec<_> =
         thin.runs.iter().filter(|run| run.list != List::Snapshots).copied().collect();
     let draft = Draft::new(&table, &table.clone().without_history(), &runs).ok()??;
     if draft.bytes() > SHOWN_BYTES_MAX as u64 {
         return Some(None);
     }
+
     let mut json = Vec::with_capacity(draft.bytes() as usize);
     for piece in draft.pieces() {
         match piece {

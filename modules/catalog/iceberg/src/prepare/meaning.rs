@@ -1,5 +1,9 @@
 //! Finds the commits that change stored rows without a new file: by another initial default, or by
 //! another name mapping.
+//!
+//! A reader fills a column that an older file lacks with the column's *initial default*. In a file
+//! without field ids, it finds the columns by the table's *name mapping*. Each commit calls
+//! [`check_defaults`], and the checks of rows call [`remaps`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +26,7 @@ pub(super) fn check_defaults(old: &Table<'_>, new: &Table<'_>) -> Result<(), Hal
     if is_first && old.snapshot(head)?.is_none() {
         return Ok(());
     }
+
     let schemas = [old, new].map(current_schema);
     let [before, after] = schemas.each_ref().map(fields);
     let changed = after.iter().find(|(id, field)| {
@@ -45,6 +50,7 @@ pub(super) fn remaps(old: &Table<'_>, new: &Table<'_>) -> bool {
     if texts[0] == texts[1] || old.current_snapshot_id.and(new.current_snapshot_id).is_none() {
         return false;
     }
+
     let mappings = texts.map(|text| text.map_or(Value::Null, |it| parsed(it)));
     let [before, after] = mappings.each_ref().map(names);
     let schema = current_schema(new);
@@ -75,6 +81,7 @@ fn fields(schema: &Value) -> BTreeMap<i64, &Value> {
     found
 }
 
+/// A name under which a name mapping finds the column `id`.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct MappedName<'a> {
     id: i64,
@@ -82,6 +89,7 @@ struct MappedName<'a> {
     name: &'a str,
 }
 
+/// Returns all names in a name mapping, at any depth.
 fn names(mapping: &Value) -> BTreeSet<MappedName<'_>> {
     let mut found = BTreeSet::new();
     let mut lists = vec![(None, mapping)];

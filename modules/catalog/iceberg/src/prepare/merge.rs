@@ -1,4 +1,9 @@
-//! Prepares the commands of a merge.
+//! Turns the plan of a merge into commands and metadata files, for `front/merge.rs`.
+//!
+//! A plan is a list of *steps*, one or more for each changed database, table or view. `batch.rs`
+//! prepares the *edits* (changes of the catalog) and the files of each step. [`Merger::whole`] puts
+//! all edits into one command. If they do not fit, the merge is an atomic publish, and
+//! [`Merger::next`] makes one command for each part of the plan.
 
 use quorate_guest::requests::generation;
 use quorate_guest::{Codec, Evaluation, Then, Writing};
@@ -28,6 +33,7 @@ pub struct Merger<'a> {
     pub scope: &'a Scope<'a>,
     pub warehouse: &'a Warehouse,
     pub branch: &'a Branch,
+    /// True if the statement says `WITH APPENDS`, which allows a rebase of the branch's appends.
     pub with_appends: bool,
 }
 
@@ -42,6 +48,8 @@ impl Merger<'_> {
         if steps.iter().filter(|step| step.is_last()).count() > self.step_size() {
             return Err(too_large());
         }
+
+        // Without the turn, commits to a busy table could outdate each attempt of the merge.
         self.take_turn(plan)?;
         let made = match self.batch(store, steps) {
             MergeBatch::Read { reached, .. } if reached < steps.len() => return Err(too_large()),
@@ -51,11 +59,15 @@ impl Merger<'_> {
         if made.len() < steps.len() {
             return Err(too_large());
         }
+
         let (edits, RestoreTally { changed, warnings, left_out, .. }) =
             sum(steps, &made, self.warning(plan));
         let (merge, generation) = (Merge::of(self.branch, self.with_appends), generation(store));
         let (plan, warnings) = (plan.digest(), (warnings, left_out));
         let whole = SmallMerge { merge, plan, edits, changed, warnings, generation };
+
+        // Run the command on a draft, to learn of a refusal and of its size before any file is
+        // written.
         let counted = Layered::new(store, Vec::new());
         let mut draft = Draft::new(&counted);
         let (reply, refused) = apply::merge::run(context, &mut draft, whole.clone());
@@ -65,6 +77,7 @@ impl Merger<'_> {
         {
             return Err(too_large());
         }
+
         let (owned, documents) = (vec![self.warehouse.location.clone()], self.documents(made));
         let then = Then::Command(whole);
         Ok(Evaluation::Write(Writing { claims: Vec::new(), owned, documents, then }))
@@ -91,16 +104,23 @@ impl Merger<'_> {
             _ if is_alone => 1,
             _ => self.step_size(),
         };
+
         let mut plan = MergePlan::part(store, self.branch, from, size);
         plan.check(&self.scope.access(), self.branch)?;
+
+        // The publication was begun for one database, and its changes must stay within that.
         if plan.reach().is_some_and(|levels| !levels.starts_with(restore.reach.levels())) {
             let message = "Cannot merge: main has changed names meanwhile. Try again";
             return Err(Refusal::new(Reason::Conflict, message).into());
         }
+
+        // The layer has the results of the earlier commands, such as new databases.
         let mut made = match self.batch(&Layered::new(store, vec![number]), &plan.steps) {
             MergeBatch::Read { locations, .. } => return Ok(Evaluation::Read(locations)),
             MergeBatch::Made(made) => all_ready(&plan.steps, made)?,
         };
+
+        // Halve the part until its command fits.
         let writing = loop {
             plan.shorten(made.len());
             let warning = self
@@ -121,7 +141,7 @@ impl Merger<'_> {
         self.open_keys(plan).map(|keys| keys.text)
     }
 
-    /// Returns the note on keys that outlast the merge.
+    /// Returns the note on vended credentials of the branch that outlast the merge.
     pub fn open_keys(&self, plan: &MergePlan) -> Option<keys::OpenKeys> {
         keys::open((self.scope.context, self.scope.store), (self.warehouse, self.branch), plan)
     }
@@ -131,18 +151,22 @@ impl Merger<'_> {
         step_size(self.warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX)
     }
 
-    /// Queues with the writers of the merged table that has had the most commits in the lake.
+    /// Takes the turn (the advisory lock) of the merged table that has had the most commits in the
+    /// main catalog. A request can have only one turn.
     fn take_turn(&self, plan: &MergePlan) -> Result<(), Refusal> {
         let commits = plan.steps.iter().filter_map(|step| {
             let (base, lake) = step.item().and_then(|it| it.base.as_ref().zip(it.lake.as_ref()))?;
             let count = lake.object.version.saturating_sub(base.object.version);
-            // With the magnitude alone, equally busy tables do not take the lead in turns.
+
+            // Compare only the powers of two. Otherwise the choice would alternate between tables
+            // that are about equally busy.
             Some((count.checked_ilog2()?, &lake.object))
         });
         let busiest = commits.max_by_key(|(magnitude, _)| *magnitude);
         busiest.map_or(Ok(()), |(_, table)| take_turn(self.scope, table))
     }
 
+    /// Collects the files that the host must write.
     fn documents(&self, made: Vec<PreparedMergeStep>) -> Documents {
         let mut documents: Documents = made.into_iter().flat_map(|it| it.documents).collect();
         self.scope.hand_over(&mut documents);
@@ -150,6 +174,7 @@ impl Merger<'_> {
     }
 }
 
+/// Returns the prepared steps, or the first refusal with the name of its object.
 fn all_ready(
     steps: &[MergeStep],
     made: Vec<Result<PreparedMergeStep, Refusal>>,
@@ -158,7 +183,7 @@ fn all_ready(
     all.map(|(step, made)| made.map_err(|why| step.refusal(why.reason, &why.message))).collect()
 }
 
-/// Returns the edits and the findings of steps.
+/// Returns the edits of all steps, and their counts and warnings.
 fn sum(
     steps: &[MergeStep],
     made: &[PreparedMergeStep],
@@ -175,6 +200,7 @@ fn sum(
         tally.changed += u64::from(step.is_last() && !ready.edits.is_empty());
         tally.warnings.extend(ready.warnings.iter().map(|text| format!("{}: {text}", step.name())));
     }
+
     tally.left_out = answer::cut(&mut tally.warnings);
     (made.iter().flat_map(|ready| ready.edits.clone()).collect(), tally)
 }

@@ -1,4 +1,12 @@
-//! The metadata of a table or of a view.
+//! Turns the metadata of a table or view into its next metadata file (*document*).
+//!
+//! The catalog stores only a *pointer* to that file: its location and digest. A *swap* is the part
+//! of a command that exchanges the pointer, with a summary of the change for `apply`. Whatever
+//! makes a new version of a table or view gets both as a [`NextDocument`]:
+//!
+//! - [`Metadata::swap`] names the file and makes its content.
+//! - [`Metadata::announce`] only names the file, for a caller that makes the content itself.
+//! - [`Metadata::swap_to`] points at a file that exists, as a registration does.
 
 use super::finish::Results;
 use super::{DOCUMENT_BYTES_MAX, Documents, Prepared, documents, in_warehouse};
@@ -52,7 +60,7 @@ pub struct NextDocument {
 }
 
 impl NextDocument {
-    /// Notes the properties that were left out.
+    /// Notes in the swap that the properties were checked, and which ones were left out.
     pub(super) fn carrying(mut self, proof: &Checked) -> Self {
         self.swap.summary.carry(proof);
         self
@@ -138,6 +146,9 @@ impl<'a> Metadata<'a> {
             let is_metadata = name == METADATA_PATH;
             let is_used = is_metadata || matches!(self, Self::Table(_));
             let Some(value) = self.properties().get(name).filter(|_| is_used) else { continue };
+
+            // The catalog itself writes to the metadata path, so a new one must be in the
+            // warehouse.
             let is_new = old.and_then(|old| old.get(name)) != Some(value);
             let url = match is_metadata && is_new {
                 true => in_warehouse(warehouse, value),
@@ -187,6 +198,7 @@ impl<'a> Metadata<'a> {
         }
     }
 
+    /// Returns the summary of the change from `old`, which `apply` gets in place of the file.
     fn summary(&self, old: Option<&Self>) -> Result<Summary, Refusal> {
         let of_table = |old, new| {
             let mut summary = Summary::of_table(old, new)?;
@@ -226,6 +238,7 @@ impl<'a> Metadata<'a> {
         if let Some((new, proof)) = self.without_client_settings(warehouse) {
             return Ok(new.swap(warehouse, target, number, before, random)?.carrying(&proof));
         }
+
         // The comparison comes first, so that its memory is free again for the document.
         let mut next = self.announce(warehouse, target, number, before, random)?;
         let mut content = match self {
@@ -234,6 +247,7 @@ impl<'a> Metadata<'a> {
             Self::View(view) => view.to_json(),
         };
         check_size(content.len())?;
+
         let size = self.measure(content.len());
         if is_compressed(self.properties()) {
             content = compressed(&content);
@@ -284,15 +298,19 @@ impl<'a> Metadata<'a> {
             Before::Document(old) => (Some(old), Some(old.properties())),
             Before::Replaced(kept) => (None, Some(kept)),
         };
+
+        // A new location or path must not be one that is reserved for points in time or branches.
         let paths = self.paths(warehouse, properties)?;
         let moved = old.is_none_or(|old| old.location() != self.location()).then_some(&folder);
         let new = paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         new.chain(moved).try_for_each(|url| check_unfenced(warehouse, url))?;
+
         let (uuid, mut summary) = (self.uuid().to_owned(), self.summary(old)?);
         summary.facts.get_or_insert_default();
         if client_settings::found(warehouse, self.properties()).is_empty() {
             summary.carry(&Checked::without(&[]));
         }
+
         let location = Spelling::of(self.location()).write(&metadata.normal());
         let metadata = Pointer { location, ..metadata };
         let swap = Swap { target, metadata, uuid, location: folder, summary };

@@ -1,5 +1,10 @@
 //! Finds out whether the files of an earlier state of a table are still there. Engines delete them
 //! without telling the catalog, as Spark does for `DROP TABLE .. PURGE`.
+//!
+//! A restore runs a [`Probe`] before it brings a state back, and a table merge runs one to learn
+//! whether a replaced table was readable. The probe takes samples: the metadata file, the manifest
+//! list and, for a table that was away, the last manifest. The caller repeats [`Probe::next_read`]
+//! until no read is left.
 
 use quorate_avro::{Budget, lists};
 use quorate_guest::folders::{is_empty, survey};
@@ -39,10 +44,13 @@ impl Probe<'_> {
         let document = &self.source.metadata.location;
         if !has_read(scope, document)? {
             if self.was_away {
+                // The host's cache may still have a file that a purge has deleted.
                 parts::read_anew(scope.store, document);
             }
             return Ok(Some(document.clone()));
         }
+
+        // Without a list to look for, an empty directory is the sign of a purge.
         let Some(list) = self.list(scope)? else {
             if !self.was_away || self.source.kind == Kind::View {
                 return Ok(None);
@@ -53,14 +61,19 @@ impl Probe<'_> {
                 Some(false) => Ok(None),
             };
         };
+
         if !has_read(scope, &list)? {
             parts::read_anew(scope.store, &list);
             return Ok(Some(list));
         }
+
         let manifest =
             self.was_away.then(|| self.own(scope, &last_manifest(scope, &list)?)).flatten();
         let Some(manifest) = manifest else { return Ok(None) };
-        // An optional read leaves nothing in the cache, but takes a slow store for a missing file.
+
+        // The first read is optional, which leaves nothing in the cache, but takes a slow store for
+        // a missing file. So only a second read, which is not optional, proves that the file is
+        // gone.
         let mut reads = scope.documents.iter().filter(|read| read.location == manifest);
         let optional_bytes_max = match (reads.next(), reads.next()) {
             (None, _) => Some(FILE_BYTES_MAX),
@@ -102,7 +115,8 @@ impl Probe<'_> {
     }
 }
 
-/// Returns whether the host has read a file. If not, the file will stay with the host.
+/// Returns whether the host has read a file, and fails if the file is gone. For an unread file,
+/// tells the host to keep the content outside of the module's memory.
 fn has_read(scope: &Scope<'_>, url: &str) -> Result<bool, Refusal> {
     let Some(read) = scope.documents.iter().find(|read| read.location == url) else {
         scope.hold(url);
@@ -111,6 +125,7 @@ fn has_read(scope: &Scope<'_>, url: &str) -> Result<bool, Refusal> {
     read.content.as_ref().map(|_| true).ok_or_else(|| gone(url))
 }
 
+/// Returns the location of the last manifest in a list that the host has read.
 fn last_manifest(scope: &Scope<'_>, list: &str) -> Option<String> {
     let bytes = parts::size(scope.store, list).filter(|bytes| *bytes <= FILE_BYTES_MAX)?;
     let (file, mut last) = (parts::slice(scope.store, list, 0..bytes), None);

@@ -1,4 +1,9 @@
-//! Tables and views whose metadata document exists already.
+//! Prepares the REST API's `register`: makes a table or view of a metadata file (*document*) that
+//! exists already, such as one from another catalog.
+//!
+//! The file is checked like a request. If it can be used as it is, the catalog points at it.
+//! Otherwise the table gets a corrected copy. With `overwrite`, the file replaces the whole history
+//! of an existing table.
 
 use std::borrow::Cow;
 
@@ -59,12 +64,16 @@ impl Scope<'_> {
             let on = object.securable(warehouse.id);
             Need::check(Need::of_replacement(kind), &self.access(), on, &name)?;
         }
+
         let location = in_warehouse(warehouse, location)?;
         let number = document_number(&location).unwrap_or(0);
         let target = match &existing {
             Some(object) => Target::Replaced { id: object.id, version: object.version },
             None => Target::New { kind, namespace: namespace.id, name, version: number },
         };
+
+        // Rules compare the new metadata with the old, so the old file is read too if a rule
+        // applies.
         let is_bound = self.is_bound(warehouse, &target);
         let ruled =
             existing.as_ref().filter(|object| is_bound || self.keeps_columns(place, object));
@@ -79,6 +88,7 @@ impl Scope<'_> {
             quorate_guest::parts::read_anew(self.store, &location);
             return Ok(Prepared::Read(wanted));
         }
+
         let Some(document) = &read(&location).and_then(|read| self.bytes_of(read)) else {
             return Err(no_file(&location));
         };
@@ -93,13 +103,18 @@ impl Scope<'_> {
         let mut metadata = Metadata::parse(kind, &json)?;
         let mut random = self.random();
         let left_out = self.leave_out(place, metadata.properties_mut(), is_import);
-        // As in a commit, the values that stay are not checked.
+
+        // As in a commit, the values that the table has already are not checked. So they are taken
+        // out for the check, and put back after it.
         let kept = existing.as_ref().map(|object| self.kept(object, &location, &metadata));
         let kept = kept.unwrap_or_default();
         metadata.properties_mut().retain(|name, _| !kept.contains_key(name));
         let mut is_complete = metadata.complete(&json, &mut random)?;
         metadata.properties_mut().extend(kept.clone());
         let before = Before::Replaced(&kept);
+
+        // A new table gets the rules that the catalog forces on all tables. If that changes a
+        // value, the file must be copied.
         if let (Metadata::Table(table), None) = (&mut metadata, &existing) {
             let [_, overrides] = given(warehouse);
             for (name, value) in
@@ -108,6 +123,7 @@ impl Scope<'_> {
                 is_complete &= table.properties.insert(name, value.clone()) == Some(value);
             }
         }
+
         let folder = in_warehouse(warehouse, metadata.location())?;
         let is_plain = matches!(json, Cow::Borrowed(_));
         let is_usable = is_complete && left_out.is_empty() && is_plain && is_in(&location, &folder);
@@ -118,6 +134,9 @@ impl Scope<'_> {
         } else {
             metadata.swap(warehouse, target, number + 1, before, &mut random)?
         };
+
+        // A lost or damaged old file is no obstacle, because registering is the way to repair such
+        // a table.
         let old = existing.as_ref().and_then(|object| self.metadata(&object.metadata).ok()?);
         let old = old.as_ref().and_then(|json| Metadata::parse(kind, json).ok());
         let sides = (old.as_ref(), &metadata);
@@ -125,6 +144,7 @@ impl Scope<'_> {
             self.compare(object, sides, &mut next.swap)?;
         }
         self.add_rule_facts(warehouse, sides, Cause::Document, &mut next.swap);
+
         if let Metadata::Table(table) = &metadata {
             let object = existing.as_ref();
             match self.check_rows(&RowChange { object, ..RowChange::creating(place, table, 1) }) {
@@ -132,6 +152,7 @@ impl Scope<'_> {
                 Err(halt) => return halt.into_step(),
             }
         }
+
         let effects = Effects { origin: Origin::Registered, ..Effects::default() };
         let (swap, copy) = next.carrying(&Checked::without(&left_out)).finish(effects);
         let documents =

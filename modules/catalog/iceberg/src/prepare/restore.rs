@@ -1,4 +1,9 @@
-//! The documents with which tables and views get the content of a moment.
+//! Makes the metadata file with which a restore gives one table or view its content at a point in
+//! time (a *moment*).
+//!
+//! A restore does not point back at an old file, which may be gone. [`Scope::rewind`] makes a new
+//! version from the newest metadata, with the heads of that time. `batch.rs` calls it for as many
+//! objects as one request can handle, and `large.rs` makes the commands of an atomic publish.
 
 use std::borrow::Cow;
 
@@ -39,11 +44,13 @@ impl<'a> Scope<'a> {
             let (needs, warnings, parts) = Default::default();
             return Ok(Restored { document: None, needs, warnings, parts });
         }
+
         let (id, version, now_ms) = (now.id, now.version, self.now_ms());
         let (target, json) = (Target::Existing { id, version }, self.content(now)?);
         let other = (source.metadata != now.metadata).then(|| self.content(source)).transpose()?;
         let other = other.as_deref().unwrap_or(&json);
         let needing = |needs: &[Need]| Effects { needs: needs.to_vec(), ..Effects::default() };
+
         if now.kind == Kind::View {
             let (old, then) = (View::parse(&json)?, View::parse(other)?);
             return old.restored(&then, now_ms)?.try_map(|new, needs| {
@@ -54,7 +61,11 @@ impl<'a> Scope<'a> {
                 Ok(next.finish(needing(needs)))
             });
         }
+
         let old = Table::parse(&json)?;
+
+        // The table was registered again since, so its present metadata has another history. The
+        // last metadata of the earlier history replaces it as a whole.
         if source.history.0 != now.history.0 {
             let source = Table::parse(other)?;
             let then = table_at(past, then, source.clone())?;
@@ -70,13 +81,18 @@ impl<'a> Scope<'a> {
                 Ok(next.finish(needing(needs)))
             });
         }
+
+        // The usual case: the present metadata still has the snapshots of that time.
         let then = table_at(past, then, old.clone())?;
         old.restored(&then, &now.metadata.location, now_ms)?.try_map(|mut new, needs: &[Need]| {
             new.keep_documents(&old, || pinned(self.store, warehouse, now));
             new.revive_heads();
-            // The document loses nothing, so no later tag can make it wrong.
+
+            // The new document removes no snapshot, so a tag that is created before the command is
+            // applied cannot miss one.
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;
+
             let (new, old) = (Metadata::Table(new), Metadata::Table(old.clone()));
             let mut next =
                 new.swap(warehouse, target, version + 1, Before::Document(&old), random)?;
@@ -85,6 +101,7 @@ impl<'a> Scope<'a> {
         })
     }
 
+    /// Returns the JSON of an object's metadata file, which the host must have read.
     pub(super) fn content(&self, object: &Object) -> Result<Cow<'a, [u8]>, Refusal> {
         self.metadata(&object.metadata)?.ok_or_else(|| no_file(&object.metadata.location))
     }

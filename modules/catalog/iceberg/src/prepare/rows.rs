@@ -3,6 +3,10 @@
 //! This file decides what is tested, [`inspection`] finds the files and their verdicts, and
 //! [`manifest_reader`] reads. The findings travel with the summary to the rules in
 //! `state/rules/rows.rs`.
+//!
+//! Commits, creations, registrations, merges and moves call [`Scope::check_rows`]. A rule's
+//! condition consists of *terms*, each about one column. A term becomes a *test* once its column is
+//! found in the schema. A *verdict* says that the tests hold, are broken, or cannot be decided.
 
 use std::collections::BTreeSet;
 
@@ -74,9 +78,15 @@ impl Scope<'_> {
     /// Refuses a new condition that does not fit the table, and with status 503 for a slow store.
     pub(super) fn check_rows(&self, change: &RowChange<'_>) -> Result<Findings, Halt> {
         let RowChange { warehouse, old, new, .. } = *change;
+
+        // The rows of a branch are checked when it is merged.
         if branches::of(self.store, warehouse).is_some() {
             return Ok(Findings::default());
         }
+
+        // The rules from before the change judge its rows, so that a commit cannot switch off its
+        // own check. `next_` marks the rules after the change, and `outer_` those of database and
+        // catalog.
         let switches =
             Switches::of(self.store, warehouse, NAMESPACES.get(self.store, &change.namespace));
         let replaced = change.object.filter(|_| old.is_none());
@@ -93,22 +103,28 @@ impl Scope<'_> {
         if terms.is_empty() && next_terms.is_empty() && !(not_null || next_not_null || describes) {
             return Ok(found);
         }
+
         let adds_several = old.is_some_and(|old| new.snapshot_count() > old.snapshot_count() + 1);
         if describes && adds_several && !change.lists.is_empty() {
             // A sum would hide one writer's rows. The first append is now evaluated alone.
             let message = "Rules get the statistics of each append alone";
             return Err(Halt::Refused(Refusal::new(Reason::TooLarge, message)));
         }
+
         let schema_of = |table: &Table<'_>| table.schema().map_err(|it| Halt::Refused(it.into()));
         let schema = schema_of(new)?;
         if states_condition(change, before) {
             let own = next_terms.iter().filter(|term| !outer_terms.contains(term));
             check_fit(own, &schema).map_err(|why| Halt::Refused(invalid(&why)))?;
         }
+
         let all = leaves(&schema);
         let required = |is_wanted: &dyn Fn(&Leaf) -> bool| -> Vec<Test> {
             all.iter().filter(|it| it.is_required && is_wanted(it)).map(Test::not_null).collect()
         };
+
+        // A new schema can bring stored rows under a check: a column gets a name that the condition
+        // uses (`renamed`), or becomes required (`tightened`).
         let (mut tightened, mut renamed) = (Vec::new(), Vec::new());
         if let Some(old) = old.filter(|old| old.current_schema_id != new.current_schema_id) {
             let earlier = schema_of(old)?;
@@ -119,6 +135,7 @@ impl Scope<'_> {
             tightened = required(&|leaf| not_null && !filled.contains(&leaf.id));
         }
 
+        // Check the rows that the change adds.
         let manifest_reader = &mut ManifestReader::new(self, change);
         let is_known = |id| change.object.is_some_and(|it| was_logged_here(self.store, it, id));
         if let Some(arrivals) = Inspection::of_arrivals(old, new, is_known)? {
@@ -132,11 +149,14 @@ impl Scope<'_> {
             let bytes_max = STATISTICS_BYTES_MAX / change.tables;
             found.statistics = describes.then(|| statistics.json(bytes_max));
         }
+
         if old.is_some_and(|old| super::meaning::remaps(old, new)) {
             let unknown = || Verdict::Unknown(REMAPPED.to_owned());
             terms.iter().any(|it| it.field(&schema).is_some()).then(|| found.rows.add(unknown()));
             not_null.then(|| found.not_null.add(unknown()));
         }
+
+        // A test that begins to apply with this change must hold for all rows of the table.
         let further = tests_of(next_terms.iter().filter(|it| !terms.contains(it)), &schema).0;
         let groups = [renamed, tightened, further, required(&|_| next_not_null && !not_null)];
         if let Some(whole) = Inspection::of_arrivals(None, new, is_known)? {
@@ -158,6 +178,7 @@ fn states_condition(change: &RowChange<'_>, before: Option<&Properties>) -> bool
     stated.is_some() && before.is_none_or(is_other) && given(change.warehouse).iter().all(is_other)
 }
 
+/// Fails if a term names a column that the table lacks, or does not fit the column's type.
 fn check_fit<'t>(mut terms: impl Iterator<Item = &'t Term>, schema: &Schema) -> Result<(), String> {
     terms.try_for_each(|term| match term.field(schema) {
         Some(field) => term.test(field).map(drop),
@@ -180,7 +201,8 @@ fn tests_of<'t>(
     (tests, verdict)
 }
 
-/// Objects if a checked column loses the name by which the next condition still means the column.
+/// Returns a verdict against a change of the schema after which a term of the condition no longer
+/// names the column that it has checked.
 fn keeps_columns(
     (terms, old): (&[Term], &Schema),
     (next_terms, new): (&[Term], &Schema),

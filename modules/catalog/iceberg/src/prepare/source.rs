@@ -1,4 +1,10 @@
-//! Documents that stay with the host, and the tables that requests read of them.
+//! Reads and writes large metadata files (*documents*) without bringing them whole into the module.
+//!
+//! The host can *hold* a file: it keeps the content, and the module asks for byte ranges. The
+//! *outline* of a large file tells the ranges (*runs*) of its old, or *cold*, items. A *thin* table
+//! is parsed without those. For the next version, the host *splices* the new text and the runs of
+//! the old file together. [`Scope::exchange`] makes that next version, for commits, merges and
+//! expiry.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -81,6 +87,8 @@ impl<'a> Scope<'a> {
     /// Returns all bytes of a document, whether or not it stays with the host.
     pub fn bytes_of(&self, document: &'a Document) -> Option<Cow<'a, [u8]>> {
         let content = document.content.as_deref()?;
+
+        // A held document arrives with empty content.
         if !content.is_empty() {
             return Some(Cow::Borrowed(content));
         }
@@ -93,6 +101,7 @@ impl<'a> Scope<'a> {
         let location = &object.metadata.location;
         let read = self.documents.iter().find(|document| document.location == *location)?;
         read.content.as_ref().filter(|content| content.is_empty())?;
+
         let outline = RECENT.get(self.store, &object.id)?.outline;
         let outline = outline.filter(|outline| outline.digest == object.metadata.digest)?;
         Some((outline, Remote { store: self.store, location }))
@@ -118,7 +127,11 @@ impl<'a> Scope<'a> {
         if let Some((new, proof)) = new.without_client_settings(warehouse) {
             return Ok(self.exchange((warehouse, object), source, &new, random)?.carrying(&proof));
         }
+
         let mut next = self.next_document((warehouse, object), source, new, random)?;
+
+        // The state has no branches and tags of this table yet, or on a branch only the inherited
+        // ones. So the summary must list them all.
         let forks = branches::of(self.store, warehouse).is_some_and(|it| !it.has_written(object));
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new)
             && (forks || !TABLE_REFS.contains(self.store, &object.history.0))
@@ -128,6 +141,7 @@ impl<'a> Scope<'a> {
         Ok(next)
     }
 
+    /// Makes the content of the next document, or asks the host to splice it.
     fn next_document<'m>(
         &self,
         (warehouse, object): (&Warehouse, &Object),
@@ -138,6 +152,8 @@ impl<'a> Scope<'a> {
         let Object { id, version, .. } = *object;
         let (target, before) =
             (Target::Existing { id, version }, Before::Document(source.metadata));
+
+        // A view or a compressed file has no outline, and is written whole.
         let (old, table) = match (source.metadata, new) {
             (Metadata::Table(old), Metadata::Table(new)) if !is_compressed(&new.properties) => {
                 (old, new)
@@ -145,6 +161,7 @@ impl<'a> Scope<'a> {
             _ if source.thin.is_some() => return Err(CommitStop::Cold),
             _ => return Ok(new.swap(warehouse, target, version + 1, before, random)?),
         };
+
         let mut next = new.announce(warehouse, target, version + 1, before, random)?;
         assert_eq!(table.is_thin(), source.thin.is_some(), "a thin table gets its cold items back");
         let runs = source.thin.map_or(&[][..], |(thin, _)| &thin.runs);
@@ -152,6 +169,9 @@ impl<'a> Scope<'a> {
         let bytes = usize::try_from(draft.bytes()).unwrap_or(usize::MAX);
         check_size(bytes)?;
         next.size = new.measure(bytes);
+
+        // A spliced file gets its digest from its outline, because the module never has all its
+        // bytes.
         let pointer = &mut next.swap.metadata;
         if draft.bytes() >= LARGE_BYTES && table.has_closed_log() {
             let fields = Fields::after(source.outline.map(|outline| &outline.fields), old, table);
@@ -163,6 +183,7 @@ impl<'a> Scope<'a> {
         } else {
             return Err(CommitStop::Cold);
         }
+
         if runs.is_empty() {
             return Ok(NextDocument { content: draft.text, ..next });
         }

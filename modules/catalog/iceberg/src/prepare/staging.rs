@@ -1,4 +1,8 @@
-//! The commit that ends a staged creation.
+//! Prepares the commit that creates a table, which ends a *staged* creation.
+//!
+//! For `CREATE TABLE AS`, an engine first stages the table (`create.rs`) and writes data into its
+//! location. It then sends a commit with the requirement `assert-create`, whose updates describe
+//! the whole table. `commit.rs` passes such a commit to [`Scope::end_staging`].
 
 use quorate_guest::clock;
 use quorate_guest::documents::delete_after_command;
@@ -28,6 +32,8 @@ impl Scope<'_> {
         random: &mut Random,
         company: &Company<'_>,
     ) -> Result<Prepared, Refusal> {
+        // If the table exists, this may be a retry of the commit that has created it. A retry must
+        // succeed, or the client would delete the table's files.
         let existing = keys::object(self.store, place.namespace.id, name);
         if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
             // The creator may lack SELECT, so it gets the answer only for a while.
@@ -44,22 +50,26 @@ impl Scope<'_> {
                 }
             };
         }
+
         self.check_free(place, name)?;
         let location = self.new_location(place, None, name, random)?;
         let given = given(&place.warehouse);
         let mut table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
         client_settings::check(&place.warehouse, None, &table.properties)?;
+
         // The files of a snapshot are written already, and cannot move to a branch.
         if !commit.adds_snapshots() {
             let mut wanted = Some(std::mem::take(&mut table.location));
             self.keep_to_branch(&place.warehouse, &mut wanted, &mut table.properties);
             table.location = wanted.unwrap_or_else(|| location.clone());
         }
+
         self.check_lists(None, &table, commit)?;
         let findings = match self.check_rows(&RowChange::creating(place, &table, company.tables)) {
             Ok(findings) => findings,
             Err(halt) => return halt.into_step(),
         };
+
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
         let mut next = created(
@@ -71,6 +81,8 @@ impl Scope<'_> {
             random,
         )?;
         findings.attach(&mut next.swap.summary);
+
+        // The staging has put long metadata into a file of its own, which is garbage now.
         if is_long {
             delete_after_command(self.store, &staged_document(&next.swap));
         }

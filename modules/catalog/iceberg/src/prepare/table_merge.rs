@@ -1,7 +1,15 @@
-//! The documents with which one table or view of a branch comes into the lake.
+//! Prepares the files and the swap with which one table or view of a branch comes into the main
+//! catalog (the *lake*). `merge/batch.rs` calls [`Scope::table_merge`] for each object that the
+//! branch has written.
 //!
-//! The result passes the stages of a commit: needs, checks of rows, evidence for rules, and the
-//! values that moments keep. `format/metadata/change/table_merge.rs` decides what is a conflict.
+//! Three records of the object occur: `fork` on the branch, `now` in the lake, and `then` in the
+//! lake when the branch began. `format/src/metadata/change/table_merge.rs` compares their metadata
+//! and decides what is a conflict. This file reads the metadata, and passes the result through the
+//! last stages of a commit: privileges, checks of rows, and facts for rules.
+//!
+//! - `new` handles an object that the branch has created.
+//! - `replay` writes the files for a rebase of the branch's appends.
+//! - `files` and `missing` check the files that the table gains.
 
 use std::collections::BTreeMap;
 
@@ -58,7 +66,8 @@ pub struct TableMerge<'r> {
 pub enum Onto<'r> {
     /// The present record with the id of the fork.
     Existing(&'r Object),
-    /// A new table or view with the name of the fork, and with the guards of `replaced`.
+    /// A new table or view with the name of the fork. It inherits the protective properties
+    /// (*guards*) of the object that it replaces.
     New { place: &'r Place, replaced: Option<&'r Object> },
 }
 
@@ -83,17 +92,19 @@ pub struct MergedTable {
     pub warnings: Vec<String>,
 }
 
-/// The two names of a column.
+/// The old and the new name of a renamed column.
 pub struct Renamed {
     pub from: String,
     pub to: String,
 }
 
 impl Renamed {
+    /// Returns the top-level columns that have the same id in both tables, but another name.
     fn between(old: &Table<'_>, new: &Table<'_>) -> Result<Vec<Self>, MergeInterruption> {
         if old.current_schema_id == new.current_schema_id {
             return Ok(Vec::new());
         }
+
         let mut names =
             BTreeMap::from_iter(old.schema()?.fields.into_iter().map(|it| (it.id, it.name)));
         let kept = new.schema()?.fields.into_iter();
@@ -104,7 +115,9 @@ impl Renamed {
 
 /// The reason for which a step has no result.
 enum MergeInterruption {
+    /// The two sides cannot be merged, for this reason.
     Conflict(String),
+    /// A stage that is shared with commits needs files, or refuses.
     Stage(CommitStop),
 }
 
@@ -134,8 +147,10 @@ impl TableMerge<'_> {
     /// Estimates the number of documents that the table merge reads. `store` is the lake.
     pub fn reads(&self, store: &dyn ReadStore) -> usize {
         if self.fork.kind == Kind::View {
+            // The metadata of lake, base and fork.
             return 3;
         }
+
         let branched = Branched::new(store, self.branch);
         let then = branched.origin(self.fork.id);
         let mut properties = keys::definition(&branched, self.fork).properties;
@@ -147,6 +162,9 @@ impl TableMerge<'_> {
             .extend(present.into_iter().flat_map(|it| keys::definition(store, it).properties));
         let switches = Switches::of(store, self.warehouse, NAMESPACES.get(store, &namespace));
         let is_checked = RULES.iter().any(|rule| rule.value_for(&switches, &properties).is_some());
+
+        // Manifests of both sides are read if a rule checks rows, or if the lake has changed the
+        // table, which may take a replay.
         let has_moved = then.as_ref().zip(present).is_some_and(|(a, b)| a.metadata != b.metadata);
         let inherited = then.map(|then| then.history.1);
         let snapshots = self.fork.history.1.saturating_sub(inherited.unwrap_or(0));
@@ -180,6 +198,7 @@ impl Scope<'_> {
                 self.transplant(table_merge, (place, replaced), random)
             }
         };
+
         match made {
             Ok(merged_table) => Ok(TableMergeStep::Ready(Box::new(merged_table))),
             Err(MergeInterruption::Conflict(reason)) => Ok(TableMergeStep::Conflict(reason)),
@@ -203,6 +222,7 @@ impl Scope<'_> {
         if wanted.is_empty() { Ok(()) } else { Err(Halt::Read(wanted).into()) }
     }
 
+    /// Merges a fork into the table or view `now` from which it was made.
     fn merge_onto_existing(
         &self,
         table_merge: &TableMerge<'_>,
@@ -213,6 +233,8 @@ impl Scope<'_> {
         if !branch.has_written(fork) {
             return Ok(MergedTable::default());
         }
+
+        // A registration begins another history of snapshots, in which the base cannot be found.
         let then = Branched::new(self.store, branch).origin(fork.id);
         let Some(then) = then.filter(|then| then.history.0 == now.history.0) else {
             return Err(MergeInterruption::Conflict(
@@ -222,6 +244,8 @@ impl Scope<'_> {
         if now.kind == Kind::View {
             return self.merge_view(table_merge, [now, &newest(self.store, &then)], random);
         }
+
+        // The base has no file of its own. It is derived from the lake's newest metadata.
         self.need_documents(&[now, fork])?;
         let (ours, theirs) = (self.content(now)?, self.content(fork)?);
         let lake = Table::parse(&ours).map_err(|why| damaged(now, &why.into()))?;
@@ -236,6 +260,7 @@ impl Scope<'_> {
         self.merge_table(table_merge, now, sides, random)
     }
 
+    /// Merges the query and the properties of a view.
     fn merge_view(
         &self,
         table_merge: &TableMerge<'_>,
@@ -246,8 +271,12 @@ impl Scope<'_> {
         let texts = [self.content(now)?, self.content(then)?, self.content(table_merge.fork)?];
         let [lake, base, fork] = texts.each_ref().map(|json| View::parse(json));
         let (lake, mut base, mut warnings) = (lake?, base?, Vec::new());
+
+        // A branch shows a view without this path, which must not count as a change by the branch.
         base.properties.remove(METADATA_PATH);
         let wanted = lake.merged([&base, &fork?], &mut warnings)?;
+
+        // The lake gets the merged content as it would get that of a restore.
         let Restored { document, needs, parts, .. } = lake.restored(&wanted, self.now_ms())?;
         let merged_table = MergedTable { parts, warnings, ..MergedTable::default() };
         let Some(new) = document else { return Ok(merged_table) };
@@ -257,6 +286,7 @@ impl Scope<'_> {
         Ok(merged_table.with(self.successor(table_merge, now, sides, results, random)?))
     }
 
+    /// Merges the three versions of a table, and checks the files and rows that it gains.
     fn merge_table(
         &self,
         table_merge: &TableMerge<'_>,
@@ -265,28 +295,38 @@ impl Scope<'_> {
         random: &mut Random,
     ) -> Result<MergedTable, MergeInterruption> {
         let (warehouse, lake) = (table_merge.warehouse, sides.lake);
+
+        // The merged table will own the parent of its forks' locations. The checks must already be
+        // allowed to read manifests there.
         let mut owner = now.clone();
         owner.left.push(folders::parent(&table_merge.fork.location).to_owned());
         let (namespace, object) = (now.namespace, Some(&owner));
         let place =
             RowChange { warehouse, namespace, object, old: None, new: lake, lists: &[], tables: 1 };
+
         let (route, documents) = self.route(table_merge, (now, &place), sides, random)?;
         let mut old = lake.clone();
         if matches!(route, MergeRoute::Follows) {
             // The files that a compaction has replaced come back, but their rows are not new.
             old.current_snapshot_id = sides.base.current_snapshot_id;
         }
+
         let Restored { document, needs, warnings, parts } =
             sides.merged(route, &now.metadata.location)?;
         let renamed = Renamed::between(sides.base, sides.fork)?;
         let mut merged_table = MergedTable { swap: None, documents, parts, renamed, warnings };
         let Some(mut new) = document else { return Ok(merged_table) };
+
+        // The files and rows come from the branch, where no rule about rows has checked them.
         let change =
             RowChange { old: Some(&old), new: &new, lists: &merged_table.documents, ..place };
         merged_table.warnings.extend(self.check_files(table_merge, &change)?);
         let findings = self.check_rows(&change)?;
+
         new.keep_documents(lake, || pinned(self.store, warehouse, now));
-        // The document loses nothing, so no later tag can make the document wrong.
+
+        // The new document removes no snapshot, so a tag that is created before the command is
+        // applied cannot miss one.
         let earlier = Some(Box::new(Earlier::of(lake, &new)));
         let effects = Effects { needs, earlier, ..Effects::default() };
         let results = Results { effects, findings, ..Results::default() };
@@ -294,7 +334,7 @@ impl Scope<'_> {
         Ok(merged_table.with(self.successor(table_merge, now, sides, results, random)?))
     }
 
-    /// Returns the way of `main`, and the files that the catalog must write for that.
+    /// Chooses where `main` goes, and returns the files that the catalog must write for that.
     fn route(
         &self,
         table_merge: &TableMerge<'_>,
@@ -305,6 +345,9 @@ impl Scope<'_> {
         if let Some(route) = sides.route()? {
             return Ok((route, Vec::new()));
         }
+
+        // Both sides have advanced. The appends may depend on rows that their writer has read. So
+        // if the lake's rows have changed, the user must have allowed a rebase.
         let is_allowed = !sides.has_lake_written
             || table_merge.with_appends
             || NAMESPACES.get(self.store, &now.namespace).is_some_and(|namespace| {
@@ -319,7 +362,9 @@ impl Scope<'_> {
             ))),
             Err(why) => Err(why.into()),
         };
+
         match replayed {
+            // The lake has the rows of the base, so following the fork loses no rows.
             Err(MergeInterruption::Conflict(_)) if !sides.has_lake_written => {
                 Ok((MergeRoute::Follows, Vec::new()))
             }
@@ -330,7 +375,7 @@ impl Scope<'_> {
         }
     }
 
-    /// Returns the next document of `now`, with the evidence for rules.
+    /// Returns the next document of `now` and its swap, with the facts for rules.
     fn successor(
         &self,
         table_merge: &TableMerge<'_>,
@@ -347,7 +392,8 @@ impl Scope<'_> {
         Ok(self.finish(table_merge.warehouse, [&old, &new], Cause::Restore, next, results))
     }
 
-    /// Returns the deletes that commits on the branch have counted.
+    /// Returns by snapshot the number of deletes that commits on the branch have counted in
+    /// manifest lists.
     fn counted_deletes(
         &self,
         table_merge: &TableMerge<'_>,
@@ -370,6 +416,7 @@ impl Scope<'_> {
 }
 
 impl MergedTable {
+    /// Adds the swap and its files.
     fn with(mut self, Finished { swap, documents }: Finished) -> Self {
         self.documents.extend(documents);
         Self { swap: Some(swap), ..self }

@@ -1,4 +1,7 @@
-//! Commits to several tables, all or none.
+//! Prepares a transaction of the REST API: commits to several tables, all or none.
+//!
+//! Each commit is prepared as if it came alone (`commit.rs`). The resulting *swaps*, one for each
+//! table that gets a new metadata file, then go into one command.
 
 use super::appends::Company;
 use super::{Prepared, Scope};
@@ -15,7 +18,7 @@ impl Scope<'_> {
     /// Prepares commits to several tables, all or none. Returns `None` if they change nothing.
     ///
     /// # Errors
-    /// As [`commit`](Self::commit).
+    /// As [`prepare_commit`](Self::prepare_commit).
     pub(crate) fn prepare_transaction(
         &self,
         warehouse: &str,
@@ -26,11 +29,15 @@ impl Scope<'_> {
             let message = format!("A transaction can change at most {TABLES_MAX} tables");
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+
         let mut random = self.random();
         let (mut missing, mut swaps, mut documents) = (Vec::new(), Vec::new(), Vec::new());
         let (mut unchanged, mut refusal) = (Vec::new(), None);
         // After a success, a client deletes the files of the snapshots that it has removed.
         let (mut is_repeated, mut expires) = (false, false);
+
+        // The loop goes on after a missing file or a refusal. So one round of reads serves all
+        // tables, and a later table can still show that the request is a retry.
         for (table, commit) in commits {
             let table = (warehouse, &table.namespace[..], table.name.as_str());
             let prepared = self.commit_with(Kind::Table, table, commit, &mut random, company);
@@ -56,11 +63,13 @@ impl Scope<'_> {
                 Err(why) => refusal = refusal.or(Some(why)),
             }
         }
+
         let lists = swaps.iter().filter_map(|swap| swap.summary.columns.as_deref());
         if lists.map(columns::bytes).sum::<usize>() > columns::BYTES_MAX {
             let message = "The tables of the transaction have too many columns; split it";
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+
         let adds = swaps.iter().any(|swap| !swap.summary.added.is_empty());
         Ok(match (missing.is_empty(), refusal) {
             (false, _) => Some(Prepared::Read(missing)),

@@ -1,4 +1,8 @@
-//! Documents of earlier releases, which may have properties that steer clients.
+//! Chooses the metadata file (*document*) that the REST load of a table or view returns.
+//!
+//! Some properties *steer clients*: a client that loads the table takes them as its own settings.
+//! No new file has such a property unless the catalog has the same setting, but a file of an
+//! earlier release may. For such a file, [`Scope::served`] returns a copy without them.
 
 use quorate_guest::parts::{self, Reading};
 
@@ -36,6 +40,8 @@ impl Scope<'_> {
             parts::read_anew(self.store, &object.metadata.location);
             return Ok(Served::Read(self.to_read(object)));
         }
+
+        // Try the cheap proofs that the file is harmless first: the state, then the thin table.
         let mark = CHECKED.get(self.store, &object.id);
         if mark == Some(Mark::Plain) {
             return Ok(Served::Stored);
@@ -51,6 +57,7 @@ impl Scope<'_> {
         if thin.is_some_and(|table| client_settings::found(catalog, &table.properties).is_empty()) {
             return Ok(Served::Stored);
         }
+
         let Some(json) = self.metadata(&object.metadata)? else {
             return Ok(Served::Read(self.to_read(object)));
         };
@@ -58,6 +65,7 @@ impl Scope<'_> {
         if client_settings::remove(catalog, new.properties_mut()).is_empty() {
             return Ok(Served::Stored);
         }
+
         let stored = &object.metadata.location;
         let content = match &mut new {
             Metadata::View(view) => view.to_json(),
@@ -67,10 +75,13 @@ impl Scope<'_> {
                 table.to_json()?
             }
         };
+
+        // The digest seeds the name, so that each load finds the same copy.
         let (digest, mut seed) = (digest(&content), [0; 32]);
         seed[..digest.len()].copy_from_slice(&digest);
         let (folder, name) = (folders::parent(stored), Random::new(&seed).uuid());
         let location = format!("{folder}/{:05}-{name}.metadata.json", object.version);
+
         let mut documents = Vec::new();
         let Some(read) = self.documents.iter().find(|read| read.location == location) else {
             let optional_bytes_max = Some(DOCUMENT_BYTES_MAX as u64);

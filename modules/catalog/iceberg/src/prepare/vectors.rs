@@ -2,6 +2,9 @@
 //!
 //! A vector may leave a table only with its data file, or for a new vector of that file. DuckDB 1.5
 //! removes all vectors in a Puffin file when it replaces one of them.
+//!
+//! A *deletion vector* marks the deleted rows of one data file. Each commit to a table of format 3
+//! calls [`check`], which compares the manifests of each new snapshot with those of its parent.
 
 use std::collections::BTreeSet;
 
@@ -46,6 +49,7 @@ pub(super) fn check(
         let Some((old, new)) = parent.list().zip(list).filter(|_| !is_plain) else {
             continue;
         };
+
         match revived(
             manifest_reader.get_or_insert_with(|| ManifestReader::new(scope, change)),
             &old,
@@ -82,6 +86,8 @@ fn revived(
     let after = manifest_reader.names(new).map_err(ComparisonInterruption::Unreadable)?;
     let is_gone = |it: &Entry| !after.contains(&name_of(&it.path));
     let is_new = |it: &Entry| !before.contains(&name_of(&it.path));
+
+    // Find the data files whose vectors were in a removed manifest.
     let mut lost = BTreeSet::new();
     visit(
         manifest_reader,
@@ -92,6 +98,8 @@ fn revived(
             lost.extend(file.target.as_deref().filter(|_| is_vector).map(name_of));
         },
     )?;
+
+    // A vector that a new manifest replaces or keeps is not lost.
     if !lost.is_empty() {
         visit(
             manifest_reader,
@@ -102,11 +110,13 @@ fn revived(
             },
         )?;
     }
+
     if lost.is_empty() {
         return Ok(None);
     }
-    // A file of a manifest that is gone can only be in a new manifest. That spares a compaction
-    // the reading of all others.
+
+    // A lost vector does harm only if its data file is still live. A file of a removed manifest can
+    // only be in a new manifest, which spares a compaction the reading of all others.
     let mut elsewhere = lost.clone();
     visit(
         manifest_reader,
@@ -114,6 +124,7 @@ fn revived(
         |it| it.is_data() && is_gone(it),
         |file| _ = elsewhere.remove(&name_of(&file.path)),
     )?;
+
     let mut found = None;
     visit(
         manifest_reader,

@@ -1,9 +1,16 @@
-//! Gives a table of the lake the changes that a branch of the catalog has made to its fork.
+//! The table merge: computes the metadata that a table of the main catalog gets when a branch is
+//! merged. `prepare/table_merge.rs` of the Iceberg catalog reads the files and calls this code.
 //!
-//! A snapshot of the fork keeps its id only together with its parent, its list and its numbers. So
-//! `main` either [follows](Route::Follows) the fork from the base on, and any compaction since then
-//! leaves its ancestry; or `main` gets a [`Replay`], which is a new snapshot. Writers and expiry
-//! can therefore trust the ancestry as they do after any commit or rollback.
+//! Three versions of the table are compared: the *lake* (in the main catalog now), the *base* (when
+//! the branch began) and the *fork* (on the branch now). `main` in code font is the table's own
+//! Iceberg branch. [`MergeDocuments::route`] chooses where `main` goes, and
+//! [`MergeDocuments::merged`] then builds the new metadata.
+//!
+//! A snapshot of the fork keeps its id only together with its parent, its manifest list and its
+//! sequence number. So `main` either [follows](MergeRoute::Follows) the fork, like a fast-forward
+//! in Git, and any compaction since the base leaves its ancestry; or `main` gets a [`Replay`], one
+//! new snapshot with the fork's appends. Writers and expiry can therefore trust the ancestry as
+//! they do after any commit or rollback.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,10 +29,10 @@ mod replay;
 pub use parts::kept_guards;
 pub use replay::{Added, Replay};
 
-/// The keys in the summary of a merged snapshot, with the parts of its [`Donor`].
+/// The summary keys that name the [`Donor`] of a merged snapshot.
 const BRANCH: &str = "quorate.branch";
 const INCARNATION: &str = "quorate.branch-life";
-/// The keys with which a snapshot is staged, and with which its copy names that snapshot.
+/// The summary key of a staged snapshot, and the key by which a cherry-pick names its source.
 const STAGED: &str = "wap.id";
 const PICKED: &str = "source-snapshot-id";
 
@@ -37,7 +44,7 @@ pub struct Donor<'s> {
     pub incarnation: u64,
 }
 
-/// The three documents of a merge.
+/// The three versions of a table that a merge compares.
 #[derive(Clone, Copy)]
 pub struct MergeDocuments<'s, 'a> {
     /// The table in the lake now.
@@ -52,7 +59,7 @@ pub struct MergeDocuments<'s, 'a> {
     pub now_ms: i64,
 }
 
-/// The way of `main` in a merge.
+/// The snapshot at which `main` ends up after a merge.
 pub enum MergeRoute {
     /// `main` stays at the snapshot of the lake.
     Stays,
@@ -62,7 +69,7 @@ pub enum MergeRoute {
     Replays(Snapshot<'static>),
 }
 
-/// Returns the value of the side that has changed the value.
+/// Merges one value: returns it from the side that has changed it. Two different changes conflict.
 fn either<T: PartialEq>([lake, base, fork]: [T; 3], what: &str) -> Result<T> {
     match (lake == base, fork == base || fork == lake) {
         (_, true) => Ok(lake),
@@ -72,21 +79,25 @@ fn either<T: PartialEq>([lake, base, fork]: [T; 3], what: &str) -> Result<T> {
 }
 
 impl<'s, 'a> MergeDocuments<'s, 'a> {
+    /// Returns the same part of lake, base and fork, in this order.
     fn each<T>(&self, part: impl Fn(&'s Table<'a>) -> T) -> [T; 3] {
         [self.lake, self.base, self.fork].map(part)
     }
 
     /// Returns the snapshots by which `main` has advanced on the branch, the oldest first. Returns
-    /// `None` if `main` has left the base.
+    /// `None` if the fork's `main` does not descend from the base's, as after a rollback.
     fn line(&self) -> Result<Option<Vec<SnapshotFacts>>> {
         let mut all: BTreeMap<_, _> = self.fork.snapshots.iter().map(|one| (one.id, one)).collect();
         self.base.snapshots.iter().for_each(|one| _ = all.remove(&one.id));
+
+        // Each visited snapshot is removed, so the walk ends even if the parents form a cycle.
         let (mut line, mut at) = (Vec::new(), self.fork.current_snapshot_id);
         while let Some(snapshot) = at.and_then(|id| all.remove(&id)) {
             let facts = snapshot.facts()?;
             at = facts.parent();
             line.push(facts);
         }
+
         line.reverse();
         Ok((at == self.base.current_snapshot_id).then_some(line))
     }
@@ -101,6 +112,7 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
         let compacts = |line: Vec<SnapshotFacts>| line.iter().all(|it| it.operation() == "replace");
         let has_branch_written = !self.line()?.is_some_and(compacts);
         self.check_layout(has_branch_written)?;
+
         let [now, then, _] =
             self.each(|it| (it.last_sequence_number, it.next_row_id, it.format_version));
         Ok(match lake == base && now == then {
@@ -119,6 +131,8 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
         let (mut new, mut warnings) = (lake.clone(), Vec::new());
         let follows = matches!(route, MergeRoute::Follows);
         assert!(!(follows && self.has_lake_written), "the rows of main stay");
+
+        // Move `main`. The snapshots of the fork's other branches and tags come along on any route.
         let mut added = self.taken(fork.current_snapshot_id.filter(|_| follows))?;
         let is_replay = matches!(route, MergeRoute::Replays(_));
         match route {
@@ -135,20 +149,29 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
                 warnings.push("the compaction on the branch is left out".to_owned())
             }
         }
+
+        // Merge all other parts. The properties can follow the columns only once `new` has its
+        // schema.
         new.refs = self.refs(new.current_snapshot_id)?;
         new.properties = parts::properties(self.each(|it| &it.properties), &mut warnings)?;
         let facts = added.iter().map(Snapshot::facts).collect::<Result<Vec<_>>>()?;
         self.take_layout(&mut new, &facts)?;
         self.follow_columns(&mut new)?;
+
+        // Add the snapshots. Statistics come after them, because only those of present snapshots
+        // are taken.
         self.check_row_ids(&new, &facts)?;
         let is_moved = new.current_snapshot_id != lake.current_snapshot_id;
         new.receive(&added, is_moved, (self.branch, self.now_ms))?;
         parts::take_files(fork, &mut new);
+
+        // A new tag on the branch may name an inherited snapshot that the lake has expired since.
         let ids = new.snapshot_ids();
         if let Some((name, _)) = new.refs.iter().find(|(_, it)| !ids.contains(&it.snapshot_id)) {
             return conflict(format!("main no longer has the snapshot of {name}"));
         }
 
+        // Find the privileges that the change needs, the parts that it changes, and the warnings.
         let from = if follows { base.current_snapshot_id } else { lake.current_snapshot_id };
         let needs = lake.needs_to_become(&new, from, &facts);
         let parts = self.changed_parts(&new, is_replay);
@@ -156,6 +179,8 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
             warnings.extend(self.warning_for_readers(&facts));
             warnings.extend(super::restore::later::streams(lake, &new)?);
         }
+
+        // End as a commit does, which gives no document if nothing has changed.
         let mut change = Change::of(new, &[], self.now_ms, i64::MIN);
         change.is_changed = !parts.is_empty();
         change.is_layout_changed = parts::layout(lake) != parts::layout(&change.table);
@@ -170,20 +195,26 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
             new.move_guard();
             new.revive_heads();
         }
+
         Ok(Restored { document, needs, warnings, parts })
     }
 
-    /// Returns the snapshots that the branch has added, and that `main` or another head reaches.
+    /// Returns the snapshots that the merge takes from the fork: those that the branch has added,
+    /// and that are still [in use](Table::living). `main` is the fork's head if the lake follows
+    /// it.
     fn taken(&self, main: Option<i64>) -> Result<Vec<Snapshot<'a>>> {
         let [present, inherited, _] = self.each(Table::snapshot_ids);
         let mut taken = self.fork.living(main)?;
         taken.retain(|one| !inherited.contains(&one.id));
+
         let mut known: BTreeSet<_> = inherited.intersection(&present).copied().collect();
         for one in &taken {
             if present.contains(&one.id) {
                 return conflict(format!("main has another snapshot with the id {}", one.id));
             }
-            // Nothing has kept the files of any other parent.
+
+            // A parent must be taken too, or still be in the lake. Nothing has kept the files of
+            // any other parent.
             if let Some(parent) = one.facts()?.parent().filter(|id| !known.contains(id)) {
                 return conflict(format!("the parent {parent} of snapshot {} is gone", one.id));
             }
@@ -203,6 +234,8 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
                 None => refs.remove(name),
             };
         }
+
+        // The route has decided the snapshot of `main`. Only its retention is left to merge.
         refs.remove(MAIN);
         if let Some(id) = main {
             let at_head = |table: &Table<'_>| {
@@ -217,6 +250,7 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
 
     /// Fails if `added` has row ids that the lake has given to rows which a head of `new` keeps.
     fn check_row_ids(&self, new: &Table<'_>, added: &[SnapshotFacts]) -> Result<()> {
+        // Both sides have counted on from the base, so both may have given out these ids.
         let shared = self.base.next_row_id..self.lake.next_row_id;
         let uses = |one: &SnapshotFacts| {
             one.operation() != "replace"
@@ -226,6 +260,7 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
         if !added.iter().any(uses) {
             return Ok(());
         }
+
         let own = new.refs.iter().filter(|(name, _)| !is_reserved(name));
         for one in self.lake.reached(own.map(|(_, found)| found.snapshot_id)) {
             if uses(&one.facts()?) {
@@ -235,6 +270,7 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
         Ok(())
     }
 
+    /// Returns a warning if following the fork invalidates the position of an incremental reader.
     fn warning_for_readers(&self, added: &[SnapshotFacts]) -> Option<String> {
         let used = 1..=self.lake.last_sequence_number;
         let what = if self.lake.current_snapshot_id != self.base.current_snapshot_id {
@@ -248,11 +284,14 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
         Some(format!("{what}. Incremental readers must go back to where the branch began"))
     }
 
+    /// Names the parts of the table that the merge changes, as `EXPLAIN MERGE` shows them.
     fn changed_parts(&self, new: &Table<'a>, is_replay: bool) -> Vec<&'static str> {
         let (lake, mut parts) = (self.lake, self.lake.parts_for(new));
         if is_replay {
+            // A replay moves `main`, so the first part is "rows".
             parts[0] = "appends";
         }
+
         let has_more = new.snapshots.len() > lake.snapshots.len();
         let further = [
             ("format", lake.format_version != new.format_version),
@@ -265,7 +304,7 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
 }
 
 impl<'a> Table<'a> {
-    /// Returns the first document in the lake of a table that a branch has created. Location and
+    /// Returns the first metadata in the lake of a table that a branch has created. Location and
     /// properties are still those on the branch.
     ///
     /// # Errors
@@ -281,6 +320,7 @@ impl<'a> Table<'a> {
             ..self.clone()
         };
         new.refs.retain(|name, _| !is_reserved(name));
+
         new.receive(&self.living(self.current_snapshot_id)?, true, (branch, now_ms))?;
         parts::take_files(self, &mut new);
         Ok(new)
@@ -324,6 +364,7 @@ impl<'a> Table<'a> {
             summary.get(PICKED).and_then(|id| id.parse().ok()).map(|id: i64| staged.remove(&id));
         }
         self.snapshot_log.iter().for_each(|(_, id)| _ = staged.remove(id));
+
         let others = self.refs.iter().filter(|(name, _)| *name != MAIN && !is_reserved(name));
         Ok(self.reached(others.map(|(_, found)| found.snapshot_id).chain(staged).chain(main)))
     }
@@ -336,18 +377,24 @@ impl<'a> Table<'a> {
         is_moved: bool,
         (branch, now_ms): (Donor<'_>, i64),
     ) -> Result<()> {
+        // The snapshot log must stay in order, even if a writer's clock was ahead.
         let logged_ms = self.snapshot_log.last().map_or(i64::MIN, |(time, _)| *time);
         let earliest_ms = logged_ms.saturating_add(1);
         let now_ms = now_ms.max(self.last_updated_ms).max(earliest_ms);
+
+        // The last snapshot gets `now_ms`, and each one before it a millisecond less.
         for (one, later) in added.iter().zip((0..added.len() as u64).rev()) {
             let SnapshotFacts { mut summary, sequence_number, first_row_id, added_rows, .. } =
                 one.facts()?;
             summary.entry(MERGED_FROM.to_owned()).or_insert_with(|| mark(&one.json));
             summary.insert(BRANCH.to_owned(), branch.name.to_owned());
             summary.insert(INCARNATION.to_owned(), branch.incarnation.to_string());
+
             let time_ms = now_ms.saturating_sub_unsigned(later).max(earliest_ms);
             let time = |out: &mut Output| out.field("timestamp-ms").number(time_ms);
             self.snapshots.push(one.restated(summary, &["timestamp-ms"], time)?);
+
+            // Later commits must not use the numbers of this snapshot again.
             self.last_sequence_number = self.last_sequence_number.max(sequence_number);
             if let Some((first, rows)) = first_row_id.zip(added_rows)
                 && self.format_version > 2
@@ -355,6 +402,8 @@ impl<'a> Table<'a> {
                 self.next_row_id = self.next_row_id.max(first.saturating_add(rows));
             }
         }
+
+        // Only the head enters the log, because the others were never current in the lake.
         self.last_updated_ms = now_ms;
         self.snapshot_log
             .extend(self.current_snapshot_id.filter(|_| is_moved).map(|id| (now_ms, id)));

@@ -1,5 +1,10 @@
-//! `EXPLAIN MERGE BRANCH`: judges what a merge would change, and lists what only the lake has
-//! changed. Each evaluation tries one page of the plan, always for one version of the branch.
+//! `EXPLAIN MERGE BRANCH`: a dry run that lists what a merge would change, with conflicts and the
+//! verdicts of rules, and then what only the main catalog (the *lake*) has changed.
+//!
+//! One evaluation handles one *page* of objects. It prepares their steps as a merge would, and runs
+//! them on a *draft*, which stores nothing. Its reply names the statement for the next page. That
+//! statement carries an [`ExplainProgress`] and the version of the branch, so that all pages
+//! describe the same version. `rows.rs` formats the rows.
 
 use std::collections::BTreeMap;
 
@@ -29,12 +34,13 @@ const LAKE_ROWS: usize = 512;
 /// The state that an evaluation leaves to the next one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct ExplainProgress {
-    /// The beginning of the next page. The survey is that of the lake, and comes last.
+    /// The beginning of the next page. The pass `Survey` lists the lake's changes, and comes last.
     cursor: Cursor,
     /// The number of objects in the next page, if the last attempt had too many.
     size: Option<u64>,
     /// True if a warning has said why the merge would fail. That warning must stay the first one.
     has_failed: bool,
+    /// True if a row has the note on credentials that outlast the merge. Only one row gets it.
     has_noted_keys: bool,
 }
 codec!(struct ExplainProgress { cursor, size, has_failed, has_noted_keys });
@@ -73,6 +79,7 @@ pub fn evaluate(
     if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
         return Err(lock.refusal());
     }
+
     let access = scope.access();
     let shown = ExplainedRows::new(&access, branch);
     let mut progress = from;
@@ -83,11 +90,14 @@ pub fn evaluate(
             Err(unread) => return Ok(Evaluation::Read(unread)),
         },
     };
+
+    // The lake's own changes follow after the last page of the branch.
     let cursor = match progress.cursor.pass {
         RestorePass::End => shown.of_lake(Cursor::default(), LAKE_ROWS, &mut rows),
         RestorePass::Survey => shown.of_lake(progress.cursor, LAKE_ROWS, &mut rows),
         _ => Some(progress.cursor),
     };
+
     let mut reply = Reply::rows(rows::columns(), rows);
     if !from.has_failed {
         reply = with_warnings(reply, warnings);
@@ -98,6 +108,7 @@ pub fn evaluate(
             progress.has_failed = true;
         }
     }
+
     let statement = format!(
         "EXPLAIN MERGE BRANCH {} INTO {}{} IF VERSION '{}'",
         quote_ident(&branch.name),
@@ -115,7 +126,8 @@ pub fn evaluate(
     )))
 }
 
-/// Tries as many objects as one request can read, and moves on. The error has the unread files.
+/// Tries as many objects as one request can read, and advances `progress`. The error has the files
+/// that the host must read first.
 fn try_page(
     merger: &Merger<'_>,
     shown: &ExplainedRows<'_>,
@@ -127,16 +139,22 @@ fn try_page(
     let MergePlanPage { mut plan, ground } =
         MergePlanPage::of(scope.store, branch, progress.cursor, size as usize);
     let checked = plan.check(access, branch);
+
+    // The drafts of earlier pages are gone. So repeat the steps that create the databases of this
+    // page's objects, and free their names.
     let mut draft = Draft::new(scope.store);
     for step in &ground {
         // Another page has the verdict on this step.
         _ = rehearse(scope.context, &mut draft, warehouse.id, &edits::of(step, None));
     }
+
     let made = match merger.batch(&draft, &plan.steps) {
         MergeBatch::Read { locations, .. } => return Err(locations),
         MergeBatch::Made(made) => made,
     };
-    // The files of other tables may have taken the room that the first table needs.
+
+    // The files of other tables may have taken the room that a table needs. So the page ends after
+    // the last object that fits. If none fits, the next attempt takes half as many.
     let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
     let fitting = made.iter().take_while(|it| !it.as_ref().is_err_and(lacks_room)).count();
     let count = plan.steps.iter().filter(|step| step.is_last()).count();
@@ -147,6 +165,7 @@ fn try_page(
         };
         plan.shorten(last + 1);
     }
+
     let (mut judged, refusal) = judge(merger, &mut draft, &plan.steps, made);
     let mut tried = TriedPage::default();
     if let Some(keys) = merger.open_keys(&plan).filter(|_| !progress.has_noted_keys)
@@ -156,10 +175,13 @@ fn try_page(
         tried.warnings.extend((!keys.are_own).then(|| keys.text.clone()));
         found.keys = Some(keys);
     }
+
     for (step, found) in &judged {
         tried.warnings.extend(found.notes.iter().map(|text| format!("{}: {text}", step.name())));
         tried.rows.extend(shown.of_step(step, found));
     }
+
+    // The merge can also be refused as a whole, apart from any object.
     let is_large = plan.next.pass != RestorePass::End;
     let is_first = progress.cursor == ExplainProgress::FIRST.cursor;
     let frame = match is_first && (is_large || !tried.rows.is_empty()) {
@@ -167,10 +189,12 @@ fn try_page(
         false => Ok(()),
     };
     let whole = check_right(access, branch).and(checked).and(frame).err();
-    // A conflict has the row of its object.
+
+    // Such a refusal gets a row for the branch. A conflict has the row of its object already.
     let denial = whole.iter().filter(|why| why.reason != Reason::Conflict && !progress.has_failed);
     tried.rows.extend(denial.map(|why| shown.of_branch(&why.message)));
     tried.failure = whole.or(refusal);
+
     *progress = ExplainProgress { cursor: plan.next, size: None, ..*progress };
     Ok(tried)
 }
@@ -186,9 +210,11 @@ fn judge<'s>(
     let mut made = made.into_iter();
     let (mut open, mut judged, mut refusal) = (BTreeMap::new(), Vec::new(), None);
     for step in steps {
+        // An object may have several steps. `open` keeps its findings until the last one.
         let id = step.item().and_then(|item| item.successor).or(step.at.after);
         let mut found: StepFindings = open.remove(&id).unwrap_or_default();
         found.conflict = found.conflict.or(step.conflict.clone());
+
         let result = made.next().filter(|_| found.conflict.is_none()).map(|made| {
             let ready = made.map_err(|why| step.refusal(why.reason, &why.message))?;
             found.parts.extend(ready.parts);
@@ -204,11 +230,14 @@ fn judge<'s>(
                 let is_verdict =
                     matches!(why.reason, Reason::Forbidden | Reason::Denied | Reason::TooLarge);
                 let slot = if is_verdict { &mut found.refusal } else { &mut found.conflict };
+
+                // The row names the object, so the heading of the message is cut off.
                 let reason = why.message.get(step.heading().len() + ": ".len()..);
                 slot.get_or_insert_with(|| reason.unwrap_or_default().to_owned());
                 refusal.get_or_insert(why);
             }
         }
+
         match step.is_last() {
             true => judged.push((step, found)),
             false => _ = open.insert(id, found),

@@ -1,4 +1,10 @@
 //! `EXPLAIN RESTORE`: lists what a restore would change.
+//!
+//! [`evaluate`] makes the plan, prepares the new metadata files without writing them, and tries the
+//! command on a draft to learn the verdict of privileges and rules. If the plan is too large for
+//! one call, the answer is a *listing*: a name under which the host fetches the rows page by page
+//! from [`scan`]. In this file, `now` is an object as it is, and `then` the object at the point in
+//! time.
 
 use std::collections::BTreeMap;
 
@@ -62,6 +68,7 @@ pub(super) fn limited(
     if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
         return Err(lock.refusal());
     }
+
     let columns =
         Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details", "Rules"]);
     let columns = columns.integers(&["RowsNow", "RowsThen"]).0;
@@ -74,9 +81,13 @@ pub(super) fn limited(
         }
         plan => plan?,
     };
+
+    // A refusal becomes a warning, because the rows are still of use. Size alone is no refusal:
+    // such a restore would run as an atomic publish.
     let end = End { plan: plan.digest(), generation: 0, lsn: scope.context.lsn };
     let mut refusal = plan.check(&scope.access()).err();
     let is_large = refusal.take_if(|why| why.reason == Reason::TooLarge).is_some();
+
     let pending: Vec<_> = plan.items.iter().filter(|item| item.rewinds).collect();
     let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
         RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
@@ -92,6 +103,7 @@ pub(super) fn limited(
             Err(why) => refusal = refusal.or(Some(item.refusal(why.reason, &why.message))),
         }
     }
+
     let mut warnings = plan.all_warnings(&drafts);
     if !is_whole || is_large {
         let (read, all) = (made.len(), pending.len());
@@ -99,6 +111,8 @@ pub(super) fn limited(
             "Only {read} of {all} metadata files were read. Privileges and rules were not checked"
         ));
     } else if refusal.is_none() {
+        // Try the command that the restore would log. This is only a dry run, so a refusal by a
+        // rule must not be recorded.
         let can_grow = matches!(restore.reach, Reach::Below(_));
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
@@ -110,6 +124,7 @@ pub(super) fn limited(
             rows.iter_mut().filter_map(|row| row.last_mut()).for_each(|it| *it = "passed".into());
         }
     }
+
     warnings.splice(0..0, refusal.map(|why| format!("RESTORE would fail. {}", why.message)));
     Ok(Evaluation::Reply(with_warnings(Reply::rows(columns, rows), warnings)))
 }
@@ -124,6 +139,8 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let Access { store, context, .. } = *access;
+
+    // The name comes from outside, so the caller's access and the point in time are checked again.
     let wanted = serde_json::from_str::<(u64, u64, Vec<String>, Option<u64>)>(wanted).ok();
     let wanted = wanted.filter(|(warehouse, lsn, ..)| {
         access.sees(Securable::catalog(*warehouse)) && moments::is_kept(store, *warehouse, *lsn)
@@ -131,6 +148,7 @@ pub fn scan(
     let cursor = cursor.map_or(Ok(Cursor::default()), Cursor::unpack).ok();
     let ((warehouse, lsn, levels, until), cursor) =
         wanted.zip(cursor).ok_or_else(|| invalid("Unknown list. Use EXPLAIN RESTORE"))?;
+
     let (reach, at) = (Reach::Below(levels), Stamp { lsn, time_us: 0 });
     let restore = Restore { warehouse, reach, at, user: context.caller.id, repeats: 0 };
     let (mut plan, mut next) =
@@ -140,10 +158,12 @@ pub fn scan(
     while matches!(next.pass, RestorePass::InPlace | RestorePass::Arrivals) {
         next = next.next_pass();
     }
+
     let rows = rows(&Scope { context, store, documents: &[] }, &plan, lsn, &BTreeMap::new());
     Ok(RelationPage { rows, next: (next.pass != RestorePass::End).then(|| next.pack()) })
 }
 
+/// Returns the rows of a plan. `made` has the prepared objects by id.
 fn rows(
     scope: &Scope<'_>,
     plan: &Plan,
@@ -180,11 +200,13 @@ fn row(
     let then = item.then.as_ref().map(|then| if item.rewinds { &then.object } else { now });
     let obstacle = item.obstacle.as_ref().or(made.and_then(|it| Some(&it.as_ref().err()?.message)));
     let parts = made.and_then(|made| made.as_ref().ok()).map(|ready| &ready.parts[..]);
+
     let mut details = Vec::from_iter(obstacle.cloned());
     details.extend(item.is_renamed().then(|| format!("is {} now", item.now.name())));
     details.extend(parts.filter(|parts| !parts.is_empty()).map(|parts| parts.join(", ")));
     let rewound = then.filter(|_| item.rewinds).into_iter();
     details.extend(rewound.flat_map(|then| columns(past, [now.id, then.id])));
+
     let is_changed = then.is_some_and(|then| then.current != now.current) || !details.is_empty();
     let change = match then {
         _ if obstacle.is_some() => "impossible",
@@ -195,6 +217,8 @@ fn row(
         Some(_) if parts.is_none() => "may change",
         Some(_) => return None,
     };
+
+    // Only a caller who may read the table learns its row counts.
     let may_read = scope.access().may(ObjectPrivilege::Select, now.securable(past.warehouse));
     let totals = [Some(now).filter(|_| !item.is_dropped), then].map(|object| {
         object.filter(|_| may_read).map(|it| TableTotals::of(scope.store, it)).unwrap_or_default()
@@ -202,6 +226,7 @@ fn row(
     if totals.iter().any(|one| one.is_exact == Some(false)) {
         details.push("row counts are estimates".to_owned());
     }
+
     let rows = totals.map(|one| number(one.rows));
     let [name, kind, change, details] =
         [&item.name(), now.kind.name(), change, &details.join("; ")].map(Value::from);

@@ -1,5 +1,14 @@
-//! Chooses between a restore in one command and one that is a publication, and leads the latter
-//! from step to step.
+//! The entry for the statements of a restore: parses them, and chooses between a small and a large
+//! restore.
+//!
+//! A *small* restore applies its changes with one command (`steps.rs`). A *large* one is a
+//! *publication* (an atomic publish): it locks the catalog, prepares its changes in many commands,
+//! makes them visible at one LSN, and then *settles* them into the state. [`proceed`] leads it from
+//! step to step, and does the same for a large merge. Each step names the statement that the host
+//! runs next, its *follow-up*.
+//!
+//! `until` is the LSN in the clause [`ONLY_UNTIL`]. Objects that have changed only after that LSN
+//! are left as they are.
 
 use quorate_guest::requests::{continue_with, lsn_of};
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
@@ -29,7 +38,9 @@ pub const CANCEL: &str = "CANCEL RESTORE number";
 
 /// The evaluation of a step.
 pub enum RestoreEvaluation {
+    /// An answer, a read, or a command of a small restore.
     Small(Box<Evaluation<Command>>),
+    /// A step of a publication.
     Large(Box<Evaluation<LargeStep>>),
 }
 
@@ -47,11 +58,13 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
         let writing = tried(prepare, None, LargeStep { number, stage: Stage::Cancel(None) })?;
         return Ok(Some(RestoreEvaluation::Large(Evaluation::Write(writing).into())));
     }
+
     let head = without_limit(text);
     let parsed = catalog_statement_in(scope.current().catalog_name(), head);
     let Ok(CatalogStatement::Restore(statement)) = parsed else { return Ok(None) };
     let until = (head.len() < text.len()).then(|| limit(scope, &statement, &text[head.len()..]));
     let until = until.transpose()?;
+
     Ok(Some(match statement {
         RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
             RestoreEvaluation::Large(resume(prepare, latest(scope.store, number))?.into())
@@ -79,7 +92,7 @@ pub fn without_limit(text: &str) -> &str {
     clause.map_or(text, |token| &text[..token.start])
 }
 
-/// Returns the LSN in that clause.
+/// Returns the LSN in the clause [`ONLY_UNTIL`].
 fn limit(
     scope: &sql::Scope<'_>,
     statement: &RestoreStatement,
@@ -88,6 +101,7 @@ fn limit(
     let mut tokens = Tokens::new(clause);
     let text = tokens.expect(ONLY_UNTIL).and_then(|()| tokens.string())?;
     tokens.end()?;
+
     let is_wide = matches!(statement, RestoreStatement::Begin { target, .. }
         if !matches!(target, RestoreTarget::Table(_)));
     let lsn = position(&text).and_then(|(generation, lsn)| lsn_of(scope.store, generation, lsn));
@@ -114,6 +128,7 @@ fn choose(
 ) -> Result<RestoreEvaluation, Refusal> {
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
         // A client that has lost its connection knows no number, and sends its statement again.
+        // That statement resumes the running restore.
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
         let limit = match PublicationLease::of(scope.store, lock.number).covers {
             Covers::Undone { until, .. } => Some(until),
@@ -129,6 +144,8 @@ fn choose(
             return Err(lock.refusal());
         }
     }
+
+    // Try a small restore first. Only that of a database or catalog can grow into a publication.
     let can_grow = matches!(restore.reach, Reach::Below(_));
     let exceeds =
         |size| Plan::until(scope.store, &restore, until).is_ok_and(|plan| plan.len() > size);
@@ -138,6 +155,7 @@ fn choose(
             result => return result.map(Box::new).map(RestoreEvaluation::Small),
         }
     }
+
     let stage = match until {
         Some(until) => Stage::BeginUndo { restore, until },
         None => Stage::Begin(is_first.then_some(restore)),
@@ -156,8 +174,9 @@ fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refus
     proceed(scope, number, &follow_up, |warehouse, large| next(scope, warehouse, number, large))
 }
 
-/// Takes the next step of a restore or merge, or answers with the result. `next` prepares a step.
-/// A refused step first gives the publication up, so that writers go on.
+/// Takes the next step of a large restore or merge, or answers with the result. `next` prepares a
+/// step. If a step is refused, a command first gives the publication up, so that writers go on. The
+/// follow-up then answers with the refusal.
 pub(crate) fn proceed(
     scope: &Scope<'_>,
     number: u64,
@@ -167,7 +186,9 @@ pub(crate) fn proceed(
     let publication = own(scope.context, scope.store, number)?;
     let large = Large::of(&publication);
     let warehouse = warehouse(scope, number, &large.restore)?;
+
     let evaluation = match Lock::of(scope.store, number).map(|lock| lock.visible) {
+        // The lease has lapsed, and a writer has ended the lock. Begin again under a new number.
         None if PublicationLease::of(scope.store, number)
             .next_length_us(scope.context.time_us)
             .is_some() =>
@@ -175,6 +196,7 @@ pub(crate) fn proceed(
             let (stage, number) = (Stage::BeginAgain { after: number }, scope.context.lsn);
             Evaluation::Write(tried(scope, Some(&warehouse), LargeStep { number, stage })?)
         }
+        // The publication has ended: answer with its result.
         None => {
             publication.refusal.map_or(Ok(()), Err)?;
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
@@ -184,7 +206,9 @@ pub(crate) fn proceed(
             let reply = answer::ended(place, tally.changed, before, warnings);
             return Ok(Evaluation::Reply(publication.warnings.into_iter().fold(reply, warn)));
         }
+        // The changes are visible, and only remain to be settled.
         Some(Some(_)) => Evaluation::Command(LargeStep { number, stage: Stage::Settle }),
+        // The changes are still being prepared.
         Some(None) => match next(&warehouse, &large) {
             Ok(other @ (Evaluation::Read(_) | Evaluation::Reply(_))) => return Ok(other),
             Ok(evaluation) => evaluation,
@@ -197,6 +221,7 @@ pub(crate) fn proceed(
             }
         },
     };
+
     continue_with(scope.store, follow_up);
     Ok(evaluation)
 }

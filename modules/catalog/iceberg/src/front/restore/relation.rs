@@ -1,4 +1,7 @@
-//! The relation `quorate.restores`: the progress and the results of large restores and merges.
+//! The system table `quorate.restores`: the progress and the results of large restores and merges.
+//!
+//! Each row is one *publication* (an atomic publish). It holds a lock while it runs, so a row
+//! without a lock has ended. The host calls [`scan`] for each page of a `SELECT`.
 
 use quorate_guest::{ColumnType, Relation, RelationColumn, RelationName, RelationPage, Value};
 
@@ -44,10 +47,12 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     RelationPage { rows: rows.collect(), next: page.next }
 }
 
+/// Returns the row of a publication, unless the caller has no privilege in its catalog.
 fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec<Value>> {
     let Large { restore, on, cursor, tally, before } = Large::of(&publication);
     let warehouse = WAREHOUSES.get(access.store, &restore.warehouse);
     let warehouse = warehouse.filter(|found| access.sees(Securable::catalog(found.id)))?;
+
     let lock = Lock::of(access.store, number);
     let state = match &lock {
         Some(lock) if lock.visible.is_some() => "VISIBLE",
@@ -56,9 +61,12 @@ fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec
         None if publication.refusal.is_some() => "FAILED",
         None => "DONE",
     };
-    // The message may name any object.
+
+    // The message may name any object, so only the restore's own user and a caller with full access
+    // get it.
     let is_told = access.is_full() || restore.user == access.context.caller.id;
     let levels = Some(restore.reach.levels()).filter(|levels| !levels.is_empty());
+
     let int = |number: u64| Value::Int(number.cast_signed());
     Some(vec![
         int(number),

@@ -1,4 +1,9 @@
-//! Evaluates the steps of a restore.
+//! Evaluates a small restore: one whose changes fit into one command. `large.rs` tries this first.
+//!
+//! Each table or view with other content needs a new metadata file, and one request can write only
+//! so many. So a restore runs in *steps*. Each step writes some files, and stores for each a
+//! *draft*: the prepared swap, which is outdated as soon as the object changes again. The last step
+//! applies all drafts at once. Until then, each step lets the host run `RESUME RESTORE` next.
 
 use std::collections::BTreeMap;
 
@@ -74,12 +79,15 @@ pub(super) fn begin(
         let message = format!("{CATALOG} keeps no history. Only Iceberg catalogs can be restored");
         return Err(Refusal::new(Reason::Unsupported, message).into());
     }
+
     let warehouse = Lake::open(scope, catalog)?.warehouse;
     scope.access().check_seen(Securable::catalog(warehouse.id), catalog)?;
     let at = moments::resolve(scope.context, scope.store, &warehouse, moment)?.at;
     let mut levels = Vec::new();
     if let Some(database) = database {
         scope.check_writable(&database)?;
+
+        // Look in the past first, because the database may have been dropped since.
         let past = Past::new(scope.store, warehouse.id, at.lsn);
         let found = names::namespace(&past, warehouse.id, &database);
         // The `Undo` that named a new database must not drop a later one.
@@ -93,6 +101,7 @@ pub(super) fn begin(
         let unknown = || refusal::unknown_database(&format!("{catalog}.{database}"));
         levels = found.ok_or_else(unknown)?.levels;
     }
+
     let reach = match target {
         RestoreTarget::Table(name) => Reach::Table { levels, name: name.name.clone() },
         _ => Reach::Below(levels),
@@ -131,6 +140,9 @@ pub(super) fn step(
 ) -> Result<Evaluation<Command>, Refusal> {
     let mut plan = Plan::until(scope.store, restore, until)?;
     plan.check(&scope.access())?;
+
+    // The plan is made anew in each step, because writers go on meanwhile. An object is pending
+    // until it has a draft for its present version.
     let (mut pending, mut changed) = (Vec::new(), plan.databases.len());
     for item in &plan.items {
         let draft = (item.rewinds && !is_first).then(|| draft(scope, warehouse, number, item));
@@ -141,12 +153,14 @@ pub(super) fn step(
     if changed > CHANGED_MAX {
         return Err(too_large(CHANGED_MAX, "have changed"));
     }
+
     // Busy tables come last, so that they have the least time to change again.
     pending.sort_by_cached_key(|item| DRAFTS.contains(scope.store, &(number, item.id())));
     let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
         RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
         RestoreBatch::Made(made) => made,
     };
+
     let (mut drafts, mut documents) = (BTreeMap::new(), Vec::new());
     for (item, ready) in pending.iter().zip(made) {
         let allowed = ready.and_then(|ready| check_needs(scope, warehouse, item, ready));
@@ -154,10 +168,12 @@ pub(super) fn step(
         documents.extend(ready.document);
         drafts.insert(item.id(), ready.rewound);
     }
+
     let is_last = drafts.len() == pending.len();
     if is_first && is_last && documents.is_empty() && !plan.changes_names() {
         return Ok(Evaluation::Reply(answer::unchanged(plan.all_warnings(&drafts))));
     }
+
     if !is_last {
         // Only a publication remembers the limit of an undo from step to step.
         if until.is_some() {
@@ -173,11 +189,14 @@ pub(super) fn step(
         }
         continue_with(scope.store, &RestoreStatement::Resume(number).to_string());
     }
+
     let (lsn, generation) = (scope.context.lsn, generation(scope.store));
     let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
     let (first, rewound) = (is_first.then(|| restore.clone()), drafts.into_values().collect());
     let action = Action::restoring(Step { number, first, rewound, last }, until);
     let mut evaluation = scope.log_action(Client::Sql, action, documents)?;
+
+    // Even a step without new files may change tables only while this cluster owns the warehouse.
     if let Evaluation::Write(writing) = &mut evaluation {
         writing.owned = vec![warehouse.location.clone()];
     }

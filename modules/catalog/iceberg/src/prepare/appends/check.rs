@@ -1,12 +1,15 @@
-//! Refuses an append whose manifest list has fewer rows than that of its parent plus those that its
-//! summary claims to add.
+//! The check for lost rows, in the stage `check` of a commit. It refuses an append whose manifest
+//! list has too few rows. If the parent has 100 rows and the summary claims to add 10, the new list
+//! must have at least 110.
 //!
-//! Only the rows in added and existing data files count. So a writer may fold manifests, and leave
-//! out those of deleted files or of outdated deletes. The totals in summaries prove no loss.
-//! But some writers count too many rows in their lists, and a writer that folds their manifests
-//! corrects that. So a list that agrees with the total of its parent is accepted, as unchecked.
+//! Only the rows in added and existing data files count. So a writer may combine manifests, and
+//! leave out those of deleted files or of outdated deletes. The totals in summaries prove no loss.
+//! But some writers count too many rows in their lists, and a writer that combines their manifests
+//! corrects that. So a list that agrees with the total of its parent is accepted, as *unchecked*.
+//! The same goes for a list that cannot be read.
 //!
-//! The same trip brings the lists of deletes whose summaries may count earlier deletes again.
+//! The same round of reads brings the lists of snapshots whose summaries may count earlier deletes
+//! again. Their deletes are counted from the list.
 
 use std::collections::BTreeMap;
 
@@ -45,6 +48,7 @@ fn is_append(snapshot: &SnapshotFacts) -> bool {
 struct Lists<'a> {
     files: Files<'a>,
     bytes_max: u64,
+    /// The lists whose rows are counted already.
     known: Vec<Tally>,
 }
 
@@ -55,6 +59,7 @@ impl Lists<'_> {
         if let Some(known) = self.known.iter().find(|known| known.list == list) {
             return Some(*known);
         }
+
         let file = self.files.get(location, self.bytes_max)?;
         let (mut rows, mut manifests) = (Some(0_u64), 0);
         let read = lists::read(&file, &mut self.files.budget, |entry| {
@@ -64,6 +69,7 @@ impl Lists<'_> {
             }
             Ok(())
         });
+
         let tally = Tally { list, rows: rows.filter(|_| read.is_ok())?, manifests };
         self.known.push(tally);
         Some(tally)
@@ -137,12 +143,16 @@ impl Appends<'_> {
         let added = if self.is_checking { commit.valid_snapshots() } else { Vec::new() };
         let suspects = self.suspects(commit);
         let (mut lists, mut appended) = (self.lists(added.len(), suspects.len()), None::<Appended>);
+
         for (snapshot, list) in added.iter().filter(|(snapshot, _)| is_append(snapshot)) {
             let appended = appended.get_or_insert_default();
             let own = list.as_ref().and_then(|list| lists.tally(list));
             appended.last = own.or(appended.last);
+
             let mut total = None;
-            // Both lists come in one trip, if a needless read cannot exceed the table's share.
+
+            // Ask for the parent's list while the append's own list is still unread, so that both
+            // come in one trip. Do so only if a needless read cannot exceed the table's share.
             let is_coming = (added.len() == 1 || self.company.tables == 1)
                 && own.is_none()
                 && list.as_ref().is_some_and(|list| lists.files.awaits(list));
@@ -158,6 +168,9 @@ impl Appends<'_> {
                     parent.and_then(|parent| Some(lists.tally(&parent.list()?)?.rows))
                 }
             };
+
+            // Too few rows are no proof if they agree with the parent's summary: see the head of
+            // this file.
             let rows = own.map(|own| own.rows);
             let claimed = total.and_then(|total| total.checked_add(snapshot.added_records()?));
             match rows.zip(before).map(|(rows, before)| judge(snapshot, rows, before)) {
@@ -166,17 +179,21 @@ impl Appends<'_> {
                 _ => appended.unchecked += 1,
             }
         }
+
         let is_counted = new.format_version > 2 && self.company.tables <= COUNTED_TABLES_MAX;
         let doubtful = added.iter().rev().filter(|(one, _)| is_counted && Deletes::may_repeat(one));
         let deletes =
             doubtful.filter_map(|(one, list)| Some((one.id, lists.deletes(list.as_ref()?)?)));
         let deletes = deletes.collect();
+
+        // The counts above have only noted their unread files. Ask for all of them at once.
         self.put_off(lists.files.need_all())?;
         self.put_off(self.need(suspects.iter().filter(|one| !lists.files.awaits(&one.url))))?;
         Ok(CheckedLists { appended, deletes })
     }
 }
 
+/// Fails if an append's list has fewer `rows` than the table had `before`, plus the added ones.
 fn judge(snapshot: &SnapshotFacts, rows: u64, before: u64) -> Result<(), Refusal> {
     let added = snapshot.added_records().unwrap_or(0);
     if rows >= before.saturating_add(added) {

@@ -1,4 +1,9 @@
-//! The manifest lists and manifests that a commit reads. Only [`Files::settle`] can make it fail.
+//! Reads manifest lists and manifests for the rebase and the checks of appends, within limits.
+//!
+//! The module cannot wait for a read. So [`Files::get`] returns `None` for an unread file, and
+//! notes it as *wanted*. [`Files::need_all`] then stops the evaluation, and the host reads all
+//! wanted files and evaluates the request again. These reads are optional: a file that is missing,
+//! too large or late also gives `None`. Only [`Files::settle`] can refuse a commit.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -65,10 +70,13 @@ impl<'a> Files<'a> {
         if self.used.contains(&url) {
             return Some(url);
         }
+
+        // The size of an unread file is unknown, so it takes the room of its limit.
         let (store, bytes_max) = (self.scope.store, bytes_max.min(FILE_BYTES_MAX));
         let is_read = self.reads(&url) > 0;
         let Some(bytes) = (if is_read { parts::size(store, &url) } else { Some(bytes_max) }) else {
-            // It keeps its place. Otherwise each round of reading would ask for further files.
+            // An absent file still counts. Otherwise each round of reading would ask for further
+            // files.
             if !self.absent.contains(&url) {
                 self.absent.push(url);
                 self.count = self.count.saturating_sub(1);
@@ -78,6 +86,7 @@ impl<'a> Files<'a> {
         if bytes > bytes_max {
             return None;
         }
+
         (self.count, self.bytes) = (self.count.checked_sub(1)?, self.bytes.checked_sub(bytes)?);
         if !is_read {
             parts::read_as(store, &url, Reading { is_held: true, optional_bytes_max: Some(bytes) });
@@ -118,6 +127,7 @@ impl<'a> Files<'a> {
             );
             return Err(Halt::Refused(Refusal::new(Reason::Busy, message)));
         }
+
         parts::read_as(self.scope.store, url, Reading { is_held: true, optional_bytes_max: None });
         Err(Halt::Read(vec![url.clone()]))
     }

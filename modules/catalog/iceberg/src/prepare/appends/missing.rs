@@ -1,5 +1,6 @@
-//! Refuses a snapshot whose manifest list a clean may have deleted. No engine could read the table
-//! after it.
+//! Refuses a snapshot whose manifest list a cleanup (*clean*) may have deleted, because the write
+//! took so long that the list looked like an orphan. No engine could read the table after such a
+//! commit. A list whose existence is checked is a *suspect*.
 //!
 //! Benchmarks and scripts commit lists that they never write. So the store is asked only about the
 //! list of a snapshot that is old enough for a clean, or of a maintained table with real lists.
@@ -42,6 +43,7 @@ impl Appends<'_> {
         let old = first_ms..=ms(self.scope.context.time_us) - ms(age_us);
         // A writer may also date its snapshot long after it has written the list.
         let is_exposed = self.is_maintained && self.counts.last.is_some();
+
         let files = self.files(0, 0);
         let suspect = |(id, time_ms, location): (i64, i64, String)| {
             let is_old = old.contains(&time_ms);
@@ -49,6 +51,7 @@ impl Appends<'_> {
             let is_suspect = (is_old || is_exposed) && is_plain(&location) && !self.has_had(id);
             Some(Suspect { url: is_suspect.then(|| files.own(&location))??, is_old })
         };
+
         let count = SUSPECTS_MAX.min(self.share() / 2);
         commit.named_files().into_iter().filter_map(suspect).take(count).collect()
     }
@@ -69,8 +72,11 @@ impl Appends<'_> {
     pub(super) fn need<'s>(&self, lists: impl Iterator<Item = &'s Suspect>) -> Result<(), Halt> {
         let read = |url: &str| self.scope.documents.iter().find(|one| one.location == url);
         let exists = |url: &str| read(url).is_some_and(|one| one.content.is_some());
+
         let mut wanted = Vec::new();
         for Suspect { url, .. } in lists.filter(|one| !exists(&one.url)) {
+            // A list may be unread only because the store is slow. The document with this prefix
+            // exists only if the store has answered that it lacks the list.
             let proof = format!("{}{url}", parts::MISSING);
             if exists(&proof) {
                 return Err(Halt::Refused(gone(url)));
@@ -81,6 +87,7 @@ impl Appends<'_> {
                 wanted.push(proof);
             }
         }
+
         if wanted.is_empty() {
             return Ok(());
         }

@@ -1,4 +1,8 @@
-//! The other commits that a request has to reckon with.
+//! The *company* of a commit: the other commits that share its request's limits or its command.
+//!
+//! These are the commits to the other tables of a transaction, or the requests that wait at this
+//! frontend for the same table's *turn* (its advisory lock). A rebase can put waiting appends into
+//! the same command. The caller makes a [`Company`] and passes it to `prepare_commit`.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;

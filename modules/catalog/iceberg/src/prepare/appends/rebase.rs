@@ -1,6 +1,13 @@
-//! Puts appends on the head of their branch. Each gets a new manifest list with its own manifests
-//! and all those of the snapshot before it. An append about which anything is in doubt is left out,
-//! and then takes the way of any other commit.
+//! Rebases appends that have lost a race, so that their writers need not try again. The stage
+//! `rebase` of a commit calls [`Appends::merge`].
+//!
+//! If `A` and `B` both have the parent `P`, and `A` is committed first, then `B` gets the parent
+//! `A` and a new manifest list: its own manifests and all those of `A`. Appends that wait for the
+//! same table are chained behind `B`, in the same commit. Each append of that commit is a *member*.
+//! One whose parent is no longer the head is *stale*.
+//!
+//! An append about which anything is in doubt is left out, and then takes the way of any other
+//! commit.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -74,9 +81,12 @@ impl Appends<'_> {
     fn members<'m>(&'m self, commit: &'m Commit<'_>) -> Option<Vec<Member<'m>>> {
         let is_new = |append: &Append<'_>| !self.has_had(append.facts.id);
         let append = self.may_rebase().then(|| commit.as_append()).flatten().filter(is_new)?;
+
+        // Each member's list names all manifests of the table, so a large table gets fewer members.
         let entries = self.counts.last.map_or(0, |last| last.manifests);
         let count = (ENTRIES_MAX / entries.max(1)).clamp(1, BATCH_MAX);
         let list_bytes_max = LIST_BYTES.max(entries.saturating_mul(ENTRY_BYTES));
+
         let mut members = vec![Member { append, further: None, list_bytes_max: FILE_BYTES_MAX }];
         for waiting in self.company.waiting {
             if members.len() as u64 == count {
@@ -112,6 +122,9 @@ impl Appends<'_> {
         random: &mut Random,
     ) -> Result<Option<Merged>, Halt> {
         let Some(mut members) = self.members(commit) else { return Ok(None) };
+
+        // An append whose parent is no ancestor of the head, as after a rollback, may depend on
+        // rows that are gone.
         let head = members[0].append.head(table);
         let mut ancestors = Ancestors { seen: BTreeSet::from([head]), oldest: head };
         members.retain(|Member { append, .. }| {
@@ -120,6 +133,9 @@ impl Appends<'_> {
         if !is_needed(members.iter(), table) {
             return Ok(None);
         }
+
+        // Find the snapshots of the head and of the parents. A thin table may lack them, and then
+        // stops here.
         let head = match head.map(|id| table.snapshot(id)).transpose()? {
             None => None,
             Some(found) => match found.and_then(|one| one.facts().ok().zip(one.list())) {
@@ -130,9 +146,12 @@ impl Appends<'_> {
         let parent = |one: &Member<'_>| one.append.facts.parent().map(|id| table.snapshot(id));
         let parents = members.iter().map(|member| parent(member).transpose());
         let parents = parents.collect::<Result<Vec<_>, _>>()?;
+
         let mut files = self.files(FILES_MAX, READ_BYTES_MAX);
-        // A stale append that is left out gets 409, and its client deletes files. So no other copy
-        // of the request, which may still be on its way, must be luckier with the store.
+
+        // A stale append that is left out gets 409, and its client deletes files. Another copy of
+        // the request may still be on its way, and must not succeed then. So a slow store must not
+        // be the reason to leave the append out.
         let is_stale = members[0].append.is_stale(table);
         let give_up = |files: &Files<'_>| match is_stale {
             true => files.settle().map(|()| None),
@@ -141,6 +160,7 @@ impl Appends<'_> {
         if head.as_ref().is_some_and(|(_, list)| files.want(list, FILE_BYTES_MAX).is_none()) {
             return give_up(&files);
         }
+
         let mut all = Vec::new();
         for (member, parent) in members.iter().zip(parents) {
             match (list(member, parent, table, &mut files), member.further) {
@@ -149,11 +169,16 @@ impl Appends<'_> {
                 _ => {}
             }
         }
-        // The new lists are made of these. The other files only decide who is left out.
+
+        // The new lists are made from the lists of the members and the head, so those must be read
+        // now. The other files only decide who is left out, and can be read during the write.
         let sources = members.iter().map(|member| &member.append.list);
         if sources.chain(head.as_ref().map(|(_, list)| list)).any(|list| files.awaits(list)) {
             files.need_all()?;
         }
+
+        // Keep the members that only add files: each has exactly the manifests of its parent, and
+        // new ones without numbers of their own.
         if self.put_off(files.need_all())? {
             let mut parents = BTreeMap::new();
             all.retain(|Listed { member, own, parent }| {
@@ -161,6 +186,7 @@ impl Appends<'_> {
                     && own.are_plain(&member.append.facts, &mut files)
             });
         }
+
         if !is_needed(all.iter().map(|listed| listed.member), table) {
             return Ok(None);
         }
@@ -192,18 +218,26 @@ impl Appends<'_> {
         random: &mut Random,
     ) -> Option<Merged> {
         let format = table.format_version;
+
+        // Each new list extends the one before it, so one writer collects the entries, beginning
+        // with the head's.
         let mut writer = Writer::new(format, random.bytes());
         let (head, list) = head.unzip();
         let (mut rows, mut manifests) =
             list.map_or(Some((Some(0), 0)), |list| copy(&list, format, &mut writer, files))?;
+
         let mut parent = head.as_ref().map(|head| head.id);
         let (mut sequence, mut next_row_id) = (table.last_sequence_number, table.next_row_id);
         let (mut rebased, mut lists, mut appended) = (Vec::new(), Vec::new(), Appended::default());
         let mut written = 0;
+
         for Listed { member: Member { append, further, .. }, own, .. } in all {
             if written > WRITTEN_BYTES_MAX {
                 break;
             }
+
+            // The new files inherit their sequence number and row ids from the list, so the
+            // manifests can stay as they are.
             sequence = if format > 1 { sequence.checked_add(1)? } else { 0 };
             let first_row_id = (format > 2).then_some(next_row_id);
             for mut entry in own.entries.iter().cloned() {
@@ -212,6 +246,7 @@ impl Appends<'_> {
                 next_row_id = next_row_id.checked_add(entry.rows[0]?)?;
                 writer.add(&entry).ok()?;
             }
+
             let id = append.facts.id;
             let header = list_header(format, (id, parent), sequence, first_row_id);
             let content = writer.list(&header).ok()?;
@@ -224,6 +259,7 @@ impl Appends<'_> {
             let how = Reading { is_held: true, optional_bytes_max: Some(FILE_BYTES_MAX) };
             parts::read_as(self.scope.store, &url, how);
             lists.push((url, content));
+
             rows = rows.and_then(|rows| rows.checked_add_signed(own.rows));
             manifests += own.entries.len() as u64;
             assert_eq!(writer.count(), manifests, "a list has all manifests of its parent");
@@ -234,6 +270,7 @@ impl Appends<'_> {
             rebased.push(Rebased { append, list, sequence, first_row_id, rows, files });
             parent = Some(id);
         }
+
         assert_eq!(appended.further.len() + 1, lists.len(), "each answered request has a list");
         let now_ms = (self.scope.context.time_us / 1000).cast_signed().max(table.last_updated_ms);
         Some(Merged { request: rebased_request(head, &rebased, now_ms), lists, appended })
@@ -263,8 +300,8 @@ fn is_needed<'m>(mut members: impl Iterator<Item = &'m Member<'m>>, table: &Tabl
     own.is_some_and(|own| members.next().is_some() || own.append.is_stale(table))
 }
 
-/// Reads the list of a member, and asks for the other files that it needs. If the member has a
-/// parent, `parent` is what the table has of it.
+/// Reads the list of a member, and asks for the other files that it needs. `parent` is `None` if
+/// the member has no parent, and `Some(None)` if the table lacks that snapshot.
 fn list<'m>(
     member: &'m Member<'m>,
     parent: Option<Option<&Snapshot<'_>>>,
@@ -281,7 +318,8 @@ fn list<'m>(
     Some(Listed { member, own, parent })
 }
 
-/// Copies the entries of the head's list. Returns its rows, if it tells them, and its entries.
+/// Copies the entries of the head's list. Returns the number of its rows, if it tells them, and of
+/// its entries.
 fn copy(
     list: &str,
     format: u8,

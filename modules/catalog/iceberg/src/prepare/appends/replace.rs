@@ -1,4 +1,5 @@
-//! Refuses a `replace` that provably changes the number of rows.
+//! Refuses a `replace` snapshot (a compaction) that provably changes the number of rows. This runs
+//! in the stage `check` of a commit.
 //!
 //! A compaction that applies deletes writes fewer rows than it removes. Some writers also have
 //! wrong totals, or wrong counts in their lists. So a proof needs two witnesses that agree: the
@@ -32,6 +33,7 @@ impl Appends<'_> {
             let Some((added, deleted)) = counts.filter(|(added, deleted)| added != deleted) else {
                 continue;
             };
+
             let is_proven = added > deleted && deleted > 0 || {
                 new.snapshot(parent)?;
                 let files = files.get_or_insert_with(|| self.files(LISTS_MAX / tables, bytes));
@@ -40,6 +42,7 @@ impl Appends<'_> {
                 files.need_all()?;
                 before.zip(after).is_some_and(|(before, after)| after - before == added - deleted)
             };
+
             if is_proven {
                 let message = format!(
                     "Snapshot {} is a replace, which must keep all rows, but it removes {deleted} \

@@ -1,4 +1,6 @@
-//! Lets the host write the documents of a commit while it reads the files that only checks need.
+//! Tentative writes: the host writes the new files of a commit while it reads the files that only
+//! checks need. That saves one *trip*, a round of calls to a bucket. The REST routes wrap their
+//! commits in [`Scope::tentatively`].
 //!
 //! A check that lacks a file notes it, and the commit goes on as if the check had passed. Nothing
 //! but the documents of such an evaluation leaves the module: no command, and no refusal. The next
@@ -30,6 +32,7 @@ impl Scope<'_> {
         let Some(mut unread) = company.unread.take().filter(|all| !all.is_empty()) else {
             return evaluated;
         };
+
         match evaluated {
             // A new folder must be surveyed before it gets a file.
             Ok(Evaluation::Write(Writing { then: Then::Command(command), documents, .. }))
@@ -55,6 +58,7 @@ impl Appends<'_> {
         if self.warehouse.location.starts_with("file:") || self.company.unread.borrow().is_none() {
             return false;
         }
+
         let recent = RECENT.get(self.scope.store, &self.object.id).unwrap_or_default();
         let bytes_max = if recent.outline.is_some() { SPLICED_BYTES_MAX } else { WHOLE_BYTES_MAX };
         recent.size.is_none_or(|size| size.bytes <= bytes_max)

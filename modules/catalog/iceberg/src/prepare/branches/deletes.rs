@@ -3,6 +3,9 @@
 //! DuckDB puts a delete file beside its data file, which may be the lake's. No table of the lake
 //! names that delete file, so a clean or an engine would remove the file as an orphan. The catalog
 //! therefore gives the snapshot copies of its list, of its manifests and of these files.
+//!
+//! The stage `copy_deletes` of a commit calls [`copy`]. The *lake* is the main catalog, and a
+//! *clean* is the catalog's cleanup of unused files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -52,10 +55,12 @@ pub(in crate::prepare) fn copy(
     if added.is_empty() {
         return Ok(Copies::default());
     }
+
     let (manifest_reader, format) =
         (ManifestReader::for_copies(scope, change), change.new.format_version);
     let mut copier =
         Copier { scope, manifest_reader, branch, table, format, random, made: Copies::default() };
+
     let (manifests, files) = copier.find(&added)?;
     if files.is_empty() {
         return Ok(Copies::default());
@@ -73,6 +78,7 @@ fn refused(why: &str) -> Halt {
     Halt::Refused(Refusal::new(Reason::Argument, message))
 }
 
+/// Finds and copies the misplaced delete files of one commit.
 struct Copier<'a> {
     scope: &'a Scope<'a>,
     manifest_reader: ManifestReader<'a>,
@@ -109,6 +115,7 @@ impl Copier<'_> {
                 )));
             }
         }
+
         self.manifest_reader.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))
     }
 
@@ -123,15 +130,19 @@ impl Copier<'_> {
             manifests.extend(new.map(|one| (one.path.clone(), one)));
         }
         self.fetch(&manifests.values().map(|one| (one.path.clone(), one.bytes)).collect())?;
-        // A clean spares young files in all incarnations of an open branch, and stays in its
-        // warehouse.
+
+        // A file is safe from a cleanup in any incarnation of the open branch, where young files
+        // are spared, and outside of the warehouse, where no cleanup looks.
         let is_safe = |path: &str| {
             incarnation_of(&self.branch.name, path).is_some()
                 || folders::resolve(path)
                     .is_ok_and(|url| !is_in(&url, &self.branch.warehouse_location))
         };
-        // DuckDB gives the id of the new snapshot also to old files, so the id tells nothing.
+
+        // A file is new by its status or its sequence number. Its snapshot id tells nothing,
+        // because DuckDB gives the id of the new snapshot also to old files.
         let first = added.iter().map(|(one, _)| one.sequence_number).min();
+
         let (mut files, mut bytes) = (Sizes::new(), 0);
         for manifest in manifests.values() {
             let read = self.manifest_reader.files(manifest, &BTreeSet::new(), |file| {
@@ -148,6 +159,8 @@ impl Copier<'_> {
         Ok((manifests.into_values().collect(), files))
     }
 
+    /// Copies the delete files, then the manifests, then the lists, because each names the new
+    /// locations of those before.
     fn run(
         mut self,
         added: &[(&SnapshotFacts, String)],
@@ -160,6 +173,7 @@ impl Copier<'_> {
                 self.manifest_reader.decode(path, |file, _| Ok::<_, Infallible>(file.to_vec()))?;
             paths.insert(path.clone(), self.add("data", path, content));
         }
+
         let mut copies = BTreeMap::new();
         for Entry { path, .. } in manifests {
             let sync = self.random.bytes();
@@ -169,6 +183,7 @@ impl Copier<'_> {
             let bytes = i64::try_from(content.len()).ok();
             copies.insert(path, (self.add("metadata", path, content), bytes));
         }
+
         for (snapshot, list) in added {
             let content = self.list(snapshot, list, &copies)?;
             let copy = self.add("metadata", list, content);
@@ -194,6 +209,7 @@ impl Copier<'_> {
                 if is_whole { writer.add(copy.as_ref().unwrap_or(entry)) } else { Ok(()) }
             })
         })?;
+
         let header = list_header(self.format, (id, parent_id), sequence_number, first_row_id);
         let content = writer.list(&header).ok().filter(|_| is_whole);
         content.ok_or_else(|| format!("{} is too large", file_name(list)))

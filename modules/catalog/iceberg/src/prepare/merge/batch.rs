@@ -1,4 +1,9 @@
 //! Prepares as many steps of a merge as one request can read and write.
+//!
+//! `merge.rs` and `EXPLAIN MERGE` call [`Merger::batch`] with the steps of a plan. The tables of a
+//! batch share the limits of the request. The batch ends before the table that exceeds a limit, and
+//! the caller continues there with another request. Missing files are collected for all steps, so
+//! that the host reads them in one round.
 
 use std::collections::BTreeSet;
 
@@ -63,6 +68,7 @@ impl BatchUsage {
         wanted: Vec<String>,
     ) -> Result<PreparedMergeStep, Refusal> {
         let reads_max = if self.tables == 1 { READS_MAX } else { DOCUMENTS_MAX };
+
         fits(scope.documents.len() + self.unread.len() + wanted.len() <= reads_max)?;
         self.unread.extend(wanted);
         Ok(PreparedMergeStep::default())
@@ -76,6 +82,7 @@ impl Merger<'_> {
         let manifests = self.scope.documents.iter().filter(|one| one.location.ends_with(".avro"));
         let bytes = manifests.filter_map(|one| parts::size(self.scope.store, &one.location)).sum();
         let (mut load, mut made) = (BatchUsage { bytes, ..BatchUsage::default() }, Vec::new());
+
         for step in steps {
             let plain = || PreparedMergeStep {
                 edits: edits::of(step, None),
@@ -99,12 +106,16 @@ impl Merger<'_> {
             } else {
                 Ok(plain())
             };
+
+            // A table that lacks room beside others may fit into the next batch. Only the first
+            // table is refused for its size.
             let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
             if load.tables > 1 && result.as_ref().is_err_and(lacks_room) {
                 break;
             }
             made.push(result);
         }
+
         match load.unread.is_empty() {
             true => MergeBatch::Made(made),
             false => {
@@ -120,10 +131,12 @@ impl Merger<'_> {
         (step, item): (&MergeStep, &ChangedObject),
         load: &mut BatchUsage,
     ) -> Result<PreparedMergeStep, Refusal> {
+        // A table that moves to another database must pass that database's checks of rows.
         let to = keys::namespace_id(scope.store, self.warehouse.id, &item.placed().levels);
         let inspected = item.lake.as_ref().zip(to).map(|(at, to)| scope.inspect(&at.object, to));
         let mut edits = edits::of(step, None);
         load.tables += usize::from(!matches!(inspected, None | Some(Ok(None))));
+
         match inspected.transpose() {
             Ok(inspected) => {
                 let portable =
@@ -162,12 +175,16 @@ impl Merger<'_> {
             }
         };
         let table_merge = TableMerge { warehouse, branch, fork: &fork.object, onto, with_appends };
+
+        // Estimate the cost before any file is read. The first table is always tried, so that each
+        // batch makes progress.
         let in_lake = RECENT.get(scope.store, &fork.object.id).unwrap_or_default().snapshots;
         load.tables += 1;
         load.snapshots += in_lake + item.snapshots;
         load.reads += table_merge.reads(scope.store);
         let is_light = load.snapshots <= SNAPSHOTS_MAX && load.bytes <= MANIFEST_BYTES_MAX;
         fits(load.tables == 1 || is_light && load.reads <= DOCUMENTS_MAX)?;
+
         match scope.table_merge(&table_merge, random)? {
             TableMergeStep::Conflict(why) => {
                 let message = format!("{why}. You can repeat the work on a new branch");
@@ -190,6 +207,7 @@ impl Merger<'_> {
     }
 }
 
+/// Fails with [`Reason::TooLarge`] unless the request has room.
 fn fits(has_room: bool) -> Result<(), Refusal> {
     let why = "it has more manifests than one request reads or writes. Rewrite them on the branch";
     has_room.then_some(()).ok_or_else(|| Refusal::new(Reason::TooLarge, why))

@@ -1,4 +1,9 @@
-//! Prepares as many documents as one request can read and write.
+//! Prepares the new metadata files of a restore, for as many objects as one request can read and
+//! write. Small and large restores and `EXPLAIN RESTORE` call [`prepare`].
+//!
+//! For each object, `now` is its present record, `then` its record at the point in time, and
+//! `source` the record whose metadata file has the content of that time. The result is a *draft*:
+//! the prepared swap to the new file, which a later command applies.
 
 use std::collections::BTreeSet;
 
@@ -46,6 +51,7 @@ pub fn prepare(
     lsn: u64,
     pending: &[&Item],
 ) -> RestoreBatch {
+    // Choose the objects that fit, and collect their unread files for one round of reads.
     let (mut snapshots, mut reads, mut chosen) = (0, 0, Vec::new());
     let mut unread = BTreeSet::new();
     for item in pending {
@@ -60,12 +66,17 @@ pub fn prepare(
         if scope.documents.iter().all(|read| read.location != now.metadata.location) {
             unread.insert(now.metadata.location.clone());
         }
+
+        // An engine may have deleted the files of that time, and the restored table would be
+        // unreadable.
         let has_files = probe.next_read(scope).map(|next| unread.extend(next));
         chosen.push((item, then, source, has_files));
     }
     if !unread.is_empty() {
         return RestoreBatch::Read(unread.into_iter().collect());
     }
+
+    // Make the new files, until their drafts fill a command.
     let past = Past::new(scope.store, warehouse.id, lsn);
     let (mut made, mut bytes) = (Vec::new(), 0);
     let mut random = Random::new(&scope.context.seed());
@@ -79,6 +90,7 @@ pub fn prepare(
             let rewound = Rewound { id: now.id, version: now.version, swap, warnings };
             PreparedRestoreItem { rewound, document: location.zip(document), parts }
         });
+
         bytes += ready.as_ref().map_or(0, |ready| ready.rewound.pack().len());
         if bytes > BYTES_MAX && !made.is_empty() {
             break;

@@ -1,4 +1,9 @@
-//! Prepares the next command of a restore that is a publication.
+//! Prepares the next command of a large restore, which is a *publication* (an atomic publish).
+//!
+//! `proceed` in `front/restore/large.rs` calls [`next`] once for each step. The plan is made part
+//! by part, in the passes of [`RestorePass`], and a cursor in the state tells where the next part
+//! begins. Each command adds the *edits* of one part to a layer that readers do not see yet. The
+//! last command publishes the layer. Large merges use [`tried`] and [`judged`] too.
 
 use std::collections::BTreeMap;
 
@@ -70,10 +75,13 @@ pub fn next(
         RestorePass::Survey => CHANGED_MAX,
         _ => step_size(warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX),
     };
+
     let covers = PublicationLease::of(scope.store, number).covers;
     let (mut plan, mut to) = Plan::part(scope.store, restore, covers, *from, size);
     plan.check(&scope.access())?;
     check_emptied(scope, number, &plan)?;
+
+    // The survey only counts and checks the objects. It makes no files.
     let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != RestorePass::Survey);
     let (pending, mut made) = (Vec::from_iter(pending), BTreeMap::new());
     let results = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
@@ -83,6 +91,9 @@ pub fn next(
     for (item, ready) in pending.iter().zip(results) {
         made.insert(item.id(), ready.map_err(|why| item.refusal(why.reason, &why.message))?);
     }
+
+    // The part ends before the first object that the batch had no room for, and is then halved
+    // until its command fits.
     if let Some(left) = pending.get(made.len()).map(|item| item.id()) {
         to = plan.shorten(from.pass, plan.items.partition_point(|item| item.id() < left));
     }
@@ -94,13 +105,15 @@ pub fn next(
             result => break result?,
         }
     };
+
+    // Write only the files of the objects that are still in the part.
     writing.documents.extend(plan.items.iter().filter_map(|it| made.remove(&it.id())?.document));
     scope.hand_over(&mut writing.documents);
     Ok(Evaluation::Write(writing))
 }
 
-/// Checks that the earlier steps have left no table in the databases that go. Those nested in them
-/// go first.
+/// Checks that the earlier steps have left no table or view in the databases that this part drops.
+/// Nested databases are dropped before their parents.
 fn check_emptied(scope: &Scope<'_>, number: u64, plan: &Plan) -> Result<(), Refusal> {
     let store = Layered::new(scope.store, vec![number]);
     let mut gone = plan.databases.iter().filter(|database| database.wanted.is_none());
@@ -118,9 +131,11 @@ fn stage(plan: &Plan, made: &BTreeMap<u64, PreparedRestoreItem>, [from, to]: [Cu
     let mut tally =
         RestoreTally { warnings: plan.all_warnings(&drafts), ..RestoreTally::default() };
     tally.left_out = answer::cut(&mut tally.warnings);
+
     let databases = plan.databases.iter().filter_map(|it| edits::of_database(plan.warehouse, it));
     let mut edits: Vec<_> = databases.collect();
     tally.changed = edits.len() as u64;
+
     for item in &plan.items {
         let swap = drafts.remove(&item.id()).and_then(|rewound| rewound.swap);
         // A renamed object is in two passes, and counts in the second.
@@ -129,6 +144,7 @@ fn stage(plan: &Plan, made: &BTreeMap<u64, PreparedRestoreItem>, [from, to]: [Cu
             RestorePass::Arrivals => (edits::arrival(plan.warehouse, item, swap), true),
             _ => (Vec::new(), false),
         };
+
         tally.found += u64::from(from.pass == RestorePass::Survey);
         tally.prepared += u64::from(counts);
         tally.changed += u64::from(counts && !own.is_empty());

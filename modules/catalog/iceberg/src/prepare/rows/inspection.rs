@@ -3,6 +3,10 @@
 //! The files are in the manifests that the new head has and the old head lacks, however `main` gets
 //! there. A file with failing rows is no proof yet: the rows may be older ones, or deleted again.
 //! The manifests that tell this are read only for such a file.
+//!
+//! `check_rows` makes an [`Inspection`] for a change and runs it with groups of tests. The tests
+//! see only the statistics in manifests, and no data file is read. [`Excuses`] are the facts that
+//! turn a broken test into an unknown verdict, or show that a file is not new.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,6 +113,7 @@ impl Inspection {
         if described.is_none() && groups.iter().all(Vec::is_empty) {
             return Ok(report.finish());
         }
+
         manifest_reader.fetch(self.lists.iter().flatten().map(|list| (list, None)))?;
         let difference = match self.difference(manifest_reader) {
             Ok(difference) => difference,
@@ -117,11 +122,17 @@ impl Inspection {
                 return Ok(report.finish());
             }
         };
+
         let Difference { data, deletes, gone } = &difference;
         manifest_reader.fetch(sized(data))?;
         self.read(manifest_reader, data, &Excuses::default(), &mut report);
+
+        // Read the delete manifests and the removed manifests only if they can change the result,
+        // and then judge again.
         let is_broken = report.verdicts.iter().any(Verdict::is_broken);
-        // Without the steps, only the old manifests tell which files in a folded one are old.
+
+        // An engine may have combined (*folded*) old and new files in one manifest. Without the
+        // steps, only the old manifests tell which of them are old.
         let is_folded = self.steps.is_none() && data.iter().any(|one| one.files[1] != Some(0));
         if is_broken && !deletes.is_empty() || (is_broken || is_folded) && !gone.is_empty() {
             manifest_reader.fetch(sized(deletes).chain(sized(gone)))?;
@@ -132,11 +143,13 @@ impl Inspection {
         Ok(report.finish())
     }
 
+    /// Compares the list of the new head, `lists[0]`, with that of the old head, `lists[1]`.
     fn difference(&self, manifest_reader: &mut ManifestReader<'_>) -> Result<Difference, String> {
         let lists =
             self.lists.as_ref().ok_or("a snapshot is encrypted, or has no manifest list")?;
         let before =
             lists.get(1).map(|list| manifest_reader.names(list)).transpose()?.unwrap_or_default();
+
         let mut left = before.clone();
         let new = manifest_reader.list(&lists[0], |one| {
             let name = name_of(&one.path);
@@ -145,6 +158,7 @@ impl Inspection {
         let is_gone = |one: &Entry| one.is_data() && left.contains(&name_of(&one.path));
         let gone =
             if left.is_empty() { Vec::new() } else { manifest_reader.list(&lists[1], is_gone)? };
+
         let (mut data, deletes): (Vec<_>, _) = new.into_iter().partition(Entry::is_data);
         // If not all manifests can be read, those with added files matter most.
         data.sort_by_key(|one| one.files[0] == Some(0));
@@ -170,6 +184,8 @@ impl Inspection {
                 {
                     return;
                 }
+
+                // A snapshot that is no append may have rewritten older rows into this file.
                 let may_be_copy = operation.map_or(excuses.is_partial, |it| it != "append");
                 report.statistics.add(&file);
                 for (tests, verdict) in report.groups.iter().zip(&mut report.verdicts) {
@@ -208,6 +224,7 @@ impl<'t, 'l, const N: usize> InspectionReport<'t, 'l, N> {
 }
 
 impl Excuses {
+    /// Collects the excuses from the removed manifests and the new delete manifests.
     fn read(
         manifest_reader: &mut ManifestReader<'_>,
         difference: &Difference,
@@ -219,6 +236,8 @@ impl Excuses {
             let _ = manifest_reader
                 .files(manifest, &[].into(), |file| _ = live.insert(name_of(&file.path)));
         }
+
+        // A file of a removed manifest has either moved into a new manifest, or left the table.
         let mut removed = Statistics::new(groups.iter().flatten().map(|test| &test.leaf));
         let columns = removed.columns.iter().map(|(leaf, _)| leaf.id).collect();
         for manifest in &difference.gone {
@@ -234,12 +253,15 @@ impl Excuses {
             }
         }
         excuses.removed = removed.columns.iter().map(|(leaf, rows)| (leaf.id, *rows)).collect();
+
         let mut note = |target: Option<&str>, sequence: Option<i64>| {
             let highest = excuses.deletes.entry(target.map(name_of)).or_default();
             *highest = sequence.unwrap_or(i64::MAX).max(*highest);
         };
         for manifest in &difference.deletes {
             let read = manifest_reader.files(manifest, &DELETED_PATH.into(), |file| {
+                // If both bounds of the path are equal, the position deletes concern only that
+                // file.
                 let only = match file.columns.values().next().map(|paths| &paths.bounds) {
                     Some([Some(first), Some(last)]) if first == last => str::from_utf8(first).ok(),
                     _ => None,
@@ -262,12 +284,15 @@ impl Excuses {
     fn judge(&self, test: &Test, file: &File, may_be_copy: bool, verdict: &mut Verdict) {
         let rows = Spread::of(file, &test.leaf);
         let passes = test.passes(&rows);
+
+        // Go on only if this file makes the verdict worse.
         if passes == Some(true)
             || verdict.is_broken()
             || passes.is_none() && *verdict != Verdict::Holds
         {
             return;
         }
+
         let name = file_name(&file.path);
         let breach = format!("rows break {test} in the file {name}");
         let removed = self.removed.get(&test.leaf.id).filter(|_| may_be_copy);

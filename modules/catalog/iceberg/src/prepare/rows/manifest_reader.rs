@@ -1,4 +1,9 @@
-//! The manifest lists and manifests that the checks or the replay of one table read.
+//! Reads the manifest lists and manifests of one table, for the checks of rows and of deletion
+//! vectors, for the table merge, and for the copies of delete files.
+//!
+//! Reading has two steps. [`ManifestReader::fetch`] stops the evaluation until the host has read
+//! the files. `decode`, `list` and `files` then parse a *fetched* file. They fail with a reason in
+//! words if the file is missing, damaged, beyond the limits, or not the table's.
 //!
 //! The sizes that lists state decide which files are read, so each round of an evaluation chooses
 //! the same files.
@@ -93,6 +98,8 @@ impl<'a> ManifestReader<'a> {
         };
         let named = named_folders(change.new);
         named.iter().for_each(|folder| path_owners.name(folder));
+
+        // The tables of a request share its limits equally.
         let share = (files_max - READS_OF_REQUEST) / change.tables;
         let count = share.saturating_sub(READS_OF_TABLE);
         let [bytes, plain] = [BYTES_MAX, PLAIN_BYTES_MAX].map(|all| all / change.tables as u64);
@@ -133,6 +140,7 @@ impl<'a> ManifestReader<'a> {
         (is_read && is_in(&file.url, &self.change.warehouse.location)).then_some(file)
     }
 
+    /// Takes room for a file. The error says why the file is not read.
     fn admit(&mut self, location: &str, bytes: u64) -> Result<LocatedFile, &'static str> {
         if self.count == 0 || bytes > self.bytes.min(FILE_BYTES_MAX) {
             return Err(
@@ -144,6 +152,7 @@ impl<'a> ManifestReader<'a> {
         self.own(location).ok_or("is not in a location that the table has for itself")
     }
 
+    /// Returns the content of a file that this change has made, and that the store lacks so far.
     fn made(&self, url: &str) -> Option<&'a Vec<u8>> {
         self.change.lists.iter().find(|(at, _)| at == url).map(|(_, content)| content)
     }
@@ -163,6 +172,7 @@ impl<'a> ManifestReader<'a> {
                 self.fetched.insert(location.clone(), admitted);
             }
         }
+
         let Scope { store, documents, .. } = *self.scope;
         let counts = self.read_counts();
         let reads = |url: &str| counts.get(url).copied().unwrap_or(0);
@@ -182,17 +192,24 @@ impl<'a> ManifestReader<'a> {
             }
             Err(Halt::Read(urls.into_iter().cloned().collect()))
         };
+
+        // The first read of each file is optional, so that a missing file does not fail the
+        // request.
         let stored = self.fetched.values().flatten().map(|it| &it.url);
         let stored = stored.filter(|url| self.made(url).is_none());
         let (unread, mut absent): (Vec<_>, Vec<_>) = stored.partition(|url| reads(url) == 0);
         if !unread.is_empty() {
             return ask(unread, true);
         }
-        // A slow store must not decide a verdict. A needed read tells whether the file is missing.
+
+        // An optional read also gives nothing if the store is slow, and that must not decide a
+        // verdict. A second read, which is not optional, tells whether the file is missing.
         absent.retain(|url| parts::size(store, url).is_none());
         if absent.is_empty() || absent.iter().any(|url| reads(url) > 1) {
             return Ok(());
         }
+
+        // Some file was read twice already. A request gets only one such round.
         if counts.len() < documents.len() {
             return Err(late(absent[0]));
         }
@@ -217,6 +234,7 @@ impl<'a> ManifestReader<'a> {
         let counts = self.read_counts();
         let mut doubtful = None;
         let mut is_store_slow = false;
+
         for location in locations {
             let Ok(LocatedFile { url, .. }) = &self.fetched[location] else { continue };
             let is_absent = self.made(url).is_none() && parts::size(store, url).is_none();
@@ -227,6 +245,7 @@ impl<'a> ManifestReader<'a> {
             is_store_slow |= was_read_again;
             doubtful = doubtful.or(is_absent.then_some(url));
         }
+
         // `fetch` reads no more late files once any file is missing, which leaves a doubt.
         let Some(url) = doubtful else { return Ok(None) };
         if is_store_slow {
@@ -281,6 +300,7 @@ impl<'a> ManifestReader<'a> {
                 Ok(())
             })
         })?;
+
         if count > ENTRIES_MAX {
             return Err(format!("a snapshot has more than {ENTRIES_MAX} manifests"));
         }
@@ -313,6 +333,7 @@ impl<'a> ManifestReader<'a> {
         let needs_proof =
             self.fetched[location].as_ref().is_ok_and(|it| it.owner == PathOwner::Shared)
                 && !reads_all(&self.scope.access(), self.change.warehouse.id);
+
         let mut has_others = false;
         let read =
             manifests::read(&self.content(location)?, &mut self.budget, columns, |mut file| {
@@ -328,6 +349,7 @@ impl<'a> ManifestReader<'a> {
                 visit(file);
             });
         read.map_err(|_| damaged(location))?;
+
         if has_others {
             return Err(format!(
                 "{} may be another table's: neither it nor its data files lie in a location that \

@@ -1,4 +1,8 @@
 //! Checks the rows of a table that moves under the checks of another database.
+//!
+//! Rules about rows can be set on a database. Without this check, a rename into that database would
+//! bring in rows that no check has seen. The router calls [`Scope::observe_move`] for a command,
+//! and a merge calls `inspect` for each table that it renames.
 
 use super::RowChange;
 use crate::apply;
@@ -29,11 +33,14 @@ impl Scope<'_> {
         if !meets_checks(table, &own, [&left, &switches]) {
             return Ok(None);
         }
+
         let Some(json) = self.metadata(&table.metadata).map_err(Halt::Refused)? else {
             self.hold(&table.metadata.location);
             return Err(Halt::Read(vec![table.metadata.location.clone()]));
         };
         let new = &Table::parse(&json).map_err(|why| Halt::Refused(why.into()))?;
+
+        // Without an old document, all rows count as new.
         let (object, old) = (Some(table), None);
         let change = RowChange { warehouse, namespace, object, old, new, lists: &[], tables: 1 };
         Ok(Some(Inspected { version: table.version, findings: self.check_rows(&change)? }))
@@ -51,6 +58,7 @@ impl Scope<'_> {
     ) -> Result<Option<Result<Observed, Vec<String>>>, Refusal> {
         let Action::Rename { object, namespace, .. } = &command.action else { return Ok(None) };
         let Some(table) = OBJECTS.get(self.store, &object.id) else { return Ok(None) };
+
         let seen = match self.inspect(&table, *namespace) {
             Ok(None) => return Ok(None),
             Ok(inspected) => Observed { inspected, ..Observed::default() },
@@ -58,6 +66,8 @@ impl Scope<'_> {
             Err(Halt::Refused(why)) => return Err(why),
             Err(Halt::Cold) => unreachable!("whole metadata has no cold items"),
         };
+
+        // Try the command with these facts, so that a refused move is not logged.
         let mut draft = Draft::new(self.store);
         let apply::Rehearsal { reply, refused, .. } =
             apply::rehearse_with(self.context, &mut draft, command.clone(), &seen);

@@ -1,7 +1,10 @@
-//! Finds out in whose folders the files lie that a merge gives to a table.
+//! The check of a table merge that the table's new files lie in the table's own locations.
 //!
-//! A merge copies no data. So whoever can write a file after the review can change the lake's rows,
-//! and the purge of another table or the end of another branch deletes the file.
+//! A merge copies no data. If a merged file lay elsewhere, others could still change the table's
+//! rows after the review, and the purge of another table or the end of another branch would delete
+//! the file. So a file in the location of another table or branch refuses the merge, and a file
+//! outside of all locations gets a warning. If files cannot be checked, there is a *doubt*: a
+//! warning, or a refusal under `rule.unknown-rows`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,25 +35,28 @@ const PATH_BYTES_MAX: usize = 2048;
 /// The number of manifests and files that are remembered as inherited, by their digests.
 const INHERITED_MAX: usize = 500_000;
 
-/// A list or a manifest.
+/// A manifest list or a manifest that the check reads.
 struct ManifestSource {
     path: String,
     bytes: Option<i64>,
-    /// True if a branch or tag of the table has it.
+    /// True if the head of a branch or tag of the table needs this file.
     is_current: bool,
 }
 
 /// The files so far that are not in the table's own folders.
 #[derive(Default)]
 struct OutsideFiles {
+    /// The first file in the location of another table or branch.
     foreign: Option<String>,
     /// The first file outside of all folders, and the number of these.
     outside: Option<(String, u64)>,
-    /// The first reason why files are unknown. One about a branch or tag comes first.
+    /// The first reason why files cannot be checked, and whether it concerns the head of a branch
+    /// or tag. Such a reason replaces any other, because only it can refuse the merge.
     doubt: Option<(String, bool)>,
 }
 
 impl OutsideFiles {
+    /// Notes a new file by the owner of its location.
     fn add(&mut self, path: &str, owner: PathOwner, is_current: bool) {
         match owner {
             PathOwner::Exclusive
@@ -63,6 +69,7 @@ impl OutsideFiles {
         }
     }
 
+    /// Notes that some files cannot be checked.
     fn doubt(&mut self, why: &str, is_current: bool) {
         if self.doubt.as_ref().is_none_or(|(_, known)| is_current && !known) {
             self.doubt = Some((why.to_owned(), is_current));
@@ -82,17 +89,24 @@ impl Scope<'_> {
         if lists.is_empty() && found.doubt.is_none() {
             return Ok(Vec::new());
         }
+
+        // Read the lists, to find the manifests that are new.
         let (manifest_reader, path_owners) =
             (&mut ManifestReader::uncached(self, change), self.path_owners(table_merge));
         path_owners.locations().for_each(|folder| manifest_reader.path_owners.add(folder));
         manifest_reader.fetch(sized(&parents).chain(sized(&lists)))?;
         let (new, mut gone) = difference(manifest_reader, (&lists, &parents), &mut found);
         manifest_reader.fetch(sized(&new))?;
+
+        // A first pass only asks whether any file lies elsewhere. If none does, the older manifests
+        // need not be read.
         let mut inherited = BTreeSet::new();
         let (mut all, mut has_others) = (OutsideFiles::default(), false);
         visit(manifest_reader, &new, &mut all, |path, _, _| {
             has_others |= path_owners.of_file(path) > PathOwner::Shared
         });
+
+        // No engine could read a head whose list or manifest the store has lost.
         let needed = lists.iter().chain(&new).filter(|one| one.is_current);
         self.refuse_lost(
             table_merge,
@@ -100,19 +114,23 @@ impl Scope<'_> {
             manifest_reader,
             needed.map(|one| one.path.as_str()),
         )?;
+
         if has_others {
-            // A manifest that an engine has rewritten names the older files too.
+            // A manifest that an engine has rewritten names older files too. The table had those
+            // before, so they do not count.
             gone.retain(|one| path_owners.of_file(&one.path) <= PathOwner::Shared);
             manifest_reader.fetch(sized(&gone))?;
             visit(manifest_reader, &gone, &mut OutsideFiles::default(), |path, _, _| {
                 inherited.extend((inherited.len() < INHERITED_MAX).then(|| name_of(path)));
             });
+
             visit(manifest_reader, &new, &mut found, |path, is_current, found| {
                 if !inherited.contains(&name_of(path)) {
                     found.add(path, path_owners.of_file(path), is_current);
                 }
             });
         }
+
         all.doubt.into_iter().for_each(|(why, is_current)| found.doubt(&why, is_current));
         lists
             .iter()
@@ -121,7 +139,8 @@ impl Scope<'_> {
         Ok(self.verdict(table_merge, change, manifest_reader, found)?)
     }
 
-    /// Returns the folders of a merged table, without the one that all its branches share.
+    /// Returns the locations that count as the merged table's own. Of the directory that all its
+    /// forks share, only the location of this fork counts.
     fn path_owners(
         &self,
         &TableMerge { branch, fork, onto, .. }: &TableMerge<'_>,
@@ -155,6 +174,7 @@ impl Scope<'_> {
         reads && !manifest_reader.has_shared_files()
     }
 
+    /// Turns the findings into a refusal, or into warnings.
     fn verdict(
         &self,
         table_merge: &TableMerge<'_>,
@@ -164,6 +184,7 @@ impl Scope<'_> {
     ) -> Result<Vec<String>, Refusal> {
         let shows_folders = self.shows_folders(table_merge, change, manifest_reader);
         let shown = |path: &str| if shows_folders { short(path) } else { file_name(path) };
+
         if let Some(path) = foreign {
             let message = format!(
                 "its new file {} lies in the location of another table or branch, whose users can \
@@ -172,6 +193,7 @@ impl Scope<'_> {
             );
             return Err(Refusal::new(Reason::Argument, message));
         }
+
         let outside = outside.map(|(path, count)| {
             let files = if count == 1 { "file lies" } else { "files lie" };
             format!(
@@ -180,6 +202,7 @@ impl Scope<'_> {
                 shown(&path)
             )
         });
+
         let Some((why, is_current)) = doubt else { return Ok(Vec::from_iter(outside)) };
         let text = format!("the locations of some new files cannot be checked: {why}");
         let switches = Switches::of(
@@ -195,12 +218,13 @@ impl Scope<'_> {
     }
 }
 
+/// Returns the paths with their sizes, as [`ManifestReader::fetch`] takes them.
 fn sized(all: &[ManifestSource]) -> impl Iterator<Item = (&String, Option<i64>)> {
     all.iter().map(|one| (&one.path, one.bytes))
 }
 
-/// Returns the lists that together have the files of all new snapshots, the heads first, and those
-/// of the older snapshots that these continue. An append has the files of its parent.
+/// Returns the manifest lists to compare: those that together name the files of all new snapshots,
+/// with the heads first, and those of the older snapshots on which the new ones build.
 fn snapshots(
     change: &RowChange<'_>,
     found: &mut OutsideFiles,
@@ -209,6 +233,9 @@ fn snapshots(
     let ids = |table: &Table<'_>| BTreeSet::from_iter(table.snapshots.iter().map(|one| one.id));
     let known = old.map(ids).unwrap_or_default();
     let heads: BTreeSet<_> = new.refs.values().map(|one| one.snapshot_id).collect();
+
+    // An append has all files of its parent. So a snapshot that an append continues needs no check
+    // of its own, unless it is a head. The others are the *tips*.
     let (mut tips, mut continued, mut parents) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     for one in new.snapshots.iter().rev().filter(|one| !known.contains(&one.id)) {
         let facts = one.facts()?;
@@ -219,6 +246,8 @@ fn snapshots(
         let parent = facts.parent().or(old.and_then(|old| old.current_snapshot_id));
         parents.extend(parent.filter(|id| known.contains(id)));
     }
+
+    // Only `LISTS_MAX` lists are read, so `main` and the other heads come first.
     tips.sort_by_key(|(one, is_head)| (Some(one.id) != new.current_snapshot_id, !is_head));
     let mut lists = Vec::new();
     for (one, is_current) in tips {
@@ -230,6 +259,7 @@ fn snapshots(
             Some(_) => found.doubt("the branch has too many snapshots", is_current),
         }
     }
+
     let parents = parents.into_iter().filter_map(|id| new.list_of(id)).take(PARENTS_MAX);
     Ok((
         lists,
@@ -253,13 +283,16 @@ fn difference(
     };
     let fits =
         |all: &[ManifestSource], path: &str| all.len() < READS_MAX && path.len() <= PATH_BYTES_MAX;
-    // The number of new lists with each older manifest. That of an unreadable list counts as new.
+
+    // Count for each older manifest the new lists that have it. If an older list is unreadable, its
+    // manifests count as new.
     let mut older = BTreeMap::new();
     for list in old {
         _ = read(list, &mut |it| {
             older.extend((older.len() < INHERITED_MAX).then(|| (name_of(&it.path), 0)))
         });
     }
+
     let (mut added, mut gone, mut noted) = (Vec::new(), Vec::new(), BTreeSet::new());
     for list @ &ManifestSource { is_current, .. } in new {
         let result = read(list, &mut |entry| match older.get_mut(&name_of(&entry.path)) {
@@ -280,6 +313,8 @@ fn difference(
         });
         result.unwrap_or_else(|why| found.doubt(&why, is_current));
     }
+
+    // The counts have only digests, so the paths of the missing manifests take a second pass.
     for list in old.iter().filter(|_| older.values().any(|count| *count < new.len())) {
         _ = read(list, &mut |entry| {
             if older.get(&name_of(&entry.path)) < Some(&new.len()) && fits(&gone, &entry.path) {

@@ -3,6 +3,8 @@
 //!
 //! Benchmarks and scripts commit lists that they never write. Their tables were never readable, so
 //! their merges only get a warning.
+//!
+//! `check_files` in `files.rs` calls this check once it has read the new lists and manifests.
 
 use quorate_guest::folders::{is_empty, survey};
 
@@ -30,9 +32,12 @@ impl Scope<'_> {
         let Some(location) = manifest_reader.find_lost(needed.filter(|it| is_plain(it)))? else {
             return Ok(());
         };
+
+        // Without any sign of a real file, the table was never readable.
         if !manifest_reader.has_decoded && !self.has_real_files(table_merge)? {
             return Ok(());
         }
+
         let mut file = file_name(location);
         if self.shows_folders(table_merge, change, manifest_reader) {
             file = format!("{}/{file}", short(folders::parent(location)));
@@ -46,11 +51,13 @@ impl Scope<'_> {
 
     /// Returns whether an engine has written files of the table, or of the table that it replaces.
     fn has_real_files(&self, table_merge: &TableMerge<'_>) -> Result<bool, MergeInterruption> {
+        // A commit on the branch has read a list.
         let counts =
             COUNTS.get(&Branched::new(self.store, table_merge.branch), &table_merge.fork.id);
         if counts.is_some_and(|counts| counts.last.is_some()) {
             return Ok(true);
         }
+
         // The catalog does not read the list of `CREATE TABLE AS`.
         let data = format!("{}/data", table_merge.fork.location);
         match is_empty(self.documents, &data) {
@@ -58,6 +65,8 @@ impl Scope<'_> {
             Some(false) => return Ok(true),
             Some(true) => {}
         }
+
+        // A table that replaces a readable one must be readable too.
         let Onto::New { replaced: Some(source), .. } = table_merge.onto else { return Ok(false) };
         let probe = Probe { source, snapshot: source.current, was_away: false };
         match probe.next_read(self) {

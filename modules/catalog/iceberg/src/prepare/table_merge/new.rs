@@ -1,4 +1,9 @@
-//! The first document in the lake of a table or view that a branch has created.
+//! The table merge for a table or view that a branch has created: makes its first metadata file in
+//! the main catalog (the *lake*).
+//!
+//! The object gets its default location in the lake, but its data files stay where the branch has
+//! written them. Its *guards*, the properties that say what may be changed or deleted, become those
+//! that the lake would have given it.
 
 use super::{MergeInterruption, MergedTable, TableMerge};
 use crate::format::folders::empty_folders;
@@ -22,6 +27,7 @@ use crate::state::rules::{PREFIX, Switches, is_weaker};
 const BORROWS_FILES: &str = "snapshot";
 
 impl Scope<'_> {
+    /// Prepares the creation of the fork's table or view in `place`.
     pub(super) fn transplant(
         &self,
         table_merge: &TableMerge<'_>,
@@ -32,18 +38,22 @@ impl Scope<'_> {
         self.need_documents(&[fork])?;
         let json = self.content(fork)?;
         let mut new = Metadata::parse(fork.kind, &json).map_err(|why| damaged(fork, &why))?;
+
         let (mut merged_table, mut findings) = (MergedTable::default(), Findings::default());
         merged_table.warnings.extend(self.set_guards(
             fork.kind,
             (place, replaced),
             new.properties_mut(),
         ));
+
         let location = self.new_location(place, None, &fork.name, random)?;
         match &mut new {
             Metadata::View(view) => view.location = location,
             Metadata::Table(table) => {
                 *table = table.transplanted(table_merge.donor(), self.now_ms())?;
-                // The manifests are in the location on the branch.
+
+                // The checks come before the new location is set, because the manifests are in the
+                // location on the branch.
                 let change = RowChange::creating(place, table, 1);
                 merged_table.warnings.extend(self.check_files(table_merge, &change)?);
                 findings = self.check_rows(&change)?;
@@ -51,6 +61,7 @@ impl Scope<'_> {
                 merged_table.documents = empty_folders(&table.location);
             }
         }
+
         let next = created(self, place, fork.name.clone(), &new, Cause::Restore, random)?;
         let effects = Effects { origin: Origin::Assigned, ..Effects::default() };
         let deletes = self.counted_deletes(table_merge, &next);
@@ -66,26 +77,34 @@ impl Scope<'_> {
         (Place { warehouse, namespace }, replaced): (&Place, Option<&Object>),
         all: &mut Properties,
     ) -> Option<String> {
+        // Every table on a branch has `gc.enabled = false`. It stays only if the files are another
+        // table's.
         if all.get(BORROWS_FILES).is_none_or(|value| value != "true") {
             all.remove(GC);
         }
         let stated = all.clone();
+
         // A branch of release 0.3.0 may have these.
         all.retain(|name, _| !PATHS.contains(&&**name));
         let [mut defaults, overrides] =
             if kind == Kind::Table { given(warehouse) } else { Default::default() };
+
+        // A table on a branch must not bring an exception from the lake's rules.
         let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
         all.retain(|name, value| {
             !name.starts_with(PREFIX)
                 || !is_weaker(name, Some(value), switches.value(&defaults, name))
         });
         defaults.retain(|name, _| !all.contains_key(name));
+
+        // Replacing a table must not remove its protection.
         let mut inherited =
             replaced.map(|old| keys::definition(self.store, old).properties).unwrap_or_default();
         // These describe the files of the earlier table.
         inherited.retain(|name, _| {
             !(PATHS.contains(&&**name) || name == "location" || name.starts_with("encryption."))
         });
+
         let guards = defaults.into_iter().chain(overrides).chain(inherited);
         all.extend(
             guards.filter(|(name, _)| is_guard(name) && !(name == GC && stated.contains_key(GC))),

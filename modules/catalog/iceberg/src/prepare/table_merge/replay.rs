@@ -1,7 +1,10 @@
-//! Writes the manifests and the list of the snapshot that replays the appends of a branch.
+//! Writes the manifests and the manifest list for a *replay*: the one new snapshot that puts the
+//! appends of a branch on the head of the main catalog's table. `route` in `table_merge.rs` calls
+//! this once the metadata has shown that a replay is safe.
 //!
-//! The manifests of the branch cannot move: entries name their snapshot, and folded manifests also
-//! have older files, sequence numbers and row ids. So the entries of the new files are copied.
+//! The manifests of the branch cannot be used as they are. Their entries name their snapshot, and a
+//! manifest that an engine has combined also has older files, sequence numbers and row ids. So the
+//! entries of the new files are copied into new manifests. No data file is copied.
 
 use std::collections::BTreeSet;
 
@@ -38,12 +41,16 @@ pub(super) fn write(
         new_manifests(manifest_reader, &replay).map_err(MergeInterruption::Conflict)?;
     manifest_reader.fetch(manifests.iter().map(|one| (&one.path, one.bytes)))?;
 
+    // The new files go beside the table's metadata files. The id has 63 random bits, so it is not
+    // negative.
     let document = documents::location(change.warehouse, &now.location, &lake.properties, "");
     let (folder, name) = (folders::parent(&document), random.uuid());
     let id = (u128::from_be_bytes(random.bytes()) >> 65) as i64;
     let url = format!("{folder}/snap-{id}-merged-{name}.avro");
     let spelling = now.metadata.spelling();
     let mut added = Added { id, list: spelling.write(&url), files: 0, rows: 0, row_ids: 0 };
+
+    // Copy from each manifest the entries that the appends have added.
     let (mut files, mut entries) = (Documents::new(), Vec::new());
     for old in manifests {
         let (sources, sync) = ((&replay.sources, old.snapshot), random.bytes());
@@ -54,6 +61,7 @@ pub(super) fn write(
         if copy.files == 0 {
             continue;
         }
+
         let url = format!("{folder}/{name}-m{}.avro", files.len());
         entries.push(Entry {
             path: spelling.write(&url),
@@ -70,12 +78,15 @@ pub(super) fn write(
         added.rows = added.rows.saturating_add(copy.rows);
         files.push((url, copy.content));
     }
-    // Some writers have wrong counts in their lists, and others have none in their summaries.
+
+    // Make sure that the copies have all rows. One witness must suffice: some writers have wrong
+    // counts in their lists, and others have none in their summaries.
     let stated = replay.rows.filter(|rows| *rows > 0).map(i128::from);
     if ![gain, stated].contains(&Some(added.rows.into())) {
         let why = "the manifests of the branch do not have the rows that its appends state";
         return Err(MergeInterruption::Conflict(why.to_owned()));
     }
+
     let list = list(manifest_reader, (lake, &replay), entries, &mut added, random);
     files.push((url, list.map_err(MergeInterruption::Conflict)?));
     Ok((sides.replayed(replay, &added)?, files))
@@ -96,6 +107,7 @@ fn visit(
     })
 }
 
+/// Returns whether a manifest may have live files.
 fn has_files(entry: &Entry) -> bool {
     entry.files[..2] != [Some(0); 2]
 }
@@ -108,6 +120,7 @@ fn new_manifests(
 ) -> Result<(Vec<Entry>, Option<i128>), String> {
     let rows = |one: &Entry| if one.is_data() { one.live_rows().map(i128::from) } else { Some(0) };
     let (mut gain, mut known) = (Some(0), BTreeSet::new());
+
     if let Some(list) = base {
         manifest_reader.list(list, |one| {
             gain = gain.zip(rows(one)).map(|(sum, rows)| sum - rows);
@@ -115,6 +128,7 @@ fn new_manifests(
             false
         })?;
     }
+
     let (mut new, mut deletes) = (Vec::new(), false);
     visit(manifest_reader, fork.as_ref(), |one| {
         gain = gain.zip(rows(one)).map(|(sum, rows)| sum + rows);
@@ -123,6 +137,7 @@ fn new_manifests(
             new.extend((one.is_data() && new.len() <= MANIFESTS_MAX).then(|| one.clone()));
         }
     })?;
+
     if deletes {
         return Err("an append of the branch deletes rows".to_owned());
     }
@@ -153,10 +168,12 @@ fn list(
         }
         writer.add(&entry).ok().filter(|()| writer.plain_bytes() <= LIST_BYTES_MAX)
     };
+
     let mut is_whole = new.into_iter().all(|entry| add(entry).is_some());
     visit(manifest_reader, replay.lists[0].as_ref(), |entry| {
         is_whole = is_whole && (!has_files(entry) || add(entry.clone()).is_some());
     })?;
+
     added.row_ids = next_row_id - lake.next_row_id;
     let first_row_id = (format > 2).then_some(lake.next_row_id);
     let header =

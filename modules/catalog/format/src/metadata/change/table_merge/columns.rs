@@ -1,4 +1,8 @@
-//! Lets the properties that one side has set follow the columns that the other side has changed.
+//! The step of a table merge that keeps properties in line with the merged columns.
+//!
+//! Some properties name columns. If the branch renames the column `a` to `b` while the main catalog
+//! sets `write.metadata.metrics.column.a`, the merged table must get
+//! `write.metadata.metrics.column.b`. Lists of columns and the name mapping are adapted too.
 
 use std::collections::BTreeMap;
 
@@ -15,16 +19,21 @@ impl MergeDocuments<'_, '_> {
         if lake.current_schema_id == fork.current_schema_id {
             return Ok(());
         }
+
         let changer = if lake.current_schema_id == new.current_schema_id { lake } else { fork };
         let (old, now) = (base.schema()?, new.schema()?);
         let (before, after) = (Index::new(&old)?, Index::new(&now)?);
-        // Returns `None` for a dropped column.
+
+        // Returns the name that a column of the base has now, or `None` for a dropped column.
         let renamed = |name: &str| {
             let Some(id) = before.find(name).filter(|id| after.find(name) != Some(*id)) else {
                 return Some(name.to_owned());
             };
             Some(after.get(id)?.name.clone())
         };
+
+        // The side that has changed the columns has set its properties for the new names. Only the
+        // values of the other side need to be adapted.
         let (kept, late): (BTreeMap<_, _>, BTreeMap<_, _>) = std::mem::take(&mut new.properties)
             .into_iter()
             .partition(|(name, value)| changer.properties.get(name) == Some(value));
@@ -42,6 +51,7 @@ impl MergeDocuments<'_, '_> {
                 let Some(column) = renamed(&name[start.len()..]) else { continue };
                 name = format!("{start}{column}");
             }
+
             if new.properties.insert(name.clone(), value.clone()).is_some_and(|it| it != value) {
                 return conflict(format!("main and the branch have both changed {name}"));
             }

@@ -1,4 +1,8 @@
-//! Merges all but snapshots: the layout, the properties, statistics, and the query of a view.
+//! The steps of a table merge for all but snapshots: the layout, the properties, statistics, and
+//! the query of a view.
+//!
+//! The *shape* of a table is its current schema, partition spec and format version. Its *layout* is
+//! the shape and the sort order.
 //!
 //! Files carry the ids of columns, partition fields, specs and orders. So a merge never gives one
 //! of these another id, and refuses an id with two meanings.
@@ -20,11 +24,12 @@ fn shape(table: &Table<'_>) -> [i32; 3] {
     [table.current_schema_id, table.default_spec_id, table.format_version.into()]
 }
 
+/// Returns the shape and the sort order.
 pub(super) fn layout(table: &Table<'_>) -> ([i32; 3], i32) {
     (shape(table), table.default_sort_order_id)
 }
 
-/// Returns the statistics files and the keys.
+/// Returns the statistics files and the encryption keys, for a comparison.
 pub(super) fn files<'t>(table: &'t Table<'t>) -> impl PartialEq + 't {
     (&table.statistics, &table.partition_statistics, &table.encryption_keys)
 }
@@ -43,6 +48,7 @@ impl<'a> MergeDocuments<'_, 'a> {
                 return conflict(format!("main has changed {ours}, and the branch {theirs}"));
             }
             [Some(_), None] if has_branch_written => {
+                // The branch has written its rows for the shape of the base.
                 let (old, new) = (base.schema()?, lake.schema()?);
                 let (before, after) = (Index::new(&old)?, Index::new(&new)?);
                 let drops = before.names().any(|(id, _)| after.get(id).is_none());
@@ -52,10 +58,12 @@ impl<'a> MergeDocuments<'_, 'a> {
                     .zip(Some(["main", "the branch"]))
             }
             [None, Some(_)] if self.has_lake_written => {
+                // The lake has written its rows for the shape of the base.
                 tightening(&base.schema()?, &fork.schema()?).zip(Some(["the branch", "main"]))
             }
             _ => None,
         };
+
         misfit.map_or(Ok(()), |(why, [one, other])| {
             conflict(format!("{one} has {why}, and {other} has changed rows"))
         })
@@ -67,13 +75,16 @@ impl<'a> MergeDocuments<'_, 'a> {
         if added.is_empty() && layout(base) == layout(fork) {
             return Ok(());
         }
-        // A column that came and went has left its values in files.
+
+        // Compare the counters, and not the schemas: a column that was added and dropped again has
+        // left values under its id in files.
         let last = |[lake, base, fork]: [i32; 3], what: &str| match lake.min(fork) > base {
             true => conflict(format!("main and the branch have given the same ids to {what}")),
             false => Ok(lake.max(fork)),
         };
         new.last_column_id = last(self.each(|it| it.last_column_id), "new columns")?;
         new.last_partition_id = last(self.each(|it| it.last_partition_id), "partition fields")?;
+
         new.current_schema_id = either(self.each(|it| it.current_schema_id), SHAPE[0])?;
         new.default_spec_id = either(self.each(|it| it.default_spec_id), SHAPE[1])?;
         new.format_version = either(self.each(|it| it.format_version), SHAPE[2])?;
@@ -86,6 +97,7 @@ impl<'a> MergeDocuments<'_, 'a> {
         let inherited = base.schemas.iter().map(|one| one.id).max();
         let is_needed = |one: &&Numbered<'_>| Some(one.id) > inherited || used.contains(&one.id);
         unite(&mut new.schemas, fork.schemas.iter().filter(is_needed), "schemas")?;
+
         // Only manifests tell which of these a snapshot needs.
         unite(&mut new.partition_specs, &fork.partition_specs, "partition specs")?;
         unite(&mut new.sort_orders, &fork.sort_orders, "sort orders")
@@ -104,7 +116,7 @@ fn tightening(old: &Schema, new: &Schema) -> Option<&'static str> {
     changes.into_iter().find_map(|(is_made, name)| is_made.then_some(name))
 }
 
-/// Adds the items that `all` lacks.
+/// Adds the items that `all` lacks. Two different items with one id are a conflict.
 fn unite<'i, 'a: 'i>(
     all: &mut Vec<Numbered<'a>>,
     items: impl IntoIterator<Item = &'i Numbered<'a>>,
@@ -121,13 +133,15 @@ fn unite<'i, 'a: 'i>(
             }
         }
     }
+
     if all.len() > places.len() {
         all.sort_by_key(|one| one.id);
     }
     Ok(())
 }
 
-/// Gives `new` the keys of the fork, and the fork's statistics of the snapshots that `new` has.
+/// Gives `new` the encryption keys of the fork, and the fork's statistics of the snapshots that
+/// `new` has.
 pub(super) fn take_files<'a>(fork: &Table<'a>, new: &mut Table<'a>) {
     let ids = new.snapshot_ids();
     for (all, further) in [
@@ -138,6 +152,7 @@ pub(super) fn take_files<'a>(fork: &Table<'a>, new: &mut Table<'a>) {
         all.retain(|(id, _)| !further.contains_key(id));
         all.extend(further.into_iter().filter(|(id, _)| ids.contains(id)));
     }
+
     for key in &fork.encryption_keys {
         if new.encryption_keys.iter().all(|(id, _)| *id != key.0) {
             new.encryption_keys.push(key.clone());
@@ -152,6 +167,7 @@ pub(super) fn properties(
 ) -> Result<Properties> {
     let [lake, base, fork] = sides;
     let (mut all, mut kept) = (lake.clone(), Vec::new());
+
     let differs = |name: &&String| [lake, base].iter().all(|it| it.get(*name) != fork.get(*name));
     for name in base.keys().chain(fork.keys()).filter(differs).collect::<BTreeSet<_>>() {
         if name.starts_with("encryption.") {
@@ -166,6 +182,7 @@ pub(super) fn properties(
             None => all.remove(name),
         };
     }
+
     warnings.extend(kept_guards(kept));
     Ok(all)
 }
@@ -183,10 +200,12 @@ impl View<'_> {
     /// Fails with the reason of a conflict.
     #[doc(hidden)]
     pub fn merged(&self, [base, fork]: [&Self; 2], warnings: &mut Vec<String>) -> Result<Self> {
+        // Two views have the same query if restoring one to the other needs no other version.
         let differ = |one: &View<'_>, other: &View<'_>| -> Result<bool> {
             let changed = one.restored(other, 0)?.document;
             Ok(changed.is_some_and(|new| new.current_version_id != one.current_version_id))
         };
+
         let is_replaced = differ(base, fork)? && differ(self, fork)?;
         if is_replaced && differ(base, self)? {
             return conflict("main and the branch have both changed the query");

@@ -1,4 +1,8 @@
-//! Turns the appends of a branch into one append to the lake's table.
+//! Plans a *replay*: the rebase that turns the appends of a branch into one append to the lake's
+//! table. A table merge tries this if `main` has advanced on both sides.
+//!
+//! [`MergeDocuments::replay`] checks from the metadata that a replay is safe. The catalog then
+//! writes the manifests and the list, and [`MergeDocuments::replayed`] makes the snapshot.
 //!
 //! The append has a new id. A writer that still works on the branch would take an old id for the
 //! snapshot that the writer has read, and would commit a list without the rows of the lake.
@@ -50,8 +54,8 @@ fn keeps_files(one: &SnapshotFacts) -> bool {
 }
 
 impl MergeDocuments<'_, '_> {
-    /// Returns the appends of the branch. `takes_marks` allows summaries with keys that the catalog
-    /// does not know. The last value of each such key stays.
+    /// Returns the appends of the branch. Fails for a summary key that the catalog does not know,
+    /// unless `takes_marks` is set (`WITH APPENDS`). The last value of each such key then stays.
     ///
     /// # Errors
     /// Fails with the reason why no replay is possible.
@@ -61,7 +65,9 @@ impl MergeDocuments<'_, '_> {
             return conflict("the branch has done more than to append");
         };
         line.retain(|one| one.operation() == "append");
-        // An expiry of such a snapshot would delete files that the replay has too.
+
+        // A replay shares its data files with the fork's snapshots. If the lake had one of those
+        // too, or the source of a cherry-pick, its expiry would delete files that the replay needs.
         let present = lake.snapshot_ids();
         let mut picked = line.iter().filter_map(|one| one.summary.get(PICKED)?.parse::<i64>().ok());
         if !self.taken(None)?.is_empty() || picked.any(|id| present.contains(&id)) {
@@ -69,11 +75,16 @@ impl MergeDocuments<'_, '_> {
                 "the branch has new snapshots that are tagged, staged or outside of main",
             );
         }
+
         if lake.format_version != fork.format_version {
             return conflict("the branch has another format version");
         }
+
         let sources = line.iter().map(|one| one.id).collect();
         self.check_writers(&sources, &self.since_base()?)?;
+
+        // One summary stands for all appends. Their counts do not hold for it, so the sizes are
+        // added up here, and `replayed` sets the other counts.
         let sum = |name| line.iter().try_fold(0_u64, |sum, one| sum.checked_add(one.count(name)?));
         let mut summary: BTreeMap<_, _> = line.iter().flat_map(|one| one.summary.clone()).collect();
         summary.retain(|key, _| !is_count(key) && ![MERGED_FROM, PICKED, STAGED].contains(&&**key));
@@ -85,6 +96,7 @@ impl MergeDocuments<'_, '_> {
         }
         let size = "added-files-size";
         summary.extend(sum(size).map(|bytes| (size.to_owned(), bytes.to_string())));
+
         let list = |table: &Table<'_>| match table.current_snapshot_id.map(|id| table.list_of(id)) {
             Some(None) => conflict("a snapshot is encrypted, or has no manifest list"),
             found => Ok(found.flatten()),
@@ -100,6 +112,9 @@ impl MergeDocuments<'_, '_> {
         let Self { lake, base, .. } = *self;
         let line: Vec<_> = lake.ancestry(MAIN).filter(|id| *id >= 0).collect();
         let at = line.iter().position(|id| Some(*id) == base.current_snapshot_id);
+
+        // The base is not among the known ancestors. That proves nothing if the chain merely ends
+        // at an expired snapshot, unless the chain has reached a snapshot from before the base.
         if at.is_none() && base.current_snapshot_id.is_some() {
             let older: BTreeSet<_> = lake.lineage(base.current_snapshot_id).collect();
             let is_whole = line.last().is_none_or(|first| lake.snapshot_ids().contains(first));
@@ -107,15 +122,19 @@ impl MergeDocuments<'_, '_> {
                 return conflict("the table in main was rolled back, restored or replaced");
             }
         }
+
         Ok(line.into_iter().take(at.unwrap_or(usize::MAX)).collect())
     }
 
-    /// Fails unless one snapshot can tell each streaming writer where the writer must go on.
+    /// Fails unless one snapshot can tell each streaming writer where the writer must go on. Such a
+    /// writer looks up its progress in the summaries. `sources` are the appends of the branch, and
+    /// `later` the snapshots that the lake has got since the base.
     fn check_writers(&self, sources: &BTreeSet<i64>, later: &BTreeSet<i64>) -> Result<()> {
         let writers = |table: &Table<'_>, ids: &BTreeSet<i64>| -> Result<BTreeSet<String>> {
             let snapshots = table.snapshots.iter().filter(|one| ids.contains(&one.id));
             snapshots.filter_map(|one| writer(&one.json).transpose()).collect()
         };
+
         let own = writers(self.fork, sources)?;
         match own.first() {
             Some(_) if own.len() > 1 => conflict("several streaming writers have used the branch"),
@@ -126,7 +145,7 @@ impl MergeDocuments<'_, '_> {
         }
     }
 
-    /// Returns the route of a replay whose files are made.
+    /// Returns the route with the new snapshot, once the manifests and the list are made.
     ///
     /// # Errors
     /// Fails if the table has used up its numbers.
@@ -135,11 +154,13 @@ impl MergeDocuments<'_, '_> {
         if sequence.max(lake.next_row_id.saturating_add(added.row_ids)) > NUMBER_MAX {
             return conflict("the table has used up its sequence numbers or row ids");
         }
+
         let head = lake.snapshots.iter().find(|one| Some(one.id) == lake.current_snapshot_id);
         let before = head.map(Snapshot::facts).transpose()?.map(|head| head.summary);
         summary.insert("added-records".to_owned(), added.rows.to_string());
         summary.insert("added-data-files".to_owned(), added.files.to_string());
         add_totals(&mut summary, before.as_ref());
+
         let schema = either(self.each(|it| it.current_schema_id), "the columns")?;
         let (mut out, has_row_ids) = (Output::default(), lake.format_version > 2);
         out.open('{');

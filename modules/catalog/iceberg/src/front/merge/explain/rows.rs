@@ -1,4 +1,9 @@
-//! The rows of `EXPLAIN MERGE BRANCH`.
+//! Formats the rows of `EXPLAIN MERGE BRANCH`, with the [`columns`] below.
+//!
+//! `explain.rs` tries the steps of a merge and passes their [`StepFindings`]. There are three kinds
+//! of rows: for an object that the branch has changed, for a refusal of the whole merge, and for an
+//! object that only the main catalog has changed. An object has up to three versions: `base` when
+//! the branch began, `lake` in the main catalog now, and `fork` on the branch now.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,26 +38,33 @@ const NAMES_MAX: usize = 20;
 /// The results of trying the steps of one object.
 #[derive(Default)]
 pub struct StepFindings {
+    /// The reason why the two sides cannot be merged.
     pub conflict: Option<String>,
     /// True if privileges and rules have judged all steps.
     pub is_judged: bool,
+    /// The reason for which a privilege, a rule or a limit refuses the change.
     pub refusal: Option<String>,
-    /// The warnings of rules, and those of the merge itself.
+    /// The warnings of rules.
     pub warnings: Vec<String>,
+    /// The warnings of the merge itself.
     pub notes: Vec<String>,
+    /// The note on credentials of the branch that outlast the merge.
     pub keys: Option<OpenKeys>,
+    /// True if the merge changes the object in the main catalog.
     pub has_edits: bool,
+    /// The names of the parts of the metadata that change.
     pub parts: Vec<&'static str>,
     pub renamed: Vec<Renamed>,
 }
 
-/// A branch as a caller sees the branch.
+/// Makes the rows for one branch and one caller.
 pub struct ExplainedRows<'a> {
     access: &'a Access<'a>,
     branch: &'a Branch,
     fork: Branched<'a>,
 }
 
+/// Returns the columns of the answer.
 pub fn columns() -> Vec<Column> {
     let names = [
         "Database",
@@ -101,6 +113,7 @@ impl StepFindings {
         kinds.into_iter().find(|(_, holds)| *holds).map(|(kind, _)| kind)
     }
 
+    /// Returns the cell of the column `Rules`.
     fn verdict(&self) -> Option<String> {
         match &self.refusal {
             Some(why) => Some(format!("refused: {why}")),
@@ -129,7 +142,8 @@ impl<'a> ExplainedRows<'a> {
         row
     }
 
-    /// Returns the last columns. A change of the lake alone has no findings.
+    /// Returns the cells `Finding`, `Note` and `Version`. A change of the lake alone has no
+    /// findings.
     fn ending(&self, found: Option<&StepFindings>) -> [Value; 3] {
         let keys = found.and_then(|it| Some(&it.keys.as_ref()?.text));
         let notes: Vec<_> =
@@ -148,6 +162,7 @@ impl<'a> ExplainedRows<'a> {
         {
             return None;
         }
+
         let database = match &step.subject {
             MergeSubject::Object(item) => return Some(self.of_item(item, found)),
             MergeSubject::Database(database) => database,
@@ -160,6 +175,7 @@ impl<'a> ExplainedRows<'a> {
         let sides = database.now.as_ref().zip(database.wanted.as_ref());
         let names = sides.into_iter().flat_map(|(now, wanted)| changes(&now.properties, wanted));
         let details = Vec::from_iter([details.to_owned()].into_iter().chain(names)).join("; ");
+
         let mut row = vec![step.name().into(), Value::Null, "database".into(), change.into()];
         row.extend([None, None, found.conflict.clone(), found.verdict()].map(Value::from));
         row.push(details.into());
@@ -167,6 +183,7 @@ impl<'a> ExplainedRows<'a> {
         Some(row)
     }
 
+    /// Returns the row for a table or view that the branch has changed.
     fn of_item(&self, item: &ChangedObject, found: &StepFindings) -> Row {
         let change = match (&item.base, &item.fork) {
             (None, _) if item.replaces => "replace",
@@ -175,6 +192,7 @@ impl<'a> ExplainedRows<'a> {
             _ if item.arrives => "rename",
             _ => "change",
         };
+
         let mut details = Vec::from_iter((!found.parts.is_empty()).then(|| found.parts.join(", ")));
         if let Some((base, lake)) = item.base.as_ref().zip(item.lake.as_ref()) {
             details.extend(item.arrives.then(|| format!("is {} in main", lake.name())));
@@ -202,6 +220,7 @@ impl<'a> ExplainedRows<'a> {
         let is_changed = item.replaces || !found.parts.is_empty() || !found.is_judged;
         let sides = lake.zip(item.fork.as_ref()).filter(|_| is_changed);
         let Some((old, new)) = sides else { return Vec::new() };
+
         let of = |store: &dyn ReadStore, at: &Placed| {
             let mut definition = DEFINITIONS.get(store, &at.object.id).unwrap_or_default();
             definition.properties.retain(|name, _| !is_guard(name));
@@ -209,6 +228,9 @@ impl<'a> ExplainedRows<'a> {
         };
         let mut old = of(&self.fork.past, old);
         let new = of(&self.fork, new);
+
+        // Give the old columns their new names, so that a rename is not shown as a drop and an
+        // addition.
         let new_names = BTreeMap::from_iter(found.renamed.iter().map(|it| (&it.from, &it.to)));
         // A comparison by names misses a dropped column whose name a renamed one has taken.
         let taken = BTreeSet::from_iter(new_names.values().copied());
@@ -221,6 +243,7 @@ impl<'a> ExplainedRows<'a> {
                 column.name.clone_from(name);
             }
         }
+
         let renamed =
             Vec::from_iter(found.renamed.iter().map(|it| format!("{} to {}", it.from, it.to)));
         let [added, mut dropped, redefined] = differences(&old.columns, &new.columns);
@@ -235,12 +258,14 @@ impl<'a> ExplainedRows<'a> {
             let noun = if names.len() == 1 { "column" } else { "columns" };
             Some(format!("{what} {noun} {}", listed(names.into_iter())?))
         });
+
         let has_properties =
             item.replaces || found.parts.contains(&"properties") || !found.is_judged;
         let properties = has_properties.then(|| changes(&old.properties, &new.properties));
         columns.chain(properties.into_iter().flatten()).collect()
     }
 
+    /// Returns whether the branch has dropped a table with a purge that the lake would carry out.
     fn is_purged(&self, id: u64) -> bool {
         removal::dropped(&self.fork, id).is_some_and(|(_, dropped)| dropped.purge)
             && DEFINITIONS
@@ -257,11 +282,14 @@ impl<'a> ExplainedRows<'a> {
 
     /// Adds rows for tables and views that only the lake has changed. Returns the next cursor.
     pub fn of_lake(&self, from: Cursor, size: usize, rows: &mut Vec<Row>) -> Option<Cursor> {
+        // The plan of a restore to the beginning of the branch lists all that the lake has changed
+        // since.
         let (&Branch { warehouse, at, .. }, reach) = (self.branch, Reach::Below(Vec::new()));
         let back =
             Restore { warehouse, reach, at, user: self.access.context.caller.id, repeats: 0 };
         let (mut plan, next) = plan::Plan::part(self.access.store, &back, Covers::All, from, size);
         plan.hide(self.access);
+
         for plan::Item { now, is_dropped, then, .. } in &plan.items {
             let fork = Placed::live(&self.fork, warehouse, now.object.id);
             let details = match (then, &fork) {
@@ -284,6 +312,7 @@ impl<'a> ExplainedRows<'a> {
         (next.pass == RestorePass::Survey).then_some(next)
     }
 
+    /// Puts the cells for a table or view together.
     fn row(
         &self,
         (Placed { object, levels }, change): (&Placed, &str),
@@ -295,6 +324,7 @@ impl<'a> ExplainedRows<'a> {
         if totals.iter().any(|one| one.is_exact == Some(false)) {
             details.push("row counts are estimates".to_owned());
         }
+
         let names =
             [&dotted(levels, None), &object.name, object.kind.name(), change].map(Value::from);
         let texts = [found.conflict.clone(), found.verdict(), Some(details.join("; "))];
@@ -303,6 +333,7 @@ impl<'a> ExplainedRows<'a> {
         names.into_iter().chain(counts).chain(texts.map(Value::from)).chain(ending).collect()
     }
 
+    /// Returns the row count of a table, which only a caller with `SELECT` may learn.
     fn totals(&self, store: &dyn ReadStore, at: Option<&Placed>) -> TableTotals {
         let access = access_of(self.access.context, store);
         let readable = at.map(|at| &at.object).filter(|object| {

@@ -1,4 +1,10 @@
-//! Proves that an append only adds files, and that its manifests fit any place in the history.
+//! Proves for a rebase that an append only adds files, and that its manifests fit any place in the
+//! history.
+//!
+//! The manifest list of an append has two kinds of manifests. The [`Inherited`] ones must be
+//! exactly those of its parent. Its [`Own`] ones must be *plain*: they have only new data files,
+//! which take their sequence numbers and row ids from the list. A rebase can then give them other
+//! numbers by writing a new list.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +24,7 @@ const FIELDS: [i64; 7] = [0, 1, 103, 134, 3, 4, 142];
 /// The status of a new file.
 const ADDED: Datum = Datum::Int(1);
 
-/// The manifests that a list has from earlier snapshots, in any order.
+/// A fingerprint of the manifests that a list has from earlier snapshots, in any order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Inherited {
     count: u64,
@@ -73,12 +79,17 @@ impl Own {
         files: &mut Files<'_>,
     ) -> Option<Self> {
         let (mut entries, mut inherited, mut is_plain) = (Vec::new(), Inherited::default(), true);
+
+        // A trial copy shows now whether each entry can be written, and measures the entries.
         let mut trial = Writer::new(table.format_version, [0; 16]);
         let read = lists::read(file, &mut files.budget, |entry| {
             if entry.snapshot != Some(append.facts.id) {
                 inherited.add(entry);
                 return Ok(());
             }
+
+            // The counts are those of added, existing and deleted files or rows. Only the first may
+            // be above zero.
             is_plain &= entry.is_data()
                 && entry.spec == Some(table.default_spec_id.into())
                 && [entry.files, entry.rows].iter().all(|counts| counts[1..] == [Some(0); 2])
@@ -93,6 +104,7 @@ impl Own {
             }
             Ok(())
         });
+
         let sum = |count: fn(&Entry) -> Option<i64>| {
             let add = |sum: i64, entry| sum.checked_add(count(entry).filter(|one| *one >= 0)?);
             entries.iter().try_fold(0, add)
