@@ -54,21 +54,25 @@ pub fn evaluate(
     statement: &sql::Scope<'_>,
     text: &str,
 ) -> Result<Option<MergeEvaluation>, Failure> {
-    let (scope, mut tokens) = (&Scope::of(statement), Tokens::new(text));
+    let scope = &Scope::of(statement);
+    let mut tokens = Tokens::new(text);
 
     let resumes = tokens.accept("RESUME MERGE");
     if resumes || tokens.accept("CANCEL MERGE") {
-        let (number, is_alone) = (tokens.number()?, resumes && tokens.accept("ALONE"));
+        let number = tokens.number()?;
+        let is_alone = resumes && tokens.accept("ALONE");
         tokens.end()?;
 
         // A merge whose lock has lapsed goes on under a new number.
         let number = latest(scope.store, number);
         let merge = MERGES.get(scope.store, &number).ok_or_else(|| unknown(number))?;
-        let cancel = LargeStep { number, stage: Stage::Cancel(None) };
-        return Ok(Some(MergeEvaluation::Large(Box::new(match resumes {
-            true => resume(scope, number, &merge, is_alone)?,
-            false => Evaluation::Write(tried(scope, None, cancel)?),
-        }))));
+        let evaluation = if resumes {
+            resume(scope, number, &merge, is_alone)?
+        } else {
+            let cancel = LargeStep { number, stage: Stage::Cancel(None) };
+            Evaluation::Write(tried(scope, None, cancel)?)
+        };
+        return Ok(Some(MergeEvaluation::Large(Box::new(evaluation))));
     }
 
     let explains = tokens.accept("EXPLAIN MERGE BRANCH");
@@ -77,9 +81,10 @@ pub fn evaluate(
     }
     let name = tokens.text()?;
     tokens.expect("INTO")?;
-    let (catalog, with_appends) = (tokens.name()?, tokens.accept("WITH APPENDS"));
+    let catalog = tokens.name()?;
+    let with_appends = tokens.accept("WITH APPENDS");
     let wanted = WantedBranch::parse(name, &mut tokens)?;
-    let progress = explains.then(|| ExplainProgress::parse(&mut tokens)).transpose()?;
+    let progress = if explains { Some(ExplainProgress::parse(&mut tokens)?) } else { None };
     tokens.end()?;
 
     let warehouse = &Lake::open(statement, &catalog)?.warehouse;

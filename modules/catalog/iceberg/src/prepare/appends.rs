@@ -90,7 +90,7 @@ pub fn is_merging(settings: &Settings<'_>) -> bool {
 /// # Errors
 /// Fails if the request must wait.
 pub fn take_turn(scope: &Scope<'_>, object: &Object) -> Result<(), Refusal> {
-    gets_turn(scope, object).then_some(()).ok_or_else(waits)
+    if gets_turn(scope, object) { Ok(()) } else { Err(waits()) }
 }
 
 fn gets_turn(scope: &Scope<'_>, object: &Object) -> bool {
@@ -119,7 +119,8 @@ impl<'a> Appends<'a> {
         let settings = around.table(store, object.id);
 
         let is_checking = settings.is_true(CHECK_APPENDS).unwrap_or(true);
-        let (is_merging, is_maintained) = (is_merging(&settings), settings.is_on(store));
+        let is_merging = is_merging(&settings);
+        let is_maintained = settings.is_on(store);
         let counts = COUNTS.get(store, &object.id).unwrap_or_default();
         Self { scope, warehouse, object, company, counts, is_checking, is_merging, is_maintained }
     }
@@ -148,7 +149,7 @@ impl<'a> Appends<'a> {
     /// # Errors
     /// As [`take_turn`].
     pub fn take_turn(&self) -> Result<(), Refusal> {
-        self.gets_turn().then_some(()).ok_or_else(waits)
+        if self.gets_turn() { Ok(()) } else { Err(waits()) }
     }
 
     /// Works as [`take_turn`](Self::take_turn). Returns false if the request must wait.

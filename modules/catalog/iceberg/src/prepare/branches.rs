@@ -67,7 +67,9 @@ impl<'a> Scope<'a> {
         // Otherwise the merge has kept the ids, so the table's history has them.
         branch.previous.or(incarnation).is_some()
             && !added.is_empty()
-            && added.iter().all(|(one, list)| list.iter().any(is_earlier) && is_known(one.id))
+            && added
+                .iter()
+                .all(|(snapshot, list)| list.iter().any(is_earlier) && is_known(snapshot.id))
     }
 }
 

@@ -143,16 +143,19 @@ impl Scope<'_> {
         let mut warehouse = self.warehouse(warehouse)?;
         let branch = branches::of(self.store, &warehouse);
         // A fork lies outside of the folder that a branch shows as its warehouse.
-        branch.iter().for_each(|branch| warehouse.location.clone_from(&branch.warehouse_location));
+        if let Some(branch) = &branch {
+            warehouse.location.clone_from(&branch.warehouse_location);
+        }
         let (warehouse, branch) = (&warehouse, branch.as_ref());
 
         let table = (kind == Kind::Table).then(|| Appends::of(self, (warehouse, object), company));
         let appends = table.as_ref();
-        let (scope, request) = (self, commit.fingerprint(self.context.caller.id));
-        let one =
+        let scope = self;
+        let request = commit.fingerprint(self.context.caller.id);
+        let committing =
             Committing { scope, warehouse, branch, object, commit, request, company, appends };
 
-        one.run(random).or_else(|stop| match stop {
+        committing.run(random).or_else(|stop| match stop {
             CommitStop::Read(locations) => Ok(Prepared::Read(locations)),
             CommitStop::Cold => unreachable!("whole metadata decides each commit"),
             CommitStop::Wait => Err(appends::waits()),
@@ -195,7 +198,9 @@ impl Scope<'_> {
         obsolete.retain(|url| !holds.iter().any(|hold| hold.keeps(url)));
 
         assert!(!obsolete.contains(&object.metadata.normal()), "the replaced document stays");
-        obsolete.iter().take(count).for_each(|url| delete_after_command(self.store, url));
+        for url in obsolete.iter().take(count) {
+            delete_after_command(self.store, url);
+        }
     }
 
     /// Returns whether one of the last commits to a table or view was the same request of the same
@@ -242,7 +247,7 @@ impl<'r> Committing<'r> {
         // could be applied again.
         let is_recent = self.is_recent();
         let was_merged = self.branch.is_some_and(|branch| scope.was_merged(branch, object, commit));
-        if commit.adds_snapshots() && is_recent || was_merged {
+        if (commit.adds_snapshots() && is_recent) || was_merged {
             return Err(CommitStop::Repeated);
         }
 
@@ -260,7 +265,7 @@ impl<'r> Committing<'r> {
 
         let Some(appends) = self.appends else { return Ok(()) };
         // The turn comes before any read, so that each round of a transaction takes the same turn.
-        let lost = appends.lost(commit).filter(|_| !is_recent);
+        let lost = if is_recent { None } else { appends.lost(commit) };
         if lost.is_none() && !appends.gets_turn() {
             return Err(CommitStop::Wait);
         }
@@ -275,15 +280,20 @@ impl<'r> Committing<'r> {
     /// Tries the commit on the thin table: first without cold items, then with the recent
     /// snapshots. Stops with [`CommitStop::Cold`] if only the whole metadata can decide.
     fn on_thin(self, random: &mut Random) -> Passed<Prepared> {
-        let outlined = self.scope.outlined(self.object).filter(|_| !self.is_recent());
-        let (outline, held) = outlined.ok_or(CommitStop::Cold)?;
+        let Some((outline, held)) = self.scope.outlined(self.object) else {
+            return Err(CommitStop::Cold);
+        };
+        if self.is_recent() {
+            return Err(CommitStop::Cold);
+        }
 
         let wanted = outline.wanted_by(self.commit);
         for recent in [false, true] {
             let thin = outline.thin(&held, Wanted { recent, ..wanted }).ok_or(CommitStop::Cold)?;
             let table = thin.table().ok_or(CommitStop::Cold)?;
             let is_outdated = self.commit.check_requirements(&table).is_err();
-            let (metadata, thin) = (&Metadata::Table(table), Some((&thin, &held)));
+            let metadata = &Metadata::Table(table);
+            let thin = Some((&thin, &held));
             let source = SourceMetadata { metadata, outline: Some(&outline), thin };
             source.decides(self.commit)?;
 
@@ -329,12 +339,13 @@ impl<'r> Committing<'r> {
         // `own` is the client's commit. Both it and the rebased commit skip the check of appends,
         // because the rebase has read the lists.
         let own = Self { appends: None, ..self };
-        Committing { commit, ..own }.finish(source, Some(merged), random).or_else(|stop| match stop
-        {
+        let rebased = Committing { commit, ..own };
+        rebased.finish(source, Some(merged), random).or_else(|stop| match stop {
             CommitStop::Read(_) => Err(stop),
             _ if source.thin.is_some() => Err(CommitStop::Cold),
             CommitStop::Refused(why) if why.reason != Reason::Argument => Err(why.into()),
-            // The history in the state may lack old snapshots, such as one with the same id.
+            // The history in the state may lack old snapshots, such as one with the same id. So
+            // the rebased commit can be invalid, and the client's own commit decides.
             _ => own.finish(source, None, random),
         })
     }
@@ -364,7 +375,8 @@ impl<'r> Committing<'r> {
         }
 
         // A view has no files to check.
-        let (needs, request) = (needs.into_iter().collect(), Some(self.request));
+        let needs = needs.into_iter().collect();
+        let request = Some(self.request);
         let common = Effects { needs, request, ..Effects::default() };
         let (Metadata::Table(old), Metadata::Table(table)) = (source.metadata, &mut new) else {
             let results = Results { effects: common, ..Results::default() };
@@ -373,11 +385,14 @@ impl<'r> Committing<'r> {
 
         // Refuse snapshots that provably lose rows. A rebase brings its own lists and counts.
         let checked = self.check(old, table)?;
-        let (mut lists, appended) = merged.map_or((Vec::new(), checked.appended), |merged| {
-            let count = old.snapshot_count() + merged.lists.len() as u64;
-            assert_eq!(table.snapshot_count(), count, "each merged append becomes a snapshot");
-            (merged.lists, Some(merged.appended))
-        });
+        let (mut lists, appended) = match merged {
+            None => (Vec::new(), checked.appended),
+            Some(merged) => {
+                let count = old.snapshot_count() + merged.lists.len() as u64;
+                assert_eq!(table.snapshot_count(), count, "each merged append becomes a snapshot");
+                (merged.lists, Some(merged.appended))
+            }
+        };
 
         // Refuse changes that alter stored rows unnoticed: another initial default, or a lost
         // deletion vector (these exist from format 3 on). The rules judge the findings later.
@@ -398,9 +413,9 @@ impl<'r> Committing<'r> {
         let effects = Effects { appended, earlier, warnings, ..common };
         let results = Results { effects, findings, deletes: checked.deletes, documents: lists };
         let mut finished = self.write(source, &new, results, random)?;
-        retained_snapshots
-            .iter()
-            .for_each(|retained_snapshots| finished.swap.summary.carry(retained_snapshots));
+        if let Some(retained) = &retained_snapshots {
+            finished.swap.summary.carry(retained);
+        }
         Ok(finished.into())
     }
 
@@ -423,11 +438,13 @@ impl<'r> Committing<'r> {
 
         let recent = RECENT.get(scope.store, &object.id).unwrap_or_default();
         let since_ms = recent.partitioned_us.max(object.created.time_us) / 1000;
-        let (location, since_ms) = (&object.metadata.location, since_ms.cast_signed());
+        let since_ms = since_ms.cast_signed();
+        let location = &object.metadata.location;
         let changed = commit.change_since(table, location, scope.now_ms(), since_ms);
 
         // The same holds if the lost race shows only in the parent of the new snapshot.
-        if !(commit.adds_snapshots() && matches!(changed, Err(Error::Conflict(_)))) {
+        let has_lost_race = commit.adds_snapshots() && matches!(changed, Err(Error::Conflict(_)));
+        if !has_lost_race {
             let on = object.securable(self.warehouse.id);
             Need::check(&needs, &scope.access(), on, &object.name)?;
         }
@@ -445,9 +462,9 @@ impl<'r> Committing<'r> {
     /// compaction or append loses rows.
     fn check(self, old: &Table<'_>, new: &Table<'_>) -> Passed<CheckedLists> {
         self.scope.check_lists(Some(self.object.id), new, self.commit)?;
-        self.appends.map(|all| all.check_replaces(self.commit, new)).transpose()?;
-        let checked = self.appends.map(|all| all.check_and_count(self.commit, old, new));
-        Ok(checked.transpose()?.unwrap_or_default())
+        let Some(appends) = self.appends else { return Ok(CheckedLists::default()) };
+        appends.check_replaces(self.commit, new)?;
+        Ok(appends.check_and_count(self.commit, old, new)?)
     }
 
     /// Describes the commit for the checks that read manifests.
@@ -506,7 +523,9 @@ impl<'r> Committing<'r> {
         // The catalog 1.0.0 accepted paths without a check. A path that the commit sets again
         // counts as new, so that it is checked now.
         for url in commit.paths().iter().filter_map(|value| folders::resolve(value).ok()) {
-            next.paths.iter_mut().for_each(|path| path.is_new |= path.url == url);
+            for path in &mut next.paths {
+                path.is_new |= path.url == url;
+            }
         }
 
         self.switch_again(new.properties(), &mut next.swap.summary.properties);
@@ -534,11 +553,13 @@ impl<'r> Committing<'r> {
     /// must get.
     fn is_repetition(self, old: &Metadata<'r>, stop: &CommitStop) -> bool {
         let CommitStop::Refused(why) = stop else { return self.is_recent() };
-        let (commit, is_conflict) = (self.commit, why.reason == Reason::Conflict);
+        let commit = self.commit;
+        let is_conflict = why.reason == Reason::Conflict;
         let Metadata::Table(table) = old else { return is_conflict && self.is_recent() };
-        match self.is_recent() {
-            true => is_conflict && !commit.misses_branch(table) || commit.is_in_effect(table),
-            false => commit.was_applied(table),
+        if self.is_recent() {
+            (is_conflict && !commit.misses_branch(table)) || commit.is_in_effect(table)
+        } else {
+            commit.was_applied(table)
         }
     }
 

@@ -35,8 +35,9 @@ impl Scope<'_> {
         mut request: NewTable,
     ) -> Result<Prepared, Refusal> {
         self.keep_to_branch(&place.warehouse, &mut request.location, &mut request.properties);
-        let (name, is_staged, mut random) =
-            (request.name.clone(), request.is_staged, self.random());
+        let name = request.name.clone();
+        let is_staged = request.is_staged;
+        let mut random = self.random();
         let effects = with_origin(request.location.as_ref());
         let (table, mut documents) = self.new_table(place, request, &mut random)?;
 
@@ -45,7 +46,7 @@ impl Scope<'_> {
             return halt.into_step();
         }
 
-        let staged = is_staged.then(|| table.to_json()).transpose()?;
+        let staged = if is_staged { Some(table.to_json()?) } else { None };
         let next =
             created(self, place, name, &Metadata::Table(table), Cause::Document, &mut random)?;
         let Some(json) = staged else { return Ok(next.commit(effects, documents)) };
@@ -86,7 +87,8 @@ impl Scope<'_> {
     ) -> Result<Prepared, Refusal> {
         self.check_creation(Kind::View, place)?;
         self.keep_to_branch(&place.warehouse, &mut request.location, &mut request.properties);
-        let (name, mut random) = (request.name.clone(), self.random());
+        let name = request.name.clone();
+        let mut random = self.random();
         let effects = with_origin(request.location.as_ref());
 
         let location = self.new_location(place, request.location.take(), &name, &mut random)?;

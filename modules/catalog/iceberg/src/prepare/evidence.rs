@@ -59,8 +59,10 @@ impl Scope<'_> {
         };
         // `rule.merge-only` reads the names of the updates, and lets no append pass.
         let is_protected = || {
-            let object = existing.filter(|_| summary.operation != "append");
-            let Some(object) = object.and_then(|id| OBJECTS.get(self.store, &id)) else {
+            if summary.operation == "append" {
+                return false;
+            }
+            let Some(object) = existing.and_then(|id| OBJECTS.get(self.store, &id)) else {
                 return false;
             };
             let namespace = NAMESPACES.get(self.store, &object.namespace);
@@ -75,7 +77,8 @@ impl Scope<'_> {
                 }
                 (_, Metadata::Table(new)) => {
                     let found = Evidence::of_table(None, new, summary);
-                    Evidence { moves: found.moves.filter(|_| existing.is_none()), ..found }
+                    let moves = if existing.is_none() { found.moves } else { None };
+                    Evidence { moves, ..found }
                 }
                 (_, Metadata::View(_)) => Evidence { moves: Some(vec![]), ..Evidence::default() },
             };
@@ -83,7 +86,7 @@ impl Scope<'_> {
             if let Cause::Commit(commit) = cause {
                 evidence.name_updates(commit);
             }
-            evidence.before = old.filter(|_| !is_stored).map(|old| old.parts().structure());
+            evidence.before = if is_stored { None } else { old.map(|old| old.parts().structure()) };
             summary.carry(&evidence);
             summary.carry_values(old.map(Metadata::properties), new.properties());
         }

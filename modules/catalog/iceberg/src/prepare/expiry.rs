@@ -152,7 +152,10 @@ fn plan(table: &Table<'_>, expiry: &mut Expiry, needed: &Needed, now_us: u64) ->
     if expiry.refs.is_empty() {
         present.extend(snapshots_of(&table.own_refs()).chain(table.current_snapshot_id));
     }
-    let until = |id| Some(needed.snapshots.get(&id)?.filter(|_| !present.contains(&id)));
+    let until = |id| {
+        let end_us = *needed.snapshots.get(&id)?;
+        Some(if present.contains(&id) { None } else { end_us })
+    };
     let held: Vec<_> = waiting.filter_map(until).collect();
     let is_free = |id: &i64| !needed.snapshots.contains_key(id);
     let by_policy = expiry.next_ms.and_then(|ms| u64::try_from(ms).ok()?.checked_mul(1000));

@@ -1,10 +1,10 @@
 //! Collects the facts about a change that `apply` needs for its pins (*holds*), and that only the
 //! evaluation can see. The module's router calls [`observe`] once a request has its command.
 //!
-//! - Which new locations are empty, so that they have no files of other programs. A *survey* is the
+//! - The new locations that are empty, and so have no files of other programs. A *survey* is the
 //!   host's listing of a location.
-//! - Whether the creator of a table has asked for remote signing.
-//! - Which streaming writers, such as Flink jobs, have written the snapshots.
+//! - The wish of a table's creator for remote signing.
+//! - The streaming writers, such as Flink jobs, that have written the snapshots.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,8 @@ pub(super) fn new_folders<'a>(store: &dyn ReadStore, action: &'a Action) -> BTre
         let is_chosen = effects.origin != Origin::Assigned
             && old.as_ref().is_none_or(|old| old.location != swap.location);
         let paths = effects.paths.iter().filter(|path| path.is_new).map(|path| &path.url);
-        let (urls, id) = (paths.chain(is_chosen.then_some(&swap.location)), old.map(|old| old.id));
+        let urls = paths.chain(is_chosen.then_some(&swap.location));
+        let id = old.map(|old| old.id);
         new.extend(
             urls.filter(|url| sharing::known(store, id, &swap.uuid, effects, url).is_none()),
         );
@@ -57,12 +58,15 @@ pub fn observe(
     request: Request<'_>,
     action: &Action,
 ) -> Result<Observed, Vec<String>> {
-    let (swaps, new) = (swaps(action), new_folders(*store, action));
-    let (mut seen, mut unread) = (Observed::default(), Vec::new());
+    let swaps = swaps(action);
+    let new = new_folders(*store, action);
+    let mut seen = Observed::default();
+    let mut unread = Vec::new();
     for url in new.into_iter().take(SURVEYS_MAX) {
         match folders::is_empty(documents, url) {
             None => unread.push(folders::survey(*store, url)),
-            Some(is_empty) => seen.empty.extend(is_empty.then(|| url.clone())),
+            Some(true) => seen.empty.push(url.clone()),
+            Some(false) => {}
         }
     }
     if !unread.is_empty() {

@@ -73,7 +73,12 @@ fn without_cold(outline: &Outline, held: &dyn Held) -> Option<Option<Vec<u8>>> {
         match piece {
             Piece::New(bytes) => json.extend(bytes),
             Piece::Old(run) => {
-                json.extend(Some(held.slice(run.range())).filter(|all| run.has(all))?)
+                let bytes = held.slice(run.range());
+                // Another program may have changed the file since the outline was made.
+                if !run.has(&bytes) {
+                    return None;
+                }
+                json.extend(bytes);
             }
         }
     }

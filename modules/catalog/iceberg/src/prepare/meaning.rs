@@ -17,11 +17,16 @@ use crate::format::rows::short;
 
 /// Fails if a column of a table with rows gets another initial default. Iceberg forbids that.
 pub(super) fn check_defaults(old: &Table<'_>, new: &Table<'_>) -> Result<(), Halt> {
-    let heads = old.current_snapshot_id.zip(new.current_snapshot_id);
-    let may_differ = new.format_version >= 3 && old.current_schema_id != new.current_schema_id;
-    let Some((_, head)) = heads.filter(|_| may_differ) else { return Ok(()) };
-    let is_first =
-        new.snapshot(head)?.is_some_and(|it| it.facts().is_ok_and(|it| it.parent().is_none()));
+    let (Some(_), Some(head)) = (old.current_snapshot_id, new.current_snapshot_id) else {
+        return Ok(());
+    };
+    if new.format_version < 3 || old.current_schema_id == new.current_schema_id {
+        return Ok(());
+    }
+
+    let is_first = new
+        .snapshot(head)?
+        .is_some_and(|snapshot| snapshot.facts().is_ok_and(|facts| facts.parent().is_none()));
     // `CREATE OR REPLACE TABLE` keeps the numbers of the columns, and none of the rows.
     if is_first && old.snapshot(head)?.is_none() {
         return Ok(());
@@ -47,7 +52,8 @@ pub(super) fn check_defaults(old: &Table<'_>, new: &Table<'_>) -> Result<(), Hal
 /// Returns whether a column loses a name under which files without field ids have its values.
 pub(super) fn remaps(old: &Table<'_>, new: &Table<'_>) -> bool {
     let texts = [old, new].map(|table| table.properties.get(MAPPING));
-    if texts[0] == texts[1] || old.current_snapshot_id.and(new.current_snapshot_id).is_none() {
+    let have_rows = old.current_snapshot_id.is_some() && new.current_snapshot_id.is_some();
+    if texts[0] == texts[1] || !have_rows {
         return false;
     }
 

@@ -43,7 +43,8 @@ impl Merger<'_> {
     /// # Errors
     /// Fails if the merge is impossible; with [`Reason::TooLarge`] if the merge needs steps.
     pub fn whole(&self, plan: &MergePlan) -> Result<Evaluation<SmallMerge>, Refusal> {
-        let (&Scope { context, store, .. }, steps) = (self.scope, &plan.steps);
+        let &Scope { context, store, .. } = self.scope;
+        let steps = &plan.steps;
         let too_large = || Refusal::new(Reason::TooLarge, "The merge is too large for one command");
         if steps.iter().filter(|step| step.is_last()).count() > self.step_size() {
             return Err(too_large());
@@ -62,8 +63,10 @@ impl Merger<'_> {
 
         let (edits, RestoreTally { changed, warnings, left_out, .. }) =
             sum(steps, &made, self.warning(plan));
-        let (merge, generation) = (Merge::of(self.branch, self.with_appends), generation(store));
-        let (plan, warnings) = (plan.digest(), (warnings, left_out));
+        let merge = Merge::of(self.branch, self.with_appends);
+        let generation = generation(store);
+        let plan = plan.digest();
+        let warnings = (warnings, left_out);
         let whole = SmallMerge { merge, plan, edits, changed, warnings, generation };
 
         // Run the command on a draft, to learn of a refusal and of its size before any file is
@@ -71,14 +74,20 @@ impl Merger<'_> {
         let counted = Layered::new(store, Vec::new());
         let mut draft = Draft::new(&counted);
         let (reply, refused) = apply::merge::run(context, &mut draft, whole.clone());
-        reply.inspect_err(|_| refused.iter().for_each(|it| it.announce(store)))?;
+        if let Err(why) = reply {
+            if let Some(refused) = &refused {
+                refused.announce(store);
+            }
+            return Err(why);
+        }
         if whole.pack().len().max(draft.largest()) >= COMMAND_BYTES_MAX
             || apply::publication::is_too_large(&counted, &draft, &whole.edits)
         {
             return Err(too_large());
         }
 
-        let (owned, documents) = (vec![self.warehouse.location.clone()], self.documents(made));
+        let owned = vec![self.warehouse.location.clone()];
+        let documents = self.documents(made);
         let then = Then::Command(whole);
         Ok(Evaluation::Write(Writing { claims: Vec::new(), owned, documents, then }))
     }
@@ -123,9 +132,8 @@ impl Merger<'_> {
         // Halve the part until its command fits.
         let writing = loop {
             plan.shorten(made.len());
-            let warning = self
-                .warning(&plan)
-                .filter(|_| from.pass == RestorePass::Survey && told.warnings.is_empty());
+            let may_warn = from.pass == RestorePass::Survey && told.warnings.is_empty();
+            let warning = if may_warn { self.warning(&plan) } else { None };
             let (edits, tally) = sum(&plan.steps, &made, warning);
             match attempt(Stage::Prepare { from, to: plan.next, edits, tally }) {
                 Err(failed) if failed.why.reason == Reason::TooLarge && made.len() > 1 => {
@@ -162,8 +170,10 @@ impl Merger<'_> {
             // that are about equally busy.
             Some((count.checked_ilog2()?, &lake.object))
         });
-        let busiest = commits.max_by_key(|(magnitude, _)| *magnitude);
-        busiest.map_or(Ok(()), |(_, table)| take_turn(self.scope, table))
+        match commits.max_by_key(|(magnitude, _)| *magnitude) {
+            Some((_, busiest)) => take_turn(self.scope, busiest),
+            None => Ok(()),
+        }
     }
 
     /// Collects the files that the host must write.

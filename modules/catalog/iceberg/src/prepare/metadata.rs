@@ -145,7 +145,10 @@ impl<'a> Metadata<'a> {
         for name in PATHS {
             let is_metadata = name == METADATA_PATH;
             let is_used = is_metadata || matches!(self, Self::Table(_));
-            let Some(value) = self.properties().get(name).filter(|_| is_used) else { continue };
+            if !is_used {
+                continue;
+            }
+            let Some(value) = self.properties().get(name) else { continue };
 
             // The catalog itself writes to the metadata path, so a new one must be in the
             // warehouse.

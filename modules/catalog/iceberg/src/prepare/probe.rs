@@ -67,8 +67,10 @@ impl Probe<'_> {
             return Ok(Some(list));
         }
 
-        let manifest =
-            self.was_away.then(|| self.own(scope, &last_manifest(scope, &list)?)).flatten();
+        if !self.was_away {
+            return Ok(None);
+        }
+        let manifest = last_manifest(scope, &list).and_then(|path| self.own(scope, &path));
         let Some(manifest) = manifest else { return Ok(None) };
 
         // The first read is optional, which leaves nothing in the cache, but takes a slow store for
@@ -87,9 +89,10 @@ impl Probe<'_> {
 
     /// Returns the manifest list of the snapshot, if the catalog may read it.
     fn list(&self, scope: &Scope<'_>) -> Result<Option<String>, Refusal> {
-        let Some(id) = self.snapshot.filter(|_| self.source.kind == Kind::Table) else {
+        if self.source.kind != Kind::Table {
             return Ok(None);
-        };
+        }
+        let Some(id) = self.snapshot else { return Ok(None) };
         let Some(json) = scope.metadata(&self.source.metadata)? else { return Ok(None) };
         Ok(Table::parse(&json)?.list_of(id).and_then(|list| self.own(scope, &list)))
     }
@@ -122,7 +125,7 @@ fn has_read(scope: &Scope<'_>, url: &str) -> Result<bool, Refusal> {
         scope.hold(url);
         return Ok(false);
     };
-    read.content.as_ref().map(|_| true).ok_or_else(|| gone(url))
+    if read.content.is_some() { Ok(true) } else { Err(gone(url)) }
 }
 
 /// Returns the location of the last manifest in a list that the host has read.

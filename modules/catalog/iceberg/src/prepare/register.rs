@@ -83,7 +83,9 @@ impl Scope<'_> {
         wanted.dedup();
         wanted.retain(|url| read(url).is_none());
         if !wanted.is_empty() {
-            wanted.iter().for_each(|url| self.hold(url));
+            for url in &wanted {
+                self.hold(url);
+            }
             // A frontend may remember a file that was deleted or replaced.
             quorate_guest::parts::read_anew(self.store, &location);
             return Ok(Prepared::Read(wanted));
@@ -156,7 +158,7 @@ impl Scope<'_> {
         let effects = Effects { origin: Origin::Registered, ..Effects::default() };
         let (swap, copy) = next.carrying(&Checked::without(&left_out)).finish(effects);
         let documents =
-            Vec::from_iter((!is_usable).then(|| (swap.metadata.location.clone(), copy)));
+            if is_usable { Vec::new() } else { vec![(swap.metadata.location.clone(), copy)] };
         Ok(Prepared::Write(documents, Action::Commit(Box::new(swap))))
     }
 

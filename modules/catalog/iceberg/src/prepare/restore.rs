@@ -45,9 +45,12 @@ impl<'a> Scope<'a> {
             return Ok(Restored { document: None, needs, warnings, parts });
         }
 
-        let (id, version, now_ms) = (now.id, now.version, self.now_ms());
-        let (target, json) = (Target::Existing { id, version }, self.content(now)?);
-        let other = (source.metadata != now.metadata).then(|| self.content(source)).transpose()?;
+        let (id, version) = (now.id, now.version);
+        let now_ms = self.now_ms();
+        let target = Target::Existing { id, version };
+        let json = self.content(now)?;
+        let other =
+            if source.metadata == now.metadata { None } else { Some(self.content(source)?) };
         let other = other.as_deref().unwrap_or(&json);
         let needing = |needs: &[Need]| Effects { needs: needs.to_vec(), ..Effects::default() };
 

@@ -89,8 +89,10 @@ impl Scope<'_> {
         // catalog.
         let switches =
             Switches::of(self.store, warehouse, NAMESPACES.get(self.store, &change.namespace));
-        let replaced = change.object.filter(|_| old.is_none());
-        let replaced = replaced.map(|object| keys::definition(self.store, object).properties);
+        let replaced = match (change.object, old) {
+            (Some(object), None) => Some(keys::definition(self.store, object).properties),
+            _ => None,
+        };
         let before = old.map(|old| &old.properties).or(replaced.as_ref());
         let sides = [before.unwrap_or(&new.properties), &new.properties];
         let none = Properties::new();
@@ -118,9 +120,13 @@ impl Scope<'_> {
             check_fit(own, &schema).map_err(|why| Halt::Refused(invalid(&why)))?;
         }
 
-        let all = leaves(&schema);
+        let columns = leaves(&schema);
         let required = |is_wanted: &dyn Fn(&Leaf) -> bool| -> Vec<Test> {
-            all.iter().filter(|it| it.is_required && is_wanted(it)).map(Test::not_null).collect()
+            columns
+                .iter()
+                .filter(|it| it.is_required && is_wanted(it))
+                .map(Test::not_null)
+                .collect()
         };
 
         // A new schema can bring stored rows under a check: a column gets a name that the condition
@@ -140,7 +146,7 @@ impl Scope<'_> {
         let is_known = |id| change.object.is_some_and(|it| was_logged_here(self.store, it, id));
         if let Some(arrivals) = Inspection::of_arrivals(old, new, is_known)? {
             let (tests, misfit) = tests_of(&terms, &schema);
-            let described = describes.then(|| &all[..all.len().min(DESCRIBED_MAX)]);
+            let described = describes.then(|| &columns[..columns.len().min(DESCRIBED_MAX)]);
             let groups = [tests, required(&|_| not_null)];
             let ([rows, nulls], statistics) = arrivals.run(manifest_reader, &groups, described)?;
             found.rows.add(misfit);
@@ -152,8 +158,12 @@ impl Scope<'_> {
 
         if old.is_some_and(|old| super::meaning::remaps(old, new)) {
             let unknown = || Verdict::Unknown(REMAPPED.to_owned());
-            terms.iter().any(|it| it.field(&schema).is_some()).then(|| found.rows.add(unknown()));
-            not_null.then(|| found.not_null.add(unknown()));
+            if terms.iter().any(|term| term.field(&schema).is_some()) {
+                found.rows.add(unknown());
+            }
+            if not_null {
+                found.not_null.add(unknown());
+            }
         }
 
         // A test that begins to apply with this change must hold for all rows of the table.

@@ -63,7 +63,7 @@ impl SourceMetadata<'_, '_> {
         let (Some((thin, held)), Metadata::Table(table)) = (self.thin, self.metadata) else {
             return Ok(());
         };
-        thin.decides(held, table, commit).then_some(()).ok_or(CommitStop::Cold)
+        if thin.decides(held, table, commit) { Ok(()) } else { Err(CommitStop::Cold) }
     }
 }
 
@@ -100,7 +100,10 @@ impl<'a> Scope<'a> {
     pub(super) fn outlined<'o>(&'o self, object: &'o Object) -> Option<(Outline, Remote<'o>)> {
         let location = &object.metadata.location;
         let read = self.documents.iter().find(|document| document.location == *location)?;
-        read.content.as_ref().filter(|content| content.is_empty())?;
+        let is_held = read.content.as_ref().is_some_and(|content| content.is_empty());
+        if !is_held {
+            return None;
+        }
 
         let outline = RECENT.get(self.store, &object.id)?.outline;
         let outline = outline.filter(|outline| outline.digest == object.metadata.digest)?;

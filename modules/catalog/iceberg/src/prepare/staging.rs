@@ -40,15 +40,16 @@ impl Scope<'_> {
             let is_young = clock::age_us(self.store, self.context.time_us)
                 < object.created.time_us + LIFETIME_US;
             let is_recent = self.is_recent(&object, commit);
-            return match is_recent || commit.assigns(&object.uuid) {
-                true if is_recent && is_young => Ok(Prepared::Repeated(Box::new(object))),
-                true => self.check_load(&object).map(|()| Prepared::Repeated(Box::new(object))),
-                false => {
-                    let full = place.full_name(name);
-                    let message = format!("Requirement failed: table already exists: {full}");
-                    Err(Refusal::new(Reason::Exists, message))
-                }
-            };
+            let is_retry = is_recent || commit.assigns(&object.uuid);
+            if !is_retry {
+                let full = place.full_name(name);
+                let message = format!("Requirement failed: table already exists: {full}");
+                return Err(Refusal::new(Reason::Exists, message));
+            }
+            if !(is_recent && is_young) {
+                self.check_load(&object)?;
+            }
+            return Ok(Prepared::Repeated(Box::new(object)));
         }
 
         self.check_free(place, name)?;

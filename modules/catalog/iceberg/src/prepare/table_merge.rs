@@ -165,17 +165,18 @@ impl TableMerge<'_> {
 
         // Manifests of both sides are read if a rule checks rows, or if the lake has changed the
         // table, which may take a replay.
-        let has_moved = then.as_ref().zip(present).is_some_and(|(a, b)| a.metadata != b.metadata);
+        let has_moved =
+            then.as_ref().zip(present).is_some_and(|(then, now)| then.metadata != now.metadata);
+        // `history.1` counts the snapshots that were ever added to a table.
         let inherited = then.map(|then| then.history.1);
         let snapshots = self.fork.history.1.saturating_sub(inherited.unwrap_or(0));
         if !is_checked && !has_moved {
+            if snapshots == 0 {
+                return 2;
+            }
             // Each side has a document and a list.
             let sides = 1 + usize::from(inherited.is_some());
-            return if snapshots == 0 {
-                2
-            } else {
-                2 * sides + snapshots.min(MANIFESTS_MAX) as usize
-            };
+            return 2 * sides + snapshots.min(MANIFESTS_MAX) as usize;
         }
         5 + (snapshots * MANIFESTS_PER_SNAPSHOT).min(MANIFESTS_MAX) as usize
     }
@@ -218,7 +219,9 @@ impl Scope<'_> {
         wanted.retain(|location| self.documents.iter().all(|read| read.location != *location));
         wanted.dedup();
         // One table at a time enters the memory of the module.
-        wanted.iter().for_each(|location| self.hold(location));
+        for location in &wanted {
+            self.hold(location);
+        }
         if wanted.is_empty() { Ok(()) } else { Err(Halt::Read(wanted).into()) }
     }
 
@@ -247,12 +250,12 @@ impl Scope<'_> {
 
         // The base has no file of its own. It is derived from the lake's newest metadata.
         self.need_documents(&[now, fork])?;
-        let (ours, theirs) = (self.content(now)?, self.content(fork)?);
-        let lake = Table::parse(&ours).map_err(|why| damaged(now, &why.into()))?;
+        let (lake_json, fork_json) = (self.content(now)?, self.content(fork)?);
+        let lake = Table::parse(&lake_json).map_err(|why| damaged(now, &why.into()))?;
         let sides = MergeDocuments {
             base: &branches::base(self.store, branch, &then, lake.clone())?,
             lake: &lake,
-            fork: &Table::parse(&theirs).map_err(|why| damaged(fork, &why.into()))?,
+            fork: &Table::parse(&fork_json).map_err(|why| damaged(fork, &why.into()))?,
             has_lake_written: !have_same_rows(self.store, now.history.0, then.current, now.current),
             branch: table_merge.donor(),
             now_ms: self.now_ms(),
@@ -270,7 +273,8 @@ impl Scope<'_> {
         self.need_documents(&[now, then, table_merge.fork])?;
         let texts = [self.content(now)?, self.content(then)?, self.content(table_merge.fork)?];
         let [lake, base, fork] = texts.each_ref().map(|json| View::parse(json));
-        let (lake, mut base, mut warnings) = (lake?, base?, Vec::new());
+        let (lake, mut base) = (lake?, base?);
+        let mut warnings = Vec::new();
 
         // A branch shows a view without this path, which must not count as a change by the branch.
         base.properties.remove(METADATA_PATH);
@@ -301,10 +305,10 @@ impl Scope<'_> {
         let mut owner = now.clone();
         owner.left.push(folders::parent(&table_merge.fork.location).to_owned());
         let (namespace, object) = (now.namespace, Some(&owner));
-        let place =
+        let in_lake =
             RowChange { warehouse, namespace, object, old: None, new: lake, lists: &[], tables: 1 };
 
-        let (route, documents) = self.route(table_merge, (now, &place), sides, random)?;
+        let (route, documents) = self.route(table_merge, (now, &in_lake), sides, random)?;
         let mut old = lake.clone();
         if matches!(route, MergeRoute::Follows) {
             // The files that a compaction has replaced come back, but their rows are not new.
@@ -319,7 +323,7 @@ impl Scope<'_> {
 
         // The files and rows come from the branch, where no rule about rows has checked them.
         let change =
-            RowChange { old: Some(&old), new: &new, lists: &merged_table.documents, ..place };
+            RowChange { old: Some(&old), new: &new, lists: &merged_table.documents, ..in_lake };
         merged_table.warnings.extend(self.check_files(table_merge, &change)?);
         let findings = self.check_rows(&change)?;
 
@@ -400,17 +404,12 @@ impl Scope<'_> {
         next: &NextDocument,
     ) -> BTreeMap<i64, u64> {
         let branched = Branched::new(self.store, table_merge.branch);
-        let listed =
-            next.swap.summary.summary_extension().deletes.into_iter().filter_map(|(id, _)| {
-                Some((
-                    id,
-                    NOTES
-                        .get(&branched, &(table_merge.fork.history.0, id))?
-                        .deleted
-                        .stated
-                        .listed?,
-                ))
-            });
+        let history = table_merge.fork.history.0;
+        let snapshots = next.swap.summary.summary_extension().deletes.into_iter();
+        let listed = snapshots.filter_map(|(id, _)| {
+            let note = NOTES.get(&branched, &(history, id))?;
+            Some((id, note.deleted.stated.listed?))
+        });
         listed.collect()
     }
 }

@@ -70,19 +70,25 @@ impl Scope<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
 
-        let adds = swaps.iter().any(|swap| !swap.summary.added.is_empty());
-        Ok(match (missing.is_empty(), refusal) {
-            (false, _) => Some(Prepared::Read(missing)),
-            (true, _) if is_repeated && (adds || expires) => {
+        if !missing.is_empty() {
+            return Ok(Some(Prepared::Read(missing)));
+        }
+
+        // A retry gets a success, unless that would be untrue for the snapshots of another table.
+        if is_repeated {
+            let adds = swaps.iter().any(|swap| !swap.summary.added.is_empty());
+            if adds || expires {
                 let message = "Only some tables of the transaction have its snapshots already";
                 return Err(Refusal::new(Reason::Argument, message));
             }
-            (true, _) if is_repeated => None,
-            (true, Some(refusal)) => return Err(refusal),
-            (true, None) if swaps.is_empty() => None,
-            (true, None) => {
-                Some(Prepared::Write(documents, Action::Transaction { swaps, unchanged }))
-            }
-        })
+            return Ok(None);
+        }
+        if let Some(refusal) = refusal {
+            return Err(refusal);
+        }
+        if swaps.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(Prepared::Write(documents, Action::Transaction { swaps, unchanged })))
     }
 }

@@ -41,14 +41,16 @@ pub(super) fn check(
     for (facts, list) in commit.valid_snapshots() {
         let id = facts.id;
         // The check of appends proves that an append keeps all manifests.
-        let Some(parent) = facts.parent().filter(|_| facts.operation() != "append") else {
+        if facts.operation() == "append" {
             continue;
-        };
+        }
+        let Some(parent) = facts.parent() else { continue };
         let Some(parent) = table.snapshot(parent)? else { continue };
-        let is_plain = parent.facts().is_ok_and(|it| Deletes::of(&it).positions == Some(0));
-        let Some((old, new)) = parent.list().zip(list).filter(|_| !is_plain) else {
+        // A parent without position deletes has no vector to lose.
+        if parent.facts().is_ok_and(|facts| Deletes::of(&facts).positions == Some(0)) {
             continue;
-        };
+        }
+        let Some((old, new)) = parent.list().zip(list) else { continue };
 
         match revived(
             manifest_reader.get_or_insert_with(|| ManifestReader::new(scope, change)),
@@ -58,8 +60,8 @@ pub(super) fn check(
             Ok(None) => {}
             Ok(Some(file)) => {
                 let message = format!(
-                    "Snapshot {id} would bring deleted rows back: it removes the deletion vector of \
-                     {file}, and keeps that file. Nothing was changed. DuckDB 1.5 has this bug \
+                    "Snapshot {id} would bring deleted rows back: it removes the deletion vector \
+                     of {file}, and keeps that file. Nothing was changed. DuckDB 1.5 has this bug \
                      after Spark has deleted rows: use Spark, or compact the table first"
                 );
                 return Err(Halt::Refused(Refusal::new(Reason::Argument, message)));
@@ -84,18 +86,20 @@ fn revived(
     manifest_reader.fetch([(old, None), (new, None)]).map_err(ComparisonInterruption::Halted)?;
     let before = manifest_reader.names(old).map_err(ComparisonInterruption::Unreadable)?;
     let after = manifest_reader.names(new).map_err(ComparisonInterruption::Unreadable)?;
-    let is_gone = |it: &Entry| !after.contains(&name_of(&it.path));
-    let is_new = |it: &Entry| !before.contains(&name_of(&it.path));
+    let is_gone = |manifest: &Entry| !after.contains(&name_of(&manifest.path));
+    let is_new = |manifest: &Entry| !before.contains(&name_of(&manifest.path));
 
     // Find the data files whose vectors were in a removed manifest.
     let mut lost = BTreeSet::new();
     visit(
         manifest_reader,
         old,
-        |it| !it.is_data() && is_gone(it),
+        |manifest| !manifest.is_data() && is_gone(manifest),
         |file| {
             let is_vector = !OTHER_FORMATS.iter().any(|end| file.path.ends_with(end));
-            lost.extend(file.target.as_deref().filter(|_| is_vector).map(name_of));
+            if is_vector {
+                lost.extend(file.target.as_deref().map(name_of));
+            }
         },
     )?;
 
@@ -104,9 +108,11 @@ fn revived(
         visit(
             manifest_reader,
             new,
-            |it| !it.is_data() && is_new(it),
+            |manifest| !manifest.is_data() && is_new(manifest),
             |file| {
-                file.target.iter().for_each(|target| _ = lost.remove(&name_of(target)));
+                if let Some(target) = &file.target {
+                    lost.remove(&name_of(target));
+                }
             },
         )?;
     }
@@ -121,7 +127,7 @@ fn revived(
     visit(
         manifest_reader,
         old,
-        |it| it.is_data() && is_gone(it),
+        |manifest| manifest.is_data() && is_gone(manifest),
         |file| _ = elsewhere.remove(&name_of(&file.path)),
     )?;
 
@@ -129,7 +135,7 @@ fn revived(
     visit(
         manifest_reader,
         new,
-        |it| it.is_data() && (is_new(it) || !elsewhere.is_empty()),
+        |manifest| manifest.is_data() && (is_new(manifest) || !elsewhere.is_empty()),
         |file| {
             if lost.contains(&name_of(&file.path)) {
                 found = Some(file_name(&file.path));

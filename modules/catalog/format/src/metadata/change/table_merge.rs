@@ -87,12 +87,14 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
     /// Returns the snapshots by which `main` has advanced on the branch, the oldest first. Returns
     /// `None` if the fork's `main` does not descend from the base's, as after a rollback.
     fn line(&self) -> Result<Option<Vec<SnapshotFacts>>> {
-        let mut all: BTreeMap<_, _> = self.fork.snapshots.iter().map(|one| (one.id, one)).collect();
-        self.base.snapshots.iter().for_each(|one| _ = all.remove(&one.id));
+        let mut added: BTreeMap<_, _> = self.fork.snapshots.iter().map(|it| (it.id, it)).collect();
+        for inherited in &self.base.snapshots {
+            added.remove(&inherited.id);
+        }
 
         // Each visited snapshot is removed, so the walk ends even if the parents form a cycle.
         let (mut line, mut at) = (Vec::new(), self.fork.current_snapshot_id);
-        while let Some(snapshot) = at.and_then(|id| all.remove(&id)) {
+        while let Some(snapshot) = at.and_then(|id| added.remove(&id)) {
             let facts = snapshot.facts()?;
             at = facts.parent();
             line.push(facts);
@@ -113,12 +115,18 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
         let has_branch_written = !self.line()?.is_some_and(compacts);
         self.check_layout(has_branch_written)?;
 
-        let [now, then, _] =
+        let [counters_now, counters_at_base, _] =
             self.each(|it| (it.last_sequence_number, it.next_row_id, it.format_version));
-        Ok(match lake == base && now == then {
-            _ if fork == base || fork == lake => Some(MergeRoute::Stays),
-            true => Some(MergeRoute::Follows),
-            false => (!has_branch_written).then_some(MergeRoute::Stays),
+        Ok(if fork == base || fork == lake {
+            Some(MergeRoute::Stays)
+        } else if lake == base && counters_now == counters_at_base {
+            // The lake has used none of the sequence numbers and row ids of the fork's snapshots.
+            Some(MergeRoute::Follows)
+        } else if has_branch_written {
+            None
+        } else {
+            // The branch has only compacted, so no row is lost if its snapshots are left out.
+            Some(MergeRoute::Stays)
         })
     }
 
@@ -128,12 +136,14 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
     /// Fails with the reason of a conflict.
     pub fn merged(&self, route: MergeRoute, location: &str) -> Result<Restored<Table<'a>>> {
         let Self { lake, base, fork, .. } = *self;
-        let (mut new, mut warnings) = (lake.clone(), Vec::new());
+        let mut new = lake.clone();
+        let mut warnings = Vec::new();
         let follows = matches!(route, MergeRoute::Follows);
         assert!(!(follows && self.has_lake_written), "the rows of main stay");
 
         // Move `main`. The snapshots of the fork's other branches and tags come along on any route.
-        let mut added = self.taken(fork.current_snapshot_id.filter(|_| follows))?;
+        let followed_head = if follows { fork.current_snapshot_id } else { None };
+        let mut added = self.taken(followed_head)?;
         let is_replay = matches!(route, MergeRoute::Replays(_));
         match route {
             MergeRoute::Follows => new.current_snapshot_id = fork.current_snapshot_id,
@@ -141,12 +151,11 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
                 new.current_snapshot_id = Some(snapshot.id);
                 added.push(snapshot);
             }
-            MergeRoute::Stays
-                if [lake, base]
-                    .iter()
-                    .any(|it| it.current_snapshot_id == fork.current_snapshot_id) => {}
             MergeRoute::Stays => {
-                warnings.push("the compaction on the branch is left out".to_owned())
+                let head = fork.current_snapshot_id;
+                if head != lake.current_snapshot_id && head != base.current_snapshot_id {
+                    warnings.push("the compaction on the branch is left out".to_owned());
+                }
             }
         }
 
@@ -205,20 +214,25 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
     fn taken(&self, main: Option<i64>) -> Result<Vec<Snapshot<'a>>> {
         let [present, inherited, _] = self.each(Table::snapshot_ids);
         let mut taken = self.fork.living(main)?;
-        taken.retain(|one| !inherited.contains(&one.id));
+        taken.retain(|snapshot| !inherited.contains(&snapshot.id));
 
         let mut known: BTreeSet<_> = inherited.intersection(&present).copied().collect();
-        for one in &taken {
-            if present.contains(&one.id) {
-                return conflict(format!("main has another snapshot with the id {}", one.id));
+        for snapshot in &taken {
+            if present.contains(&snapshot.id) {
+                return conflict(format!("main has another snapshot with the id {}", snapshot.id));
             }
 
             // A parent must be taken too, or still be in the lake. Nothing has kept the files of
             // any other parent.
-            if let Some(parent) = one.facts()?.parent().filter(|id| !known.contains(id)) {
-                return conflict(format!("the parent {parent} of snapshot {} is gone", one.id));
+            if let Some(parent) = snapshot.facts()?.parent()
+                && !known.contains(&parent)
+            {
+                return conflict(format!(
+                    "the parent {parent} of snapshot {} is gone",
+                    snapshot.id
+                ));
             }
-            known.insert(one.id);
+            known.insert(snapshot.id);
         }
         Ok(taken)
     }
@@ -252,18 +266,18 @@ impl<'s, 'a> MergeDocuments<'s, 'a> {
     fn check_row_ids(&self, new: &Table<'_>, added: &[SnapshotFacts]) -> Result<()> {
         // Both sides have counted on from the base, so both may have given out these ids.
         let shared = self.base.next_row_id..self.lake.next_row_id;
-        let uses = |one: &SnapshotFacts| {
-            one.operation() != "replace"
-                && one.added_rows > Some(0)
-                && one.first_row_id.is_some_and(|first| shared.contains(&first))
+        let uses = |snapshot: &SnapshotFacts| {
+            snapshot.operation() != "replace"
+                && snapshot.added_rows.is_some_and(|rows| rows > 0)
+                && snapshot.first_row_id.is_some_and(|first| shared.contains(&first))
         };
         if !added.iter().any(uses) {
             return Ok(());
         }
 
         let own = new.refs.iter().filter(|(name, _)| !is_reserved(name));
-        for one in self.lake.reached(own.map(|(_, found)| found.snapshot_id)) {
-            if uses(&one.facts()?) {
+        for snapshot in self.lake.reached(own.map(|(_, found)| found.snapshot_id)) {
+            if uses(&snapshot.facts()?) {
                 return conflict("main and the branch have given the same row ids to new rows");
             }
         }
@@ -354,16 +368,23 @@ impl<'a> Table<'a> {
     /// that wait to be published. The remaining snapshots were rolled back.
     fn living(&self, main: Option<i64>) -> Result<Vec<Snapshot<'a>>> {
         let mut staged = BTreeSet::new();
-        for one in self
-            .snapshots
-            .iter()
-            .filter(|it| [STAGED, PICKED].iter().any(|key| it.json.contains(key)))
-        {
-            let summary = one.facts()?.summary;
-            staged.extend(summary.contains_key(STAGED).then_some(one.id));
-            summary.get(PICKED).and_then(|id| id.parse().ok()).map(|id: i64| staged.remove(&id));
+        let may_be_staged_or_picked = |snapshot: &&Snapshot<'a>| {
+            [STAGED, PICKED].iter().any(|key| snapshot.json.contains(key))
+        };
+        for snapshot in self.snapshots.iter().filter(may_be_staged_or_picked) {
+            let summary = snapshot.facts()?.summary;
+            if summary.contains_key(STAGED) {
+                staged.insert(snapshot.id);
+            }
+            // A cherry-pick has published its source.
+            if let Some(source) = summary.get(PICKED).and_then(|id| id.parse::<i64>().ok()) {
+                staged.remove(&source);
+            }
         }
-        self.snapshot_log.iter().for_each(|(_, id)| _ = staged.remove(id));
+        // A snapshot that has ever been current was published too.
+        for (_, id) in &self.snapshot_log {
+            staged.remove(id);
+        }
 
         let others = self.refs.iter().filter(|(name, _)| *name != MAIN && !is_reserved(name));
         Ok(self.reached(others.map(|(_, found)| found.snapshot_id).chain(staged).chain(main)))
@@ -383,16 +404,16 @@ impl<'a> Table<'a> {
         let now_ms = now_ms.max(self.last_updated_ms).max(earliest_ms);
 
         // The last snapshot gets `now_ms`, and each one before it a millisecond less.
-        for (one, later) in added.iter().zip((0..added.len() as u64).rev()) {
+        for (snapshot, followers) in added.iter().zip((0..added.len() as u64).rev()) {
             let SnapshotFacts { mut summary, sequence_number, first_row_id, added_rows, .. } =
-                one.facts()?;
-            summary.entry(MERGED_FROM.to_owned()).or_insert_with(|| mark(&one.json));
+                snapshot.facts()?;
+            summary.entry(MERGED_FROM.to_owned()).or_insert_with(|| mark(&snapshot.json));
             summary.insert(BRANCH.to_owned(), branch.name.to_owned());
             summary.insert(INCARNATION.to_owned(), branch.incarnation.to_string());
 
-            let time_ms = now_ms.saturating_sub_unsigned(later).max(earliest_ms);
+            let time_ms = now_ms.saturating_sub_unsigned(followers).max(earliest_ms);
             let time = |out: &mut Output| out.field("timestamp-ms").number(time_ms);
-            self.snapshots.push(one.restated(summary, &["timestamp-ms"], time)?);
+            self.snapshots.push(snapshot.restated(summary, &["timestamp-ms"], time)?);
 
             // Later commits must not use the numbers of this snapshot again.
             self.last_sequence_number = self.last_sequence_number.max(sequence_number);
@@ -405,8 +426,9 @@ impl<'a> Table<'a> {
 
         // Only the head enters the log, because the others were never current in the lake.
         self.last_updated_ms = now_ms;
-        self.snapshot_log
-            .extend(self.current_snapshot_id.filter(|_| is_moved).map(|id| (now_ms, id)));
+        if is_moved && let Some(head) = self.current_snapshot_id {
+            self.snapshot_log.push((now_ms, head));
+        }
         Ok(())
     }
 }

@@ -76,7 +76,9 @@ pub fn evaluate(
     from: ExplainProgress,
 ) -> Result<Evaluation<SmallMerge>, Refusal> {
     let &Merger { scope, warehouse, branch, with_appends } = merger;
-    if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
+    if let Some(lock) = Lock::within(scope.store, warehouse.id)
+        && lock.visible.is_some()
+    {
         return Err(lock.refusal());
     }
 
@@ -168,11 +170,14 @@ fn try_page(
 
     let (mut judged, refusal) = judge(merger, &mut draft, &plan.steps, made);
     let mut tried = TriedPage::default();
-    if let Some(keys) = merger.open_keys(&plan).filter(|_| !progress.has_noted_keys)
+    if !progress.has_noted_keys
+        && let Some(keys) = merger.open_keys(&plan)
         && let Some((_, found)) = judged.iter_mut().find(|(_, found)| found.has_edits)
     {
         progress.has_noted_keys = true;
-        tried.warnings.extend((!keys.are_own).then(|| keys.text.clone()));
+        if !keys.are_own {
+            tried.warnings.push(keys.text.clone());
+        }
         found.keys = Some(keys);
     }
 
@@ -184,15 +189,20 @@ fn try_page(
     // The merge can also be refused as a whole, apart from any object.
     let is_large = plan.next.pass != RestorePass::End;
     let is_first = progress.cursor == ExplainProgress::FIRST.cursor;
-    let frame = match is_first && (is_large || !tried.rows.is_empty()) {
-        true => rehearse_frame(scope.context, scope.store, branch, is_large),
-        false => Ok(()),
+    let frame = if is_first && (is_large || !tried.rows.is_empty()) {
+        rehearse_frame(scope.context, scope.store, branch, is_large)
+    } else {
+        Ok(())
     };
     let whole = check_right(access, branch).and(checked).and(frame).err();
 
     // Such a refusal gets a row for the branch. A conflict has the row of its object already.
-    let denial = whole.iter().filter(|why| why.reason != Reason::Conflict && !progress.has_failed);
-    tried.rows.extend(denial.map(|why| shown.of_branch(&why.message)));
+    if let Some(why) = &whole
+        && why.reason != Reason::Conflict
+        && !progress.has_failed
+    {
+        tried.rows.push(shown.of_branch(&why.message));
+    }
     tried.failure = whole.or(refusal);
 
     *progress = ExplainProgress { cursor: plan.next, size: None, ..*progress };
@@ -215,8 +225,10 @@ fn judge<'s>(
         let mut found: StepFindings = open.remove(&id).unwrap_or_default();
         found.conflict = found.conflict.or(step.conflict.clone());
 
-        let result = made.next().filter(|_| found.conflict.is_none()).map(|made| {
-            let ready = made.map_err(|why| step.refusal(why.reason, &why.message))?;
+        let prepared = made.next();
+        let to_judge = if found.conflict.is_none() { prepared } else { None };
+        let result = to_judge.map(|prepared| {
+            let ready = prepared.map_err(|why| step.refusal(why.reason, &why.message))?;
             found.parts.extend(ready.parts);
             found.renamed.extend(ready.renamed);
             found.notes.extend(ready.warnings);
@@ -238,9 +250,10 @@ fn judge<'s>(
             }
         }
 
-        match step.is_last() {
-            true => judged.push((step, found)),
-            false => _ = open.insert(id, found),
+        if step.is_last() {
+            judged.push((step, found));
+        } else {
+            open.insert(id, found);
         }
     }
     (judged, refusal)

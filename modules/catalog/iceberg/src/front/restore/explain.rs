@@ -65,7 +65,9 @@ pub(super) fn limited(
     restore: Restore,
     until: Option<u64>,
 ) -> Result<Evaluation<Command>, Refusal> {
-    if let Some(lock) = Lock::within(scope.store, warehouse.id).filter(|it| it.visible.is_some()) {
+    if let Some(lock) = Lock::within(scope.store, warehouse.id)
+        && lock.visible.is_some()
+    {
         return Err(lock.refusal());
     }
 
@@ -96,7 +98,8 @@ pub(super) fn limited(
     let made: BTreeMap<_, _> = pending.iter().map(|item| item.id()).zip(made).collect();
     let mut rows = rows(scope, &plan, restore.at.lsn, &made);
 
-    let (is_whole, mut drafts) = (made.len() == pending.len(), BTreeMap::new());
+    let is_whole = made.len() == pending.len();
+    let mut drafts = BTreeMap::new();
     for (item, ready) in pending.iter().zip(pending.iter().map_while(|one| made.get(&one.id()))) {
         match ready {
             Ok(ready) => _ = drafts.insert(item.id(), ready.rewound.clone()),
@@ -121,7 +124,9 @@ pub(super) fn limited(
         if refusal.take_if(|why| can_grow && why.reason == Reason::TooLarge).is_some() {
             warnings.insert(0, "The restore is large. Not all rules were checked".to_owned());
         } else if refusal.is_none() {
-            rows.iter_mut().filter_map(|row| row.last_mut()).for_each(|it| *it = "passed".into());
+            for rules in rows.iter_mut().filter_map(|row| row.last_mut()) {
+                *rules = "passed".into();
+            }
         }
     }
 
@@ -202,10 +207,19 @@ fn row(
     let parts = made.and_then(|made| made.as_ref().ok()).map(|ready| &ready.parts[..]);
 
     let mut details = Vec::from_iter(obstacle.cloned());
-    details.extend(item.is_renamed().then(|| format!("is {} now", item.now.name())));
-    details.extend(parts.filter(|parts| !parts.is_empty()).map(|parts| parts.join(", ")));
-    let rewound = then.filter(|_| item.rewinds).into_iter();
-    details.extend(rewound.flat_map(|then| columns(past, [now.id, then.id])));
+    if item.is_renamed() {
+        details.push(format!("is {} now", item.now.name()));
+    }
+    if let Some(parts) = parts
+        && !parts.is_empty()
+    {
+        details.push(parts.join(", "));
+    }
+    if item.rewinds
+        && let Some(then) = then
+    {
+        details.extend(columns(past, [now.id, then.id]));
+    }
 
     let is_changed = then.is_some_and(|then| then.current != now.current) || !details.is_empty();
     let change = match then {
@@ -220,8 +234,10 @@ fn row(
 
     // Only a caller who may read the table learns its row counts.
     let may_read = scope.access().may(ObjectPrivilege::Select, now.securable(past.warehouse));
-    let totals = [Some(now).filter(|_| !item.is_dropped), then].map(|object| {
-        object.filter(|_| may_read).map(|it| TableTotals::of(scope.store, it)).unwrap_or_default()
+    let present = if item.is_dropped { None } else { Some(now) };
+    let totals = [present, then].map(|object| match object {
+        Some(object) if may_read => TableTotals::of(scope.store, object),
+        _ => TableTotals::default(),
     });
     if totals.iter().any(|one| one.is_exact == Some(false)) {
         details.push("row counts are estimates".to_owned());
@@ -238,7 +254,10 @@ fn columns(past: &Past<'_>, [now, then]: [u64; 2]) -> Vec<String> {
     let [now, then] = [(past.present, now), (past as &dyn ReadStore, then)]
         .map(|(store, id)| DEFINITIONS.get(store, &id).unwrap_or_default().columns);
     let text = |(what, mut names): (&str, Vec<&str>)| {
-        names.splice(NAMES_MAX.min(names.len()).., (names.len() > NAMES_MAX).then_some(".."));
+        if names.len() > NAMES_MAX {
+            names.truncate(NAMES_MAX);
+            names.push("..");
+        }
         (!names.is_empty()).then(|| format!("{what} {}", names.join(", ")))
     };
     let kinds = ["brings back", "drops", "redefines"];

@@ -49,7 +49,8 @@ pub enum RestoreEvaluation {
 /// # Errors
 /// Fails if a name or the moment is unknown, or if a part of the restore is impossible.
 pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEvaluation>, Failure> {
-    let (prepare, mut tokens) = (&Scope::of(scope), Tokens::new(text));
+    let prepare = &Scope::of(scope);
+    let mut tokens = Tokens::new(text);
     if tokens.accept("CANCEL RESTORE") {
         // Without a number, it is the statement of StarRocks about its backups.
         let Ok(number) = tokens.number() else { return Ok(None) };
@@ -62,8 +63,8 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
     let head = without_limit(text);
     let parsed = catalog_statement_in(scope.current().catalog_name(), head);
     let Ok(CatalogStatement::Restore(statement)) = parsed else { return Ok(None) };
-    let until = (head.len() < text.len()).then(|| limit(scope, &statement, &text[head.len()..]));
-    let until = until.transpose()?;
+    let clause = &text[head.len()..];
+    let until = if clause.is_empty() { None } else { Some(limit(scope, &statement, clause)?) };
 
     Ok(Some(match statement {
         RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
@@ -105,12 +106,13 @@ fn limit(
     let is_wide = matches!(statement, RestoreStatement::Begin { target, .. }
         if !matches!(target, RestoreTarget::Table(_)));
     let lsn = position(&text).and_then(|(generation, lsn)| lsn_of(scope.store, generation, lsn));
-    lsn.filter(|_| is_wide).ok_or_else(|| {
-        invalid(format!(
+    match lsn {
+        Some(lsn) if is_wide => Ok(lsn),
+        _ => Err(invalid(format!(
             "{ONLY_UNTIL} follows the restore of a database or catalog, and takes an earlier \
              catalog version such as '1:4711'"
-        ))
-    })
+        ))),
+    }
 }
 
 fn warehouse(scope: &Scope<'_>, number: u64, restore: &Restore) -> Result<Warehouse, Refusal> {
@@ -198,11 +200,13 @@ pub(crate) fn proceed(
         }
         // The publication has ended: answer with its result.
         None => {
-            publication.refusal.map_or(Ok(()), Err)?;
+            if let Some(refusal) = publication.refusal {
+                return Err(refusal);
+            }
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
             let Large { restore, tally, before, .. } = large;
-            let (place, warnings) =
-                (((scope.store, &warehouse), &restore.reach), (tally.warnings, tally.left_out));
+            let place = ((scope.store, &warehouse), &restore.reach);
+            let warnings = (tally.warnings, tally.left_out);
             let reply = answer::ended(place, tally.changed, before, warnings);
             return Ok(Evaluation::Reply(publication.warnings.into_iter().fold(reply, warn)));
         }

@@ -65,21 +65,28 @@ fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec
     // The message may name any object, so only the restore's own user and a caller with full access
     // get it.
     let is_told = access.is_full() || restore.user == access.context.caller.id;
-    let levels = Some(restore.reach.levels()).filter(|levels| !levels.is_empty());
+    let levels = restore.reach.levels();
+    let shows_database = !levels.is_empty() && (is_told || access.sees(on));
+    let database = shows_database.then(|| dotted(levels, None));
+    let message = match &publication.refusal {
+        Some(refusal) if is_told => Some(refusal.message.clone()),
+        _ => None,
+    };
+    let unsettled = if lock.is_some() { publication.tried - publication.settled } else { 0 };
 
     let int = |number: u64| Value::Int(number.cast_signed());
     Some(vec![
         int(number),
         warehouse.name.into(),
-        levels.filter(|_| is_told || access.sees(on)).map(|levels| dotted(levels, None)).into(),
+        database.into(),
         publication.caller().name.into(),
         state.into(),
         int(tally.found),
         int(tally.prepared),
-        int(lock.map_or(0, |_| publication.tried - publication.settled)),
+        int(unsettled),
         before.map(|(position, _)| position).into(),
         timestamp_text(publication.began_us).into(),
-        publication.refusal.filter(|_| is_told).map(|refusal| refusal.message).into(),
+        message.into(),
         MERGES.get(access.store, &number).map(|merge| merge.name).into(),
     ])
 }

@@ -143,11 +143,14 @@ pub(super) fn step(
 
     // The plan is made anew in each step, because writers go on meanwhile. An object is pending
     // until it has a draft for its present version.
-    let (mut pending, mut changed) = (Vec::new(), plan.databases.len());
+    let mut pending = Vec::new();
+    let mut changed = plan.databases.len();
     for item in &plan.items {
-        let draft = (item.rewinds && !is_first).then(|| draft(scope, warehouse, number, item));
-        let draft = draft.flatten();
-        pending.extend((item.rewinds && draft.is_none()).then_some(item));
+        let may_have_draft = item.rewinds && !is_first;
+        let draft = if may_have_draft { draft(scope, warehouse, number, item) } else { None };
+        if item.rewinds && draft.is_none() {
+            pending.push(item);
+        }
         changed += usize::from(item.changes_name() || draft.is_some_and(|one| one.swap.is_some()));
     }
     if changed > CHANGED_MAX {
@@ -192,7 +195,8 @@ pub(super) fn step(
 
     let (lsn, generation) = (scope.context.lsn, generation(scope.store));
     let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
-    let (first, rewound) = (is_first.then(|| restore.clone()), drafts.into_values().collect());
+    let first = is_first.then(|| restore.clone());
+    let rewound = drafts.into_values().collect();
     let action = Action::restoring(Step { number, first, rewound, last }, until);
     let mut evaluation = scope.log_action(Client::Sql, action, documents)?;
 

@@ -70,21 +70,25 @@ impl Lists<'_> {
             Ok(())
         });
 
-        let tally = Tally { list, rows: rows.filter(|_| read.is_ok())?, manifests };
+        if read.is_err() {
+            return None;
+        }
+        let tally = Tally { list, rows: rows?, manifests };
         self.known.push(tally);
         Some(tally)
     }
 
     /// Counts the entries of the live delete files in a list, if the list tells their number.
     fn deletes(&mut self, location: &str) -> Option<u64> {
-        let (file, mut rows) = (self.files.get(location, self.bytes_max)?, Some(0_u64));
+        let file = self.files.get(location, self.bytes_max)?;
+        let mut rows = Some(0_u64);
         let read = lists::read(&file, &mut self.files.budget, |entry| {
             if !entry.is_data() {
                 rows = rows.and_then(|rows| rows.checked_add(entry.live_rows()?));
             }
             Ok(())
         });
-        rows.filter(|_| read.is_ok())
+        read.ok().and(rows)
     }
 }
 
@@ -107,14 +111,20 @@ impl Appends<'_> {
     /// Returns the lists of the new appends, and of their parents in the same commit. The state
     /// knows the rows of the last append, which is the usual parent.
     pub(super) fn lists_to_check(&self, commit: &Commit<'_>) -> Vec<String> {
+        if !self.is_checking {
+            return Vec::new();
+        }
         let added = commit.valid_snapshots();
-        let (mut lists, mut parent) = (self.lists(added.len(), self.suspects(commit).len()), None);
-        for (snapshot, list) in added.iter().rev().filter(|_| self.is_checking) {
+        let mut lists = self.lists(added.len(), self.suspects(commit).len());
+
+        // From the newest snapshot backwards, so that an append is seen before its parent.
+        let mut parent = None;
+        for (snapshot, list) in added.iter().rev() {
             let is_needed = is_append(snapshot) || parent == Some(snapshot.id);
-            if let Some(list) = list.as_ref().filter(|_| is_needed) {
+            if is_needed && let Some(list) = list {
                 lists.files.want(list, lists.bytes_max);
             }
-            parent = snapshot.parent().filter(|_| is_append(snapshot));
+            parent = if is_append(snapshot) { snapshot.parent() } else { None };
         }
         lists.files.wanted()
     }
@@ -142,7 +152,8 @@ impl Appends<'_> {
     ) -> Result<CheckedLists, Halt> {
         let added = if self.is_checking { commit.valid_snapshots() } else { Vec::new() };
         let suspects = self.suspects(commit);
-        let (mut lists, mut appended) = (self.lists(added.len(), suspects.len()), None::<Appended>);
+        let mut lists = self.lists(added.len(), suspects.len());
+        let mut appended = None::<Appended>;
 
         for (snapshot, list) in added.iter().filter(|(snapshot, _)| is_append(snapshot)) {
             let appended = appended.get_or_insert_default();
@@ -156,7 +167,8 @@ impl Appends<'_> {
             let is_coming = (added.len() == 1 || self.company.tables == 1)
                 && own.is_none()
                 && list.as_ref().is_some_and(|list| lists.files.awaits(list));
-            let before = match snapshot.parent().filter(|_| own.is_some() || is_coming) {
+            let parent_id = if own.is_some() || is_coming { snapshot.parent() } else { None };
+            let before = match parent_id {
                 None => Some(0),
                 Some(id) => {
                     // The commit may also remove the parent.
@@ -181,9 +193,10 @@ impl Appends<'_> {
         }
 
         let is_counted = new.format_version > 2 && self.company.tables <= COUNTED_TABLES_MAX;
-        let doubtful = added.iter().rev().filter(|(one, _)| is_counted && Deletes::may_repeat(one));
-        let deletes =
-            doubtful.filter_map(|(one, list)| Some((one.id, lists.deletes(list.as_ref()?)?)));
+        let doubtful =
+            added.iter().rev().filter(|(snapshot, _)| is_counted && Deletes::may_repeat(snapshot));
+        let deletes = doubtful
+            .filter_map(|(snapshot, list)| Some((snapshot.id, lists.deletes(list.as_ref()?)?)));
         let deletes = deletes.collect();
 
         // The counts above have only noted their unread files. Ask for all of them at once.

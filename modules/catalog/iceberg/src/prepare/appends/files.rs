@@ -40,9 +40,17 @@ pub struct Files<'a> {
 impl<'a> Files<'a> {
     /// Begins with room for a number of files, and for their bytes with and without compression.
     pub fn new(scope: &'a Scope<'a>, object: &'a Object, count: usize, bytes: u64) -> Self {
-        let (path_owners, used, budget) = (OnceCell::new(), BTreeSet::new(), Budget::small(bytes));
-        let (wanted, absent) = (Vec::new(), Vec::new());
-        Self { scope, object, path_owners, count, bytes, used, wanted, absent, budget }
+        Self {
+            scope,
+            object,
+            path_owners: OnceCell::new(),
+            count,
+            bytes,
+            used: BTreeSet::new(),
+            wanted: Vec::new(),
+            absent: Vec::new(),
+            budget: Budget::small(bytes),
+        }
     }
 
     /// Returns a location in normal form, if it is in a folder of the table. A client must learn
@@ -72,7 +80,8 @@ impl<'a> Files<'a> {
         }
 
         // The size of an unread file is unknown, so it takes the room of its limit.
-        let (store, bytes_max) = (self.scope.store, bytes_max.min(FILE_BYTES_MAX));
+        let store = self.scope.store;
+        let bytes_max = bytes_max.min(FILE_BYTES_MAX);
         let is_read = self.reads(&url) > 0;
         let Some(bytes) = (if is_read { parts::size(store, &url) } else { Some(bytes_max) }) else {
             // An absent file still counts. Otherwise each round of reading would ask for further

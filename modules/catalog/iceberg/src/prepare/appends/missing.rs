@@ -49,7 +49,10 @@ impl Appends<'_> {
             let is_old = old.contains(&time_ms);
             // The list of a request that was rebased before is garbage.
             let is_suspect = (is_old || is_exposed) && is_plain(&location) && !self.has_had(id);
-            Some(Suspect { url: is_suspect.then(|| files.own(&location))??, is_old })
+            if !is_suspect {
+                return None;
+            }
+            Some(Suspect { url: files.own(&location)?, is_old })
         };
 
         let count = SUSPECTS_MAX.min(self.share() / 2);
@@ -64,7 +67,10 @@ impl Appends<'_> {
 
     /// Fails if the list of an existing snapshot is missing from a folder of the table.
     pub(crate) fn check_list(&self, location: &str) -> Result<(), Halt> {
-        let url = self.files(0, 0).own(location).filter(|_| is_plain(location));
+        if !is_plain(location) {
+            return Ok(());
+        }
+        let url = self.files(0, 0).own(location);
         self.need(url.map(|url| Suspect { url, is_old: true }).iter())
     }
 

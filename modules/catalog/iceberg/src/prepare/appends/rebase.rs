@@ -79,8 +79,11 @@ struct Ancestors {
 impl Appends<'_> {
     /// Returns the append of a request, and those that wait and could follow it.
     fn members<'m>(&'m self, commit: &'m Commit<'_>) -> Option<Vec<Member<'m>>> {
+        if !self.may_rebase() {
+            return None;
+        }
         let is_new = |append: &Append<'_>| !self.has_had(append.facts.id);
-        let append = self.may_rebase().then(|| commit.as_append()).flatten().filter(is_new)?;
+        let append = commit.as_append().filter(is_new)?;
 
         // Each member's list names all manifests of the table, so a large table gets fewer members.
         let entries = self.counts.last.map_or(0, |last| last.manifests);
@@ -161,10 +164,10 @@ impl Appends<'_> {
             return give_up(&files);
         }
 
-        let mut all = Vec::new();
+        let mut candidates = Vec::new();
         for (member, parent) in members.iter().zip(parents) {
             match (list(member, parent, table, &mut files), member.further) {
-                (Some(listed), _) => all.push(listed),
+                (Some(listed), _) => candidates.push(listed),
                 (None, None) if !files.awaits(&member.append.list) => return give_up(&files),
                 _ => {}
             }
@@ -181,16 +184,16 @@ impl Appends<'_> {
         // new ones without numbers of their own.
         if self.put_off(files.need_all())? {
             let mut parents = BTreeMap::new();
-            all.retain(|Listed { member, own, parent }| {
+            candidates.retain(|Listed { member, own, parent }| {
                 Inherited::of(parent.as_deref(), &mut parents, &mut files) == Some(own.inherited)
                     && own.are_plain(&member.append.facts, &mut files)
             });
         }
 
-        if !is_needed(all.iter().map(|listed| listed.member), table) {
+        if !is_needed(candidates.iter().map(|listed| listed.member), table) {
             return Ok(None);
         }
-        Ok(self.write(table, head, &all, &mut files, random))
+        Ok(self.write(table, head, &candidates, &mut files, random))
     }
 
     /// Returns whether a snapshot is the head or one of its ancestors. The history in the state
@@ -213,7 +216,7 @@ impl Appends<'_> {
         &self,
         table: &Table<'_>,
         head: Option<(SnapshotFacts, String)>,
-        all: &[Listed<'_>],
+        members: &[Listed<'_>],
         files: &mut Files<'_>,
         random: &mut Random,
     ) -> Option<Merged> {
@@ -223,15 +226,17 @@ impl Appends<'_> {
         // with the head's.
         let mut writer = Writer::new(format, random.bytes());
         let (head, list) = head.unzip();
-        let (mut rows, mut manifests) =
-            list.map_or(Some((Some(0), 0)), |list| copy(&list, format, &mut writer, files))?;
+        let (mut rows, mut manifests) = match list {
+            Some(list) => copy(&list, format, &mut writer, files)?,
+            None => (Some(0), 0),
+        };
 
         let mut parent = head.as_ref().map(|head| head.id);
         let (mut sequence, mut next_row_id) = (table.last_sequence_number, table.next_row_id);
         let (mut rebased, mut lists, mut appended) = (Vec::new(), Vec::new(), Appended::default());
         let mut written = 0;
 
-        for Listed { member: Member { append, further, .. }, own, .. } in all {
+        for Listed { member: Member { append, further, .. }, own, .. } in members {
             if written > WRITTEN_BYTES_MAX {
                 break;
             }
@@ -289,8 +294,12 @@ pub fn list_header(
         ("parent-snapshot-id", parent.map_or("null".to_owned(), |id| id.to_string())),
         ("format-version", format.to_string()),
     ];
-    header.extend((format > 1).then(|| ("sequence-number", sequence.to_string())));
-    header.extend(first_row_id.map(|first| ("first-row-id", first.to_string())));
+    if format > 1 {
+        header.push(("sequence-number", sequence.to_string()));
+    }
+    if let Some(first) = first_row_id {
+        header.push(("first-row-id", first.to_string()));
+    }
     header
 }
 

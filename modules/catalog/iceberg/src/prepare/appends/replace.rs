@@ -25,16 +25,22 @@ impl Appends<'_> {
     /// Refuses with status 400, so that clients do not repeat the commit.
     pub fn check_replaces(&self, commit: &Commit<'_>, new: &Table<'_>) -> Result<(), Halt> {
         let tables = self.company.tables;
-        let (bytes, mut files) = (BYTES_MAX / tables as u64, None);
+        let bytes = BYTES_MAX / tables as u64;
+        let mut files = None;
         for (snapshot, list) in &commit.valid_snapshots() {
-            let parent = snapshot.parent().filter(|_| snapshot.operation() == "replace");
-            let Some(parent) = parent else { continue };
+            if snapshot.operation() != "replace" {
+                continue;
+            }
+            let Some(parent) = snapshot.parent() else { continue };
             let counts = stated_rows(snapshot, "added").zip(stated_rows(snapshot, "deleted"));
             let Some((added, deleted)) = counts.filter(|(added, deleted)| added != deleted) else {
                 continue;
             };
 
-            let is_proven = added > deleted && deleted > 0 || {
+            let is_proven = if added > deleted && deleted > 0 {
+                true
+            } else {
+                // Stops if a thin table lacks the parent, whose list is the second witness.
                 new.snapshot(parent)?;
                 let files = files.get_or_insert_with(|| self.files(LISTS_MAX / tables, bytes));
                 let [before, after] = [new.list_of(parent).as_deref(), list.as_deref()]
@@ -69,11 +75,12 @@ fn stated_rows(snapshot: &SnapshotFacts, kind: &str) -> Option<i128> {
 /// Counts the rows of a list. Returns `None` if the list is unreadable, lacks a count, or may have
 /// delete files.
 fn rows_without_deletes(files: &mut Files<'_>, list: &str, bytes_max: u64) -> Option<i128> {
-    let (file, mut rows) = (files.get(list, bytes_max)?, Some(0));
+    let file = files.get(list, bytes_max)?;
+    let mut rows = Some(0);
     let read = lists::read(&file, &mut files.budget, |entry| {
-        let more = entry.live_rows().filter(|_| entry.is_data());
+        let more = if entry.is_data() { entry.live_rows() } else { None };
         rows = rows.zip(more).map(|(rows, more)| rows + i128::from(more));
         Ok(())
     });
-    rows.filter(|_| read.is_ok())
+    read.ok().and(rows)
 }

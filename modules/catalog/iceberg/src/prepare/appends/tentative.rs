@@ -38,7 +38,10 @@ impl Scope<'_> {
             Ok(Evaluation::Write(Writing { then: Then::Command(command), documents, .. }))
                 if holds::new_folders(self.store, &command.action).is_empty() =>
             {
-                unread.iter().for_each(|location| parts::read_meanwhile(self.store, location));
+                for location in &unread {
+                    parts::read_meanwhile(self.store, location);
+                }
+                // The command is dropped, because its checks have not run.
                 let why =
                     Refusal::new(Reason::Busy, "The commit is not checked. Nothing was changed");
                 let then = Then::Reply(Reply::http(answer::refused(&why)));

@@ -56,8 +56,8 @@ pub(in crate::prepare) fn copy(
         return Ok(Copies::default());
     }
 
-    let (manifest_reader, format) =
-        (ManifestReader::for_copies(scope, change), change.new.format_version);
+    let manifest_reader = ManifestReader::for_copies(scope, change);
+    let format = change.new.format_version;
     let mut copier =
         Copier { scope, manifest_reader, branch, table, format, random, made: Copies::default() };
 
@@ -148,7 +148,9 @@ impl Copier<'_> {
             let read = self.manifest_reader.files(manifest, &BTreeSet::new(), |file| {
                 if (file.status == Some(ADDED) || file.sequence >= first) && !is_safe(&file.path) {
                     bytes += size_of_val(&file) + file.path.len();
-                    files.extend((bytes <= KEPT_BYTES_MAX).then_some((file.path, file.bytes)));
+                    if bytes <= KEPT_BYTES_MAX {
+                        files.insert(file.path, file.bytes);
+                    }
                 }
             });
             read.map_err(|why| refused(&why))?;
@@ -200,7 +202,8 @@ impl Copier<'_> {
         copies: &BTreeMap<&String, (String, Option<i64>)>,
     ) -> Result<Vec<u8>, String> {
         let SnapshotFacts { id, parent_id, sequence_number, first_row_id, .. } = *snapshot;
-        let (mut writer, mut is_whole) = (Writer::new(self.format, self.random.bytes()), true);
+        let mut writer = Writer::new(self.format, self.random.bytes());
+        let mut is_whole = true;
         self.manifest_reader.decode(list, |file, budget| {
             lists::read(file, budget, |entry| {
                 let copy = copies.get(&entry.path).cloned();
@@ -211,8 +214,10 @@ impl Copier<'_> {
         })?;
 
         let header = list_header(self.format, (id, parent_id), sequence_number, first_row_id);
-        let content = writer.list(&header).ok().filter(|_| is_whole);
-        content.ok_or_else(|| format!("{} is too large", file_name(list)))
+        match writer.list(&header) {
+            Ok(content) if is_whole => Ok(content),
+            _ => Err(format!("{} is too large", file_name(list))),
+        }
     }
 
     /// Adds the copy of a file, and returns its location. A clean compares only names, so the copy

@@ -78,10 +78,12 @@ impl BatchUsage {
 impl Merger<'_> {
     /// Prepares the first of the steps, and at least one. `store` has the results of earlier steps.
     pub fn batch(&self, store: &dyn ReadStore, steps: &[MergeStep]) -> MergeBatch {
-        let (mut draft, mut random) = (Draft::new(store), self.scope.random());
+        let mut draft = Draft::new(store);
+        let mut random = self.scope.random();
         let manifests = self.scope.documents.iter().filter(|one| one.location.ends_with(".avro"));
         let bytes = manifests.filter_map(|one| parts::size(self.scope.store, &one.location)).sum();
-        let (mut load, mut made) = (BatchUsage { bytes, ..BatchUsage::default() }, Vec::new());
+        let mut usage = BatchUsage { bytes, ..BatchUsage::default() };
+        let mut made = Vec::new();
 
         for step in steps {
             let plain = || PreparedMergeStep {
@@ -99,10 +101,11 @@ impl Merger<'_> {
                 Ok(ready)
             } else if let Some(item) = step.merge_step() {
                 let scope = Scope { store: &draft, ..*self.scope };
-                self.table_merge(&scope, (step, item), &mut load, &mut random)
-            } else if let Some(item) = step.item().filter(|_| step.at.pass == RestorePass::Arrivals)
+                self.table_merge(&scope, (step, item), &mut usage, &mut random)
+            } else if step.at.pass == RestorePass::Arrivals
+                && let Some(item) = step.item()
             {
-                self.arrival(&Scope { store: &draft, ..*self.scope }, (step, item), &mut load)
+                self.arrival(&Scope { store: &draft, ..*self.scope }, (step, item), &mut usage)
             } else {
                 Ok(plain())
             };
@@ -110,17 +113,16 @@ impl Merger<'_> {
             // A table that lacks room beside others may fit into the next batch. Only the first
             // table is refused for its size.
             let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
-            if load.tables > 1 && result.as_ref().is_err_and(lacks_room) {
+            if usage.tables > 1 && result.as_ref().is_err_and(lacks_room) {
                 break;
             }
             made.push(result);
         }
 
-        match load.unread.is_empty() {
-            true => MergeBatch::Made(made),
-            false => {
-                MergeBatch::Read { locations: Vec::from_iter(load.unread), reached: made.len() }
-            }
+        if usage.unread.is_empty() {
+            MergeBatch::Made(made)
+        } else {
+            MergeBatch::Read { locations: Vec::from_iter(usage.unread), reached: made.len() }
         }
     }
 
@@ -129,25 +131,23 @@ impl Merger<'_> {
         &self,
         scope: &Scope<'_>,
         (step, item): (&MergeStep, &ChangedObject),
-        load: &mut BatchUsage,
+        usage: &mut BatchUsage,
     ) -> Result<PreparedMergeStep, Refusal> {
         // A table that moves to another database must pass that database's checks of rows.
         let to = keys::namespace_id(scope.store, self.warehouse.id, &item.placed().levels);
         let inspected = item.lake.as_ref().zip(to).map(|(at, to)| scope.inspect(&at.object, to));
         let mut edits = edits::of(step, None);
-        load.tables += usize::from(!matches!(inspected, None | Some(Ok(None))));
+        usage.tables += usize::from(!matches!(inspected, None | Some(Ok(None))));
 
         match inspected.transpose() {
             Ok(inspected) => {
-                let portable =
-                    inspected.flatten().map(|it| PortableChange::Inspected(Box::new(it.findings)));
-                edits.splice(
-                    0..0,
-                    portable.map(|portable| PublicationEdit { heading: step.heading(), portable }),
-                );
+                if let Some(inspected) = inspected.flatten() {
+                    let portable = PortableChange::Inspected(Box::new(inspected.findings));
+                    edits.insert(0, PublicationEdit { heading: step.heading(), portable });
+                }
                 Ok(PreparedMergeStep { edits, ..PreparedMergeStep::default() })
             }
-            Err(Halt::Read(wanted)) => load.read(scope, wanted),
+            Err(Halt::Read(wanted)) => usage.read(scope, wanted),
             Err(Halt::Refused(why)) => Err(why),
             Err(Halt::Cold) => unreachable!("a merge has whole metadata"),
         }
@@ -158,7 +158,7 @@ impl Merger<'_> {
         &self,
         scope: &Scope<'_>,
         (step, item): (&MergeStep, &ChangedObject),
-        load: &mut BatchUsage,
+        usage: &mut BatchUsage,
         random: &mut Random,
     ) -> Result<PreparedMergeStep, Refusal> {
         let Self { warehouse, branch, with_appends, .. } = *self;
@@ -179,22 +179,22 @@ impl Merger<'_> {
         // Estimate the cost before any file is read. The first table is always tried, so that each
         // batch makes progress.
         let in_lake = RECENT.get(scope.store, &fork.object.id).unwrap_or_default().snapshots;
-        load.tables += 1;
-        load.snapshots += in_lake + item.snapshots;
-        load.reads += table_merge.reads(scope.store);
-        let is_light = load.snapshots <= SNAPSHOTS_MAX && load.bytes <= MANIFEST_BYTES_MAX;
-        fits(load.tables == 1 || is_light && load.reads <= DOCUMENTS_MAX)?;
+        usage.tables += 1;
+        usage.snapshots += in_lake + item.snapshots;
+        usage.reads += table_merge.reads(scope.store);
+        let is_light = usage.snapshots <= SNAPSHOTS_MAX && usage.bytes <= MANIFEST_BYTES_MAX;
+        fits(usage.tables == 1 || (is_light && usage.reads <= DOCUMENTS_MAX))?;
 
         match scope.table_merge(&table_merge, random)? {
             TableMergeStep::Conflict(why) => {
                 let message = format!("{why}. You can repeat the work on a new branch");
                 Err(Refusal::new(Reason::Conflict, message))
             }
-            TableMergeStep::Read(wanted) => load.read(scope, wanted),
+            TableMergeStep::Read(wanted) => usage.read(scope, wanted),
             TableMergeStep::Ready(merged_table) => {
                 let MergedTable { swap, documents, parts, renamed, warnings } = *merged_table;
-                load.writes += documents.len();
-                fits(load.writes <= DOCUMENTS_MAX)?;
+                usage.writes += documents.len();
+                fits(usage.writes <= DOCUMENTS_MAX)?;
                 Ok(PreparedMergeStep {
                     edits: edits::of(step, swap),
                     documents,
@@ -210,5 +210,5 @@ impl Merger<'_> {
 /// Fails with [`Reason::TooLarge`] unless the request has room.
 fn fits(has_room: bool) -> Result<(), Refusal> {
     let why = "it has more manifests than one request reads or writes. Rewrite them on the branch";
-    has_room.then_some(()).ok_or_else(|| Refusal::new(Reason::TooLarge, why))
+    if has_room { Ok(()) } else { Err(Refusal::new(Reason::TooLarge, why)) }
 }

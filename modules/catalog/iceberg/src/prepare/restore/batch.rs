@@ -104,6 +104,7 @@ pub fn prepare(
 fn probe<'o>(item: &Item, then: &Object, source: &'o Object) -> Probe<'o> {
     let now = &item.now.object;
     let was_away = item.is_dropped || source.history.0 != now.history.0;
-    let snapshot = then.current.filter(|_| was_away || then.current != now.current);
+    let is_current = !was_away && then.current == now.current;
+    let snapshot = if is_current { None } else { then.current };
     Probe { source, snapshot, was_away }
 }

@@ -83,7 +83,8 @@ pub fn next(
 
     // The survey only counts and checks the objects. It makes no files.
     let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != RestorePass::Survey);
-    let (pending, mut made) = (Vec::from_iter(pending), BTreeMap::new());
+    let pending = Vec::from_iter(pending);
+    let mut made = BTreeMap::new();
     let results = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
         RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
         RestoreBatch::Made(results) => results,

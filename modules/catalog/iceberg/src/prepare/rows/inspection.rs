@@ -87,7 +87,8 @@ impl Inspection {
         is_known: impl Fn(i64) -> bool,
     ) -> Result<Option<Self>, Cold> {
         let Some(to) = new.current_snapshot_id else { return Ok(None) };
-        let (mut lists, mut between) = (vec![new.snapshot(to)?.and_then(|it| it.list())], None);
+        let mut lists = vec![new.snapshot(to)?.and_then(|it| it.list())];
+        let mut between = None;
         if let Some((old, from)) = old.and_then(|old| Some((old, old.current_snapshot_id?))) {
             between = steps(new, from, to)?;
             let brings_nothing = match &between {
@@ -133,8 +134,12 @@ impl Inspection {
 
         // An engine may have combined (*folded*) old and new files in one manifest. Without the
         // steps, only the old manifests tell which of them are old.
-        let is_folded = self.steps.is_none() && data.iter().any(|one| one.files[1] != Some(0));
-        if is_broken && !deletes.is_empty() || (is_broken || is_folded) && !gone.is_empty() {
+        let has_existing_files = |manifest: &Entry| {
+            let [_, existing, _] = manifest.files;
+            existing != Some(0)
+        };
+        let is_folded = self.steps.is_none() && data.iter().any(has_existing_files);
+        if (is_broken && !deletes.is_empty()) || ((is_broken || is_folded) && !gone.is_empty()) {
             manifest_reader.fetch(sized(deletes).chain(sized(gone)))?;
             let excuses = Excuses::read(manifest_reader, &difference, groups);
             report = InspectionReport::new(groups, described.unwrap_or_default());
@@ -150,18 +155,21 @@ impl Inspection {
         let before =
             lists.get(1).map(|list| manifest_reader.names(list)).transpose()?.unwrap_or_default();
 
-        let mut left = before.clone();
+        let mut only_old = before.clone();
         let new = manifest_reader.list(&lists[0], |one| {
             let name = name_of(&one.path);
-            !left.remove(&name) && !before.contains(&name)
+            !only_old.remove(&name) && !before.contains(&name)
         })?;
-        let is_gone = |one: &Entry| one.is_data() && left.contains(&name_of(&one.path));
-        let gone =
-            if left.is_empty() { Vec::new() } else { manifest_reader.list(&lists[1], is_gone)? };
+        let is_gone = |one: &Entry| one.is_data() && only_old.contains(&name_of(&one.path));
+        let gone = if only_old.is_empty() {
+            Vec::new()
+        } else {
+            manifest_reader.list(&lists[1], is_gone)?
+        };
 
         let (mut data, deletes): (Vec<_>, _) = new.into_iter().partition(Entry::is_data);
         // If not all manifests can be read, those with added files matter most.
-        data.sort_by_key(|one| one.files[0] == Some(0));
+        data.sort_by_key(|manifest| matches!(manifest.files, [Some(0), _, _]));
         Ok(Difference { data, deletes, gone })
     }
 
@@ -189,10 +197,14 @@ impl Inspection {
                 let may_be_copy = operation.map_or(excuses.is_partial, |it| it != "append");
                 report.statistics.add(&file);
                 for (tests, verdict) in report.groups.iter().zip(&mut report.verdicts) {
-                    tests.iter().for_each(|test| excuses.judge(test, &file, may_be_copy, verdict));
+                    for test in tests {
+                        excuses.judge(test, &file, may_be_copy, verdict);
+                    }
                 }
             });
-            read.unwrap_or_else(|why| report.add_unknown(&why));
+            if let Err(why) = read {
+                report.add_unknown(&why);
+            }
         }
     }
 }
@@ -212,9 +224,10 @@ impl<'t, 'l, const N: usize> InspectionReport<'t, 'l, N> {
 
     fn add_unknown(&mut self, why: &str) {
         self.statistics.add_unknown();
-        for (_, verdict) in self.groups.iter().zip(&mut self.verdicts).filter(|it| !it.0.is_empty())
-        {
-            verdict.add(Verdict::Unknown(why.to_owned()));
+        for (tests, verdict) in self.groups.iter().zip(&mut self.verdicts) {
+            if !tests.is_empty() {
+                verdict.add(Verdict::Unknown(why.to_owned()));
+            }
         }
     }
 
@@ -230,11 +243,14 @@ impl Excuses {
         difference: &Difference,
         groups: &[Vec<Test>],
     ) -> Self {
-        let (mut excuses, mut live) = (Self::default(), BTreeSet::new());
-        for manifest in difference.data.iter().filter(|_| !difference.gone.is_empty()) {
-            // The files of an unreadable manifest count as removed, which only excuses more.
-            let _ = manifest_reader
-                .files(manifest, &[].into(), |file| _ = live.insert(name_of(&file.path)));
+        let mut excuses = Self::default();
+        let mut live = BTreeSet::new();
+        if !difference.gone.is_empty() {
+            for manifest in &difference.data {
+                // The files of an unreadable manifest count as removed, which only excuses more.
+                let _ = manifest_reader
+                    .files(manifest, &[].into(), |file| _ = live.insert(name_of(&file.path)));
+            }
         }
 
         // A file of a removed manifest has either moved into a new manifest, or left the table.
@@ -268,7 +284,9 @@ impl Excuses {
                 };
                 note(file.target.as_deref().or(only), file.sequence);
             });
-            read.unwrap_or_else(|_| note(None, manifest.sequence));
+            if read.is_err() {
+                note(None, manifest.sequence);
+            }
         }
         excuses
     }
@@ -295,7 +313,7 @@ impl Excuses {
 
         let name = file_name(&file.path);
         let breach = format!("rows break {test} in the file {name}");
-        let removed = self.removed.get(&test.leaf.id).filter(|_| may_be_copy);
+        let removed = if may_be_copy { self.removed.get(&test.leaf.id) } else { None };
         verdict.add(if passes.is_none() {
             Verdict::Unknown(format!(
                 "the file {name} lacks the statistics for {test}. The properties \

@@ -97,7 +97,9 @@ impl<'a> ManifestReader<'a> {
             None => PathOwners::of_id(scope.store, None),
         };
         let named = named_folders(change.new);
-        named.iter().for_each(|folder| path_owners.name(folder));
+        for folder in &named {
+            path_owners.name(folder);
+        }
 
         // The tables of a request share its limits equally.
         let share = (files_max - READS_OF_REQUEST) / change.tables;
@@ -188,7 +190,9 @@ impl<'a> ManifestReader<'a> {
                 parts::read_as(store, url, Reading { is_held: true, optional_bytes_max });
             }
             if self.bypasses_cache {
-                urls.iter().take(UNCACHED_MAX).for_each(|url| parts::read_anew(store, url));
+                for url in urls.iter().take(UNCACHED_MAX) {
+                    parts::read_anew(store, url);
+                }
             }
             Err(Halt::Read(urls.into_iter().cloned().collect()))
         };
@@ -220,7 +224,9 @@ impl<'a> ManifestReader<'a> {
     /// Returns how often the host has read each file. A second read is never optional.
     fn read_counts(&self) -> BTreeMap<&'a str, usize> {
         let mut counts = BTreeMap::<&str, usize>::new();
-        self.scope.documents.iter().for_each(|one| *counts.entry(&one.location).or_default() += 1);
+        for document in self.scope.documents {
+            *counts.entry(&document.location).or_default() += 1;
+        }
         counts
     }
 
@@ -238,7 +244,7 @@ impl<'a> ManifestReader<'a> {
         for location in locations {
             let Ok(LocatedFile { url, .. }) = &self.fetched[location] else { continue };
             let is_absent = self.made(url).is_none() && parts::size(store, url).is_none();
-            let was_read_again = counts.get(url.as_str()) > Some(&1);
+            let was_read_again = counts.get(url.as_str()).is_some_and(|count| *count > 1);
             if (is_absent && was_read_again) || self.torn.contains(location) {
                 return Ok(Some(location));
             }
@@ -291,7 +297,8 @@ impl<'a> ManifestReader<'a> {
         let (mut entries, mut count, mut bytes) = (Vec::new(), 0, self.kept_bytes);
         self.decode(location, |file, budget| {
             lists::read(file, budget, |entry| {
-                let is_live = entry.files[..2] != [Some(0); 2];
+                let [added, existing, _] = entry.files;
+                let is_live = added != Some(0) || existing != Some(0);
                 count += usize::from(is_live);
                 if is_live && count <= ENTRIES_MAX && bytes <= KEPT_BYTES_MAX && keeps(entry) {
                     bytes += size_of::<Entry>() + entry.path.len();

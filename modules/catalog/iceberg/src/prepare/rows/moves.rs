@@ -71,7 +71,12 @@ impl Scope<'_> {
         let mut draft = Draft::new(self.store);
         let apply::Rehearsal { reply, refused, .. } =
             apply::rehearse_with(self.context, &mut draft, command.clone(), &seen);
-        reply.inspect_err(|_| refused.iter().for_each(|it| it.announce(self.store)))?;
+        if let Err(why) = reply {
+            if let Some(refused) = &refused {
+                refused.announce(self.store);
+            }
+            return Err(why);
+        }
         Ok(Some(Ok(seen)))
     }
 }

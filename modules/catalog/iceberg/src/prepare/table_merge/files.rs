@@ -91,19 +91,21 @@ impl Scope<'_> {
         }
 
         // Read the lists, to find the manifests that are new.
-        let (manifest_reader, path_owners) =
-            (&mut ManifestReader::uncached(self, change), self.path_owners(table_merge));
-        path_owners.locations().for_each(|folder| manifest_reader.path_owners.add(folder));
+        let manifest_reader = &mut ManifestReader::uncached(self, change);
+        let path_owners = self.path_owners(table_merge);
+        for folder in path_owners.locations() {
+            manifest_reader.path_owners.add(folder);
+        }
         manifest_reader.fetch(sized(&parents).chain(sized(&lists)))?;
         let (new, mut gone) = difference(manifest_reader, (&lists, &parents), &mut found);
         manifest_reader.fetch(sized(&new))?;
 
         // A first pass only asks whether any file lies elsewhere. If none does, the older manifests
         // need not be read.
-        let mut inherited = BTreeSet::new();
-        let (mut all, mut has_others) = (OutsideFiles::default(), false);
-        visit(manifest_reader, &new, &mut all, |path, _, _| {
-            has_others |= path_owners.of_file(path) > PathOwner::Shared
+        let mut first_pass = OutsideFiles::default();
+        let mut has_others = false;
+        visit(manifest_reader, &new, &mut first_pass, |path, _, _| {
+            has_others |= path_owners.of_file(path) > PathOwner::Shared;
         });
 
         // No engine could read a head whose list or manifest the store has lost.
@@ -120,8 +122,11 @@ impl Scope<'_> {
             // before, so they do not count.
             gone.retain(|one| path_owners.of_file(&one.path) <= PathOwner::Shared);
             manifest_reader.fetch(sized(&gone))?;
+            let mut inherited = BTreeSet::new();
             visit(manifest_reader, &gone, &mut OutsideFiles::default(), |path, _, _| {
-                inherited.extend((inherited.len() < INHERITED_MAX).then(|| name_of(path)));
+                if inherited.len() < INHERITED_MAX {
+                    inherited.insert(name_of(path));
+                }
             });
 
             visit(manifest_reader, &new, &mut found, |path, is_current, found| {
@@ -131,11 +136,13 @@ impl Scope<'_> {
             });
         }
 
-        all.doubt.into_iter().for_each(|(why, is_current)| found.doubt(&why, is_current));
-        lists
-            .iter()
-            .chain(&new)
-            .for_each(|it| found.add(&it.path, path_owners.of_file(&it.path), it.is_current));
+        if let Some((why, is_current)) = first_pass.doubt {
+            found.doubt(&why, is_current);
+        }
+        // The lists and manifests are new files of the table too.
+        for source in lists.iter().chain(&new) {
+            found.add(&source.path, path_owners.of_file(&source.path), source.is_current);
+        }
         Ok(self.verdict(table_merge, change, manifest_reader, found)?)
     }
 
@@ -237,21 +244,25 @@ fn snapshots(
     // An append has all files of its parent. So a snapshot that an append continues needs no check
     // of its own, unless it is a head. The others are the *tips*.
     let (mut tips, mut continued, mut parents) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
-    for one in new.snapshots.iter().rev().filter(|one| !known.contains(&one.id)) {
-        let facts = one.facts()?;
-        if heads.contains(&one.id) || !continued.contains(&one.id) {
-            tips.push((one, heads.contains(&one.id)));
+    for snapshot in new.snapshots.iter().rev().filter(|snapshot| !known.contains(&snapshot.id)) {
+        let facts = snapshot.facts()?;
+        if heads.contains(&snapshot.id) || !continued.contains(&snapshot.id) {
+            tips.push((snapshot, heads.contains(&snapshot.id)));
         }
-        continued.extend(facts.parent().filter(|_| facts.operation() == "append"));
+        if facts.operation() == "append" {
+            continued.extend(facts.parent());
+        }
         let parent = facts.parent().or(old.and_then(|old| old.current_snapshot_id));
         parents.extend(parent.filter(|id| known.contains(id)));
     }
 
     // Only `LISTS_MAX` lists are read, so `main` and the other heads come first.
-    tips.sort_by_key(|(one, is_head)| (Some(one.id) != new.current_snapshot_id, !is_head));
+    tips.sort_by_key(|(snapshot, is_head)| {
+        (Some(snapshot.id) != new.current_snapshot_id, !is_head)
+    });
     let mut lists = Vec::new();
-    for (one, is_current) in tips {
-        match one.list() {
+    for (snapshot, is_current) in tips {
+        match snapshot.list() {
             None => found.doubt("a snapshot is encrypted, or has no manifest list", is_current),
             Some(path) if lists.len() < LISTS_MAX => {
                 lists.push(ManifestSource { path, bytes: None, is_current })
@@ -288,8 +299,10 @@ fn difference(
     // manifests count as new.
     let mut older = BTreeMap::new();
     for list in old {
-        _ = read(list, &mut |it| {
-            older.extend((older.len() < INHERITED_MAX).then(|| (name_of(&it.path), 0)))
+        _ = read(list, &mut |entry| {
+            if older.len() < INHERITED_MAX {
+                older.insert(name_of(&entry.path), 0);
+            }
         });
     }
 
@@ -315,9 +328,13 @@ fn difference(
     }
 
     // The counts have only digests, so the paths of the missing manifests take a second pass.
-    for list in old.iter().filter(|_| older.values().any(|count| *count < new.len())) {
+    if older.values().all(|count| *count >= new.len()) {
+        return (added, gone);
+    }
+    for list in old {
         _ = read(list, &mut |entry| {
-            if older.get(&name_of(&entry.path)) < Some(&new.len()) && fits(&gone, &entry.path) {
+            let is_gone = older.get(&name_of(&entry.path)).is_none_or(|count| *count < new.len());
+            if is_gone && fits(&gone, &entry.path) {
                 gone.push(ManifestSource {
                     path: entry.path.clone(),
                     bytes: entry.bytes,
@@ -332,11 +349,11 @@ fn difference(
 /// Visits the live files in fetched manifests, whatever these say about their age and their rows.
 fn visit(
     manifest_reader: &mut ManifestReader<'_>,
-    all: &[ManifestSource],
+    sources: &[ManifestSource],
     found: &mut OutsideFiles,
     mut each: impl FnMut(&str, bool, &mut OutsideFiles),
 ) {
-    for &ManifestSource { ref path, is_current, .. } in all {
+    for &ManifestSource { ref path, is_current, .. } in sources {
         let read = manifest_reader.decode(path, |content, budget| {
             manifests::read(content, budget, &BTreeSet::new(), |file| {
                 if file.status != Some(DELETED) {
@@ -344,6 +361,8 @@ fn visit(
                 }
             })
         });
-        read.unwrap_or_else(|why| found.doubt(&why, is_current));
+        if let Err(why) = read {
+            found.doubt(&why, is_current);
+        }
     }
 }

@@ -39,7 +39,8 @@ impl Scope<'_> {
         let json = self.content(fork)?;
         let mut new = Metadata::parse(fork.kind, &json).map_err(|why| damaged(fork, &why))?;
 
-        let (mut merged_table, mut findings) = (MergedTable::default(), Findings::default());
+        let mut merged_table = MergedTable::default();
+        let mut findings = Findings::default();
         merged_table.warnings.extend(self.set_guards(
             fork.kind,
             (place, replaced),
@@ -75,27 +76,27 @@ impl Scope<'_> {
         &self,
         kind: Kind,
         (Place { warehouse, namespace }, replaced): (&Place, Option<&Object>),
-        all: &mut Properties,
+        properties: &mut Properties,
     ) -> Option<String> {
         // Every table on a branch has `gc.enabled = false`. It stays only if the files are another
         // table's.
-        if all.get(BORROWS_FILES).is_none_or(|value| value != "true") {
-            all.remove(GC);
+        if properties.get(BORROWS_FILES).is_none_or(|value| value != "true") {
+            properties.remove(GC);
         }
-        let stated = all.clone();
+        let stated = properties.clone();
 
         // A branch of release 0.3.0 may have these.
-        all.retain(|name, _| !PATHS.contains(&&**name));
+        properties.retain(|name, _| !PATHS.contains(&&**name));
         let [mut defaults, overrides] =
             if kind == Kind::Table { given(warehouse) } else { Default::default() };
 
         // A table on a branch must not bring an exception from the lake's rules.
         let switches = Switches::of(self.store, warehouse, Some(namespace.clone()));
-        all.retain(|name, value| {
+        properties.retain(|name, value| {
             !name.starts_with(PREFIX)
                 || !is_weaker(name, Some(value), switches.value(&defaults, name))
         });
-        defaults.retain(|name, _| !all.contains_key(name));
+        defaults.retain(|name, _| !properties.contains_key(name));
 
         // Replacing a table must not remove its protection.
         let mut inherited =
@@ -106,11 +107,11 @@ impl Scope<'_> {
         });
 
         let guards = defaults.into_iter().chain(overrides).chain(inherited);
-        all.extend(
+        properties.extend(
             guards.filter(|(name, _)| is_guard(name) && !(name == GC && stated.contains_key(GC))),
         );
         kept_guards(
-            stated.keys().filter(|name| all.get(*name) != stated.get(*name)).map(|it| &**it),
+            stated.keys().filter(|name| properties.get(*name) != stated.get(*name)).map(|it| &**it),
         )
     }
 }

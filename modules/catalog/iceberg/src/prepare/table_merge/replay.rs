@@ -35,7 +35,8 @@ pub(super) fn write(
     replay: Replay,
     random: &mut Random,
 ) -> Result<(MergeRoute, Documents), MergeInterruption> {
-    let (lake, manifest_reader) = (sides.lake, &mut ManifestReader::uncached(scope, change));
+    let lake = sides.lake;
+    let manifest_reader = &mut ManifestReader::uncached(scope, change);
     manifest_reader.fetch(replay.lists.iter().flatten().map(|list| (list, None)))?;
     let (manifests, gain) =
         new_manifests(manifest_reader, &replay).map_err(MergeInterruption::Conflict)?;
@@ -109,7 +110,8 @@ fn visit(
 
 /// Returns whether a manifest may have live files.
 fn has_files(entry: &Entry) -> bool {
-    entry.files[..2] != [Some(0); 2]
+    let [added, existing, _] = entry.files;
+    added != Some(0) || existing != Some(0)
 }
 
 /// Returns the manifests of data files that the fork has and the base lacks, and the number of rows
@@ -118,27 +120,39 @@ fn new_manifests(
     manifest_reader: &mut ManifestReader<'_>,
     Replay { lists: [_, base, fork], .. }: &Replay,
 ) -> Result<(Vec<Entry>, Option<i128>), String> {
-    let rows = |one: &Entry| if one.is_data() { one.live_rows().map(i128::from) } else { Some(0) };
+    let rows =
+        |entry: &Entry| if entry.is_data() { entry.live_rows().map(i128::from) } else { Some(0) };
     let (mut gain, mut known) = (Some(0), BTreeSet::new());
 
     if let Some(list) = base {
-        manifest_reader.list(list, |one| {
-            gain = gain.zip(rows(one)).map(|(sum, rows)| sum - rows);
-            known.insert(digest(one.path.as_bytes()));
+        manifest_reader.list(list, |entry| {
+            gain = gain.zip(rows(entry)).map(|(sum, rows)| sum - rows);
+            known.insert(digest(entry.path.as_bytes()));
             false
         })?;
     }
 
-    let (mut new, mut deletes) = (Vec::new(), false);
-    visit(manifest_reader, fork.as_ref(), |one| {
-        gain = gain.zip(rows(one)).map(|(sum, rows)| sum + rows);
-        if has_files(one) && !known.contains(&digest(one.path.as_bytes())) {
-            deletes |= one.files[if one.is_data() { 2 } else { 0 }] > Some(0);
-            new.extend((one.is_data() && new.len() <= MANIFESTS_MAX).then(|| one.clone()));
+    let mut new = Vec::new();
+    let mut deletes_rows = false;
+    visit(manifest_reader, fork.as_ref(), |entry| {
+        gain = gain.zip(rows(entry)).map(|(sum, rows)| sum + rows);
+        if !has_files(entry) || known.contains(&digest(entry.path.as_bytes())) {
+            return;
+        }
+
+        // Rows go if a data file is deleted, or if a delete file is added. A replay copies
+        // neither, so it would bring those rows back.
+        let [added_files, _, deleted_files] = entry.files;
+        let removals = if entry.is_data() { deleted_files } else { added_files };
+        deletes_rows |= removals.is_some_and(|count| count > 0);
+
+        // One manifest beyond the limit is kept, to show that the limit is exceeded.
+        if entry.is_data() && new.len() <= MANIFESTS_MAX {
+            new.push(entry.clone());
         }
     })?;
 
-    if deletes {
+    if deletes_rows {
         return Err("an append of the branch deletes rows".to_owned());
     }
     if new.len() > MANIFESTS_MAX {
@@ -159,7 +173,8 @@ fn list(
     random: &mut Random,
 ) -> Result<Vec<u8>, String> {
     let format = lake.format_version;
-    let (mut writer, mut next_row_id) = (Writer::new(format, random.bytes()), lake.next_row_id);
+    let mut writer = Writer::new(format, random.bytes());
+    let mut next_row_id = lake.next_row_id;
     let mut add = |mut entry: Entry| {
         // After an upgrade to format 3, older manifests need row ids too.
         if format > 2 && entry.is_data() && entry.first_row_id.is_none() {
@@ -170,7 +185,8 @@ fn list(
     };
 
     let mut is_whole = new.into_iter().all(|entry| add(entry).is_some());
-    visit(manifest_reader, replay.lists[0].as_ref(), |entry| {
+    let [lake_list, _, _] = &replay.lists;
+    visit(manifest_reader, lake_list.as_ref(), |entry| {
         is_whole = is_whole && (!has_files(entry) || add(entry.clone()).is_some());
     })?;
 
@@ -178,6 +194,8 @@ fn list(
     let first_row_id = (format > 2).then_some(lake.next_row_id);
     let header =
         list_header(format, (added.id, lake.current_snapshot_id), replay.sequence, first_row_id);
-    let why = || "a manifest list is too large, or has values that a copy would lose".to_owned();
-    writer.list(&header).ok().filter(|_| is_whole).ok_or_else(why)
+    match writer.list(&header) {
+        Ok(content) if is_whole => Ok(content),
+        _ => Err("a manifest list is too large, or has values that a copy would lose".to_owned()),
+    }
 }

@@ -34,11 +34,12 @@ impl MergeDocuments<'_, '_> {
 
         // The side that has changed the columns has set its properties for the new names. Only the
         // values of the other side need to be adapted.
-        let (kept, late): (BTreeMap<_, _>, BTreeMap<_, _>) = std::mem::take(&mut new.properties)
-            .into_iter()
-            .partition(|(name, value)| changer.properties.get(name) == Some(value));
+        let (kept, to_adapt): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            std::mem::take(&mut new.properties)
+                .into_iter()
+                .partition(|(name, value)| changer.properties.get(name) == Some(value));
         new.properties = kept;
-        for (mut name, mut value) in late {
+        for (mut name, mut value) in to_adapt {
             if name == MAPPING {
                 let mut mapping = Mapping::parse(&value)?;
                 let has_files = !(lake.snapshots.is_empty() && fork.snapshots.is_empty());

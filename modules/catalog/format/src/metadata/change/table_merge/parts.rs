@@ -39,7 +39,7 @@ impl<'a> MergeDocuments<'_, 'a> {
     /// of the other side.
     pub(super) fn check_layout(&self, has_branch_written: bool) -> Result<()> {
         let Self { lake, base, fork, .. } = *self;
-        let changed = |side| (0..3).find(|at| shape(side)[*at] != shape(base)[*at]);
+        let changed = |side| (0..SHAPE.len()).find(|at| shape(side)[*at] != shape(base)[*at]);
         let misfit = match [lake, fork].map(|side| changed(side).map(|at| SHAPE[at])) {
             [Some(ours), Some(theirs)] if ours == theirs => {
                 return conflict(format!("main and the branch have both changed {ours}"));
@@ -64,9 +64,12 @@ impl<'a> MergeDocuments<'_, 'a> {
             _ => None,
         };
 
-        misfit.map_or(Ok(()), |(why, [one, other])| {
-            conflict(format!("{one} has {why}, and {other} has changed rows"))
-        })
+        match misfit {
+            Some((why, [changer, writer])) => {
+                conflict(format!("{changer} has {why}, and {writer} has changed rows"))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Gives `new` the layout of the side that has changed the layout, and all that `added` needs.
@@ -122,9 +125,9 @@ fn unite<'i, 'a: 'i>(
     items: impl IntoIterator<Item = &'i Numbered<'a>>,
     what: &str,
 ) -> Result<()> {
-    let places: BTreeMap<_, _> = all.iter().map(|one| one.id).zip(0_usize..).collect();
+    let positions: BTreeMap<_, _> = all.iter().map(|one| one.id).zip(0_usize..).collect();
     for item in items {
-        match places.get(&item.id) {
+        match positions.get(&item.id) {
             None => all.push(item.clone()),
             Some(at) if all[*at] == *item => {}
             Some(_) => {
@@ -134,7 +137,7 @@ fn unite<'i, 'a: 'i>(
         }
     }
 
-    if all.len() > places.len() {
+    if all.len() > positions.len() {
         all.sort_by_key(|one| one.id);
     }
     Ok(())
@@ -166,7 +169,8 @@ pub(super) fn properties(
     warnings: &mut Vec<String>,
 ) -> Result<Properties> {
     let [lake, base, fork] = sides;
-    let (mut all, mut kept) = (lake.clone(), Vec::new());
+    let mut merged = lake.clone();
+    let mut guards = Vec::new();
 
     let differs = |name: &&String| [lake, base].iter().all(|it| it.get(*name) != fork.get(*name));
     for name in base.keys().chain(fork.keys()).filter(differs).collect::<BTreeSet<_>>() {
@@ -174,17 +178,17 @@ pub(super) fn properties(
             return conflict("the branch has changed the encryption");
         }
         if is_guard(name) {
-            kept.push(name.as_str());
+            guards.push(name.as_str());
             continue;
         }
         match either(sides.map(|it| it.get(name)), &format!("the property {name}"))? {
-            Some(value) => all.insert(name.clone(), value.clone()),
-            None => all.remove(name),
+            Some(value) => merged.insert(name.clone(), value.clone()),
+            None => merged.remove(name),
         };
     }
 
-    warnings.extend(kept_guards(kept));
-    Ok(all)
+    warnings.extend(kept_guards(guards));
+    Ok(merged)
 }
 
 /// Returns the warning for guards whose values on the branch do not reach the lake.

@@ -64,12 +64,13 @@ impl MergeDocuments<'_, '_> {
         let Some(mut line) = self.line()?.filter(|line| line.iter().all(keeps_files)) else {
             return conflict("the branch has done more than to append");
         };
-        line.retain(|one| one.operation() == "append");
+        line.retain(|snapshot| snapshot.operation() == "append");
 
         // A replay shares its data files with the fork's snapshots. If the lake had one of those
         // too, or the source of a cherry-pick, its expiry would delete files that the replay needs.
         let present = lake.snapshot_ids();
-        let mut picked = line.iter().filter_map(|one| one.summary.get(PICKED)?.parse::<i64>().ok());
+        let mut picked =
+            line.iter().filter_map(|snapshot| snapshot.summary.get(PICKED)?.parse::<i64>().ok());
         if !self.taken(None)?.is_empty() || picked.any(|id| present.contains(&id)) {
             return conflict(
                 "the branch has new snapshots that are tagged, staged or outside of main",
@@ -80,13 +81,16 @@ impl MergeDocuments<'_, '_> {
             return conflict("the branch has another format version");
         }
 
-        let sources = line.iter().map(|one| one.id).collect();
+        let sources = line.iter().map(|snapshot| snapshot.id).collect();
         self.check_writers(&sources, &self.since_base()?)?;
 
         // One summary stands for all appends. Their counts do not hold for it, so the sizes are
         // added up here, and `replayed` sets the other counts.
-        let sum = |name| line.iter().try_fold(0_u64, |sum, one| sum.checked_add(one.count(name)?));
-        let mut summary: BTreeMap<_, _> = line.iter().flat_map(|one| one.summary.clone()).collect();
+        let sum = |name| {
+            line.iter().try_fold(0_u64, |sum, snapshot| sum.checked_add(snapshot.count(name)?))
+        };
+        let mut summary: BTreeMap<_, _> =
+            line.iter().flat_map(|snapshot| snapshot.summary.clone()).collect();
         summary.retain(|key, _| !is_count(key) && ![MERGED_FROM, PICKED, STAGED].contains(&&**key));
         if let Some(key) = summary.keys().find(|key| !takes_marks && !is_kept(key)) {
             return conflict(format!(
@@ -135,9 +139,11 @@ impl MergeDocuments<'_, '_> {
             snapshots.filter_map(|one| writer(&one.json).transpose()).collect()
         };
 
-        let own = writers(self.fork, sources)?;
-        match own.first() {
-            Some(_) if own.len() > 1 => conflict("several streaming writers have used the branch"),
+        let on_branch = writers(self.fork, sources)?;
+        match on_branch.first() {
+            Some(_) if on_branch.len() > 1 => {
+                conflict("several streaming writers have used the branch")
+            }
             Some(name) if writers(self.lake, later)?.contains(name) => {
                 conflict(format!("the streaming writer {name} has written to both sides"))
             }
@@ -150,7 +156,8 @@ impl MergeDocuments<'_, '_> {
     /// # Errors
     /// Fails if the table has used up its numbers.
     pub fn replayed(&self, replay: Replay, added: &Added) -> Result<MergeRoute> {
-        let (lake, Replay { mut summary, sequence, .. }) = (self.lake, replay);
+        let lake = self.lake;
+        let Replay { mut summary, sequence, .. } = replay;
         if sequence.max(lake.next_row_id.saturating_add(added.row_ids)) > NUMBER_MAX {
             return conflict("the table has used up its sequence numbers or row ids");
         }
@@ -162,7 +169,8 @@ impl MergeDocuments<'_, '_> {
         add_totals(&mut summary, before.as_ref());
 
         let schema = either(self.each(|it| it.current_schema_id), "the columns")?;
-        let (mut out, has_row_ids) = (Output::default(), lake.format_version > 2);
+        let has_row_ids = lake.format_version > 2;
+        let mut out = Output::default();
         out.open('{');
         for (name, number) in [
             ("snapshot-id", Some(added.id)),
@@ -173,7 +181,9 @@ impl MergeDocuments<'_, '_> {
             ("first-row-id", has_row_ids.then_some(lake.next_row_id)),
             ("added-rows", has_row_ids.then_some(added.row_ids)),
         ] {
-            number.into_iter().for_each(|number| out.field(name).number(number));
+            if let Some(number) = number {
+                out.field(name).number(number);
+            }
         }
         out.field("manifest-list").string(&added.list);
         out.field("summary").map(&summary);

@@ -95,7 +95,10 @@ fn changes(old: &Properties, new: &Properties) -> Vec<String> {
 /// Joins the first names, and counts the others.
 fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
     let mut shown = Vec::from_iter(names.by_ref().take(NAMES_MAX).map(short));
-    shown.extend(Some(names.count()).filter(|more| *more > 0).map(|more| format!("{more} more")));
+    let more = names.count();
+    if more > 0 {
+        shown.push(format!("{more} more"));
+    }
     (!shown.is_empty()).then(|| shown.join(", "))
 }
 
@@ -193,19 +196,28 @@ impl<'a> ExplainedRows<'a> {
             _ => "change",
         };
 
-        let mut details = Vec::from_iter((!found.parts.is_empty()).then(|| found.parts.join(", ")));
+        let mut details = Vec::new();
+        if !found.parts.is_empty() {
+            details.push(found.parts.join(", "));
+        }
         if let Some((base, lake)) = item.base.as_ref().zip(item.lake.as_ref()) {
-            details.extend(item.arrives.then(|| format!("is {} in main", lake.name())));
+            if item.arrives {
+                details.push(format!("is {} in main", lake.name()));
+            }
             details.extend(self.in_lake(base, lake));
         }
-        let lake = item.lake.as_ref().or(item.predecessor.as_ref().filter(|_| item.replaces));
+
+        // A new object is compared with the one that it replaces.
+        let replaced = if item.replaces { item.predecessor.as_ref() } else { None };
+        let lake = item.lake.as_ref().or(replaced);
         details.extend(self.definition(item, lake, found));
-        let dropped = lake.filter(|_| item.fork.is_none() || item.replaces);
-        details.extend(
-            dropped.filter(|it| self.is_purged(it.object.id)).map(|_| {
-                format!("purges the {}files", if item.replaces { "earlier " } else { "" })
-            }),
-        );
+        if let Some(dropped) = lake
+            && (item.fork.is_none() || item.replaces)
+            && self.is_purged(dropped.object.id)
+        {
+            details
+                .push(format!("purges the {}files", if item.replaces { "earlier " } else { "" }));
+        }
         self.row((item.placed(), change), [lake, item.fork.as_ref()], found, details)
     }
 
@@ -218,16 +230,18 @@ impl<'a> ExplainedRows<'a> {
         found: &StepFindings,
     ) -> Vec<String> {
         let is_changed = item.replaces || !found.parts.is_empty() || !found.is_judged;
-        let sides = lake.zip(item.fork.as_ref()).filter(|_| is_changed);
-        let Some((old, new)) = sides else { return Vec::new() };
+        if !is_changed {
+            return Vec::new();
+        }
+        let Some((old, new)) = lake.zip(item.fork.as_ref()) else { return Vec::new() };
 
-        let of = |store: &dyn ReadStore, at: &Placed| {
+        let definition_in = |store: &dyn ReadStore, at: &Placed| {
             let mut definition = DEFINITIONS.get(store, &at.object.id).unwrap_or_default();
             definition.properties.retain(|name, _| !is_guard(name));
             definition
         };
-        let mut old = of(&self.fork.past, old);
-        let new = of(&self.fork, new);
+        let mut old = definition_in(&self.fork.past, old);
+        let new = definition_in(&self.fork, new);
 
         // Give the old columns their new names, so that a rename is not shown as a drop and an
         // addition.
@@ -261,8 +275,9 @@ impl<'a> ExplainedRows<'a> {
 
         let has_properties =
             item.replaces || found.parts.contains(&"properties") || !found.is_judged;
-        let properties = has_properties.then(|| changes(&old.properties, &new.properties));
-        columns.chain(properties.into_iter().flatten()).collect()
+        let properties =
+            if has_properties { changes(&old.properties, &new.properties) } else { Vec::new() };
+        columns.chain(properties).collect()
     }
 
     /// Returns whether the branch has dropped a table with a purge that the lake would carry out.
@@ -305,7 +320,8 @@ impl<'a> ExplainedRows<'a> {
                 _ => continue,
             };
             if !details.is_empty() {
-                let sides = [Some(now).filter(|_| !is_dropped), fork.as_ref()];
+                let lake = if *is_dropped { None } else { Some(now) };
+                let sides = [lake, fork.as_ref()];
                 rows.push(self.row((now, "none"), sides, &StepFindings::default(), details));
             }
         }
@@ -329,7 +345,7 @@ impl<'a> ExplainedRows<'a> {
             [&dotted(levels, None), &object.name, object.kind.name(), change].map(Value::from);
         let texts = [found.conflict.clone(), found.verdict(), Some(details.join("; "))];
         let counts = totals.map(|one| number(one.rows));
-        let ending = self.ending(Some(found).filter(|_| change != "none"));
+        let ending = self.ending(if change == "none" { None } else { Some(found) });
         names.into_iter().chain(counts).chain(texts.map(Value::from)).chain(ending).collect()
     }
 

@@ -41,7 +41,8 @@ impl Inherited {
     ) -> Option<Self> {
         let Some(list) = list else { return Some(Self::default()) };
         *cache.entry(list.to_owned()).or_insert_with(|| {
-            let (file, mut all) = (files.get(list, FILE_BYTES_MAX)?, Self::default());
+            let file = files.get(list, FILE_BYTES_MAX)?;
+            let mut all = Self::default();
             let read = lists::read(&file, &mut files.budget, |entry| {
                 all.add(entry);
                 Ok(())
@@ -52,7 +53,8 @@ impl Inherited {
 
     /// Adds a manifest, unless all its files are deleted. Writers may leave such a one out.
     fn add(&mut self, entry: &Entry) {
-        if entry.files[..2] != [Some(0); 2] {
+        let [added, existing, _] = entry.files;
+        if added != Some(0) || existing != Some(0) {
             self.count += 1;
             self.sum = self.sum.wrapping_add(name_of(&entry.path));
         }
@@ -122,7 +124,10 @@ impl Own {
     /// Returns whether the new manifests have what the list says, and no numbers of their own.
     pub fn are_plain(&self, snapshot: &SnapshotFacts, files: &mut Files<'_>) -> bool {
         self.entries.iter().all(|entry| {
-            count(entry, snapshot.id, files).map(Some) == Some(entry.files[0].zip(entry.rows[0]))
+            let [added_files, _, _] = entry.files;
+            let [added_rows, _, _] = entry.rows;
+            let counted = count(entry, snapshot.id, files);
+            counted.is_some() && counted == added_files.zip(added_rows)
         })
     }
 }
