@@ -1,4 +1,9 @@
 //! The answers to HTTP requests, in the JSON of Iceberg's REST specification.
+//!
+//! Both `front/http` and `apply` answer with these functions. A body is a list of parts. A part may
+//! be a placeholder, for which the host inserts a metadata file (a *document*) or credentials for
+//! the storage (*keys*). So neither passes through the catalog, and some braces are written by hand
+//! around those parts.
 
 use quorate_guest::{BodyPart, Delegation, HttpAnswer, S3Request};
 
@@ -37,6 +42,7 @@ pub fn loaded(object: &Object, keys: Option<&Keys>) -> HttpAnswer {
     head.open('{');
     head.field("metadata-location").string(&object.metadata.location);
     head.field("metadata");
+
     let document = BodyPart::Document(object.metadata.location.clone());
     let begin = vec![BodyPart::Bytes(head.into_bytes()), document];
     with_config(begin, Some(etag(object, false)), keys)
@@ -81,6 +87,7 @@ pub(crate) fn of_moment(
 ) -> HttpAnswer {
     let mut answer = shown(Some(location), json, Some(etag), keys);
     if keys.is_some_and(|keys| keys.signer().is_none()) {
+        // Open the list of credentials again, and add one whose prefix matches no file.
         let end = answer.body.pop();
         assert_eq!(end, Some(BodyPart::Bytes(CREDENTIALS_END.to_vec())));
         let second = br#"}},{"prefix":"quorate-moment","config":{"quorate.moment":"true""#;
@@ -106,6 +113,8 @@ fn with_config(mut body: Vec<BodyPart>, etag: Option<String>, keys: Option<&Keys
             body.extend(credential("},", keys, keys.further_prefixes()));
         }
     }
+
+    // An answer with credentials must not be cached.
     let answer = HttpAnswer { body, ..HttpAnswer::new(200) };
     let answer = answer.with_header("content-type", "application/json");
     match (keys, etag) {
@@ -147,8 +156,8 @@ pub fn credentials(keys: &Keys) -> HttpAnswer {
     answer.with_header("cache-control", "no-store")
 }
 
-/// Returns the last field of an object: the list with the credential for a table, and with the same
-/// credential for further prefixes.
+/// Returns the end of an answer: `begin`, then the member `storage-credentials` with the credential
+/// for a table and for each further prefix, then the closing brace.
 fn credential(
     begin: &str,
     keys: &Keys,

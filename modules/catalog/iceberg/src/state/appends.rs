@@ -1,4 +1,8 @@
-//! The counts of the appends to each table.
+//! Counts the appends to each table, and their conflicts.
+//!
+//! A *conflict* is an append that was refused because another commit came first. The catalog can
+//! instead *rebase* such an append onto the new head (`merged` in the code), and advises that for a
+//! table with many conflicts. `apply` writes the counts.
 
 use quorate_guest::{Table, WriteStore, versioned};
 
@@ -51,7 +55,7 @@ impl Counts {
     }
 }
 
-/// Takes in the appends of a commit.
+/// Adds the appends of a commit to the counts of its table.
 pub fn committed(store: &mut dyn WriteStore, table: u64, appended: &Appended) {
     let mut counts = COUNTS.get(store, &table).unwrap_or_default();
     counts.merged += appended.merged;
@@ -65,6 +69,7 @@ pub fn count_conflict(store: &mut dyn WriteStore, table: u64, now_us: u64) {
     if !OBJECTS.contains(store, &table) {
         return;
     }
+
     let mut counts = COUNTS.get(store, &table).unwrap_or_default();
     counts.conflicts += 1;
     counts.series = if counts.has_paused(now_us) { 1 } else { counts.series + 1 };

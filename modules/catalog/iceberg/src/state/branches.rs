@@ -1,8 +1,9 @@
-//! Branches of a whole catalog. A branch is a tag and a layer of changed rows.
+//! Branches of a whole catalog. A branch is a tag and a *layer*: the rows that it has changed.
 //!
-//! [`Branched`] reads the layer, and else the catalog at the moment of the tag. So the code for the
-//! lake serves a branch unchanged. A *incarnation* of a branch lasts until the next merge, and has
-//! its own layer and folders. `docs/internals/branches.md` has the design.
+//! The *lake* is the main catalog, from which the branch was made. [`Branched`] reads the layer,
+//! and else the lake at the *moment* (point in time) of the tag. So the code for the lake serves a
+//! branch unchanged. An *incarnation* of a branch lasts until the next merge, and has its own layer
+//! and folders. `docs/internals/branches.md` has the design.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -38,6 +39,7 @@ pub use documents::{base, shown};
 pub use layer::{changed_namespaces, changed_objects};
 pub use store::Branched;
 
+/// The key under which a [`Branched`] answers with its branch. No such row is stored.
 const CURRENT: Table<u8, Branch> = Table::new(tag::CURRENT_BRANCH);
 
 impl Branch {
@@ -51,7 +53,7 @@ impl Branch {
         Securable::catalog(self.id)
     }
 
-    /// Returns the present state of the branch.
+    /// Returns the version of the branch, which differs after each change on it.
     pub fn state(&self) -> BranchVersion {
         BranchVersion {
             id: BranchVersion::salted_id(self.id, self.created.time_us),
@@ -59,7 +61,8 @@ impl Branch {
         }
     }
 
-    /// Adds the id to the branch's name, or to `catalog@branch`.
+    /// Adds the id to the branch's name, or to `catalog@branch`. Such a *pinned* name does not find
+    /// a later branch with the same name.
     pub fn pinned(&self, name: &str) -> String {
         format!("{name}{PIN}{}", self.state().id)
     }
@@ -130,7 +133,8 @@ pub fn current(store: &dyn ReadStore) -> Option<Branch> {
     CURRENT.get(store, &0)
 }
 
-/// Works as [`current`] for a warehouse of the store. Reads nothing in the lake.
+/// Works as [`current`] for a warehouse of the store. Only a branch has `@` in its name, so the
+/// lake saves the read.
 pub fn of(store: &dyn ReadStore, warehouse: &Warehouse) -> Option<Branch> {
     warehouse.name.contains('@').then(|| current(store))?
 }

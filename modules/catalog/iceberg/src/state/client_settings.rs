@@ -1,8 +1,12 @@
-//! Keeps the properties that [steer clients](is_client_setting) out of tables and views, unless the
-//! catalog has the same setting.
+//! Keeps *client settings* out of the properties of tables and views.
 //!
-//! No new document has such a property. One of an earlier release may, and its definition cannot
-//! tell, because a definition lacks properties. So a load reads each document without this row:
+//! A [client setting](is_client_setting), such as `s3.endpoint`, steers the clients that load the
+//! table. It is allowed only if the catalog has the same setting. Requests are refused by
+//! [`check`], and [`remove`] cleans the metadata that comes from elsewhere.
+//!
+//! No new metadata file (*document*) has such a property, but one of an earlier release may. The
+//! table's definition in the state cannot tell, because it may lack properties. So a load reads
+//! each document that does not have this row:
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -18,6 +22,7 @@ use crate::format::metadata::{PropertyChange, Summary};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::keys::tag;
 
+/// The marks of the checked documents, by the id of the table or view.
 pub const CHECKED: Table<u64, Mark> = Table::new(tag::CHECKED);
 
 /// The result of the check of a document.
@@ -38,7 +43,7 @@ pub const STORAGE: [(&str, &str); 3] =
 pub(crate) const PATH_STYLE: (&str, &str) =
     ("aws.s3.enable_path_style_access", "s3.path-style-access");
 
-/// Returns the names of the properties that no client may get.
+/// Returns the names of the client settings among `properties` that the catalog does not have too.
 pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {
     let mut all: Vec<_> =
         properties.iter().filter(|(name, value)| is_client_setting(name, value)).collect();
@@ -54,14 +59,15 @@ pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {
     all.into_iter().map(|(name, _)| name.clone()).collect()
 }
 
-/// Removes these properties, and returns their names.
+/// Removes the properties that [`found`] names, and returns their names.
 pub fn remove(catalog: &Warehouse, properties: &mut Properties) -> Vec<String> {
     let names = found(catalog, properties);
     names.iter().for_each(|name| _ = properties.remove(name));
     names
 }
 
-/// Fails if a request sets such a property. `old` is `None` for a new table or view.
+/// Fails if a request sets a property that [`found`] names. `old` is `None` for a new table or
+/// view.
 pub fn check(
     catalog: &Warehouse,
     old: Option<&Properties>,
@@ -71,6 +77,7 @@ pub fn check(
     if old == Some(new) || old.is_none() && new.contains_key("catalog-name") {
         return Ok(());
     }
+
     let is_set = |name: &String| old.and_then(|old| old.get(name)) != new.get(name);
     let Some(name) = found(catalog, new).into_iter().find(is_set) else { return Ok(()) };
     let message = format!(
@@ -94,8 +101,9 @@ pub(crate) fn writers_change(
     summary: &Summary,
 ) -> Option<WritersChange> {
     let Checked { left_out } = summary.carried().filter(|it: &Checked| !it.left_out.is_empty())?;
-    // The proof has only the first names, and a definition may lack properties.
+    // `left_out` has only the first names, and a definition may lack properties. So both count.
     let stored = found(catalog, &before.properties);
+
     let mut own = WritersChange { before: before.clone(), summary: summary.clone() };
     let removed = own.summary.properties.extract_if(.., |PropertyChange { name, value }| {
         value.is_none() && (stored.contains(name) || left_out.contains(&short(name)))
@@ -110,6 +118,7 @@ pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary, after: &De
     let stays_plain = old == Some(Mark::Plain) && summary.properties.is_empty();
     let is_plain =
         stays_plain || !after.properties.iter().any(|(name, value)| is_client_setting(name, value));
+
     let new =
         summary.carries::<Checked>().then_some(if is_plain { Mark::Plain } else { Mark::Allowed });
     match new {

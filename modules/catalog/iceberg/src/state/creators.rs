@@ -1,4 +1,8 @@
 //! The conditions under which a user gets the privileges on what the user creates.
+//!
+//! `apply/creators.rs` asks this file. Privileges on a table also open its folders, through vended
+//! credentials (*keys*). So it matters whether a folder is *occupied*: otherwise a user could
+//! create a table on top of the files of others, and so read them.
 
 use quorate_guest::ReadStore;
 
@@ -18,6 +22,7 @@ pub fn is_entitled(access: &Access<'_>, warehouse: &Warehouse) -> bool {
     if super::branches::of(access.store, warehouse).is_some() {
         return !access.is_full();
     }
+
     !access.is_full()
         && warehouse.properties.get(PROPERTY).is_some_and(|it| it.eq_ignore_ascii_case("true"))
         && access.context.name_of(access.context.caller.id).is_some()

@@ -1,4 +1,5 @@
-//! The keys of the storage that engines get with a table. Iceberg calls it access delegation.
+//! Decides which credentials for the storage (*keys*) an engine gets with a table. Iceberg calls
+//! this access delegation, and the manual says vended credentials.
 //!
 //! An engine gets keys if it asks for them, if the catalog has the property [`PROPERTY`], and if
 //! the user may read the table. The catalog only names the folders and the access. The frontend
@@ -8,8 +9,9 @@
 //! With `SIGNING`, an engine can instead have each of its requests signed. [`Keys`] decides on
 //! both, so a signature allows what temporary keys would allow.
 //!
-//! Keys of a branch read all folders of the table, and write only its location there. Keys of the
-//! lake also write the folders of merged files, beside which DuckDB puts its delete files.
+//! Keys on a branch read all folders of the table, and write only its location on the branch. Keys
+//! in the main catalog (the *lake*) also write the folders of merged files, beside which DuckDB
+//! puts its delete files. A *policy* is the text that limits temporary keys to those folders.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{BodyPart, Codec as _, Delegation, HttpRequest, KeyScope, percent_encode};
@@ -46,6 +48,7 @@ const POLICY_FOLDER_CHARS: usize = 20;
 
 /// The keys for one table.
 pub struct Keys {
+    /// The folders that the keys open. The first one is the table's location.
     folders: Vec<String>,
     writes: bool,
     /// The folders among `folders` that even a writer only reads.
@@ -63,12 +66,14 @@ impl Ways {
     pub const KEYS: Self = Self { keys: true, signatures: false };
     pub const SIGNATURES: Self = Self { keys: false, signatures: true };
 
+    /// Returns the ways that the header of a request names.
     pub fn asked(request: &HttpRequest) -> Self {
         let ways = request.header(HEADER).unwrap_or_default();
         let has = |name: &str| ways.split(',').any(|way| way.trim().eq_ignore_ascii_case(name));
         Self { keys: has("vended-credentials"), signatures: has("remote-signing") }
     }
 
+    /// Returns the ways that a catalog has switched on, and that its kind of storage supports.
     pub fn offered(Warehouse { properties, location, .. }: &Warehouse) -> Self {
         let is_on =
             |name: &str| properties.get(name).is_some_and(|it| it.eq_ignore_ascii_case("true"));
@@ -142,16 +147,21 @@ impl Keys {
         let place = Place { warehouse, namespace };
         let keys = Self::on(access, on, &place, &object.name, folders);
         let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
+
         keys.writes = keys.writes && (keys.is_on_branch || !is_protected(access, &place, object));
+
         let branch = branches::of(access.store, &place.warehouse);
         let warehouse_location =
             branch.map_or(place.warehouse.location, |branch| branch.warehouse_location);
         keys.folders.extend(owners::own_paths(access.store, object.id, &warehouse_location));
+
+        // On a branch, all folders but the location have the lake's files, and are only read.
         if keys.is_on_branch {
             let is_open = |url: &str| may_inherit(access, place.warehouse.id, object, url);
             keys.folders.retain(|url| *url == object.location || is_open(url));
             keys.only_read = keys.folders[1..].to_vec();
         }
+
         // A folder that no policy can name must not cost a table the keys for the one it moved to.
         if is_nameable(&object.location) {
             keys.folders.retain(|url| is_nameable(url));
@@ -164,6 +174,7 @@ impl Keys {
     pub fn of_stagings(access: &Access<'_>, place: &Place, name: &str, user: u64) -> Option<Self> {
         let staged = STAGED.prefix(&(place.namespace.id, name.to_owned(), user));
         let last = access.store.scan(&staged, &prefix_end(&staged), true, STAGINGS_MAX).pairs;
+
         let mut folders = Vec::new();
         let mut is_creator = creators::is_entitled(access, &place.warehouse);
         for id in last.iter().filter_map(|(_, id)| u64::unpack(id).ok()) {
@@ -172,11 +183,14 @@ impl Keys {
             folders.push(OWNERS.get(access.store, &id)?.location().to_owned());
             folders.extend(owners::own_paths(access.store, id, &place.warehouse.location));
         }
+
+        // The creator will get all privileges on the table, and so needs none before.
         let folder = folders.first()?.clone();
         let keys = match is_creator && gives_keys(&place.warehouse) {
             true => Self::new(access, place, name, vec![folder], true),
             false => Self::of_staged(access, place, name, folder)?,
         };
+
         let spelling =
             owners::databases::spelling(access.store, &place.warehouse, &place.namespace);
         Some(Self { folders, spelling, ..keys })
@@ -194,6 +208,7 @@ impl Keys {
         Self::on(access, on, place, name, vec![folder])
     }
 
+    /// Returns the keys for these folders by the caller's privileges on `on`.
     fn on(
         access: &Access<'_>,
         on: Securable,
@@ -205,6 +220,7 @@ impl Keys {
         if !gives_keys(&place.warehouse) || !access.may(Select, on) {
             return None;
         }
+
         let writes = [Insert, Update, Delete].into_iter().any(|wanted| access.may(wanted, on));
         Some(Self::new(access, place, name, folders, writes))
     }
@@ -224,6 +240,7 @@ impl Keys {
             encode_levels(&namespace.levels),
             percent_encode(name.as_bytes())
         );
+
         Self {
             folders,
             writes,
@@ -236,8 +253,9 @@ impl Keys {
         }
     }
 
-    /// Returns the keys for a table at a moment, which only read. Another table or catalog may have
-    /// got one of its folders, so only a reader of all tables gets keys for such a one.
+    /// Returns read-only keys for a table at a point in time, where its record is `then`. Another
+    /// table or catalog may have got one of its folders since. Only a reader of all tables gets
+    /// keys for such a folder.
     pub fn for_moment(
         mut self,
         access: &Access<'_>,
@@ -252,6 +270,7 @@ impl Keys {
         if UNREGISTERED.contains(access.store, &then.id) {
             return None;
         }
+
         let owner = OWNERS.get(access.store, &then.id)?;
         let is_alone = |url: &str| {
             let others = owners::overlapping(access.store, Part::Locations, url, "");
@@ -304,6 +323,7 @@ impl Keys {
         let further = self.folders.iter().skip(1).filter(|url| !is_in(url, self.folder()));
         further.take(PREFIXES_MAX).map(|url| {
             // DuckDB keeps the keys of lake and branch, and takes those with the longer prefix.
+            // An inherited prefix loses its last character here, so that the lake's keys win.
             let yields = self.is_on_branch && has_random_end(url);
             self.spelling.write(&url[..url.len() - usize::from(yields)])
         })

@@ -1,4 +1,8 @@
 //! The properties that a catalog gives to its new tables.
+//!
+//! With `table-default.x = 1` in the catalog, a new table gets `x = 1` unless its creator states
+//! another value. With `table-override.x = 1` it gets that value in any case. `prepare/create.rs`
+//! calls [`given`] and [`with_given`].
 
 use quorate_sql::is_catalog_property;
 
@@ -15,8 +19,8 @@ pub(crate) fn for_tables(key: &str) -> Option<&str> {
     key.strip_prefix(TABLE_DEFAULT).or_else(|| key.strip_prefix(TABLE_OVERRIDE))
 }
 
-/// Returns whether a property switches maintenance on. No table is given that: it may be older than
-/// maintenance, and the creator of the table may lack the privilege.
+/// Returns whether a property switches maintenance on. New tables never get that from the catalog:
+/// the catalog's property may be older than maintenance, and the creator may lack the privilege.
 pub(crate) fn switches_on(name: &str, value: &str) -> bool {
     name == SWITCH && value.eq_ignore_ascii_case("on")
 }
@@ -33,6 +37,7 @@ pub fn check_given(warehouse: &str, key: &str, value: &str) -> Result<(), Refusa
             return Err(folders::outside(&url, warehouse));
         }
     }
+
     check_alone(name, value)?;
     rules::check_properties([(&name.to_owned(), &value.to_owned())])
 }

@@ -1,8 +1,15 @@
-//! The reasons for which snapshots and files stay although no table shows them any more.
+//! Holds (*pins* in the manual): the reasons to keep snapshots and files that no table shows any
+//! more. For example, a backup holds the metadata files that the tables had at its LSN.
 //!
-//! [`list`] is the one list of them. People read it in `quorate.holds`, and a clean in
-//! `quorate.warehouse_holds`. An expiry reads the same rows: a backup is a moment without a name,
-//! and the [`Ledger`] of a table has the times from which its ages count.
+//! `apply` stores each reason when it arises, and [`list`] combines the rows into one list. People
+//! read that list in `quorate.holds`, and a *clean* (the task that deletes unused files) reads it
+//! in `quorate.warehouse_holds`. An expiry of snapshots reads the same rows: a backup is a *moment*
+//! (point in time) without a name, and the [`Ledger`] of a table has the times from which the ages
+//! of its snapshots count.
+//!
+//! A *document* is a metadata file, and a *folder* is a directory or a prefix in a bucket. After a
+//! *take-over*, this cluster owns a warehouse whose earlier owner may have made commits that this
+//! catalog lacks, as when the cluster was restored from a backup.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -36,10 +43,10 @@ pub mod list;
 pub mod retired;
 pub mod sharing;
 
-/// The name under which the moment of a backup is among those of tags. No tag can have it.
+/// The name under which the moment of a backup is listed among the tags. No tag can have it.
 pub const BACKUP_MOMENT: &str = "@backup";
 
-/// Returns whether a kept moment has a tag, unlike those that only backups need.
+/// Returns whether a kept moment belongs to a tag. The names of backups' moments begin with `@`.
 pub fn is_tagged(moment: &str) -> bool {
     !moment.starts_with('@')
 }
@@ -105,12 +112,13 @@ codec!(enum PinCommand {
     100 = ReleaseBackups { lsns },
 });
 
-/// The facts about a change that `apply` cannot find out.
+/// The facts about a change that `apply` cannot find out, because `apply` reads no files. The
+/// evaluation of the request finds them, and the command carries them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Observed {
     /// The new folders in which the store has listed no file.
     pub empty: Vec<String>,
-    /// The new snapshots of streaming writers, with the names of those.
+    /// The ids of the new snapshots that streaming writers have made, each with the writer's name.
     pub writers: Vec<(i64, String)>,
     /// The ways to use the storage that the creator of a table asks for, unless it only wants keys.
     pub(crate) asked: Option<Ways>,
@@ -133,23 +141,28 @@ impl From<FirstObserved> for Observed {
     }
 }
 
-/// Passes the holds of a dropped table on to the table `id`, as which it is registered again.
+/// Passes the holds of a dropped table on to the table `id`, under which a client registers the
+/// dropped table again.
 pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id: u64) {
     let Dropped { object, at, .. } = dropped;
     let mut sharings = FOLDER_SHARINGS.get(store, &object.id).unwrap_or_default();
     sharings.extend(FOLDER_SHARINGS.get(store, &id).unwrap_or_default());
     FOLDER_SHARINGS.put(store, &id, &sharings);
+
+    // The new id also answers for the files of the snapshots that the old id has removed, and for
+    // its last document.
     let both = [object.id, id].into_iter().flat_map(|id| retired::of(store, id));
     let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
     let all = both.chain([last]).collect();
     retired::save(store, id, all);
+
     let earlier = || Ledger::with_forks(store, warehouse, object);
     let mut ledger = LEDGERS.get(store, &id).unwrap_or_else(earlier);
     ledger.former.add(store, warehouse, dropped, id);
     LEDGERS.put(store, &id, &ledger);
 }
 
-/// Takes in that a dropped table or view comes back under its id.
+/// Updates the ledger of a dropped table or view that comes back under its old id.
 pub fn recovered(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped) {
     let (old, id) = (Ledger::of(store, &dropped.object), dropped.object.id);
     let mut ledger = old.clone();

@@ -1,5 +1,8 @@
 //! Maintenance: the tasks that expire snapshots, compact small files and delete garbage.
 //!
+//! The three kinds of tasks are `expire`, `merge` (a compaction) and `clean` (a cleanup). A
+//! *worker* claims a task and gets a *lease* on it. `docs/internals/maintenance.md` has the design.
+//!
 //! 1. [`settings`] say where maintenance is on.
 //! 2. [`due`] turns commits, drops and changes of settings into [tasks](model::Task), each with the
 //!    time from which it has something to do. [`jobs`] do so for many tables.

@@ -1,4 +1,7 @@
-//! The earlier states of a catalog. A *moment* is the state after all commands with one LSN.
+//! The earlier states of a catalog, for time travel, restores and branches.
+//!
+//! A *moment* (*point in time* in the manual) is the state after all commands with one LSN. A
+//! *document* is a metadata file. `docs/internals/moments.md` has the design.
 //!
 //! While a catalog has a retention or a tag, a [`Recorder`] stores the earlier value of each
 //! changed name, namespace, object and definition as an *undo row*. The value at a moment is that
@@ -55,7 +58,7 @@ pub const UNDO_ORDER: Table<(u64, u64, Tail), u64> = Table::new(tag::UNDO_ORDER)
 /// The LSNs before which no moment has a table, by warehouse and object id.
 pub const ERASED: Table<(u64, u64), u64> = Table::new(tag::ERASED);
 
-/// The extent of the history of a warehouse.
+/// The record of which moments a warehouse keeps, and of the job that removes the others.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Journal {
     /// The time for which all moments are kept, in microseconds; 0 if only those of tags are.
@@ -105,7 +108,9 @@ pub struct Undo {
 versioned!(struct Undo { 1 = { time_us, value } });
 
 impl Held {
-    /// Returns the number that all records of an object share for which one document serves.
+    /// Returns the *line* of a record. The newest document of a line serves all moments with a
+    /// record of that line. A table stays on its line until it gets another history. A view begins
+    /// a new line with each version.
     pub fn line(object: &Object) -> u64 {
         if object.kind == Kind::Table { object.history.0 } else { object.version }
     }

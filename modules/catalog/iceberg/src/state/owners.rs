@@ -1,5 +1,10 @@
 //! The index of folders and their owners, for all catalogs together.
 //!
+//! A *folder* is a directory or a prefix in a bucket. The index tells whose files lie there, which
+//! decides where a new table may go, what credentials open, and what a cleanup may delete. The
+//! folders *around* `s3://b/db/t` are `s3://b/db` and `s3://b`. A *floor* is a folder at which such
+//! a search outwards stops. A *path* is a folder that a property such as `write.data.path` names.
+//!
 //! A database owns its folder, in which its tables and nested databases get theirs. A table or view
 //! owns its location, its earlier locations, and the folders that its properties name. It keeps
 //! them while it can be recovered or waits to be purged. A staged table owns them before it exists.
@@ -36,6 +41,7 @@ pub fn save(store: &mut dyn WriteStore, id: u64, owner: Option<&Owner>) {
     let (old, new) = (keys(OWNERS.get(store, &id).as_ref()), keys(owner));
     old.difference(&new).for_each(|key| FOLDER_OWNERS.delete(store, key));
     new.difference(&old).for_each(|key| FOLDER_OWNERS.put(store, key, &id));
+
     match owner {
         Some(owner) => OWNERS.put(store, &id, owner),
         None => OWNERS.delete(store, &id),
@@ -70,6 +76,7 @@ pub(crate) fn at<'s>(
     url: &str,
 ) -> impl Iterator<Item = u64> + use<'s> {
     let Tail(mut exact) = prefix(part, url);
+    // In a key, a zero follows the folder. The keys of inner folders go on with a name.
     exact.push(0);
     scan(store, Tail(exact))
 }
@@ -89,6 +96,7 @@ pub fn around<'u>(
     floor: &str,
 ) -> Vec<(&'u str, u64)> {
     let ends = url.rmatch_indices('/').map(|(at, _)| at).take_while(|at| *at > floor.len());
+    // The second condition stops at the `//` after the scheme.
     let folders = ends.map(|end| &url[..end]).take_while(|folder| !folder.ends_with('/'));
     let owners = folders.flat_map(|folder| at(store, part, folder).map(move |id| (folder, id)));
     owners.take(OVERLAPS_MAX).collect()
@@ -100,14 +108,15 @@ pub fn overlapping(store: &dyn ReadStore, part: Part, url: &str, floor: &str) ->
     outer.chain(within(store, part, url)).collect()
 }
 
-/// Returns the paths of a table that its keys open: those that it has for itself, in its warehouse
-/// but outside of its locations.
+/// Returns the paths of a table that its vended credentials open: those that it has for itself, in
+/// its warehouse but outside of its locations.
 pub fn own_paths(store: &dyn ReadStore, id: u64, warehouse: &str) -> Vec<String> {
     let Some(owner) = OWNERS.get(store, &id) else { return Vec::new() };
     let is_alone = |url: &str| {
         let floor = databases::around(store, url).map_or(warehouse, |(folder, _)| folder);
         overlapping(store, Part::Paths, url, floor).iter().all(|other| *other == id)
     };
+
     let paths = owner.folders.iter().filter(|folder| folder.is_path() && folder.is_checked);
     let paths = paths.map(|folder| &folder.url);
     let paths = paths.filter(|url| is_in(url, warehouse) && !owner.contains(url) && is_alone(url));

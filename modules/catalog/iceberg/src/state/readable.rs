@@ -1,5 +1,9 @@
 //! Decides which files a frontend may read for a user of a table.
 //!
+//! `front/http/files.rs` calls [`check`] before a frontend reads a data file or manifest for a
+//! user. The frontend has credentials for the whole warehouse, so this check keeps the user to one
+//! table.
+//!
 //! A writer can name any file in a manifest, so only folders count. They are those that the
 //! [keys](super::delegation) of the table open. But a catalog without keys lets a table take a
 //! folder with files of others, such as that of its dropped namesake. Such a folder is open only to
@@ -33,6 +37,7 @@ pub(crate) fn check(
     let denied =
         |why: &str| Err(Refusal::new(Reason::Denied, format!("Cannot read {file}: {why}")));
     check_ending(file)?;
+
     let owner = OWNERS.get(store, &table.id);
     let path_owners = PathOwners::of_table(store, table);
     if !path_owners.folders().any(|folder| is_in(folder, root) && is_in(file, folder)) {
@@ -40,6 +45,8 @@ pub(crate) fn check(
             "the file is in no location that the table has in its warehouse. Use a query engine",
         );
     }
+
+    // Find the other tables that have a folder around the file.
     let floor = databases::around(store, file).map_or(root, |(folder, _)| folder);
     let mut around = owners::around(store, Part::Locations, file, "");
     around.extend(owners::around(store, Part::Paths, file, floor));
@@ -53,6 +60,9 @@ pub(crate) fn check(
         | PathOwner::Unknown
         | PathOwner::Foreign => false,
     };
+
+    // A reader of all tables may read a shared folder, if the same holds for the catalogs of the
+    // other owners. Anybody else needs certainty that no other table has files there.
     let is_open = if reads_all(access, warehouse.id) {
         others.all(|other| other.warehouse == warehouse.id || reads_all(access, other.warehouse))
     } else {
@@ -63,6 +73,7 @@ pub(crate) fn check(
             && others.next().is_none()
             && owner.as_ref().is_some_and(|owner| has_own_past(access, table.id, owner, file))
     };
+
     if is_open {
         return Ok(());
     }

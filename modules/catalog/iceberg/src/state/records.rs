@@ -1,5 +1,7 @@
-//! The commands, and those records of features that lower parts of the state need too. Each
-//! feature offers its records under its own path, too.
+//! The commands, and the stored records that several parts of the state need.
+//!
+//! A record stands here, and not with its feature, so that the lower parts of the state need not
+//! import that feature. The feature exports the record again under its own path.
 
 pub mod branches;
 pub mod command;

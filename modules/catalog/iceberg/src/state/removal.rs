@@ -1,4 +1,9 @@
-//! Removes rows that are no longer needed, in steps.
+//! Schedules the jobs that remove rows which are no longer needed.
+//!
+//! A *job* is work that the catalog does later, in a log entry of its own. A [`Removal`] is its
+//! payload; this file adds and cancels jobs, and does not run them. A *history* is the list of a
+//! table's snapshots in the state, and a *moment* is a point in time that a tag or the retention
+//! keeps.
 //!
 //! A dropped table can be recovered for a day. Then a job removes its rows: a history may have many
 //! thousands of them, and removing them at once would stop all other commands. A table that was
@@ -156,6 +161,7 @@ pub fn resume(store: &mut dyn WriteStore, held: &Object) {
     {
         begin(store, &Removal::history_of(held));
     }
+
     if let Some(((warehouse, Levels(levels), name, id), Dropped { at, .. })) = dropped {
         let removal = Removal::Dropped { warehouse, levels, name, id };
         begin_at(store, at.time_us + RECOVERABLE_US, &removal);

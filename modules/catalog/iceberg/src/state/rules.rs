@@ -1,5 +1,8 @@
 //! Commit rules: conditions that each change of a table or view must fulfil.
 //!
+//! A *case* is the change as a rule sees it, with a *side* before and a side after it. A *switch*
+//! is a property such as `rule.no-drop = on`. A *guard* is a rule that forbids drops.
+//!
 //! A rule judges a change when it is applied, so no client can get round it. `once` says when the
 //! verdict of the evaluation still holds there. There are two kinds of rules:
 //!
@@ -228,7 +231,8 @@ impl<'a> FullCase<'a> {
         self.after.or(self.before).expect("a case has a side")
     }
 
-    /// Returns the side whose properties switch rules on.
+    /// Returns the side whose properties switch rules on: the old one, so that a commit cannot
+    /// switch off the rule that judges it.
     pub(crate) fn ruling(&self) -> Side<'a> {
         self.before.unwrap_or_else(|| self.named())
     }
@@ -311,7 +315,8 @@ impl FullRule {
         all().find(|rule| rule.property == property)
     }
 
-    /// Returns what a value of the property means, or `None` if the rule is off.
+    /// Returns what a value of the property means, or `None` if the rule is off. `on` refuses, and
+    /// `warn` or `warn:on` only warns. An invalid value counts as off.
     fn setting<'v>(&self, text: Option<&'v str>) -> Option<Setting<'v>> {
         let (value, warns) = match (text, &self.values) {
             (None, SwitchValues::One(on)) if (self.by_default)() => (*on, false),
@@ -322,6 +327,7 @@ impl FullRule {
                 _ => (text, false),
             },
         };
+
         let is_valid = match self.values {
             SwitchValues::One(on) => value == on,
             SwitchValues::Many { is_valid, .. } => ![OFF, WARN].contains(&value) && is_valid(value),
@@ -332,9 +338,11 @@ impl FullRule {
 
 /// Returns whether the value `new` of a property allows something that `old` forbids.
 pub(crate) fn is_weaker(property: &str, new: Option<&str>, old: Option<&str>) -> bool {
+    // Of a rule that this catalog lacks, only the step to `off` is known to weaken it.
     let Some(rule) = FullRule::find(property) else {
         return new.is_none_or(|new| new == OFF) && old.is_some_and(|old| old != OFF);
     };
+
     let Some(old) = rule.setting(old) else { return false };
     rule.setting(new).is_none_or(|new| match rule.values {
         _ if new.warns && !old.warns => true,
@@ -351,8 +359,8 @@ fn lineage(store: &dyn ReadStore, inner: Option<Namespace>) -> Vec<Namespace> {
     std::iter::successors(inner, parent).collect()
 }
 
-/// Checks properties that a client sets where there are `old` ones. Each of those can be switched
-/// off, because another version of the catalog may have had its rule.
+/// Checks properties that a client sets on an object with the `old` ones. Any old switch may be set
+/// to `off`, even an unknown one: another version of the catalog may have had its rule.
 ///
 /// # Errors
 /// As [`check_properties`].

@@ -2,6 +2,9 @@
 //!
 //! SQL joins the levels of a namespace with dots, and a level may itself contain dots. If a name
 //! means several namespaces, it stands for the one with the most levels.
+//!
+//! For example, `a.b` can mean the namespace `b` inside `a`, or one namespace with the name `a.b`.
+//! The first meaning wins. Statements resolve their names with [`meanings`].
 
 use quorate_guest::ReadStore;
 
@@ -24,7 +27,8 @@ pub fn meanings<'a>(
     (0..1 << dots).filter_map(move |kept| keys::namespace(store, warehouse, &split(name, kept)))
 }
 
-/// Splits a name at its dots, except at those whose bit is set in `kept`.
+/// Splits a name at its dots, except at those whose bit is set in `kept`. The lowest bit stands for
+/// the first dot: `a.b.c` with `kept = 1` gives `a.b` and `c`.
 pub fn split(name: &str, kept: usize) -> Vec<String> {
     let mut levels: Vec<String> = Vec::new();
     for (at, part) in name.split('.').enumerate() {

@@ -1,7 +1,12 @@
-//! The times in the rows of the Iceberg catalog, for `MEND TIMES`.
+//! Corrects the times in the rows of the Iceberg catalog, for `MEND TIMES`.
 //!
-//! Most are those of past events. They become later than the truth, so nothing ends early. A time
-//! before which files may be deleted becomes 0 instead.
+//! If the log's clock was far ahead and is set back, rows have times in the future.
+//! `apply/times.rs` passes the rows to [`mended`]. Each kind of row with a time must be listed
+//! there.
+//!
+//! Most times are those of past events. They are *redated* to the present, which is later than the
+//! truth, so nothing ends early. A time before which files may be deleted is *forgotten* instead:
+//! it becomes 0.
 
 use quorate_guest::Codec;
 
@@ -69,6 +74,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::ENDED_INCARNATIONS => Redating::row::<Ended>,
         tag::SAVED_INCARNATIONS => Redating::row::<Saved>,
         tag::SNAPSHOT_NOTES => Redating::row::<SnapshotNote>,
+        // Undo rows and layers wrap the value of another row.
         tag::UNDO => return mended_undo(undo::split(key)?.0, undo::decoded(value), to),
         tag::LAYERS | tag::BRANCH_LAYERS => {
             let inner = undo::decoded::<Option<Vec<u8>>>(value)?;
@@ -79,6 +85,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
     row(to, value)
 }
 
+/// Mends the time of an undo row, and the earlier value of the key `changed` in it.
 fn mended_undo(changed: &[u8], old: Undo, to: Redating) -> Option<Vec<u8>> {
     let mut new = old.clone();
     new.time_us.redate(to);
@@ -86,6 +93,7 @@ fn mended_undo(changed: &[u8], old: Undo, to: Redating) -> Option<Vec<u8>> {
     (new != old).then(|| new.pack())
 }
 
+// For these records, it is enough to redate the named fields.
 dated! {
     Warehouse: created;
     Namespace: created;
@@ -165,6 +173,7 @@ impl Dated for Branch {
     }
 }
 
+/// The hold keeps its length.
 impl Dated for BackupHold {
     fn redate(&mut self, to: Redating) {
         let before_us = self.time_us;

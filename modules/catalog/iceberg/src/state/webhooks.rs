@@ -1,5 +1,9 @@
-//! Webhooks. Each has a cursor into the numbered rows of `quorate.changes`, so a commit does
-//! nothing for webhooks. A worker moves the cursor after the receiver has accepted the events.
+//! The records and commands of webhooks, which send the catalog's changes to a receiver.
+//!
+//! Each webhook has a cursor into the numbered rows of `quorate.changes`, so a commit does nothing
+//! for webhooks. A worker claims the webhook, reads its [`backlog`], sends the events, and moves
+//! the cursor after the receiver has accepted them. A *gap* tells the receiver that it may have
+//! missed changes. `apply/webhooks.rs` applies the commands.
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
@@ -64,6 +68,7 @@ pub struct WebhookCommand {
 }
 codec!(struct WebhookCommand { name, generation, step });
 
+/// The statements `CREATE`, `DROP`, `CLAIM` and `FINISH WEBHOOK`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WebhookStep {
     Create { subscription: Subscription },

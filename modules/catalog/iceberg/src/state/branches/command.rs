@@ -1,4 +1,6 @@
-//! The commands for branches. Never change or reuse a tag.
+//! The commands for branches, as the log has them. Never change or reuse a tag.
+//!
+//! A *moment* is a point in time, and an *incarnation* is a branch up to its next merge or drop.
 
 use quorate_guest::codec;
 

@@ -1,4 +1,8 @@
-//! The documents of the tables and views that a branch has not written yet.
+//! Derives the metadata of the tables and views that a branch has not written yet.
+//!
+//! Until its first commit on the branch, a table has no metadata file (*document*) there. Each load
+//! derives the *base* instead: the table as it was in the main catalog (the *lake*) when the branch
+//! began, with a location of the branch.
 
 use std::borrow::Cow;
 
@@ -24,8 +28,8 @@ pub fn base<'a>(
     Ok(table_at(&past, then, newest)?.into_base(location(branch, then))?)
 }
 
-/// Returns the JSON of a table or view, given the `document` that its record names. Both differ
-/// only on a branch that has not written the table or view.
+/// Returns the JSON that clients get for a table or view. That is the `document` which its record
+/// names, except on a branch that has not written the table or view.
 pub fn shown<'a>(
     store: &dyn ReadStore,
     (warehouse, object): (&Warehouse, &Object),
@@ -33,6 +37,7 @@ pub fn shown<'a>(
 ) -> Result<Cow<'a, [u8]>, Refusal> {
     let branch = super::of(store, warehouse).filter(|branch| !branch.has_written(object));
     let Some(branch) = branch else { return Ok(document) };
+
     Ok(Cow::Owned(match object.kind {
         Kind::Table => {
             let mut table = base(store, &branch, object, Table::parse(&document)?)?;
@@ -49,6 +54,7 @@ pub fn shown<'a>(
     }))
 }
 
+/// Returns the location of a table or view on a branch, spelled like its metadata file.
 fn location(branch: &Branch, object: &Object) -> String {
     object.metadata.spelling().write(&branch.fork_folder(object))
 }

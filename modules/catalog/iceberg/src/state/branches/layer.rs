@@ -1,5 +1,9 @@
-//! The rows that a branch has changed. [`OnBranch::of`] decides which rows a branch reads and
-//! writes.
+//! Reads and writes the *layer* of a branch: the rows that the branch has changed.
+//!
+//! A command on a branch runs on a draft, which only collects its writes. `apply/branches/run.rs`
+//! then passes these to [`write()`], which takes only the kinds of rows that [`OnBranch::of`] gives
+//! to a branch. So the command cannot change a table of the main catalog (the *lake*). Each
+//! *incarnation* of a branch, from one merge to the next, has its own layer.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +25,8 @@ pub const SIZE: Table<u8, u64> = Table::new(tag::BRANCH_SIZE);
 /// The size at which a layer takes no further command. Each frontend stores it.
 pub const BYTES_MAX: u64 = 128 << 20;
 
-/// Returns the value of a key on a branch, if the incarnation `number` has written or deleted the
-/// key.
+/// Returns `None` if the incarnation `number` has not touched a key, `Some(None)` if it has deleted
+/// the key, and else the value.
 pub(super) fn read(store: &dyn ReadStore, number: u64, key: &[u8]) -> Option<Option<Vec<u8>>> {
     (key.len() <= LAYERED_BYTES_MAX).then(|| LAYERS.get(store, &(number, Tail(key.to_vec()))))?
 }
@@ -45,6 +49,7 @@ pub fn write(
     writes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
 ) -> Result<(), Refusal> {
     count_bytes(store, branch, &writes);
+
     for (key, value) in writes {
         match (OnBranch::of(&key), &value) {
             (OnBranch::Lake | OnBranch::Absent, _) => {}
@@ -54,6 +59,7 @@ pub fn write(
                 let message = "A name is too long for a branch. Choose a shorter one";
                 return Err(Refusal::new(Reason::TooLarge, message));
             }
+            // The lake has no row of this kind to hide, so the deletion needs no mark.
             (OnBranch::Own, None) => LAYERS.delete(store, &(branch.number, Tail(key))),
             (OnBranch::Inherited | OnBranch::Own, _) => {
                 // Each grant of the caller seems to exist, so the command indexes no new one.
@@ -100,11 +106,13 @@ fn count_bytes(
             added += bytes(value);
         }
     }
+
     // The rows that the catalog 0.3.0 has written are not counted.
     let new = (size(store, branch) + added).saturating_sub(freed);
     LAYERS.put(store, &(branch.number, Tail(SIZE.stored_key(&0))), &Some(new.pack()));
 }
 
+/// Returns the key that a grant has in the index by grantee, or `None` if `key` is no grant's.
 fn index_of_grant(key: &[u8]) -> Option<Vec<u8>> {
     let key = Key::decode_key(&mut key.strip_prefix(&[tag::GRANTS])?).ok()?;
     GRANTS_OF.stored(&key, &Grant::default())
@@ -129,6 +137,7 @@ pub fn changed_namespaces<'s>(
     changed(store, branch.number, tag::NAMESPACES, from)
 }
 
+/// Returns the ids in the keys of a layer that begin with `tag`, from the id `from` on.
 fn changed(store: &dyn ReadStore, number: u64, tag: u8, from: u64) -> impl Iterator<Item = u64> {
     let first = (number, Tail([&[tag][..], &from.to_be_bytes()].concat()));
     let rows = LAYERS.scan_from(store, &first, &LAYERS.prefix(&(number, tag)));

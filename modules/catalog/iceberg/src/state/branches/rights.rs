@@ -1,7 +1,10 @@
-//! The privileges of a caller on a branch, which follow from those in the lake today.
+//! The privileges of a caller on a branch. They follow from the caller's privileges in the main
+//! catalog (the *lake*) today, not from those at the beginning of the branch.
 //!
-//! The store answers each question for a grant of the caller with [final](Privileges::FINAL)
-//! privileges. So grants on the database that a table has on the branch do not open the table.
+//! The usual checks read grants from the store, so [`Branched`] makes up a grant for each such
+//! read. A caller who may write on the branch gets all privileges on each table that the caller may
+//! read. These grants are [final](Privileges::FINAL): grants on the database that a table has on
+//! the branch do not open the table.
 
 use quorate_guest::{Context, Indexing, Key};
 use quorate_sql::ObjectPrivilege::{
@@ -49,7 +52,7 @@ impl<'a> Branched<'a> {
         self.branch.check_unfrozen(self.past.present, now_us)
     }
 
-    /// Returns the value of a key that names a grant to the caller in this catalog.
+    /// Makes up the grant for a key, if the key names a grant to the caller in this catalog.
     pub(super) fn grant(&self, key: &[u8]) -> Option<Grant> {
         let (on, grantee): (Securable, u64) =
             Key::decode_key(&mut key.strip_prefix(&[tag::GRANTS])?).ok()?;
@@ -67,16 +70,20 @@ impl<'a> Branched<'a> {
         own.is_none_or(|(caller, (on, _))| !self.privileges(caller, on).is_empty())
     }
 
+    /// Returns the privileges that the caller has on an object of the branch.
     fn privileges(&self, Caller { lake, may_write }: &Caller<'_>, on: Securable) -> Privileges {
         let today = self.today(on);
         let mut held = lake.held(today.unwrap_or(on));
+
         // A merge gives a new table the grants of its name, so only a reader chooses that name.
         if today.is_none() && on.object != ALL && !held.has(Select) {
             held = held.without([Alter, Drop].into_iter().collect());
         }
+
         if !may_write {
             return held.iter().filter(|one| [Select, Usage].contains(one)).collect();
         }
+
         let gained = match on.object_type {
             ObjectType::Catalog => CreateDatabase.into(),
             ObjectType::Database if lake.sees(on) => {
@@ -85,6 +92,8 @@ impl<'a> Branched<'a> {
             _ if held.has(Select) => on.object_type.privileges(),
             _ => Privileges::default(),
         };
+
+        // The layer's own grants count only for an object that the lake does not know.
         let mut key = vec![tag::GRANTS];
         (on, lake.context.caller.id).encode_key(&mut key);
         let as_creator = self.own(&key).flatten().filter(|_| today.is_none());

@@ -1,4 +1,11 @@
-//! The state as a branch has it: a catalog of its own, with the ids of the lake.
+//! The state as a branch has it: a catalog of its own, with the ids of the main catalog (the
+//! *lake*).
+//!
+//! A request for `lake@dev` runs the ordinary code on the store [`Branched`]. A read first asks the
+//! *layer*, which has the rows that the branch has changed. Otherwise the row is *inherited*: it
+//! comes from the lake at the *moment* (point in time) at which the branch began, and is adapted so
+//! that no engine writes or deletes in the lake's folders. [`OnBranch`] says for each kind of row
+//! where it comes from.
 
 use quorate_guest::{Codec, Context, Page, ReadStore};
 
@@ -39,9 +46,12 @@ impl<'a> Branched<'a> {
         let mut warehouse = branch.lake(store);
         warehouse.name = format!("{}@{}", warehouse.name, branch.name);
         warehouse.location = branch.new_folder();
+
+        // New tables must not write into the lake's paths, and engines must delete no files.
         let properties = &mut warehouse.properties;
         properties.retain(|key, _| for_tables(key).is_none_or(|name| !PATHS.contains(&name)));
         properties.insert(format!("{TABLE_OVERRIDE}{GC}"), "false".to_owned());
+
         let past = Past::new(store, branch.warehouse, branch.at.lsn);
         Self { past, branch: branch.clone(), warehouse, caller: None }
     }
@@ -77,12 +87,14 @@ impl<'a> Branched<'a> {
             tag::LAKE_OBJECTS => Some(self.unwritten(decoded(&value), &decoded(&value)).pack()),
             tag::DEFINITIONS => {
                 let mut definition: Definition = decoded(&value);
+                // Only a view has dialects.
                 match definition.dialects.is_empty() {
                     true => fence(&mut definition.properties),
                     false => _ = definition.properties.remove(METADATA_PATH),
                 }
                 Some(definition.pack())
             }
+            // The lake's later snapshots do not exist on the branch.
             tag::HISTORY => is_early(decoded(&value)).then_some(value),
             tag::SNAPSHOTS => {
                 let commit = HISTORY.get(self.past.present, &(id_in(key), decoded(&value)))?;
@@ -126,6 +138,7 @@ impl<'a> Branched<'a> {
         Some(Recent { requests, ..Recent::default() }.pack())
     }
 
+    /// Returns whether a key in the index of catalog names is one of the names of this branch.
     fn is_own_name(&self, key: &[u8]) -> bool {
         let own = &self.warehouse.name;
         let forms = |own: String| [super::prefix(&own), own.replace('.', ","), own];
@@ -139,6 +152,7 @@ impl ReadStore for Branched<'_> {
         if let Some(grant) = self.grant(key) {
             return Some(grant.pack());
         }
+
         match (*key.first()?, OnBranch::of(key)) {
             (tag::CURRENT_BRANCH, _) => Some(self.branch.pack()),
             (tag::WAREHOUSE_NAMES, _) => self.is_own_name(key).then(|| self.warehouse.id.pack()),
@@ -165,6 +179,7 @@ impl ReadStore for Branched<'_> {
             OnBranch::Own => Page::default(),
             _ => mapped(self.past.scan(low, high, reverse, rows), |k, v| self.inherited(k, v)),
         };
+
         match source {
             OnBranch::Absent => Page::default(),
             OnBranch::Lake | OnBranch::Common => stored(low, high, reverse, max_rows),
@@ -179,6 +194,7 @@ impl ReadStore for Branched<'_> {
     host_of!(past.present);
 }
 
+/// Changes the values of a page, and leaves out the rows for which `map` returns `None`.
 fn mapped(page: Page, map: impl Fn(&[u8], Vec<u8>) -> Option<Vec<u8>>) -> Page {
     let pairs = page.pairs.into_iter();
     let pairs = pairs.filter_map(|(key, value)| map(&key, value).map(|value| (key, value)));

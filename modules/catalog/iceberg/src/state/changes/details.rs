@@ -1,4 +1,8 @@
 //! Finds the details of a change that only a comparison with the state shows.
+//!
+//! Each applied change becomes an event of `quorate.changes`. [`Details`] has the members that the
+//! command does not state, such as `added-columns` or `moved-refs`. A *ref* is an Iceberg branch or
+//! tag of one table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +46,7 @@ impl Details {
         let counts = rows::of_commit(store, old.map(|(object, _)| object), summary);
         let mut details = Self { counts, ..Self::default() };
         let Some((object, definition)) = old else { return details };
+
         let (history, snapshots) = object.history;
         if summary.operation == "rollback" {
             details.previous = object.current;
@@ -50,17 +55,21 @@ impl Details {
                 deleted.total_rows(&find(store, history, id)?.snapshot)
             });
         }
+
         for id in summary.carried::<RetainedSnapshots>().unwrap_or_default().ids {
             details.add("held-snapshots", &id.to_string());
         }
+
         // To compare a long list would take too much of the fuel.
         if let Some(new) = summary.columns.as_ref().filter(|new| !columns::is_long(new))
             && matches!(definition.extent, Extent::Whole | Extent::Unknown)
         {
             details.compare_columns(&definition.columns, new, &summary.renamed);
         }
+
         if let Some(new) = summary.summary_extension().refs.filter(|new| !new.is_too_long) {
             let old = TABLE_REFS.get(store, &history).map(|found| found.list);
+            // A table without snapshots has no refs. Otherwise a missing row leaves them unknown.
             let old = old.or((snapshots == 0).then(RefList::default));
             if let Some(old) = old.filter(|old| !old.is_too_long) {
                 details.compare_refs(old, new);
@@ -95,6 +104,7 @@ impl Details {
         old.keys().for_each(|name| self.add("dropped-refs", name));
     }
 
+    /// Adds a name to a member's list, unless the list is full.
     fn add(&mut self, member: &'static str, name: &str) {
         let names = self.names.entry(member).or_default();
         if names.len() < NAMES_MAX {

@@ -1,5 +1,9 @@
-//! Stores the [`SummaryExtension`] of each commit beside the history. A plain append writes no
-//! row.
+//! Stores what SQL and rules need to know about snapshots besides their summaries.
+//!
+//! A *history* is the list of a table's snapshots in the state. Each applied commit passes its
+//! [`SummaryExtension`] to [`record`], which stores the table's branches and tags, and a *note* for
+//! each snapshot that is more than a plain append to `main`: one with deletes, a staged one, or a
+//! compaction. A merge uses the notes to learn that two snapshots have the same rows.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -77,7 +81,7 @@ pub fn have_same_rows(store: &dyn ReadStore, history: u64, a: Option<i64>, b: Op
     a == b || origin(a) == origin(b)
 }
 
-/// Returns the parent of a compaction.
+/// Returns the parent of a compaction, and `None` for any other snapshot.
 fn compacted(snapshot: &SnapshotSummary) -> Option<i64> {
     snapshot.parent_id.filter(|parent| *parent >= 0 && snapshot.operation == "replace")
 }
@@ -96,12 +100,16 @@ pub fn proven_origin(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
 pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, counts: &NewCounts) {
     let (SummaryExtension { mut times, refs, .. }, (history, end)) =
         (summary.summary_extension(), table.history);
+
+    // A command describes only its last `DESCRIBED_MAX` snapshots. If it adds more, an earlier
+    // snapshot without a note is no longer known to be plain.
     if let Some(list) = refs {
         let added = summary.added.len();
         let old = TABLE_REFS.get(store, &history).filter(|_| added <= DESCRIBED_MAX);
         let noted_from = old.map_or(end - added.min(DESCRIBED_MAX) as u64, |old| old.noted_from);
         TABLE_REFS.put(store, &history, &Branches { list, noted_from });
     }
+
     let stamped = |times: Option<Vec<i64>>| {
         times.into_iter().flatten().map(|time_ms| (table.changed.lsn, time_ms))
     };
@@ -123,7 +131,8 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
             NOTES.put(store, &(history, id), &note);
         }
     }
-    // The other snapshots were in the history before.
+
+    // The remaining counts and times are about snapshots that were in the history before.
     times.keys().for_each(|id| _ = counts.entry(*id).or_default());
     for (id, deleted) in counts {
         if SNAPSHOTS.contains(store, &(history, id)) {

@@ -5,6 +5,10 @@
 //! snapshot continues the count of its parent. Only the files can tell how many rows an equality
 //! delete removes, or whether two files delete the same row. So a count is an estimate while the
 //! snapshot has any delete file.
+//!
+//! For example, a snapshot with 100 rows in its data files and 10 position deletes has 10 *hidden*
+//! rows, and readers get 90. [`of_commit`] counts while a commit is applied, and
+//! [`notes`](super::notes) stores the result. *Stated* numbers are those that the writer has given.
 
 use std::collections::BTreeMap;
 
@@ -38,15 +42,16 @@ impl Default for Deleted {
 }
 
 impl Deleted {
-    /// Gives the counts of a child the totals that its writer has left out, and takes replaced
-    /// deletion vectors out of these. Returns the excess of the child.
+    /// Completes the `stated` counts of a child of this snapshot: adds the totals that its writer
+    /// has left out, and takes replaced deletion vectors out of them. Returns the child's `excess`.
     fn complete(&self, stated: &mut Deletes) -> u64 {
         let Deletes { added_positions: added, removed_positions: removed, .. } = *stated;
         let plus = |total: Option<u64>, more| total.unwrap_or(0).saturating_add(more);
         stated.equalities.get_or_insert(plus(self.stated.equalities, stated.added_equalities));
         let continued = plus(self.stated.positions, added).saturating_sub(removed);
         let total = stated.positions.unwrap_or(continued);
-        // A list does not tell the two kinds of deletes apart.
+
+        // The number from the manifest list is better, but mixes position and equality deletes.
         let is_usable = |rows: &u64| stated.equalities == Some(0) && (added..=total).contains(rows);
         let positions = match stated.listed.filter(is_usable) {
             Some(listed) => {
@@ -57,6 +62,7 @@ impl Deleted {
             None if total.checked_sub(self.excess) == Some(continued) => continued,
             None => total,
         };
+
         stated.positions = Some(positions);
         total - positions
     }
@@ -70,11 +76,14 @@ impl Deleted {
             [snapshot.added_records, snapshot.deleted_records].map(|rows| rows.unwrap_or(0));
         let records = snapshot.total_records.unwrap_or(u64::MAX);
         let kept = records.saturating_sub(written);
-        // More deletes than rows must be dangling.
+
+        // Without the parent's count, guess it from the totals. More deletes than rows must dangle.
         let guessed = Some(positions.saturating_add(removed).saturating_sub(added));
         let guessed = guessed.filter(|rows| *rows <= kept.saturating_add(dropped)).unwrap_or(0);
         let hidden_before = parent.map_or(guessed, |parent| parent.hidden);
+
         let hidden = if snapshot.operation == "replace" {
+            // A compaction keeps the visible rows, so the rows that it drops were hidden ones.
             hidden_before.saturating_add(written).saturating_sub(dropped)
         } else if dropped == 0 {
             // A deletion vector repeats the one that it replaces. Other removed deletes dangled.
@@ -110,6 +119,7 @@ pub fn of_commit(store: &dyn ReadStore, table: Option<&Object>, summary: &Summar
     let added = summary.added.iter().rev().take(DESCRIBED_MAX);
     let added: BTreeMap<_, _> = added.map(|one| (one.id, one)).collect();
     let noted = |id: i64| Some(NOTES.get(store, &(table?.history.0, id))?.deleted);
+
     let mut counts = NewCounts::new();
     for (id, stated) in summary.summary_extension().deletes {
         let after_parent = |snapshot: &SnapshotSummary| {
@@ -150,8 +160,11 @@ impl TableTotals {
         let number = SNAPSHOTS.get(store, &(table.history.0, id))?;
         let snapshot = HISTORY.get(store, &(table.history.0, number))?.snapshot;
         let deleted = NOTES.get(store, &(table.history.0, id)).map(|note| note.deleted);
+
+        // Without a note, the count is exact only if the snapshot is known to have no deletes.
         let is_plain = || match noted_from(store, table) {
             _ if table.format == 1 => true,
+            // Only earlier releases have written this history, and they made no notes.
             u64::MAX => {
                 RECENT.get(store, &table.id).and_then(|it| it.size?.delete_files) == Some(0)
             }

@@ -1,8 +1,12 @@
-//! The earlier documents of a table that backups and moments read.
+//! Finds the earlier metadata files (*documents*) of a table that backups and points in time
+//! (*moments*) still read.
 //!
-//! They stay in the metadata log, because `write.metadata.delete-after-commit.enabled` and the
-//! removal of orphans by engines delete what has left it. A registered document brings its log
-//! along, and so names documents that the catalog knows under another id or history.
+//! Code in `prepare` that writes a new document asks [`pinned`], and leaves these files in the
+//! metadata log. Otherwise `write.metadata.delete-after-commit.enabled` or an engine's removal of
+//! orphans would delete them.
+//!
+//! A table that is dropped and registered again gets a new id, but its metadata log still names the
+//! documents of its *former* id. [`Former`] remembers those ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,17 +23,18 @@ use crate::state::owners::{self, Part};
 /// The number of former ids of a table, one for each possible backup. The oldest are forgotten.
 const IDS_MAX: usize = 2000;
 
-/// The facts that the drops of a table leave when it comes back.
+/// The part of a table's ledger that remembers the table from before it was dropped and came back.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Former {
-    /// The ids under which moments and backups have it.
+    /// The former ids, under which moments and backups know the table.
     ids: BTreeSet<u64>,
-    /// Its documents in the recycle bin, by the LSNs of the first and last backup of that time.
+    /// The documents that the table had while it was in the recycle bin. The key has the LSNs of
+    /// the first and the last backup that were made meanwhile.
     binned: BTreeMap<(u64, u64), String>,
 }
 codec!(struct Former { ids, binned });
 
-/// Returns the LSNs of the held backups from one on.
+/// Returns the LSNs of the held backups, from the LSN `from` on.
 fn backups(store: &dyn ReadStore, from: u64) -> impl Iterator<Item = u64> {
     BACKUPS.scan_from(store, &from, &[tag::BACKUPS]).map(|(lsn, _)| lsn)
 }
@@ -45,7 +50,8 @@ pub(crate) fn has_backup(store: &dyn ReadStore, (first, last): (u64, u64)) -> bo
 }
 
 impl Former {
-    /// Takes in that a dropped table comes back as the table `id`. Forgets what nothing needs.
+    /// Records that a dropped table comes back as the table `id`, and forgets the entries that no
+    /// backup or moment needs any more.
     pub(super) fn add(
         &mut self,
         store: &dyn ReadStore,
@@ -55,12 +61,16 @@ impl Former {
     ) {
         let Dropped { object, at, .. } = dropped;
         let Self { ids, mut binned } = LEDGERS.get(store, &object.id).unwrap_or_default().former;
+
+        // The backups since the drop have the table in the recycle bin, with this document.
         if let Some(during) = backups(store, at.lsn).next().zip(last_backup(store)) {
             binned.insert(during, object.metadata.location.clone());
         }
+
         let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
         self.binned.extend(binned.into_iter().filter(|((first, _), _)| *first >= erased));
         self.binned.retain(|lsns, _| has_backup(store, *lsns));
+
         self.ids.extend(ids.into_iter().chain([object.id]));
         self.ids.retain(|one| *one != id && HELD.scan_prefix(store, one).next().is_some());
         self.ids = self.ids.iter().rev().take(IDS_MAX).copied().collect();
@@ -78,12 +88,14 @@ pub(super) fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Ve
     if lsns.is_empty() {
         return Vec::new();
     }
+
     let Former { ids, mut binned } = LEDGERS.get(store, &id).unwrap_or_default().former;
     // A backup does not delay the purge of a table that it has in the recycle bin.
     binned.retain(|&(first, last), _| {
         let erased = ERASED.get(store, &(warehouse.id, id)).unwrap_or(0);
         has_backup(store, (first.max(erased), last)) && DEFINITIONS.contains(store, &id)
     });
+
     let records = |id| records_at(store, warehouse.id, id, lsns.iter().copied());
     let records = ids.into_iter().chain([id]).flat_map(records);
     records.map(|it| it.metadata.location).chain(binned.into_values()).collect()
@@ -95,6 +107,7 @@ pub fn pinned(store: &dyn ReadStore, warehouse: &Warehouse, table: &Object) -> V
     if !JOURNALS.contains(store, &warehouse.id) {
         return documents;
     }
+
     // A dropped table shares its folder with one that was created in its place.
     let owners = owners::at(store, Part::Locations, &table.location).chain([table.id]);
     for id in BTreeSet::from_iter(owners) {

@@ -1,4 +1,7 @@
-//! The incarnations of branches, as a clean must know them.
+//! Tells a *clean* (the task that deletes unused files) which files of branches must stay.
+//!
+//! An *incarnation* is a branch from its creation or last merge up to its next merge or its drop.
+//! Each incarnation writes into folders of its own, and passes through these states:
 //!
 //! ```text
 //! open ──merge, drop──> saved, while a backup has it ──> ended ──a clean, 90 days──> forgotten
@@ -21,15 +24,17 @@ use crate::state::model::Warehouse;
 pub use crate::state::records::holds::Incarnation;
 pub use crate::state::records::holds::{ENDED, Ended, Garbage, SAVED, Saved};
 
-/// The beginning of the name under which the moment of a saved incarnation is among those of tags.
+/// The moment of a saved incarnation is listed among the tags, under a name that begins so.
 const MOMENT: &str = "@branch-";
-/// The number of ended incarnations, and that of saved ones, in the holds of a warehouse.
+/// The limit of ended incarnations in the holds of a warehouse, and also that of saved ones.
 const LISTED_MAX: usize = 2000;
 
 impl Incarnation {
     /// Returns the present incarnation of a branch.
     pub fn of(store: &dyn ReadStore, warehouse: &Warehouse, branch: &Branch) -> Self {
         let age_us = Settings::of_catalog(warehouse).file_age_us().max(branch.file_age_us);
+
+        // Only a commit can name files of earlier incarnations, so an unchanged branch keeps none.
         let earlier_us = match branches::changed_objects(store, branch, 0).next() {
             Some(_) => branch.began.time_us.saturating_sub(age_us),
             None => u64::MAX,
@@ -61,9 +66,11 @@ pub(super) fn holds(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Hold> {
     let mut saved = SAVED.scan_prefix(store, &warehouse.id);
     let kept = open.chain(saved.by_ref().take(LISTED_MAX).map(|(_, saved)| saved.incarnation));
     let mut holds: Vec<_> = kept.map(Hold::Incarnation).collect();
+
     let mut ended = ENDED.scan_prefix(store, &warehouse.id);
     let listed = ended.by_ref().take(LISTED_MAX);
     holds.extend(listed.map(|((_, number), ended)| Hold::Ended { number, ended }));
+
     let (saved, ended) = (saved.next().map(|(key, _)| key.1), ended.next().map(|(key, _)| key.1));
     // A saved incarnation that is left out may name any earlier file.
     let earlier_us = if saved.is_some() { 0 } else { u64::MAX };

@@ -1,4 +1,18 @@
-//! The facts that the commits to a table leave for its holds. All times are those of the log.
+//! The *ledger* of a table: the facts that its commits leave for later decisions on deletion.
+//!
+//! `apply` calls [`Ledger::record`] for each commit. Expiries and the [list of holds](super::list)
+//! read the ledger. All times are those of the log. A ledger answers three questions:
+//!
+//! **When was a snapshot last used?** A snapshot is in use while it is a *head*, the newest
+//! snapshot of a branch or tag. If it was written in May and replaced in June, its age counts from
+//! June. To *stamp* a snapshot is to store that time in [`USED`].
+//!
+//! **Which streaming writers are active?** Such a writer may commit files long after it has written
+//! them. Until then the files look like orphans.
+//!
+//! **Where may two clusters have parted?** After a take-over of the warehouse, its earlier owner
+//! may have continued the table too. A *fork* here is that place in the table's history, and has
+//! nothing to do with branches.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,11 +32,12 @@ use crate::state::moments::{NO_JOURNAL, REFS_TOLD_MAX};
 /// The ledgers of tables and views. One that has had no commit since an earlier release has none.
 pub const LEDGERS: Table<u64, Ledger> = Table::new(tag::LEDGERS);
 
-/// The number of snapshots whose times a commit reads or writes. More count as used just now.
+/// The number of stamps that a commit reads or writes. With more, all snapshots count as just used.
 const STAMPS_MAX: usize = 256;
 /// The number of streaming writers of a table. Beyond it, the two oldest become one.
 const WRITERS_MAX: usize = 32;
-/// The number of merges behind which the last writer is sought. Beyond it, each may be the last.
+/// The number of compactions that the search for the last writer passes. Beyond it, each writer
+/// counts as the last.
 const MERGES_MAX: usize = 64;
 /// The number of registrations of a table that are remembered after one take-over.
 const REGISTERED_MAX: usize = 16;
@@ -30,9 +45,10 @@ const REGISTERED_MAX: usize = 16;
 /// The facts about one table or view.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Ledger {
-    /// A time up to which any snapshot may have been a head.
+    /// All snapshots count as used up to this time. It stands in for stamps that are missing.
     since_us: u64,
-    /// The heads of branches and tags before their last change, and the time of that.
+    /// The sorted ids of the heads before the last change of branches and tags, and the time of
+    /// that change.
     refs: (Vec<i64>, u64),
     /// The streaming writers, in the order of their last commits.
     pub writers: Vec<StreamingWriter>,
@@ -64,7 +80,7 @@ codec!(struct StreamingWriter { name, snapshot, last_us, pending_us, resumed_us 
 pub struct TakeOverBase {
     /// The time of the take-over.
     pub time_us: u64,
-    /// That document.
+    /// The location of the shared document.
     pub base: String,
     /// The document with which this cluster has continued it.
     pub first: Option<String>,
@@ -94,14 +110,15 @@ impl Ledger {
         LEDGERS.get(store, &object.id).unwrap_or_else(unknown)
     }
 
-    /// Reads the ledger with a fork for each take-over, also if no commit has followed that.
+    /// Reads the ledger, with a fork for each take-over, even if the table has had no commit since.
     pub fn with_forks(store: &dyn ReadStore, warehouse: u64, object: &Object) -> Self {
         let mut ledger = Self::of(store, object);
         ledger.follow_take_overs(store, warehouse, object);
         ledger
     }
 
-    /// Begins and ends forks. `object` is the record after the last commit that the ledger knows.
+    /// Adds a fork for each new take-over, and removes the forks of ended take-overs. `object` is
+    /// the table's record after the last commit that the ledger knows.
     fn follow_take_overs(&mut self, store: &dyn ReadStore, warehouse: u64, object: &Object) {
         let take_overs = WAREHOUSE_HOLDS.get(store, &warehouse).unwrap_or_default().take_overs;
         self.forks.retain(|lsn, _| take_overs.iter().any(|one| one.lsn == *lsn));
@@ -122,25 +139,30 @@ impl Ledger {
         move |id| self.used_us(id, rows.get(&id).copied())
     }
 
+    /// Returns the last use of a snapshot: the latest of `since_us`, its stamp, and the time in
+    /// `refs`.
     fn used_us(&self, id: i64, stored_us: Option<u64>) -> u64 {
         let by_refs = self.refs.0.binary_search(&id).ok().map(|_| self.refs.1);
         self.since_us.max(stored_us.max(by_refs).unwrap_or(0))
     }
 
-    /// Returns the last use of any of the snapshots that a commit removes.
+    /// Returns the last use of any of the snapshots that a commit removes, or `None` if the commit
+    /// removes none.
     pub fn last_use_us(
         &self,
         store: &dyn ReadStore,
         commit_change: &CommitChange<'_>,
     ) -> Option<u64> {
         let (new, removed) = (commit_change.new, &commit_change.summary.removed);
+
+        // A new history replaces all snapshots, also the current one.
         if commit_change.old?.history.0 != new.history.0 || removed.len() > STAMPS_MAX {
             return Some(new.changed.time_us);
         }
         removed.iter().map(|id| self.used_us(*id, USED.get(store, &(new.history.0, *id)))).max()
     }
 
-    /// Takes in a commit, and returns the ledger after it.
+    /// Updates the stored ledger with a commit, and returns the new ledger.
     pub fn record(
         store: &mut dyn WriteStore,
         settings: &Settings<'_>,
@@ -149,13 +171,17 @@ impl Ledger {
         let stored = LEDGERS.get(store, &at.new.id);
         let mut ledger =
             stored.clone().unwrap_or_else(|| Self::of(store, at.old.unwrap_or(at.new)));
+
         match at.old.filter(|old| old.history.0 == at.new.history.0) {
             Some(old) => ledger.leave_heads(store, old, at),
+            // The table is new or has another history, so no earlier use of its snapshots is known.
             None => ledger.since_us = at.new.changed.time_us,
         }
+
         ledger.follow_writers(store, settings, at);
         ledger.follow_take_overs(store, settings.warehouse.id, at.old.unwrap_or(at.new));
         ledger.continue_forks(at);
+
         assert!(ledger.refs.0.is_sorted(), "a head that the search misses would expire early");
         if stored.as_ref() != Some(&ledger) {
             LEDGERS.put(store, &at.new.id, &ledger);
@@ -163,44 +189,56 @@ impl Ledger {
         ledger
     }
 
+    /// Stamps the snapshots that are no longer heads after a commit.
     fn leave_heads(&mut self, store: &mut dyn WriteStore, old: &Object, at: &CommitChange<'_>) {
         let Object { current, history: (history, count), changed, .. } = *at.new;
-        // The current one of a view is a version.
+        // Without snapshots there is nothing to stamp. The `current` of a view is a version.
         if count == 0 {
             return;
         }
+
         let earlier = at.summary.effects.as_ref().and_then(|effects| effects.earlier.as_ref());
         if let Some(earlier) = earlier
             && let Some(refs) = &earlier.refs
         {
-            // Only the next change tells which of these heads were left.
+            // `refs` are the heads before this commit. Comparing them with the heads before the
+            // previous change shows which snapshots that change has left.
             let heads: BTreeSet<_> = snapshots_of(refs).collect();
             let (mut left, left_us) = std::mem::take(&mut self.refs);
             left.retain(|id| !heads.contains(id) && SNAPSHOTS.contains(store, &(history, *id)));
             self.stamp(store, history, &left, left_us);
             self.refs = (heads.into_iter().collect(), changed.time_us);
+
+            // The command may have cut the list, so any snapshot may have been a head until now.
             if earlier.allowed_by == Some(NO_JOURNAL) && refs.len() >= REFS_TOLD_MAX {
                 self.since_us = changed.time_us;
             }
         }
+
+        // The old head of `main` and the new snapshots were in use until now, except for the new
+        // head.
         let ids = at.summary.added.iter().map(|one| one.id).chain(old.current);
         let left: Vec<_> = ids.filter(|id| Some(*id) != current).collect();
         self.stamp(store, history, &left, changed.time_us);
     }
 
-    /// Records that snapshots were in use until a time. A row ends with that of its snapshot.
+    /// Records that snapshots were in use until `time_us`. A stamp is removed with the row of its
+    /// snapshot, so a snapshot without a row gets none. Raising `since_us` instead only keeps files
+    /// longer.
     fn stamp(&mut self, store: &mut dyn WriteStore, history: u64, ids: &[i64], time_us: u64) {
         let keys = ids.iter().map(|id| (history, *id));
         if ids.len() > STAMPS_MAX || !keys.clone().all(|key| SNAPSHOTS.contains(store, &key)) {
             self.since_us = self.since_us.max(time_us);
             return;
         }
+
         for key in keys {
             let time_us = time_us.max(USED.get(store, &key).unwrap_or(0));
             USED.put(store, &key, &time_us);
         }
     }
 
+    /// Updates the streaming writers that have made this commit, and forgets those that have ended.
     fn follow_writers(
         &mut self,
         store: &dyn ReadStore,
@@ -212,33 +250,44 @@ impl Ledger {
             let Some(added) = at.summary.added.iter().find(|one| one.id == snapshot) else {
                 continue;
             };
+
             // A registered snapshot was committed elsewhere, at a time that only its writer tells.
             let made_us = u64::try_from(added.timestamp_ms).unwrap_or(0).saturating_mul(1000);
             let age_us = settings.file_age_us();
             let (mut pending_us, mut resumed_us) = (now_us.min(made_us).saturating_sub(age_us), 0);
+
             if let Some(place) = self.writers.iter().position(|one| one.name == name) {
                 let known = self.writers.remove(place);
                 let has_paused = known.last_us < pending_us;
                 resumed_us = if has_paused { now_us } else { known.resumed_us };
+                // Shortly after a pause, the writer may still have files from before the pause to
+                // commit.
                 if resumed_us > pending_us {
                     let before_pause = known.last_us.saturating_sub(age_us);
                     pending_us =
                         pending_us.min(if has_paused { before_pause } else { known.pending_us });
                 }
             }
+
             let last_us = now_us;
             self.writers.push(StreamingWriter { name, snapshot, last_us, pending_us, resumed_us });
+
+            // The next writer answers for the forgotten one, so that its waiting files stay.
             if self.writers.len() > WRITERS_MAX {
                 let oldest = self.writers.remove(0);
                 self.writers[0].pending_us = self.writers[0].pending_us.min(oldest.pending_us);
             }
         }
+
+        // The last writer of a table stays however long it pauses.
         self.writers.retain(|one| {
             let end_us = one.pause_end_us(settings);
             now_us <= end_us || clock::age_us(store, now_us) <= end_us || one.is_last(store, at.new)
         });
     }
 
+    /// Notes in each fork the first document that this cluster writes, and the registered
+    /// documents.
     fn continue_forks(&mut self, at: &CommitChange<'_>) {
         let (old, new) = (&at.old.unwrap_or(at.new).metadata.location, &at.new.metadata.location);
         for fork in self.forks.values_mut() {
@@ -246,6 +295,7 @@ impl Ledger {
                 fork.first.get_or_insert_with(|| new.clone());
             } else if at.is_registered && fork.registered.len() < REGISTERED_MAX {
                 fork.registered.push(new.clone());
+                // No table names the replaced document any more, so its commits need a hold.
                 let has_commits = *old != fork.base && !fork.registered.contains(old);
                 fork.displaced.extend(has_commits.then(|| old.clone()));
             }
@@ -266,7 +316,8 @@ impl Dated for Ledger {
 }
 
 impl StreamingWriter {
-    /// Returns the time at which it counts as ended, unless it [is the last](Self::is_last).
+    /// Returns the time at which the writer counts as ended, unless it [is the
+    /// last](Self::is_last).
     pub fn pause_end_us(&self, settings: &Settings<'_>) -> u64 {
         self.last_us.saturating_add(settings.pause_us())
     }

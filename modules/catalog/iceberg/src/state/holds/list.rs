@@ -1,4 +1,9 @@
-//! The list of holds.
+//! Lists the [holds](super) of a warehouse, table or view: all reasons to keep its files.
+//!
+//! This file only reads. It combines tags, backups, branches, ledgers and retired documents into
+//! values of [`Hold`]. `front/holds` shows them to people and to the workers that delete files, so
+//! a reason that is missing here protects nothing from a worker. A commit asks [`Hold::keeps`]
+//! whether an old metadata file must stay.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +36,7 @@ pub enum Hold {
     Incarnation(Incarnation),
     /// Files of branches have become garbage.
     Ended { number: u64, ended: Ended },
-    /// The list lacks incarnations from a number on. Their files stay, as those of an
+    /// The list has no room for the incarnations from `number` on. Their files stay, as those of an
     /// [`Incarnation`] do.
     LaterIncarnations { number: u64, earlier_us: u64 },
     /// The retention keeps all moments from a time on.
@@ -40,7 +45,7 @@ pub enum Hold {
     Backup { lsn: u64, time_us: u64, until_us: Option<u64> },
     /// The earlier owner of the warehouse may have made commits up to a time.
     TakeOver { time_us: u64 },
-    /// Streaming writers that have not committed yet may go on if they wrote after this time.
+    /// The files from this time on may be those of a streaming writer that has not committed yet.
     Pause { since_us: u64 },
     /// A backup or a take-over needs this document with all its files.
     Document(String),
@@ -76,6 +81,8 @@ pub fn of(store: &dyn ReadStore, now_us: u64, id: u64) -> Option<Holding> {
         let holds = of_warehouse(store, now_us, &warehouse);
         return Some(Holding { warehouse, object: None, holds });
     }
+
+    // The object is live, or in the recycle bin, or known only to earlier moments.
     let (warehouse, levels, object) = match (OBJECTS.get(store, &id), removal::dropped(store, id)) {
         (Some(live), _) => {
             let levels = live_namespace(store, live.namespace).map_or(Vec::new(), |at| at.levels);
@@ -87,6 +94,7 @@ pub fn of(store: &dyn ReadStore, now_us: u64, id: u64) -> Option<Holding> {
             .next()
             .map(|(_, it)| (it.warehouse, it.levels, it.object))?,
     };
+
     let warehouse = WAREHOUSES.get(store, &warehouse)?;
     let holds = of_object(store, now_us, &warehouse, &object);
     Some(Holding { warehouse, object: Some((levels, object)), holds })
@@ -97,8 +105,11 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
     let mut holds = vec![pause(now_us, &Settings::of_catalog(warehouse))];
     let take_overs = WAREHOUSE_HOLDS.get(store, &warehouse.id).unwrap_or_default().take_overs;
     holds.extend(take_overs.iter().map(|at| Hold::TakeOver { time_us: at.time_us }));
+
     let journal = JOURNALS.get(store, &warehouse.id).filter(|journal| journal.retention_us > 0);
     holds.extend(journal.map(|journal| Hold::Retention { since_us: journal.earliest_us(now_us) }));
+
+    // Backups and branches keep their moments in the same index as tags do.
     let open = branches::all(store, warehouse.id).map(|it| (it.name.clone(), it.expires_us()));
     let open = BTreeMap::from_iter(open);
     for ((id, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &warehouse.id) {
@@ -114,6 +125,7 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
             _ => Hold::Tag { name, time_us },
         });
     }
+
     holds.extend(incarnations::holds(store, warehouse));
     holds
 }
@@ -132,7 +144,9 @@ pub fn of_object(
     let (id, ledger, last) =
         (object.id, Ledger::with_forks(store, warehouse.id, object), &object.metadata.location);
     let mut holds: Vec<_> = saved(store, warehouse, id).into_iter().map(Hold::Document).collect();
+    // An object that has lost its folders is held only by backups.
     let Some(owner) = OWNERS.get(store, &id) else { return holds };
+
     let now_us = clock::age_us(store, now_us);
     let namespace = live_namespace(store, object.namespace);
     let around = match &namespace {
@@ -141,10 +155,11 @@ pub fn of_object(
     };
     let (settings, is_purged) = (around.table(store, id), !DEFINITIONS.contains(store, &id));
 
+    // Each take-over holds the documents from which the commits of the earlier owner are found.
     for (taken, fork) in ledger.forks {
         holds.extend(fork.displaced.into_iter().map(Hold::Displaced));
         match removal::dropped(store, id).map(|(_, dropped)| dropped.at.lsn) {
-            // The purge is a decision about the table.
+            // A purge of a table that was dropped after the take-over gives up those commits too.
             Some(lsn) if lsn > taken && is_purged => continue,
             // The earlier owner may have recovered it.
             Some(_) => holds.push(Hold::Document(last.clone())),
@@ -159,26 +174,33 @@ pub fn of_object(
         });
         holds.extend(fork.registered.into_iter().map(Hold::Registered));
     }
+
+    // All files of a purged table are dead, and wait for no minimum age.
     let purged = is_purged.then(|| Retired { document: last.clone(), used_us: 0 });
     for Retired { document, used_us } in retired::of(store, id).into_iter().chain(purged) {
         let used_us = if is_purged { 0 } else { used_us };
         let until_us = used_us.saturating_add(settings.file_age_us());
         holds.push(Hold::Retired { document, used_us, until_us });
     }
+
     for writer in ledger.writers.into_iter().filter(|_| !is_purged) {
         let until_us = (!writer.is_last(store, object)).then(|| writer.pause_end_us(&settings));
         if until_us.is_none_or(|until_us| now_us <= until_us) {
             holds.push(Hold::Writer { name: writer.name, pending_us: writer.pending_us, until_us });
         }
     }
+
+    // The warehouse lists its own pause, so a table needs one only if that differs.
     if is_purged {
         holds.push(Hold::Pause { since_us: now_us });
     } else if settings.pause_us() != Settings::of_catalog(warehouse).pause_us() {
         holds.push(pause(now_us, &settings));
     }
+
     holds.extend((!may_delete_files(settings.own())).then_some(Hold::Gc));
     let left_us = UNREGISTERED.get(store, &id);
     holds.extend(left_us.map(|time_us| Hold::Unregistered { document: last.clone(), time_us }));
+
     let folders = sharing::of(store, id, &owner);
     if !holds.is_empty() || folders.iter().any(|(_, sharing)| *sharing != Sharing::Own) {
         let folders = folders.into_iter();

@@ -1,7 +1,11 @@
-//! The snapshots that the catalog saw go, by the last documents that have them.
+//! Remembers the snapshots that commits have removed, so that their files are deleted in time.
 //!
-//! Such a document keeps their files until these have been unused for the minimum age. After that
-//! it proves that they are dead, where a clean deletes no orphans.
+//! When a commit removes snapshots, `apply` calls [`record`]. The metadata file from before that
+//! commit is the last one that names those snapshots, and is then a *retired document*.
+//!
+//! A retired document first keeps the files of its snapshots, until they have been unused for
+//! `maintenance.min-file-age`: a query may still read them. After that it *proves* that the files
+//! are dead. A cleanup needs this proof in folders where it may not delete orphans.
 
 use quorate_guest::{ReadStore, Table, WriteStore, clock, versioned};
 
@@ -31,7 +35,8 @@ pub struct Retired {
 }
 versioned!(struct Retired { 1 = { document, used_us } });
 
-/// Takes in a commit. `ledger` has taken it in already.
+/// Retires the previous document if a commit removes snapshots. `ledger` must have recorded the
+/// commit already.
 pub fn record(
     store: &mut dyn WriteStore,
     settings: &Settings<'_>,
@@ -39,6 +44,8 @@ pub fn record(
     at: &CommitChange<'_>,
 ) {
     let Some((old, used_us)) = at.old.zip(ledger.last_use_us(store, at)) else { return };
+
+    // A proof must outlast the minimum age. Other documents may be forgotten after that age.
     let before_us = match needs_proof(store, old.id, ledger) {
         true => 0,
         false => {
@@ -56,6 +63,7 @@ fn add(store: &mut dyn WriteStore, id: u64, new: Retired, before_us: u64) {
     if newer.len() <= NEWER_MAX && newer.iter().all(is_needed) {
         return RETIRED.put(store, &(id, NEWER), &newer);
     }
+
     let older = RETIRED.get(store, &(id, OLDER)).unwrap_or_default();
     save(store, id, older.into_iter().chain(newer).filter(is_needed).collect());
 }
@@ -65,9 +73,10 @@ pub(super) fn of(store: &dyn ReadStore, id: u64) -> Vec<Retired> {
     [OLDER, NEWER].into_iter().filter_map(|row| RETIRED.get(store, &(id, row))).flatten().collect()
 }
 
-/// Stores the newest documents of a table.
+/// Replaces the documents of a table by the newest [`RETIRED_MAX`] of `all`.
 pub(super) fn save(store: &mut dyn WriteStore, id: u64, mut all: Vec<Retired>) {
     all.drain(..all.len().saturating_sub(RETIRED_MAX));
+    // A long list leaves `NEWER` nearly empty, so that the next commits write only that row.
     let newer = all.split_off(if all.len() <= NEWER_MAX { 0 } else { all.len() - 1 });
     for (row, documents) in [(OLDER, all), (NEWER, newer)] {
         match documents.is_empty() {

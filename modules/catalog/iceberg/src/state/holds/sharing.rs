@@ -1,4 +1,11 @@
-//! The stored answer to the question whether other programs may have files in a table's folder.
+//! Records whether other programs may have files in a table's folder (a directory or a prefix).
+//!
+//! The answer, a [`Sharing`], decides which files a cleanup may delete there. For example, a table
+//! that is registered in `s3://b/old` may lie among the files of another catalog, which look like
+//! orphans. `apply/folder_sharing.rs` stores the answer when a table gets a folder.
+//!
+//! A folder is either a *location* of the table, or a *path* that one of its properties names, such
+//! as `write.data.path`.
 
 use std::collections::BTreeMap;
 
@@ -41,13 +48,16 @@ impl Sharing {
 /// Returns the folders of a table or view with their sharing.
 pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Folder, Sharing)> {
     let stored = FOLDER_SHARINGS.get(store, &id).unwrap_or_default();
-    // Earlier releases have stored the same for a folder that they made and for a registered one.
+
+    // A folder of an earlier release has no row, and nothing tells whether the catalog made it or a
+    // client registered it. Its random name counts only if an administrator says so.
     let earlier = |folder: &Folder| {
         let is_around = |one: &&Folder| one.url == folder.url || is_in(&folder.url, &one.url);
         let is_own = owner.folders.iter().filter(is_around).any(has_random_name)
             && WAREHOUSE_HOLDS.get(store, &owner.warehouse).is_some_and(|held| held.trusts_names);
         if is_own { Sharing::Own } else { Sharing::Shared }
     };
+
     let sharing = |one: &Folder| stored.get(&one.url).copied().unwrap_or_else(|| earlier(one));
     owner.folders.iter().map(|one| (one, sharing(one))).collect()
 }
@@ -61,9 +71,12 @@ fn has_random_name(folder: &Folder) -> bool {
         && (end.len() == 32 || end.len() == 8 && folder.chosen_us.is_none() && !is_date)
 }
 
-/// Returns the sharing that a folder has already for a table or view, which has no `id` while it is
-/// new: as a part of its own folders, as the path of a live table, or from its staged or dropped
-/// self. Other programs may have come to a folder that any other table has left.
+/// Returns the sharing that a table or view takes over with the folder `url`, if any is known. `id`
+/// is `None` for a new object.
+///
+/// The folder may lie in one of the object's own, be a path of a live table, or come from the same
+/// table while that was staged or dropped. A folder that any other table has left does not count,
+/// because other programs may have come there since.
 pub fn known(
     store: &dyn ReadStore,
     id: Option<u64>,
@@ -78,12 +91,15 @@ pub fn known(
             effects.origin == Origin::Registered && dropped.object.uuid.eq_ignore_ascii_case(uuid)
         }),
     };
+
+    // Of the folders that one owner has around `url`, the innermost decides.
     let at = |id: u64| {
         let owner = owners::find(store, id)?;
         let has = |one: &Folder| one.url == url || !one.is_path() && is_in(url, &one.url);
         let around = of(store, id, &owner).into_iter().filter(|(one, _)| has(one));
         around.max_by_key(|(one, _)| one.url.len()).map(|(_, sharing)| sharing)
     };
+
     let earlier = owners::at(store, Part::Locations, url).filter(is_same_table);
     let is_live = |id: &u64| OWNERS.get(store, id).is_some_and(|it| it.holder == Holder::Live);
     let sharers = owners::at(store, Part::Paths, url).filter(|id| is_live(id) || is_same_table(id));

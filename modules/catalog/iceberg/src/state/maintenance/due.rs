@@ -1,4 +1,12 @@
-//! Finds the work that a change of the catalog makes due.
+//! Turns changes of the catalog into tasks of maintenance.
+//!
+//! `apply` calls the function that is named after the event: [`committed`], [`dropped`],
+//! [`configured`] and so on. That function decides which expiry, compaction (`Merge`) or cleanup
+//! (`Clean`) has work from which time on, and *wakes* the task in [`queue`]. No file is read.
+//!
+//! To *review* a table is to make these decisions for it. Its *load* is the number and size of its
+//! files. A *switch* is the property `maintenance`. A table is *littered* if it may have garbage,
+//! so that the next cleanup must *visit* it.
 
 use std::borrow::Cow;
 
@@ -18,8 +26,8 @@ use crate::state::keys::{self, DEFINITIONS, RECENT, WAREHOUSES, live_namespace};
 use crate::state::model::{Kind, Namespace, Object, Place, Properties, Warehouse};
 use crate::state::records::branches::{BRANCHES, LAYERS};
 
-/// The number of times that compactions without a gain double the files that the next one waits
-/// for.
+/// Each compaction without a gain doubles the number of files that the next one waits for, at most
+/// this often.
 const DOUBLINGS_MAX: u32 = 10;
 /// The time from the beginning of a branch for which compactions wait for its merge: six hours.
 const BRANCH_WAIT_US: u64 = 6 * 3_600_000_000;
@@ -27,7 +35,8 @@ const BRANCH_WAIT_US: u64 = 6 * 3_600_000_000;
 /// overlap always have a young branch.
 const URGENT_FACTOR: u64 = 20;
 
-/// Takes in a commit. `properties` are those that the table or view has then.
+/// Updates the switch and the tasks of a table or view after a commit. `properties` are those that
+/// it has after the commit.
 pub fn committed(
     store: &mut dyn WriteStore,
     Place { warehouse, namespace }: &Place,
@@ -36,6 +45,7 @@ pub fn committed(
 ) {
     let key = (warehouse.id, object.id);
     let set = summary.properties.iter().find(|change| change.name == SWITCH);
+    // A registered document switches nothing on: nobody has checked that its writer may do so.
     if settings::is_registered(summary) {
         if settings::switch(store, key, properties) != Some(true) {
             settings::set_switch(store, key, None);
@@ -43,18 +53,21 @@ pub fn committed(
     } else if let Some(set) = set {
         settings::set_switch(store, key, set.value.as_deref());
     }
+
     let around = Settings::of(store, warehouse, namespace);
     let settings = around.with(object.id, Cow::Borrowed(properties));
     let is_changed = summary.properties.iter().any(|one| resembled(&one.name).is_some());
+    // A changed setting may have switched maintenance off. The review then cancels the tasks.
     if is_changed || settings::is_registered(summary) || settings.is_on(store) {
         review(store, object.changed.time_us, &settings, namespace, object);
     }
+
     if set.is_some() {
         end_cleaning(store, warehouse.id);
     }
 }
 
-/// Takes in a table or view that has come into a database, by a rename or a recovery.
+/// Reviews a table or view that has come into a database, by a rename or a recovery.
 pub fn arrived(store: &mut dyn WriteStore, now_us: u64, id: u64) {
     let Some((namespace, object)) = queue::live(store, id) else { return };
     let Some(warehouse) = WAREHOUSES.get(store, &namespace.warehouse) else { return };
@@ -71,11 +84,13 @@ pub(crate) fn arrived_at(
 ) {
     let around = Settings::of(store, warehouse, namespace);
     let settings = around.with(object.id, Cow::Borrowed(properties));
+
     let key = (warehouse.id, object.id);
     if SWITCHES.contains(store, &key) {
         let is_on = settings::switch(store, key, settings.own()) == Some(true);
         settings::set_switch(store, key, is_on.then_some("on"));
     }
+
     review(store, now_us, &settings, namespace, object);
 }
 
@@ -91,8 +106,11 @@ pub fn review(
     if !settings.is_on(store) {
         return cancel(store, warehouse, object.id);
     }
+
     reach::visit(store, warehouse, object.id);
     wake_clean(store, settings.warehouse, now_us);
+
+    // A view has no snapshots and no data files.
     if object.kind != Kind::Table {
         return;
     }
@@ -102,6 +120,7 @@ pub fn review(
         let times = (due_us.max(now_us), settings.interval_us());
         queue::wake(store, (warehouse, Some(&table), Work::Expire), times);
     }
+
     let load = load_with(store, object, size);
     review_load(store, now_us, settings, (namespace, object), load);
 }
@@ -113,10 +132,12 @@ fn first_expiry_us(settings: &Settings<'_>, object: &Object, size: Option<&Size>
     }
     // Only the document tells about a table whose last commit was one of an earlier release.
     let Some(size) = size else { return (object.history.1 > 0).then_some(0) };
+
     let policy = settings.policy();
     let age_ms = policy.age_ms.min(policy.ref_age_ms).min(size.age_ms.unwrap_or(i64::MAX));
     // The clock of the writer may be ahead.
     let oldest_ms = size.oldest_ms?.min((object.changed.time_us / 1000).cast_signed());
+    // A snapshot expires in the first millisecond after it has reached its age.
     u64::try_from(oldest_ms.saturating_add(age_ms).saturating_add(1).max(0)).ok()?.checked_mul(1000)
 }
 
@@ -141,10 +162,13 @@ fn review_load(
 ) {
     let slot = (settings.warehouse.id, object.id, Work::Merge as u8);
     let mut plan = PLANS.get(store, &slot).unwrap_or_default();
+
+    // Somebody else has removed files. New files must count from the lower numbers on.
     if load.files < plan.merged.files || load.deletes < plan.merged.deletes {
         plan.merged = plan.merged.least(load);
         PLANS.put(store, &slot, &plan);
     }
+
     if needs_merge(settings, &plan, load) {
         let table = subject(namespace, object);
         queue::wake(store, (slot.0, Some(&table), Work::Merge), (now_us, settings.interval_us()));
@@ -187,6 +211,8 @@ pub(super) fn is_urgent(settings: &Settings<'_>, plan: &Plan, load: Load) -> boo
     has_small_files(settings, plan, load, URGENT_FACTOR)
 }
 
+/// Estimates the new small files from totals: the files since the last compaction, less the files
+/// that their bytes would fill. Compares them with `factor` times the threshold.
 fn has_small_files(settings: &Settings<'_>, plan: &Plan, load: Load, factor: u64) -> bool {
     let Load { files, bytes, deletes } = plan.merged;
     let full = load.bytes.saturating_sub(bytes) / settings.small_bytes();
@@ -215,19 +241,20 @@ fn cancel(store: &mut dyn WriteStore, warehouse: u64, table: u64) {
     }
 }
 
-/// Makes a clean due at a time, or one interval after the last.
+/// Makes a clean due at `due_us`, but no earlier than one interval after the last clean.
 pub fn wake_clean(store: &mut dyn WriteStore, warehouse: &Warehouse, due_us: u64) {
     let interval_us = Settings::of_catalog(warehouse).clean_interval_us();
     queue::wake(store, (warehouse.id, None, Work::Clean), (due_us, interval_us));
 }
 
-/// Takes in that files anywhere in a catalog have become garbage without a commit.
+/// Schedules a clean of all tables: files anywhere in a catalog have become garbage without a
+/// commit.
 pub fn littered(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
     reach::visit_all(store, warehouse);
     clean_soon(store, now_us, warehouse);
 }
 
-/// Takes in that files of a table or view have become garbage without a commit.
+/// Schedules a clean of a table or view whose files have become garbage without a commit.
 pub(crate) fn table_littered(store: &mut dyn WriteStore, now_us: u64, warehouse: u64, id: u64) {
     reach::visit(store, warehouse, id);
     clean_soon(store, now_us, warehouse);
@@ -249,7 +276,8 @@ fn end_cleaning(store: &mut dyn WriteStore, warehouse: u64) {
     }
 }
 
-/// Takes in that the moments of a catalog need fewer snapshots than before.
+/// Schedules a clean and new expiries, because the points in time of a catalog need fewer snapshots
+/// than before.
 pub fn released(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
     if settings::is_used(store, warehouse) {
         clean_soon(store, now_us, warehouse);
@@ -257,7 +285,7 @@ pub fn released(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
     }
 }
 
-/// Takes in the properties that a catalog or database has got or lost. `place` is its id.
+/// Updates the tasks after a catalog or database has got or lost properties. `place` is its id.
 pub fn configured(
     store: &mut dyn WriteStore,
     now_us: u64,
@@ -267,10 +295,13 @@ pub fn configured(
     if !set.keys().chain(removed).any(|name| doubts::matters(name)) {
         return;
     }
+
     let was_used = settings::is_used(store, warehouse);
     if set.contains_key(SWITCH) || removed.iter().any(|name| name == SWITCH) {
         settings::set_switch(store, (warehouse, place), set.get(SWITCH).map(String::as_str));
     }
+
+    // The place may have many tables, so a job reviews them in steps.
     if was_used || settings::is_used(store, warehouse) {
         littered(store, now_us, warehouse);
         end_cleaning(store, warehouse);
@@ -278,12 +309,14 @@ pub fn configured(
     }
 }
 
-/// Takes in the drop of a table or view. Its switch outlasts its properties, for its purge.
+/// Cancels the tasks of a dropped table or view. With `purge`, stores its switch: the properties
+/// will be gone when a clean must decide whether to delete the files.
 pub fn dropped(store: &mut dyn WriteStore, warehouse: u64, object: &Object, purge: bool) {
     cancel(store, warehouse, object.id);
     if !purge {
         return;
     }
+
     let key = (warehouse, object.id);
     let definition = keys::definition(store, object);
     let place = WAREHOUSES.get(store, &warehouse).zip(live_namespace(store, object.namespace));
@@ -296,7 +329,7 @@ pub fn dropped(store: &mut dyn WriteStore, warehouse: u64, object: &Object, purg
     }
 }
 
-/// Takes in that the catalog forgets a warehouse, a namespace or a dropped table.
+/// Removes the rows of a warehouse, a namespace or a dropped table that the catalog forgets.
 pub fn forgotten(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
     settings::set_switch(store, (warehouse, id), None);
     if id == warehouse {

@@ -1,4 +1,9 @@
 //! The jobs of maintenance: they visit many tables in steps, and end orders that nobody takes.
+//!
+//! A *job* is work that the catalog does later, in a log entry of its own. Unlike a *task*, it
+//! needs no worker. A job that has too many rows for one step adds itself again with a cursor.
+//! [`Job`] lists the three kinds. An *order* is a task that `ALTER TABLE .. EXECUTE` has added. Its
+//! statement waits for the result, so a job *watches* the order, and fails it in time.
 
 use quorate_guest::{ReadStore, WriteStore};
 
@@ -18,7 +23,7 @@ use crate::state::removal::{self, Removal};
 const STEP_ROWS: usize = 64;
 /// The time for which an ordered task waits for a worker.
 pub const PATIENCE_US: u64 = 60 * SECOND_US;
-/// The time for which it waits while workers do other tasks of its kind in its catalog.
+/// The time for which an order waits while workers do other tasks of its kind in its catalog.
 const QUEUED_US_MAX: u64 = 24 * 60 * PATIENCE_US;
 /// The time for which a compaction waits for an unknown worker, if all known workers lack an
 /// engine. Workers look twice a second, but only every four seconds until a catalog has had a task.
@@ -54,7 +59,8 @@ pub fn run(store: &mut dyn WriteStore, now_us: u64, job: Job) {
     }
 }
 
-/// Returns the position of the next step.
+/// Reviews the next tables of a catalog, or of the database `place` and those in it. Returns the
+/// position of the next step, or `None` at the end.
 fn review(
     store: &mut dyn WriteStore,
     now_us: u64,
@@ -66,8 +72,10 @@ fn review(
         true => Vec::new(),
         false => live_namespace(store, place)?.levels,
     };
+
     let (from, all) = ((warehouse.id, parent, name), NAMESPACE_NAMES.prefix(&warehouse.id));
     let found: Vec<_> = NAMESPACE_NAMES.scan_from(store, &from, &all).take(STEP_ROWS + 1).collect();
+
     let mut left = STEP_ROWS;
     for (key, id) in found {
         let first = Some(std::mem::take(&mut table)).filter(|_| key == from).unwrap_or_default();
@@ -76,6 +84,7 @@ fn review(
             return Some((parent, name, first));
         }
         left -= 1;
+
         let namespace = live_namespace(store, id).filter(|one| one.levels.starts_with(&levels));
         let Some(namespace) = namespace else { continue };
         let around = Settings::of(store, &warehouse, &namespace);
@@ -94,11 +103,13 @@ fn review(
     None
 }
 
-/// Returns the table at which the next step begins.
+/// Reviews the next tables whose expiries have kept snapshots for points in time. Returns the table
+/// at which the next step begins.
 fn release(store: &mut dyn WriteStore, now_us: u64, warehouse: u64, from: u64) -> Option<u64> {
     let plans = PLANS.scan_from(store, &(warehouse, from, 0), &PLANS.prefix(&warehouse));
     let mut plans: Vec<_> = plans.take(STEP_ROWS + 1).collect();
     let next = plans.split_off(plans.len().min(STEP_ROWS)).pop();
+
     for ((_, table, work), plan) in plans {
         // A running expiry may have read the moments before the change.
         if work == Work::Expire as u8 && (plan.is_held || plan.task.is_some()) {
@@ -113,6 +124,7 @@ pub(super) fn patience_us(store: &dyn ReadStore, task: &Task) -> u64 {
     if unserved(store, task).is_none() {
         return PATIENCE_US;
     }
+
     let mut tallies = TALLIES.iter(store);
     if tallies.any(|(_, tally)| tally.done + tally.failed > 0) { GRACE_US } else { FIRST_GRACE_US }
 }
@@ -124,29 +136,35 @@ fn unserved(store: &dyn ReadStore, task: &Task) -> Option<String> {
     offers::lacks_engine(store, &warehouse).then_some(warehouse.name)
 }
 
+/// Returns whether workers could claim a task: maintenance runs, and its catalog is not locked.
 fn is_open_to_workers(store: &dyn ReadStore, task: &Task) -> bool {
     !queue::control(store).is_paused
         && Lock::all(store).iter().all(|lock| lock.warehouse != task.warehouse)
 }
 
-/// Takes in a new offer, which can shorten the wait of the first open orders.
+/// Looks at the first open orders at once, because a new offer can shorten their wait.
 pub(crate) fn offered(store: &mut dyn WriteStore) {
     for task in ORDERS.all(store).take(STEP_ROWS).collect::<Vec<_>>() {
         begin(store, 0, Job::Watch { task });
     }
 }
 
+/// Fails an order that has waited too long for a worker, or else looks at it again later.
 fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
     let Some(mut task) = TASKS.get(store, &number).filter(|task| task.is_open()) else { return };
+
     let since_us = if task.state == State::Running { task.lease_us.1 } else { task.due_us };
     let tally = TALLIES.get(store, &(task.warehouse, task.work as u8)).unwrap_or_default();
     let is_queued = task.state == State::Waiting && tally.running > 0;
     let patience_us = if is_queued { QUEUED_US_MAX } else { patience_us(store, &task) };
     if now_us < since_us.saturating_add(patience_us) {
+        // A queued order is looked at each minute, because its patience shrinks when the queue
+        // ends.
         let from_us = if is_queued { now_us } else { since_us };
         let next_us = from_us.saturating_add(patience_us.min(PATIENCE_US));
         return begin(store, next_us, Job::Watch { task: number });
     }
+
     let seconds = patience_us / SECOND_US;
     task.message = match task.work {
         _ if queue::control(store).is_paused => "Maintenance was paused".to_owned(),
@@ -164,12 +182,15 @@ fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
             ),
         },
     };
+
+    // A worker with an engine would have taken the order, so the offering workers are dead.
     if task.work == Work::Merge
         && is_open_to_workers(store, &task)
         && let Some(warehouse) = WAREHOUSES.get(store, &task.warehouse)
     {
         offers::disproved(store, &warehouse);
     }
+
     queue::count(store, &task, |tally| tally.failed += 1);
     queue::end(store, now_us, number, &task, State::Failed);
 }

@@ -1,5 +1,10 @@
 //! Gives tasks to workers, and takes in their results.
 //!
+//! `apply/maintenance.rs` calls this file for the statements of workers. A task goes through
+//! [`claim`], any number of [`renew`], and [`settle`]. An *ordered* task comes from `ALTER TABLE ..
+//! EXECUTE`, and ends for good. A *scheduled* task is tried again after a pause, and leaves a
+//! *plan* for its successor. `Work::Merge` is a compaction.
+//!
 //! The lease of a task has the number of its attempt, and ends by the time of the log. A result
 //! counts until another worker has got the task. A repeated result changes nothing.
 
@@ -28,7 +33,8 @@ const STALE_MAX: usize = 64;
 const RETRY_US: u64 = 60 * SECOND_US;
 /// The number of times that the pause doubles.
 const DOUBLINGS_MAX: u64 = 8;
-/// The number of times that it has doubled for a warehouse of another cluster.
+/// A task in a warehouse of another cluster pauses as after this many doublings. It is also the
+/// limit for a task that loses against writers.
 const DOUBLINGS_SKIPPED: u64 = 4;
 /// The number of failures in a row after which a scheduled task waits for a commit.
 pub const FAILURES_MAX: u64 = 50;
@@ -117,17 +123,22 @@ pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
         "Ordered",
         "TimeMs",
     ];
+
     offers::claimed(store, now_us, claim);
+
+    // A due task may turn out to have no work. The worker then gets the next one.
     let row = (0..STALE_MAX)
         .map_while(|_| {
             let (number, task) = next(store, now_us, claim)?;
             Some(take(store, now_us, claim, number, task))
         })
         .find_map(|row| row);
+
     let columns = Columns::new(names).integers(&["Task", "Lease", "Ordered", "TimeMs"]);
     Reply::rows(columns.0, row.into_iter().collect())
 }
 
+/// Returns the due task that has waited longest, among those that the worker wants and may get.
 fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)> {
     let kinds: Vec<_> =
         claim.kinds.iter().filter(|it| check_running(store, **it).is_ok()).collect();
@@ -137,6 +148,8 @@ fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)
             && !claim.skip.contains(warehouse)
             && kinds.iter().any(|kind| **kind as u8 == *work)
     };
+
+    // A catalog has one clean at a time, so its running clean hides the waiting ones.
     let firsts =
         TALLIES.iter(store).filter(|(key, _)| is_wanted(key)).filter_map(|(key, tally)| {
             let number = tally.cleaning.or_else(|| QUEUE.keys_prefix(store, &key).next())?;
@@ -158,6 +171,8 @@ fn take(
         abandon(store, now_us, number, task);
         return None;
     };
+
+    // A running task is due only if its lease has ended. That counts as a failed attempt.
     if task.state == State::Running {
         let message = format!("The lease of worker {} has ended without a result", task.worker);
         let attempts_max = if task.order.is_some() { ORDER_ATTEMPTS_MAX } else { FAILURES_MAX };
@@ -169,6 +184,8 @@ fn take(
         (task.failures, task.message) = (task.failures + 1, message);
         queue::count(store, &task, |tally| tally.failed += 1);
     }
+
+    // A scheduled compaction may have become needless since it was woken.
     if let (Work::Merge, None, Some((_, object))) = (task.work, &task.order, &target.table) {
         let mut plan = PLANS.get(store, &task.slot()).unwrap_or_default();
         plan.began = (due::load(store, object), object.history.1);
@@ -176,6 +193,8 @@ fn take(
             queue::withdraw(store, number, &task);
             return None;
         }
+
+        // The merge of that branch would undo the compaction.
         if let Some(branch) = due::awaited_branch(store, now_us, task.warehouse, object.id)
             && !target.read(store, |settings| due::is_urgent(settings, &plan, plan.began.0))
         {
@@ -188,8 +207,10 @@ fn take(
         }
         PLANS.put(store, &task.slot(), &plan);
     }
+
     begin(&mut task, now_us, &claim.worker, claim.lease_us);
     queue::save(store, number, Some(&task));
+
     let arguments = arguments(&task, &target.warehouse, now_us);
     let location = target.table.as_ref().map(|(_, table)| table.location.clone());
     let (levels, name) = target.table.map(|(at, table)| (json!(at.levels), table.name)).unzip();
@@ -208,17 +229,21 @@ fn take(
     ])
 }
 
+/// Starts the next attempt at a task, with a new lease.
 fn begin(task: &mut Task, now_us: u64, worker: &str, lease_us: u64) {
     (task.state, task.lease, task.worker) = (State::Running, task.lease + 1, worker.to_owned());
     (task.started_us, task.ended_us, task.again_us) = (Some(now_us), None, None);
     task.lease_us = (lease_us, now_us.saturating_add(lease_us));
 }
 
+/// Returns the JSON of the column `Arguments`.
 fn arguments(task: &Task, warehouse: &Warehouse, now_us: u64) -> String {
     let order = task.order.clone().unwrap_or_default();
     if task.work != Work::Clean {
         return order.arguments.unwrap_or_else(|| "{}".to_owned());
     }
+
+    // Whatever the order says, files that a running writer may still commit must stay.
     let settings = Settings::of_catalog(warehouse);
     let age_us = order.before_us.map_or(settings.file_age_us(), |us| now_us.saturating_sub(us));
     json!({ "min_age_ms": age_us.max(settings.longest_write_us()).div_ceil(1000) }).to_string()
@@ -279,12 +304,14 @@ pub fn renew(store: &mut dyn WriteStore, now_us: u64, lease: Lease) -> Result<()
         return Err(Refusal::new(Reason::Argument, message));
     };
     going_on(store, &task)?;
+
     task.lease_us.1 = now_us.saturating_add(task.lease_us.0);
     TASKS.put(store, &lease.task, &task);
     Ok(())
 }
 
-/// Ends the attempt at a running task.
+/// Ends the attempt at a running task with a worker's report. The task then ends, or waits for its
+/// next attempt.
 pub fn settle(
     store: &mut dyn WriteStore,
     now_us: u64,
@@ -294,9 +321,11 @@ pub fn settle(
     // A worker that was told to stop has not failed.
     let is_stopped = report.ending == Ending::Failed && check_running(store, task.work).is_err();
     let ending = if is_stopped && task.order.is_none() { Ending::Yielded } else { report.ending };
+    // An order is tried again only if it has yielded, and only a few times.
     let is_last =
         task.order.is_some() && (ending != Ending::Yielded || task.lease >= ORDER_ATTEMPTS_MAX);
     let is_failure = ending == Ending::Failed || is_last && ending != Ending::Done;
+
     (task.ended_us, task.message) = (Some(now_us), message(ending, &report.message));
     task.files = task.files.saturating_add(report.files);
     task.bytes = task.bytes.saturating_add(report.bytes);
@@ -307,6 +336,7 @@ pub fn settle(
         tally.files = tally.files.saturating_add(report.files);
         tally.bytes = tally.bytes.saturating_add(report.bytes);
     });
+
     if is_last {
         let state = if is_failure { State::Failed } else { State::Done };
         return queue::end(store, now_us, number, &task, state);
@@ -314,6 +344,7 @@ pub fn settle(
     let Some(target) = Target::of(store, &task) else {
         return abandon(store, now_us, number, task);
     };
+
     let retry_us = RETRY_US.min(target.interval_us(store));
     let pause_us = match ending {
         Ending::Done => {
@@ -351,6 +382,7 @@ fn complete(
     queue::end(store, now_us, number, task, State::Done);
     let mut plan = PLANS.get(store, &task.slot()).unwrap_or_default();
     plan.done_us = now_us;
+
     if let (Work::Merge, Some((namespace, object))) = (task.work, &target.table) {
         // The files that writers have added meanwhile count for the next compaction.
         let (mut left, from) = plan.began;
@@ -362,6 +394,7 @@ fn complete(
             left.files = left.files.saturating_sub(gain);
         }
         plan.merged = left.least(due::load(store, object));
+
         let (before, after) = (plan.began.0, plan.merged);
         let has_gained = after.files < before.files || after.deletes < before.deletes;
         plan.futile = if has_gained { 0 } else { plan.futile.saturating_add(1) };
@@ -369,20 +402,23 @@ fn complete(
             true => DECLINED.delete(store, &task.slot()),
             false => DECLINED.put(store, &task.slot(), &task.message),
         }
+
         PLANS.put(store, &task.slot(), &plan);
         let around = Settings::of(store, &target.warehouse, namespace);
         let settings = around.table(store, object.id);
         return due::review_files(store, now_us, &settings, namespace, object);
     }
+
     PLANS.put(store, &task.slot(), &plan);
+    // More is due if the worker says so, or if a change has woken the task while it ran.
     if let Some(due_us) = next_us.into_iter().chain(task.again_us).min() {
         let times = (due_us, target.interval_us(store));
         queue::wake(store, (task.warehouse, task.table.as_ref(), task.work), times);
     }
 }
 
-/// Takes in a round of an expiry, whose commit was applied. `task` is from before that commit,
-/// which must not make the same expiry due again.
+/// Records a *round* (one commit) of an expiry, after that commit was applied. `task` is the row
+/// from before the commit, because the commit must not make the same expiry due again.
 pub fn expired(
     store: &mut dyn WriteStore,
     now_us: u64,
@@ -390,10 +426,13 @@ pub fn expired(
     round: &Round,
 ) {
     task.snapshots += round.swap.as_ref().map_or(0, |swap| swap.summary.removed.len() as u64);
+
+    // The statement of an order goes on with the next round, under the same lease.
     if task.order.is_some() && round.is_partial {
         task.lease_us.1 = now_us.saturating_add(task.lease_us.0);
         return queue::save(store, number, Some(&task));
     }
+
     let message = match round.held {
         0 => String::new(),
         held => format!("Tags or the history of the catalog keep {held} more: see quorate.holds"),
@@ -401,6 +440,7 @@ pub fn expired(
     let again_after_us = round.next_us.map(|next_us| next_us.saturating_sub(now_us));
     let report = Report { message, again_after_us, ..Report::default() };
     settle(store, now_us, (number, task.clone()), &report);
+
     if let Some(mut plan) = PLANS.get(store, &task.slot()).filter(|_| task.order.is_none()) {
         plan.is_held = round.held > 0;
         PLANS.put(store, &task.slot(), &plan);
@@ -427,11 +467,13 @@ pub fn order(
     }
     control.last_task = control.last_task.max(number);
     CONTROL.put(store, &0, &control);
+
     task.due_us = now_us;
     if task.work == Work::Expire {
         begin(task, now_us, user, PATIENCE_US);
     }
     queue::save(store, number, Some(task));
+
     let until_us = now_us + jobs::patience_us(store, task);
     jobs::begin(store, until_us, Job::Watch { task: number });
     Ok(())

@@ -1,7 +1,11 @@
-//! Finds the tables whose names an engine may take for a given one, without reading the others.
+//! Finds the *namesakes* of a table: the tables that a query engine may take its name for.
 //!
-//! Names are compared by their *skeletons*, which lack all that some engine ignores. The indexes of
-//! names have another order, so a search skips from each beginning that cannot fit to the next.
+//! A worker asks for them with `READ TASK .. NAMESAKES` before it gives a name to an engine. Names
+//! are compared by their *skeletons*, which lack all that some engine ignores: case, spaces, `.`
+//! and `+`. So `Shop.Orders` and `shop.or ders` are namesakes.
+//!
+//! The indexes of names are not sorted by skeleton. To avoid reading all names, a search skips all
+//! those that share a beginning which cannot fit.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Codec, Key, ReadStore};
@@ -24,11 +28,14 @@ fn skeleton(letters: impl IntoIterator<Item = char>) -> String {
 /// others. `name` has the namespace, but no catalog. Returns `None` if too many names are similar.
 pub fn find(store: &dyn ReadStore, name: &str) -> Option<Vec<u64>> {
     let (wanted, mut left, mut ids) = (skeleton(name.chars()), ROWS_MAX, Vec::new());
+
+    // Each place is a warehouse or a namespace, with the part of the name that must lie in it.
     let mut places: Vec<_> = WAREHOUSES.iter(store).map(|(id, _)| (id, id, &*wanted)).collect();
     while let Some((warehouse, place, wanted)) = places.pop() {
         let nested = NAMESPACE_NAMES.prefix(&(warehouse, place));
         let nested = beginnings::<u64>(store, &nested, wanted, &mut left)?;
         places.extend(nested.into_iter().map(|(id, rest)| (warehouse, id, rest)));
+
         let objects = beginnings::<Entry>(store, &OBJECT_NAMES.prefix(&place), wanted, &mut left)?;
         let fits = |rest: &str| rest.is_empty() || SUFFIXES.iter().any(|it| rest.starts_with(it));
         ids.extend(objects.into_iter().filter(|(_, rest)| fits(rest)).map(|(entry, _)| entry.id));
@@ -36,7 +43,8 @@ pub fn find(store: &dyn ReadStore, name: &str) -> Option<Vec<u64>> {
     Some(ids)
 }
 
-/// Returns the values of an index with whose names `wanted` begins, each with the rest of `wanted`.
+/// Returns the values of the names in an index with which `wanted` begins, each with the rest of
+/// `wanted`. Returns `None` if the search has read too many rows.
 fn beginnings<'w, V: Codec>(
     store: &dyn ReadStore,
     index: &[u8],
@@ -47,6 +55,8 @@ fn beginnings<'w, V: Codec>(
     while let Some((key, value)) = store.scan(&low, &high, false, 1).pairs.pop() {
         *left = left.checked_sub(1)?;
         let name = String::decode_key(&mut &key[index.len()..]).expect("stored keys decode");
+
+        // `Err` has the shortest beginning of the name that does not fit.
         let rest = name.char_indices().try_fold(wanted, |rest, (at, letter)| {
             rest.strip_prefix(&skeleton([letter])).ok_or(&name[..at + letter.len_utf8()])
         });

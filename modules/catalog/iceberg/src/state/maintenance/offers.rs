@@ -1,6 +1,9 @@
 //! The engines that workers have offered. Without an engine, an ordered compaction would wait in
 //! vain.
 //!
+//! A worker *offers* an engine for compactions with `OFFER ENGINE`, or by asking for such a task.
+//! [`jobs`](super::jobs) reads the offers to decide how long `ALTER TABLE .. EXECUTE` waits.
+//!
 //! Offers only shorten that wait, and never refuse an order: a worker need not make an offer, and
 //! may show itself only when a task is due. Workers send no heartbeat, so the offer of a dead
 //! worker stays until an order has waited in vain.
@@ -16,7 +19,7 @@ use crate::state::model::Warehouse;
 pub const OFFERS: Table<String, (u64, Offer)> = Table::new(tag::OFFERS);
 /// The number of offers that are kept.
 const OFFERS_MAX: usize = 128;
-/// The cure for a catalog without an engine.
+/// The advice in the messages about a catalog without an engine.
 pub const INSTALL: &str = "Install Quorate's wheel with its extra [compaction] (Python 3.11 or \
                            later) and restart, or name Trino, StarRocks or a command in \
                            lake_engines_file.";
@@ -43,6 +46,7 @@ pub fn save(store: &mut dyn WriteStore, now_us: u64, worker: &String, offer: Off
         return false;
     }
     OFFERS.put(store, worker, &(now_us, offer));
+
     let all: Vec<_> = OFFERS.iter(store).map(|(name, (time_us, _))| (time_us, name)).collect();
     if let Some((_, oldest)) = all.iter().min().filter(|_| all.len() > OFFERS_MAX) {
         OFFERS.delete(store, oldest);
@@ -55,6 +59,7 @@ pub fn claimed(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) {
     if !claim.kinds.contains(&Work::Merge) || !has_any(store) {
         return;
     }
+
     let merging = TALLIES.iter(store).filter(|((_, work), _)| *work == Work::Merge as u8);
     let (skipped, wanted): (Vec<_>, Vec<_>) = merging
         .filter_map(|((id, _), _)| WAREHOUSES.get(store, &id))
@@ -70,6 +75,7 @@ pub fn disproved(store: &mut dyn WriteStore, warehouse: &Warehouse) {
     if is_merging(store) {
         return;
     }
+
     let dead: Vec<_> = OFFERS.iter(store).filter(|(_, (_, one))| one.serves(warehouse)).collect();
     for (worker, (time_us, _)) in dead {
         OFFERS.put(store, &worker, &(time_us, Offer::default()));
@@ -91,6 +97,7 @@ fn has_any(store: &dyn ReadStore) -> bool {
     OFFERS.iter(store).next().is_some()
 }
 
+/// Returns whether a compaction is running in any catalog.
 fn is_merging(store: &dyn ReadStore) -> bool {
     TALLIES.iter(store).any(|((_, work), tally)| work == Work::Merge as u8 && tally.running > 0)
 }

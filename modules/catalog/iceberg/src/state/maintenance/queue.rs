@@ -1,4 +1,10 @@
 //! Stores tasks, and keeps plans, counts and the list of ended tasks consistent with them.
+//!
+//! [`due`](super::due) adds tasks with [`wake`], and [`leases`](super::leases) changes and ends
+//! them. A *scheduled* task has a *slot*, which is its catalog, table and kind. The *plan* in that
+//! slot names the one open task, and remembers when the last one was done. An *ordered* task comes
+//! from `ALTER TABLE .. EXECUTE`, and has no plan. A *tally* counts the tasks of one kind in a
+//! catalog.
 
 use quorate_guest::{Indexing, ReadStore, WriteStore};
 
@@ -62,10 +68,12 @@ pub fn count(store: &mut dyn WriteStore, task: &Task, change: impl FnOnce(&mut T
     }
 }
 
-/// Stores a task, or removes it.
+/// Stores a task, or removes it if `new` is `None`. Updates the counts of running and failing
+/// tasks.
 pub fn save(store: &mut dyn WriteStore, number: u64, new: Option<&Task>) {
     let old = TASKS.get(store, &number);
     let Some(task) = new.or(old.as_ref()) else { return };
+
     let running = |task: Option<&Task>| task.is_some_and(|task| task.state == State::Running);
     let failing = |task: Option<&Task>| task.is_some_and(|t| t.is_open() && t.failures >= FAILING);
     count(store, task, |tally| {
@@ -79,13 +87,15 @@ pub fn save(store: &mut dyn WriteStore, number: u64, new: Option<&Task>) {
             tally.cleaning = Some(number);
         }
     });
+
     match new {
         Some(task) => TASKS.put(store, &number, task),
         None => drop(TASKS.delete(store, &number)),
     }
 }
 
-/// Makes scheduled work due at a time, unless it is due before. Writes nothing then.
+/// Makes scheduled work due at `due_us`, but no earlier than `interval_us` after its last success.
+/// Adds a task if the slot has none. Writes nothing if the open task is due earlier.
 pub fn wake(
     store: &mut dyn WriteStore,
     (warehouse, table, work): (u64, Option<&Subject>, Work),
@@ -95,6 +105,7 @@ pub fn wake(
     let mut plan = PLANS.get(store, &slot).unwrap_or_default();
     let earliest_us = if plan.done_us == 0 { 0 } else { plan.done_us.saturating_add(interval_us) };
     let due_us = due_us.max(earliest_us);
+
     let open = plan.task.and_then(|number| Some((number, TASKS.get(store, &number)?)));
     let Some((number, mut task)) = open else {
         let mut control = control(store);
@@ -105,10 +116,13 @@ pub fn wake(
         let task = Task { warehouse, table: table.cloned(), work, due_us, ..Task::default() };
         return save(store, control.last_task, Some(&task));
     };
+
     match task.state {
+        // The worker may have missed the change, so another run follows this one.
         State::Running if task.again_us.is_none_or(|again_us| due_us < again_us) => {
             task.again_us = Some(due_us);
         }
+        // The pause after a failure is not shortened.
         State::Waiting if due_us.max(task.rest_us) < task.due_us => {
             task.due_us = due_us.max(task.rest_us);
         }
@@ -133,6 +147,7 @@ pub fn withdraw(store: &mut dyn WriteStore, number: u64, task: &Task) {
     vacate(store, task);
 }
 
+/// Frees the slot of a scheduled task for the next one.
 fn vacate(store: &mut dyn WriteStore, task: &Task) {
     if let Some(mut plan) = PLANS.get(store, &task.slot()) {
         plan.task = None;
@@ -144,6 +159,8 @@ fn vacate(store: &mut dyn WriteStore, task: &Task) {
 pub fn end(store: &mut dyn WriteStore, now_us: u64, number: u64, task: &Task, state: State) {
     let table = present(store, task);
     save(store, number, Some(&Task { state, table, ended_us: Some(now_us), ..task.clone() }));
+
+    // Orders have a list of their own, so that scheduled tasks do not push them out.
     let mut control = control(store);
     let (list, count) = match task.order {
         None => (0, &mut control.ended.0),
@@ -158,6 +175,7 @@ pub fn end(store: &mut dyn WriteStore, now_us: u64, number: u64, task: &Task, st
     }
     *count += 1;
     CONTROL.put(store, &0, &control);
+
     match task.order {
         None => vacate(store, task),
         Some(_) => jobs::cancel(store, Job::Watch { task: number }),

@@ -1,5 +1,9 @@
 //! The knowledge that lets a clean of one table leave the other tables unread.
 //!
+//! A *clean* deletes the files in a folder that no table names. Workers report what they have read
+//! with `NOTE TASK` ([`note`]), and `apply` reports commits and drops. A *visit* cleans a table. A
+//! *search* lists the whole warehouse to find unknown tables.
+//!
 //! A manifest can name any file, and only workers read manifests. A table is *confined* once a
 //! worker has seen that all its documents name only files in its own folders, and until its next
 //! commit. So a folder concerns only the owners that overlap with it, the unconfined tables, and
@@ -27,11 +31,16 @@ use crate::state::owners::{self, OVERLAPS_MAX, Part};
 use crate::state::records::holds::{self, ENDED, HELD};
 use crate::state::removal;
 
+/// The frontier and the unconfined ids below it.
 pub const REACH: Table<(u8, u64), u64> = Table::new(tag::REACH);
+/// The tables and views that the next scheduled clean visits, by warehouse and id.
 pub const LITTERED: Table<(u64, u64), Attempt> = Table::new(tag::LITTERED);
+/// The last passes and the strays, by warehouse.
 pub const ROUNDS: Table<u64, Rounds> = Table::new(tag::ROUNDS);
 
+/// The key of the frontier in [`REACH`].
 pub const FRONTIER: (u8, u64) = (0, 0);
+/// The first part of the key of an unconfined id in [`REACH`].
 pub const UNCONFINED: u8 = 1;
 /// The parts of the index of folders.
 pub const PARTS: [Part; 3] = [Part::Databases, Part::Locations, Part::Paths];
@@ -63,6 +72,7 @@ versioned!(struct Rounds { 1 = { visit, search, strays } });
 pub struct CleanupPass {
     /// The time at which its task began. `None` if a change has outdated it.
     pub time_us: Option<u64>,
+    /// The clean that ran when the pass became outdated. That clean cannot make it valid again.
     outdated: Attempt,
 }
 codec!(struct CleanupPass { time_us, outdated });
@@ -76,7 +86,7 @@ pub enum CleanupFinding {
     Cleaned(BTreeMap<u64, bool>),
     /// It has read the documents in these folders. Those with true may name files anywhere.
     Strays(BTreeMap<String, bool>),
-    /// It has told all strays of the warehouse.
+    /// It has reported all strays of the warehouse.
     Searched,
     /// It has cleaned all tables of the warehouse.
     Visited,
@@ -93,6 +103,7 @@ codec!(enum CleanupFinding {
     5 = Swept(numbers),
 });
 
+/// Returns the clean that is running in a warehouse, if any.
 fn attempt(store: &dyn ReadStore, warehouse: u64) -> Attempt {
     let number = TALLIES.get(store, &(warehouse, Work::Clean as u8))?.cleaning?;
     Some((number, TASKS.get(store, &number)?.lease))
@@ -123,7 +134,7 @@ pub fn unconfined(store: &dyn ReadStore, from: u64) -> Vec<u64> {
     ids
 }
 
-/// Takes in that a table or view may name other files than before.
+/// Makes a table or view unconfined, because it may name other files than before.
 pub fn changed(store: &mut dyn WriteStore, id: u64) {
     if is_confined(store, id) {
         REACH.put(store, &(UNCONFINED, id), &0);
@@ -134,6 +145,7 @@ pub fn changed(store: &mut dyn WriteStore, id: u64) {
 pub fn visit(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
     let (known, running) = (LITTERED.get(store, &(warehouse, id)), attempt(store, warehouse));
     let is_new = match known {
+        // The row must name the running clean, or that clean would take the table off the list.
         Some(known) => running.is_some() && known != running,
         None => OWNERS.contains(store, &id) && settings::is_used(store, warehouse),
     };
@@ -152,6 +164,7 @@ pub fn search_again(store: &mut dyn WriteStore, warehouse: u64) {
     amend(store, warehouse, |rounds, running| rounds.search = CleanupPass::outdated(running));
 }
 
+/// Changes the [`Rounds`] of a warehouse. `change` also gets the running clean.
 fn amend(store: &mut dyn WriteStore, warehouse: u64, change: impl FnOnce(&mut Rounds, Attempt)) {
     let old = ROUNDS.get(store, &warehouse).unwrap_or_default();
     let mut new = old.clone();
@@ -161,10 +174,12 @@ fn amend(store: &mut dyn WriteStore, warehouse: u64, change: impl FnOnce(&mut Ro
     }
 }
 
-/// Takes in that the catalog forgets a dropped table or view. It must still own its folders.
+/// Removes the rows of a dropped table or view that the catalog forgets. Its files may stay, so it
+/// may become a stray. Call this while the object still owns its folders.
 pub fn forgotten(store: &mut dyn WriteStore, warehouse: u64, object: &Object) {
     let (id, document) = (object.id, object.metadata.normal());
     let folder = document.rsplit_once('/').map_or("", |(folder, _)| folder);
+
     let is_harmless = is_confined(store, id)
         && OWNERS.get(store, &id).is_some_and(|owner| owner.folders.len() == 1)
         && table_folder(folder) == object.location
@@ -172,6 +187,8 @@ pub fn forgotten(store: &mut dyn WriteStore, warehouse: u64, object: &Object) {
     if !is_harmless {
         amend(store, warehouse, |rounds, running| rounds.add_stray(folder, running));
     }
+
+    // A table that points in time still have owns no folder, and so cannot be confined.
     LITTERED.delete(store, &(warehouse, id));
     let is_held = HELD.scan_prefix(store, &id).next().is_some();
     if is_held { changed(store, id) } else { REACH.delete(store, &(UNCONFINED, id)) }
@@ -196,7 +213,7 @@ fn surrounds_owner(store: &dyn ReadStore, documents: &str) -> bool {
     })
 }
 
-/// Takes in a finding of the running clean of a warehouse. A repeated one changes nothing.
+/// Stores a finding of the running clean of a warehouse. A repeated finding changes nothing.
 pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note: CleanupFinding) {
     match note {
         CleanupFinding::Confined(versions) => confine(store, &versions),
@@ -207,6 +224,8 @@ pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note
                 for (url, stays) in folders {
                     match rounds.strays.get(&url) {
                         None if stays => rounds.add_stray(&url, running),
+                        // A stray that was added during this clean stays: the worker may have read
+                        // it too early.
                         Some(added) if !stays && *added != running => {
                             rounds.strays.remove(&url);
                         }
@@ -227,10 +246,14 @@ pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note
     }
 }
 
+/// Marks the ids as confined that still have the version which the worker has read.
 fn confine(store: &mut dyn WriteStore, versions: &BTreeMap<u64, Option<u64>>) {
     let is_proven = |store: &dyn ReadStore, id: u64| {
         versions.get(&id).is_some_and(|seen| seen.is_some() && *seen == version(store, id))
     };
+
+    // The frontier moves past the ids that the worker has reached. Each of them without a proof
+    // gets a row, because an id below the frontier would otherwise count as confined.
     let (old, last) = (frontier(store), versions.keys().next_back().copied());
     let passed = if last >= Some(old) { holds::ids(store, old, IDS_MAX) } else { Vec::new() };
     let passed: Vec<_> = passed.into_iter().filter(|id| Some(*id) <= last).collect();
@@ -242,6 +265,7 @@ fn confine(store: &mut dyn WriteStore, versions: &BTreeMap<u64, Option<u64>>) {
     if let Some(last) = passed.last() {
         REACH.put(store, &FRONTIER, &(last + 1));
     }
+
     for (id, _) in versions.range(..old) {
         if is_proven(store, *id) {
             REACH.delete(store, &(UNCONFINED, *id));
@@ -249,6 +273,7 @@ fn confine(store: &mut dyn WriteStore, versions: &BTreeMap<u64, Option<u64>>) {
     }
 }
 
+/// Takes cleaned tables off the list of those to visit, and puts unfinished ones on it.
 fn cleaned(store: &mut dyn WriteStore, warehouse: &Warehouse, tables: &BTreeMap<u64, bool>) {
     let running = attempt(store, warehouse.id);
     for (&id, &is_unfinished) in tables {
@@ -259,6 +284,7 @@ fn cleaned(store: &mut dyn WriteStore, warehouse: &Warehouse, tables: &BTreeMap<
         };
         match LITTERED.get(store, &key) {
             None if is_unfinished && is_table(store) => LITTERED.put(store, &key, &None),
+            // A table that changed during this clean needs another visit.
             Some(added) if !is_unfinished && added != running => LITTERED.delete(store, &key),
             _ => {}
         }
@@ -266,6 +292,7 @@ fn cleaned(store: &mut dyn WriteStore, warehouse: &Warehouse, tables: &BTreeMap<
 }
 
 impl Rounds {
+    /// Remembers a stray. If there is no room, asks for a search, which finds the stray again.
     fn add_stray(&mut self, folder: &str, running: Attempt) {
         let bytes = self.strays.keys().map(String::len).sum::<usize>() + folder.len();
         if bytes <= STRAY_BYTES_MAX || self.strays.contains_key(folder) {
@@ -281,6 +308,7 @@ impl CleanupPass {
         Self { time_us: None, outdated: running }
     }
 
+    /// Completes the pass, unless a change has outdated it while this clean ran.
     fn end(&mut self, task: &Task, running: Attempt) {
         if self.outdated != running {
             self.time_us = task.started_us;

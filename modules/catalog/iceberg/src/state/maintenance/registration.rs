@@ -1,7 +1,8 @@
-//! Refuses to bring files back to incarnation while a worker may be deleting them.
+//! Refuses to register a metadata file while a worker may be deleting the files that it names.
 //!
-//! A worker decides by its last look at the tables. So it does not notice that an old metadata
-//! file, or a purged table, was registered since.
+//! A worker decides by its last look at the tables. So it would not notice that an old metadata
+//! file, or a purged table, was registered since, and would delete live files. `apply/commit.rs`
+//! therefore calls [`check`] for a registration.
 
 use quorate_guest::ReadStore;
 
@@ -27,6 +28,9 @@ pub fn check(
     let has_lease =
         |number: &u64| TASKS.get(store, number).is_some_and(|it| now_us < it.lease_us.1);
     let Some(number) = running.filter(has_lease) else { return Ok(()) };
+
+    // The worker already counts the files of this document as alive if it is the newest one of a
+    // table that is not purged.
     let is_newest = |id: &u64| {
         let object =
             OBJECTS.get(store, id).or_else(|| Some(removal::dropped(store, *id)?.1.object));
@@ -36,6 +40,7 @@ pub fn check(
     if known.is_empty() || known.iter().any(is_newest) {
         return Ok(());
     }
+
     let message = format!(
         "Task {number} is deleting unused files, perhaps those that this metadata file names. Try \
          again when it has ended: see quorate.maintenance. PAUSE MAINTENANCE ends it early"

@@ -1,4 +1,10 @@
-//! The properties of maintenance. Of a table, its databases and its catalog, the nearest counts.
+//! Reads and checks the properties that steer maintenance.
+//!
+//! A table, its databases and its catalog can each have a property, and the nearest value counts:
+//! `maintenance = off` on a table overrides `on` on its catalog. That property is the *switch*.
+//! Tasks and holds read the values through [`Settings`]. `apply` calls the `check_` functions when
+//! a user sets properties. A *doubt* is a property that looks like a setting but cannot be
+//! followed. It *spares* whatever it may have been meant to keep.
 
 use std::borrow::Cow;
 
@@ -104,7 +110,7 @@ impl<'a> Settings<'a> {
         self.inner.iter().find_map(|(id, own)| switch(store, (self.warehouse.id, *id), own))
     }
 
-    /// Returns the nearest valid value.
+    /// Returns the nearest value that `read` accepts. Some settings count only in the catalog.
     fn find<T>(&self, name: &str, read: impl Fn(&str) -> Option<T>) -> Option<T> {
         let inner = self.inner.iter().filter(|_| !OF_CATALOG.contains(&name));
         let all = inner.map(|(_, own)| &**own).chain([&self.warehouse.properties]);
@@ -191,17 +197,21 @@ pub fn time_us(text: &str) -> Option<u64> {
     duration::parse("", text).ok().filter(|us| *us > 0)
 }
 
+/// Reads `on` or `off`, in any case.
 fn flag(value: &str) -> Option<bool> {
     let is = |word: &str| value.eq_ignore_ascii_case(word);
     (is("on") || is("off")).then(|| is("on"))
 }
 
-/// Returns the switch that one place has.
+/// Returns the switch that one catalog, database, table or view has itself. `key` has the id of the
+/// warehouse and that of the place.
 pub fn switch(store: &dyn ReadStore, key: (u64, u64), properties: &Properties) -> Option<bool> {
     let is_catalog = key.0 == key.1;
     if doubts::switches_off(properties, is_catalog) {
         return Some(false);
     }
+
+    // Earlier releases let anybody store `on`. So it counts only with the row of `set_switch`.
     let is_on = flag(properties.get(SWITCH)?)?;
     let is_set = || SWITCHES.get(store, &key).is_some_and(|row| row.own == Some(true));
     (!is_on || is_set()).then_some(is_on)
@@ -261,6 +271,7 @@ pub fn check_database(
     let tables = Securable::object(warehouse.id, ALL, Kind::Table, ALL);
     set.iter()
         .try_for_each(|(name, value)| check_inner(access, warehouse, tables, (name, value)))?;
+
     let may_alter = |on: Securable| access.may(ObjectPrivilege::Alter, on);
     match OF_EXPIRY.iter().find(|name| set.contains_key(**name)) {
         Some(name) if !may_alter(Securable::catalog(warehouse.id)) && !may_alter(tables) => {
@@ -298,7 +309,7 @@ pub fn is_registered(summary: &Summary) -> bool {
     summary.effects.as_ref().is_some_and(|effects| effects.origin == Origin::Registered)
 }
 
-/// Checks a property below the catalog. The catalog itself keeps it in any case.
+/// Checks a property of a database, table or view. A catalog keeps such a property in any case.
 ///
 /// # Errors
 /// Fails if it looks like a setting and is not followed.

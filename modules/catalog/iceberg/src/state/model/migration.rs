@@ -1,4 +1,6 @@
-//! The progress of the migration that has added the owners of folders.
+//! The stored progress of the migration that fills the index of folders and their owners.
+//!
+//! `state/owners/migration.rs` does the work. `cursor` is the next row within the phase.
 
 use quorate_guest::codec;
 
@@ -16,7 +18,9 @@ pub(crate) enum Phase {
     /// Each database gets the folder of its name.
     #[default]
     Databases,
+    /// Dropped tables and views get their folders.
     Dropped,
+    /// Live tables and views get their folders.
     Objects,
     /// Databases move to the folders that their properties name, and out of those of tables.
     Moves,

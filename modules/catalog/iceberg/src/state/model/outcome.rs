@@ -1,4 +1,7 @@
 //! The recorded answer to a request with an `Idempotency-Key`.
+//!
+//! A client that has lost an answer sends the request again with the same key. It then gets this
+//! record, and the change is not made twice.
 
 use quorate_guest::{HttpAnswer, versioned};
 

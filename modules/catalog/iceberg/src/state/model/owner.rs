@@ -1,4 +1,8 @@
-//! The record of the folders of an owner.
+//! The record of the folders (directories or prefixes) that a database, table or view owns.
+//!
+//! A table has one *location*, and may have *paths*: folders that properties such as
+//! `write.data.path` name. It keeps earlier ones too, because files may still lie there.
+//! `state/owners.rs` stores these records and their index.
 
 use quorate_guest::{codec, versioned};
 
@@ -129,7 +133,7 @@ impl Owner {
         self.folders.push(Folder { url, role, is_checked, chosen_us });
     }
 
-    /// Returns the key of a folder in the index.
+    /// Returns the key of a folder in the index: the part, the URL, a slash, a zero and the id.
     pub fn key(&self, id: u64, folder: &Folder) -> Tail {
         let part = match self.holder {
             Holder::Database => Part::Databases,

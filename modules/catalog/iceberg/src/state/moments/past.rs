@@ -1,4 +1,8 @@
-//! The state at a moment.
+//! Reads the state as it was at a [moment](super) (a point in time).
+//!
+//! [`Past`] wraps the present store. If a row has changed since the moment, it answers with the
+//! first *undo row* after the moment, which has the value from before that change. Time travel,
+//! restores and branches all read through it. [`changed`] lists what differs from the present.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +15,7 @@ use crate::shared::keys::tag;
 use crate::state::keys::NAMESPACES;
 use crate::state::model::{Entry, Namespace};
 
-/// The length of the ends of a range in the undo rows, before their tag and an LSN are added.
+/// The length to which the ends of a range are cut, so that they fit into the key of an undo row.
 const END_BYTES_MAX: usize = KEY_BYTES_MAX - 16;
 /// The number of undo rows that one call of [`changed`] reads.
 const CHANGED_ROWS: u32 = 512;
@@ -25,6 +29,7 @@ pub struct Past<'a> {
     pub warehouse: u64,
     /// The moment, which must be [kept](super::is_kept).
     pub lsn: u64,
+    /// True if the warehouse has any erased table. If not, each row saves a read.
     has_erased: bool,
 }
 
@@ -84,12 +89,17 @@ impl ReadStore for Past<'_> {
         if !is_recorded(low) {
             return Page { pairs, next };
         }
+
+        // Only the range that this page covers is corrected.
         let end = next.clone();
         let (low, high) = match (&end, reverse) {
             (None, _) => (low, high),
             (Some(end), false) => (low, &end[..]),
             (Some(end), true) => (&end[..], high),
         };
+
+        // Each changed key of the range is visited once, however many undo rows it has. That also
+        // finds the keys that were deleted since the moment.
         let mut rows: BTreeMap<_, _> = pairs.into_iter().collect();
         let (mut from, mut to) = (among_undo(low, &[]), among_undo(high, &[u8::MAX]));
         let mut count = 0;
@@ -99,6 +109,8 @@ impl ReadStore for Past<'_> {
                 false => from = prefix_end(&among_undo(key, &[])),
                 true => to = among_undo(key, &[]),
             }
+
+            // `among_undo` cuts long ends, so the scan may find keys outside of the range.
             let (is_below, is_above) = (key < low, high <= key);
             if if reverse { is_below } else { is_above } {
                 break;
@@ -109,9 +121,11 @@ impl ReadStore for Past<'_> {
                 next = Some(if reverse { [key, &[0]].concat() } else { key.to_vec() });
                 break;
             }
+
             count += 1;
             match undo::after(self.present, key, self.lsn).map(|undo| undo.value) {
                 Some(Some(value)) => _ = rows.insert(key.to_vec(), value),
+                // The key did not exist at the moment.
                 Some(None) => _ = rows.remove(key),
                 None => {}
             }
@@ -119,6 +133,7 @@ impl ReadStore for Past<'_> {
                 break;
             }
         }
+
         let mut pairs: Vec<_> = rows.into_iter().filter(|(k, v)| self.is_shown(k, v)).collect();
         if reverse {
             pairs.reverse();
@@ -158,6 +173,7 @@ pub fn changed(past: &Past<'_>, cursor: Option<&[u8]>) -> Changed {
     let page = past.present.scan(low, &prefix_end(&all), false, CHANGED_ROWS);
     let cursor = page.pairs.last().map_or(low.to_vec(), |(key, _)| [key, &[0][..]].concat());
     let mut changed = Changed { cursor, is_last: page.next.is_none(), ..Changed::default() };
+
     for (stored, _) in &page.pairs {
         let key = &stored[first.len()..];
         match (key[0], id_in(key)) {

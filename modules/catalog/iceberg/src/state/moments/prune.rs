@@ -1,5 +1,9 @@
 //! Removes the undo rows that no moment needs, in steps.
 //!
+//! An *undo row* has the value of a key before a change, and serves the [moments](super) (points in
+//! time) between the previous change and that one. The *floor* of a journal is the oldest moment
+//! that the retention keeps. `Journal::swept` is the cursor of the job.
+//!
 //! A job examines each row once, when it leaves the retention, and again after a tag before it was
 //! dropped. A warehouse has a job only while such a row exists, so an idle one has none in the end.
 
@@ -18,7 +22,7 @@ use crate::state::removal::{self, Removal};
 const STEP_ROWS: usize = 256;
 /// The bytes of undo rows after which a step ends.
 const STEP_BYTES: usize = 4 << 20;
-/// The longest time for which a job lets further rows leave the retention, in microseconds.
+/// The longest time by which a job runs late, so that it finds more rows at once, in microseconds.
 const DELAY_US_MAX: u64 = 60_000_000;
 
 /// Returns the time of the job for a change at `time_us`.
@@ -49,19 +53,23 @@ pub fn raise_floor(store: &dyn ReadStore, (warehouse, journal): (u64, &mut Journ
 pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
     let Some(mut journal) = JOURNALS.get(store, &warehouse) else { return };
     raise_floor(store, (warehouse, &mut journal), now);
+
     let (lsn, key) = journal.swept.clone();
     let rows =
         UNDO_ORDER.scan_from(store, &(warehouse, lsn, Tail(key)), &UNDO_ORDER.prefix(&warehouse));
     let rows: Vec<_> = rows.take(STEP_ROWS + 1).collect();
+
     let (mut bytes, mut is_littered) = (0, false);
     for (count, ((_, lsn, Tail(key)), time_us)) in rows.into_iter().enumerate() {
-        // A later command of this entry may keep the moment before it.
+        // The job waits at the first row that is within the retention. It also waits at a row of
+        // this log entry, because a later command of the entry may keep the moment before it.
         if lsn >= now.lsn || journal.retention_us > 0 && lsn > journal.floor.lsn {
             let due_us = due_us(&journal, time_us.max(journal.floor.time_us));
             return plan(store, (warehouse, &mut journal), due_us.max(now.time_us + 1));
         } else if count == STEP_ROWS || bytes > STEP_BYTES {
             return plan(store, (warehouse, &mut journal), 0);
         }
+
         let (read, is_released) = examine(store, warehouse, &key, lsn);
         bytes += read;
         if is_released && !std::mem::replace(&mut is_littered, true) {
@@ -69,10 +77,13 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
         }
         journal.swept = (lsn, [&key[..], &[0]].concat());
     }
+
     if journal.is_on() {
         journal.has_job = false;
         return JOURNALS.put(store, &warehouse, &journal);
     }
+
+    // No moment is kept any more, so the marks of erasures and then the journal can go.
     let erased: Vec<_> = ERASED.scan_prefix(store, &warehouse).take(STEP_ROWS).collect();
     erased.iter().for_each(|(key, _)| ERASED.delete(store, key));
     match erased.len() == STEP_ROWS {
@@ -90,6 +101,9 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
         && before.as_ref().is_some_and(|(_, row)| row.value.is_some())
         && store.get(key).is_none()
         && undo::after(store, key, lsn).is_none();
+
+    // The row serves the moments from the previous change up to its own. The moments before an
+    // erasure do not have the table, so their tags do not count.
     let (mut from, bytes) =
         before.map_or((0, 0), |(at, row)| (at, row.value.map_or(0, |v| v.len())));
     if matches!(key[0], tag::LAKE_OBJECTS | tag::DEFINITIONS | tag::DOCUMENT_PARTS) {
@@ -98,10 +112,13 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
     if has_last_guards || has_tag(store, warehouse, from, lsn) {
         return (bytes, false);
     }
+
     let own = undo::key(key, lsn);
     let record = (key[0] == tag::LAKE_OBJECTS).then(|| UNDO.get(store, &own)?.value).flatten();
     UNDO.delete(store, &own);
     UNDO_ORDER.delete(store, &(warehouse, lsn, Tail(key.to_vec())));
+
+    // A held document can go with the last undo row of its line.
     if let Some(object) = record.map(|record| decoded::<Object>(&record)) {
         let line = Held::line(&object);
         let has_other = |reverse| undo::of_line(store, key, (lsn, reverse), line).is_some();

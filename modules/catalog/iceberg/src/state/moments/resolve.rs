@@ -1,4 +1,9 @@
 //! Finds the moment that a tag, a time or a position names.
+//!
+//! A *moment* is a point in time. Clients name it by a tag (`before-load`), a time
+//! (`2026-12-01T00:00:00Z`) or a *position*, which the manual calls a catalog version (`1:4711`:
+//! the generation of the cluster and an LSN). [`resolve`] turns the text into an LSN while a
+//! request is evaluated, and fails unless a tag or the retention keeps that moment.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Context, Key, ReadStore, clock, requests};
@@ -73,6 +78,8 @@ pub(super) fn resolve_by(
             format!("Point in time {name}@{text} does not exist: {why}"),
         )
     };
+
+    // Any text that is neither a position nor a time may be a name.
     if position(text).is_none() && time(text).is_none() {
         let text = &meant(text);
         if branches::find(store, *id, text).is_some() {
@@ -98,6 +105,7 @@ pub(super) fn resolve_by(
             )));
         }
     }
+
     let (now, retained) = (Stamp::of(context), retained(store, *id));
     let age_us = clock::age_us(store, now.time_us);
     let gone = || {
@@ -114,6 +122,7 @@ pub(super) fn resolve_by(
         })
     };
     let future = || missing("it is in the future".to_owned());
+
     if let Some((generation, lsn)) = position(text) {
         let lsn = match generation == requests::generation(store) {
             true => Some(lsn).filter(|lsn| *lsn <= now.lsn).ok_or_else(future)?,
@@ -123,6 +132,7 @@ pub(super) fn resolve_by(
         let time_us = time_of(store, *id, lsn, age_us).ok_or_else(gone)?;
         return Ok(Moment { at: Stamp { lsn, time_us }, tag: None });
     }
+
     let Some(time_us) = time(text) else {
         let message = format!(
             "Invalid point in time '{text}': write an existing tag, a time such as \
@@ -133,6 +143,7 @@ pub(super) fn resolve_by(
     if time_us > now.time_us && clock == Clock::Frontend {
         return Err(future());
     }
+
     let journal = retained.as_ref().filter(|journal| journal.earliest_us(age_us) <= time_us);
     let lsn = lsn_at(store, *id, (journal.ok_or_else(gone)?.floor.lsn, now.lsn), time_us);
     Ok(Moment { at: Stamp { lsn, time_us }, tag: None })
@@ -149,6 +160,7 @@ pub(crate) fn has_changed(store: &dyn ReadStore, warehouse: u64, lsn: u64) -> bo
     change(store, warehouse, lsn, false).is_some()
 }
 
+/// Returns the journal of a warehouse that has a retention.
 fn retained(store: &dyn ReadStore, warehouse: u64) -> Option<Journal> {
     JOURNALS.get(store, &warehouse).filter(|journal| journal.retention_us > 0)
 }
@@ -165,6 +177,8 @@ fn time_of(store: &dyn ReadStore, warehouse: u64, lsn: u64, now_us: u64) -> Opti
     if let Some((_, time_us)) = TAG_ORDER.scan_prefix(store, &(warehouse, lsn)).next() {
         return Some(time_us);
     }
+
+    // A state lasts until the next change. So it is retained as long as that change is.
     let journal = retained(store, warehouse).filter(|journal| journal.floor.lsn <= lsn)?;
     let next = change(store, warehouse, lsn, false);
     let is_retained = |next: Stamp| next.time_us > now_us.saturating_sub(journal.retention_us);

@@ -1,4 +1,9 @@
 //! A moment as a client sees it: a catalog of its own, under the name that the client has used.
+//!
+//! A request for `lake@before-load` runs the ordinary code on the store [`Shown`]. That store reads
+//! the [`Past`], but applies the privileges of today. A *prefix* is the name of the moment in REST
+//! paths, such as `lake-at-1-4711`. The *fence* is the location and the properties that keep an
+//! engine from deleting the table's present files as orphans.
 
 use quorate_guest::{Codec, Context, Key, Page, ReadStore, requests};
 use quorate_sql::ObjectPrivilege;
@@ -65,6 +70,8 @@ impl<'a> Shown<'a> {
         let Some((mut warehouse, text, tag)) = split(store, name) else { return Ok(None) };
         let on = Securable::catalog(warehouse.id);
         access_of(context, store).check_seen(on, &warehouse.name)?;
+
+        // A prefix has both a position and the tag that named it. The tag may have moved since.
         let tagged =
             tag.map(|tag| resolve(context, store, &warehouse, &unescaped(tag))).transpose()?;
         let moment = resolve_by(clock, context, store, &warehouse, &text);
@@ -74,6 +81,7 @@ impl<'a> Shown<'a> {
             let message = format!("The tag {tag} names another point in time now. Connect again");
             return Err(Refusal::new(Reason::NoWarehouse, message));
         }
+
         let moment = moment?;
         let catalog = std::mem::replace(&mut warehouse.name, name.to_owned());
         let past = Past::new(store, warehouse.id, moment.at.lsn);
@@ -191,6 +199,7 @@ fn split<'n>(store: &dyn ReadStore, name: &'n str) -> Option<(Warehouse, String,
         Some((catalog, format!("{}:{}", number()?, number()?), parts.next()))
     };
     let of_name = || name.rsplit_once('@').map(|(catalog, text)| (catalog, text.to_owned(), None));
+
     // The name of a tag may look like the end of a prefix.
     let find = |(catalog, text, tag)| Some((keys::warehouse(store, catalog)?, text, tag));
     let found = of_name().and_then(find).or_else(|| find(of_prefix()?));

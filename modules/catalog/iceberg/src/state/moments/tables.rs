@@ -1,4 +1,13 @@
-//! The documents of tables: what moments need of them, and how they were at a moment.
+//! Keeps in a table's metadata what earlier [moments](super) (points in time) need, and rebuilds
+//! the table of a moment.
+//!
+//! Old metadata files (*documents*) may be deleted. So the table of a moment is its newest document
+//! with the earlier values of three *parts*: the *heads* (the current snapshot, schema,
+//! partitioning and order), the *refs* (branches and tags), and the properties.
+//!
+//! While a commit is evaluated, [`keep`] puts back the snapshots that it would remove and that a
+//! moment needs. When it is applied, [`record_commit`] stores the earlier parts as undo rows.
+//! [`table_at`] reads them.
 
 use quorate_guest::{Codec, Key, ReadStore, WriteStore};
 
@@ -17,17 +26,17 @@ use crate::state::records::holds::SAVED;
 pub(crate) const HEADS: u8 = 0;
 const REFS: u8 = 1;
 const PROPERTIES: u8 = 2;
-/// The number of commits after which one that removes nothing looks for holds that can end.
+/// Every this many commits, even a commit that removes nothing looks for holds that can end.
 const HOLD_COMMITS: u64 = 64;
 /// The number of tags since its creation in which a dropped object is sought. The first one has it,
 /// unless it was dropped then and recovered later.
 const TRIED_TAGS_MAX: usize = 8;
 /// The value of [`Earlier::allowed_by`] in a catalog without history. No journal has this version.
 pub(crate) const NO_JOURNAL: u64 = 0;
-/// The number of moved and removed branches and tags that a commit tells in such a catalog.
+/// The number of moved and removed branches and tags that a command lists in such a catalog.
 pub(crate) const REFS_TOLD_MAX: usize = 256;
 
-/// Returns the changed key for a part of a table's document.
+/// Returns the key under which a part of a table's document has its undo rows.
 fn key(table: &Object, part: u8) -> Vec<u8> {
     let mut key = vec![tag::DOCUMENT_PARTS];
     (table.id, table.history.0, part).encode_key(&mut key);
@@ -46,6 +55,7 @@ pub fn needed(
     let Some(journal) = JOURNALS.get(store, &warehouse) else { return needed };
     let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
     let tags: Vec<_> = TAG_ORDER.scan_prefix(store, &warehouse).map(|(key, _)| key.1).collect();
+
     for (part, present) in [(HEADS, table.heads().pack()), (REFS, table.own_refs().pack())] {
         let rows = UNDO.scan_prefix(store, &Tail(key(object, part)));
         let rows = rows.filter_map(|(Tail(key), undo)| {
@@ -61,6 +71,7 @@ pub fn needed(
             if !is_tagged && !is_retained {
                 continue;
             }
+
             let snapshots: Vec<_> = match part {
                 HEADS => {
                     let heads: Heads = decoded(&value);
@@ -70,6 +81,8 @@ pub fn needed(
                 }
                 _ => snapshots_of(&decoded::<Refs>(&value)).collect(),
             };
+
+            // The latest end counts. `None` means that a tag needs the snapshot, which has no end.
             let until = (!is_tagged).then(|| super::prune::due_us(&journal, time_us));
             for id in snapshots {
                 let known = needed.snapshots.entry(id).or_insert(until);
@@ -78,6 +91,7 @@ pub fn needed(
             }
         }
     }
+
     // These snapshots share their files with a branch in a backup.
     if SAVED.scan_prefix(store, &warehouse).next().is_some() {
         let is_saved = |incarnation| {
@@ -89,9 +103,9 @@ pub fn needed(
     needed
 }
 
-/// Takes back into `new` what moments need of `old`, the present document of `object`. Returns the
-/// `earlier` values for the commit, without which
-/// `apply` refuses it in a catalog with history.
+/// Puts back into `new` what moments need of `old`, the present document of `object`. Returns the
+/// earlier values for the command. Without these, `apply` refuses the commit in a catalog with
+/// history.
 ///
 /// # Errors
 /// Fails if `new` changes a tag of the catalog's own, or replaces a needed snapshot.
@@ -102,6 +116,7 @@ pub fn keep<'a>(
     new: &mut Table<'a>,
 ) -> Result<Option<Box<Earlier>>, Refusal> {
     new.check_reserved(old)?;
+
     let journal = JOURNALS.get(store, &warehouse).filter(Journal::is_on);
     let removes = removes(journal.as_ref(), object, old, new);
     if removes {
@@ -109,6 +124,9 @@ pub fn keep<'a>(
     }
     new.revive_heads();
     new.move_guard();
+
+    // The command carries the journal's version, so that `apply` notices a tag that is created
+    // meanwhile and may need what this commit removes.
     let Some(journal) = journal else { return Ok(left_refs(old, new)) };
     let allowed_by = removes.then_some(journal.version);
     Ok(Some(Box::new(Earlier { allowed_by, ..Earlier::of(old, new) })))
@@ -137,6 +155,7 @@ pub(crate) fn records_at(
     let (key, mut records) = (OBJECTS.stored_key(&id), Vec::new());
     let mut from = ERASED.get(store, &(warehouse, id)).unwrap_or(0);
     for lsn in lsns {
+        // The last record also serves this moment, or the table is erased from it.
         if lsn < from {
             continue;
         }
@@ -158,6 +177,8 @@ pub fn may_remove(
     removes(JOURNALS.get(store, &warehouse).filter(Journal::is_on).as_ref(), object, old, new)
 }
 
+/// Works as [`may_remove`]. A hold may end at every [`HOLD_COMMITS`]th commit, at the first commit
+/// after a change of the journal, and whenever the catalog has no history.
 fn removes(journal: Option<&Journal>, object: &Object, old: &Table<'_>, new: &Table<'_>) -> bool {
     let may_release = old.holds().next().is_some()
         && (object.version.is_multiple_of(HOLD_COMMITS)
@@ -178,11 +199,13 @@ pub fn record_commit(
 ) -> Result<(), Refusal> {
     let journal = JOURNALS.get(store, &warehouse).filter(Journal::is_on);
     let Some(mut journal) = journal.filter(|_| object.kind == Kind::Table) else { return Ok(()) };
+
     let is_allowed = |one: &&Earlier| one.allowed_by.is_none_or(|seen| seen == journal.version);
     let Some(Earlier { heads, refs, properties, .. }) = earlier.filter(is_allowed) else {
         let message = "the tags or the retention of the catalog have changed meanwhile";
         return Err(Refusal::new(Reason::Conflict, message));
     };
+
     for (part, value) in [
         (HEADS, Some(heads.pack())),
         (REFS, refs.as_ref().map(Codec::pack)),
@@ -209,6 +232,7 @@ pub fn held_until(store: &dyn ReadStore, warehouse: u64, dropped: &Dropped) -> O
     let Dropped { object, at, .. } = dropped;
     let is_held = |_: &Journal| HELD.scan_prefix(store, &object.id).next().is_some();
     let Some(journal) = JOURNALS.get(store, &warehouse).filter(is_held) else { return Some(0) };
+
     let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
     let first = (warehouse, object.created.lsn.max(erased), String::new());
     let tags = TAG_ORDER.scan_from(store, &first, &TAG_ORDER.prefix(&warehouse));
@@ -232,12 +256,14 @@ pub fn table_at<'a>(
     then: &Object,
     table: Table<'a>,
 ) -> Result<Table<'a>, Refusal> {
+    // Each commit records the heads. Without such a row, the document has not changed.
     let Some(heads) = part::<Heads>(past, &key(then, HEADS)) else { return Ok(table) };
     let (refs, values) = (part(past, &key(then, REFS)), part(past, &key(then, PROPERTIES)));
     let mut table = table.rewound(&heads, refs, values).map_err(|why| {
         let message = format!("Table {} cannot be read at this point in time: {why}", then.name);
         Refusal::new(Reason::NoFile, message)
     })?;
+
     table.format_version = u8::try_from(then.format).unwrap_or(table.format_version);
     if newest(past.present, then).location != then.location {
         table.location = then.metadata.spelling().write(&then.location);

@@ -1,4 +1,9 @@
-//! Writes and finds undo rows.
+//! Writes and finds *undo rows*, which keep the value that a key had before a change.
+//!
+//! If a table is renamed at LSN 20, the undo row for its record and LSN 20 has the old name. A
+//! reader of LSN 15 takes the first undo row after 15. `apply` writes through a [`Recorder`], which
+//! adds these rows, and [`Past`](super::Past) reads them. The *changed key* is the key of the row
+//! that has changed. [`Held::line`] defines the *line* of a record.
 
 use std::collections::BTreeMap;
 
@@ -74,8 +79,8 @@ pub fn first_change(store: &dyn ReadStore, changed: &[u8], lsn: u64) -> Option<u
     near(store, changed, (lsn, false), 1).first().map(|(at, _)| *at)
 }
 
-/// Returns the LSN of the nearest undo row of an object that has a record, if that is of this line.
-/// A row that is too far away counts as one.
+/// Returns the LSN of the nearest undo row with a record of an object, if that record is of `line`.
+/// If the search gives up after [`NEIGHBOURS_MAX`] rows, it assumes such a record.
 pub(super) fn of_line(
     store: &dyn ReadStore,
     changed: &[u8],
@@ -95,8 +100,9 @@ pub(super) fn has_tag(store: &dyn ReadStore, warehouse: u64, from: u64, to: u64)
     from < to && !store.scan(&low, &high, false, 1).pairs.is_empty()
 }
 
-/// Stores the value that a key had before the running command, unless an earlier command of the log
-/// entry has. Also without a retention, so that a restore can keep the moment before its entry.
+/// Stores the value that a key had before the running command, unless an earlier command of the
+/// same log entry has stored one. Does so even without a retention, so that a restore can keep the
+/// moment before its entry.
 pub fn record(
     store: &mut dyn WriteStore,
     now: Stamp,
@@ -108,6 +114,7 @@ pub fn record(
     if UNDO.contains(store, &own) {
         return;
     }
+
     UNDO.put(store, &own, &Undo { time_us: now.time_us, value });
     UNDO_ORDER.put(store, &(warehouse, now.lsn, Tail(changed.to_vec())), &now.time_us);
     if !journal.has_job {
@@ -132,15 +139,19 @@ impl<'a> Recorder<'a> {
         Self { store, now, has_journals: None, places: BTreeMap::new() }
     }
 
-    /// Records what a key has before it gets the value `new`.
+    /// Records the value that a key has before it gets the value `new`. The result has no meaning:
+    /// it only lets `?` end the function early.
     fn before(&mut self, changed: &[u8], new: Option<&[u8]>) -> Option<()> {
         if changed.first() == Some(&tag::JOURNALS) {
             self.has_journals = None;
         }
+
+        // A cluster without history pays for one read in each command.
         let any = || !self.store.scan(&[tag::JOURNALS], &[tag::TAGS], false, 1).pairs.is_empty();
         if !is_recorded(changed) || !*self.has_journals.get_or_insert_with(any) {
             return None;
         }
+
         let (old, id) = (self.store.get(changed), id_in(changed));
         let value = old.as_deref().or(new).filter(|_| old.as_deref() != new)?;
         let object = (changed[0] == tag::LAKE_OBJECTS).then(|| decoded::<Object>(value));
@@ -151,13 +162,18 @@ impl<'a> Recorder<'a> {
             tag::DEFINITIONS => old.as_ref().and_then(|_| OWNERS.get(self.store, &id))?.warehouse,
             _ => self.place(object.as_ref().map_or(id, |object| object.namespace))?.0,
         };
+
         let existed = old.is_some();
+        // A recovered object serves its earlier moments itself again.
         if let Some(object) = object.as_ref().filter(|_| !existed) {
             HELD.delete(self.store, &(id, Held::line(object)));
         }
+
         let mut journal = JOURNALS.get(self.store, &warehouse).filter(Journal::is_on)?;
         record(self.store, self.now, (warehouse, &mut journal), changed, old);
 
+        // If the object is dropped or leaves its line, only earlier moments need its last document.
+        // `HELD` then keeps that document, unless those moments were erased.
         let object = object.filter(|_| existed)?;
         let line = Held::line(&object);
         if new.is_some_and(|new| Held::line(&decoded(new)) == line) {

@@ -1,4 +1,8 @@
-//! The folders of databases. Only a nested database has its folder in that of another one.
+//! Chooses and finds the folders of databases, in which new tables get their own folders.
+//!
+//! `apply` asks [`choose`] for a free folder or [`obstacle`] about a client's wish, and stores the
+//! result with [`assign`]. Only a nested database may have its folder in that of another database.
+//! A *spelling* is the way in which a client writes a URL, such as `s3a://` for `s3://`.
 
 use quorate_guest::{ReadStore, WriteStore};
 
@@ -20,6 +24,9 @@ const PARENT_BYTES_MAX: usize = 500;
 /// Returns the folder in which new tables and views of a database get theirs.
 pub fn folder(store: &dyn ReadStore, warehouse: &Warehouse, namespace: &Namespace) -> String {
     let owned = |store: &dyn ReadStore| Some(OWNERS.get(store, &namespace.id)?.location().into());
+
+    // A read cannot store a step of the migration, so it takes the step on a draft. While the index
+    // is incomplete, the property counts first.
     let mut draft = Draft::new(store);
     let found = match migration::advance(&mut draft) {
         true => owned(&draft),
@@ -79,9 +86,14 @@ pub fn obstacle(
     let is_nested = |inner: &Namespace, outer: &Namespace| {
         inner.warehouse == outer.warehouse && inner.levels.starts_with(&outer.levels)
     };
+
+    // The folder may lie only in that of the database itself or of a parent.
     if let Some((_, other)) = outer.as_ref().filter(|(_, other)| !is_nested(namespace, other)) {
         return Some(other.id);
     }
+
+    // Only nested databases may lie inside, and not on the same folder. If there are too many
+    // owners to read, the last one counts as an obstacle.
     let has = |id: &u64| {
         let owner = super::find(store, *id);
         owner.is_some_and(|owner| owner.folders.iter().any(|folder| folder.url == url))
@@ -94,7 +106,9 @@ pub fn obstacle(
     if let Some(id) = inner.iter().find(is_other).or(inner.get(OVERLAPS_MAX - 1)) {
         return Some(*id);
     }
-    // Tables in the folder are no obstacle: they keep their own folders.
+
+    // The folder may not be a table's or lie in one. Tables inside the folder are no obstacle: they
+    // keep their own folders.
     let (inside, floor) = (format!("{url}/"), outer.map_or(&*warehouse.location, |(url, _)| url));
     let locations = super::around(store, Part::Locations, &inside, "");
     let paths = super::around(store, Part::Paths, &inside, floor);
@@ -112,6 +126,7 @@ pub fn choose(
     let Namespace { id, parent, levels, .. } = namespace;
     let default = folders::of_namespace(&warehouse.location, levels);
     let name = default.rsplit('/').next().unwrap_or_default();
+
     let parent = OWNERS.get(store, parent).filter(|one| one.location().len() <= PARENT_BYTES_MAX);
     let first = match parent {
         Some(parent) => format!("{}/{name}", parent.location()),
@@ -131,6 +146,7 @@ pub fn assign(store: &mut dyn WriteStore, namespace: &Namespace, url: &str, is_c
     let owner = OWNERS.get(store, &namespace.id);
     let mut owner = owner.unwrap_or(Owner { warehouse, holder, folders: Vec::new() });
     owner.move_to(url, is_checked, None);
+
     if owner.folders.len() > EARLIER_MAX + 1 && owner.folders[0].role == Role::Earlier {
         owner.folders.remove(0);
     }

@@ -1,5 +1,8 @@
 //! Fills the index of folders from the rows of schema 1, in steps.
 //!
+//! Schema 1 is the layout of the rows in the catalog 1.0.0, which had no such index. To *adopt* a
+//! database, table or view is to give it its row of [`Owner`]. [`Phase`] has the order of the work.
+//!
 //! The state records the progress. A command that needs the whole index takes the next step itself,
 //! and is put off if that was not the last one. All other commands work meanwhile, and so does the
 //! creation of a table whose location the catalog makes up.
@@ -49,6 +52,7 @@ pub fn advance(store: &mut dyn WriteStore) -> bool {
     if progress.is_done() {
         return true;
     }
+
     let mut rows = 0;
     while rows < STEP_ROWS && !progress.is_done() {
         let (next, following) = page(store, &progress, &mut rows);
@@ -111,6 +115,8 @@ fn warehouse_of(store: &dyn ReadStore, namespace: u64) -> Option<u64> {
     live.or_else(|| Some(DROPPED_PLACES.get(store, &namespace)?.warehouse))
 }
 
+/// Gives a database a folder. The first pass gives it the folder of its name. The second pass, when
+/// all tables are in the index, moves it if its property names a free folder or its own is taken.
 fn adopt_database(store: &mut dyn WriteStore, namespace: &Namespace, is_first: bool) {
     let Some(warehouse) = WAREHOUSES.get(store, &namespace.warehouse) else { return };
     let default = folders::of_namespace(&warehouse.location, &namespace.levels);
@@ -124,6 +130,7 @@ fn adopt_database(store: &mut dyn WriteStore, namespace: &Namespace, is_first: b
     if let Some(url) = url {
         databases::assign(store, namespace, &url, false);
     }
+
     // A table that lies exactly on the default folder keeps it for itself.
     if !is_first
         && exactly(store, Part::Locations, &default).is_some()
@@ -143,12 +150,15 @@ pub fn adopt(store: &mut dyn WriteStore, warehouse: u64, holder: Holder, object:
     let mut all: Vec<_> =
         object.left.iter().map(|url| folder(url.clone(), Role::Earlier)).collect();
     all.push(folder(object.location.clone(), Role::Location));
+
+    // The old index of locations is not needed for this object any more.
     for Folder { url, .. } in &all {
         let key = Tail(format!("{url}/").into_bytes());
         if FOLDERS.get(store, &key) == Some(object.id) {
             FOLDERS.delete(store, &key);
         }
     }
+
     let definition = DEFINITIONS.get(store, &object.id).unwrap_or_default();
     for name in PATHS {
         let Some(value) = definition.properties.get(name) else { continue };
@@ -160,6 +170,7 @@ pub fn adopt(store: &mut dyn WriteStore, warehouse: u64, holder: Holder, object:
         let role = if name == METADATA_PATH { Role::Metadata } else { Role::Data };
         all.extend(folders::resolve(whole).ok().map(|url| folder(url, role)));
     }
+
     save(store, object.id, Some(&Owner { warehouse, holder, folders: all }));
     1 + columns::bytes(&definition.columns) / ROW_BYTES + definition.properties.len() / 16
 }

@@ -1,5 +1,12 @@
-//! Tells whose folder has a file that a table names. A writer can name any file, so only folders
-//! count. docs/internals/catalog.md says what the callers make of each [`PathOwner`].
+//! Tells to whom the folder of a file belongs, for a file that a table names.
+//!
+//! A writer can name any file in a manifest, also one of another table. So the catalog goes by the
+//! folder, before it reads a file for a user or accepts it in a commit or merge. A caller makes one
+//! [`PathOwners`] for a table, and asks it about each file. `docs/internals/catalog.md` says what
+//! the callers make of each [`PathOwner`].
+//!
+//! A *location* is the main folder of a table, and a *path* is one that a property such as
+//! `write.data.path` names. A *fork* is the table on a branch, with a location of its own.
 
 use std::cell::{OnceCell, RefCell};
 
@@ -27,6 +34,7 @@ pub enum PathOwner {
     Claimed,
     /// A folder that this table names, and in which other tables may write too.
     Shared,
+    /// A folder of no table.
     Unowned,
     /// The limit of searches is reached.
     Unknown,
@@ -47,12 +55,15 @@ pub struct LocatedFile {
 enum Tie {
     /// A new document names the folder, and `apply` has not agreed yet.
     Named,
+    /// A property of the table names the folder, or has named it.
     Path,
+    /// A present or earlier location.
     Location,
     /// A location that is known to contain no folder of another table.
     CheckedLocation,
 }
 
+/// A folder of the table, with the reason why it is the table's.
 #[derive(Clone, PartialEq, Eq)]
 struct Tied {
     url: String,
@@ -64,6 +75,7 @@ struct Searched {
     folder: String,
     /// True if the result also holds for all folders in that one.
     is_tree: bool,
+    /// The table's own folder around `folder` at the time of the search.
     around: Option<Tied>,
     owner: PathOwner,
 }
@@ -77,7 +89,9 @@ pub struct PathOwners<'a> {
     folders: Vec<Tied>,
     /// The beginning of the folders that one branch has had for the table.
     forks: Option<String>,
+    /// The paths that the table has for itself, once they were needed.
     own_paths: OnceCell<Vec<String>>,
+    /// The earlier searches, at most [`SEARCHES_MAX`].
     searched: RefCell<Vec<Searched>>,
     /// The last result of [`of_file`](Self::of_file), with the folder as its file spells it.
     last: RefCell<Option<LocatedFile>>,
@@ -97,6 +111,7 @@ impl<'a> PathOwners<'a> {
         Self::of_owner(store, id, id.and_then(|id| OWNERS.get(store, &id)))
     }
 
+    /// Works as [`of_id`](Self::of_id), with a row that the caller has read already.
     pub fn of_owner(store: &'a dyn ReadStore, id: Option<u64>, owner: Option<Owner>) -> Self {
         let warehouse = owner.as_ref().map(|owner| owner.warehouse);
         let folders = owner.into_iter().flat_map(|owner| owner.folders).map(|one| {
@@ -139,13 +154,16 @@ impl<'a> PathOwners<'a> {
 
     fn tie(&mut self, folder: &str, tie: Tie) {
         self.folders.push(Tied { url: folder.to_owned(), tie });
+        // The new folder may change the answer for the last file.
         self.last.take();
     }
 
+    /// Returns all folders of the table.
     pub fn folders(&self) -> impl Iterator<Item = &str> {
         self.folders.iter().map(|one| &*one.url)
     }
 
+    /// Returns the present and earlier locations of the table.
     pub fn locations(&self) -> impl Iterator<Item = &str> {
         self.folders.iter().filter(|one| one.tie >= Tie::Location).map(|one| &*one.url)
     }
@@ -164,6 +182,7 @@ impl<'a> PathOwners<'a> {
         if let Some(last) = self.last.borrow().as_ref().filter(|last| last.url == spelled) {
             return last.owner;
         }
+
         let of = |file: &str| folder_of(file).map_or(PathOwner::Unowned, |it| self.of_folder(&it));
         let mut owner = of(file);
         // A disk follows `..`, and a bucket does not. Clients differ on `?` and `#`.
@@ -171,6 +190,7 @@ impl<'a> PathOwners<'a> {
             let literal = file.replace(['?', '#'], "_");
             owner = owner.max(of(&literal)).max(of(&literal.replace("/..", "/__")));
         }
+
         self.last.replace(Some(LocatedFile { url: spelled.to_owned(), owner }));
         owner
     }
@@ -181,6 +201,9 @@ impl<'a> PathOwners<'a> {
         if self.forks.as_ref().is_some_and(|start| inside.starts_with(start)) {
             return PathOwner::Exclusive;
         }
+
+        // Of the table's folders around this one, the strongest tie counts, and then the innermost.
+        // Some ties need no search in the index.
         let around = self.folders.iter().filter(|one| is_in(inside, &one.url));
         let around = around.max_by_key(|one| (one.tie, one.url.len()));
         match around.map(|one| one.tie) {
@@ -190,12 +213,15 @@ impl<'a> PathOwners<'a> {
             }
             _ => {}
         }
+
         // The writer of a new table may have begun in an earlier incarnation of its branch.
         let is_of_branch =
             branches::is_in_fork(inside) || self.id.is_some() && branches::is_within(inside);
         if is_of_branch && !around.is_some_and(|one| branches::is_within(&one.url)) {
             return PathOwner::Foreign;
         }
+
+        // The files of a table may lie in thousands of folders, so results are used again.
         let mut searched = self.searched.borrow_mut();
         let mut known = searched.iter().filter(|it| it.around.as_ref() == around);
         match known.find(|it| it.folder == folder || it.is_tree && is_in(inside, &it.folder)) {
@@ -216,6 +242,7 @@ impl<'a> PathOwners<'a> {
         }
     }
 
+    /// Returns the class of a folder that the table has for itself in the main catalog.
     fn own(&self) -> PathOwner {
         if self.forks.is_some() { PathOwner::Inherited } else { PathOwner::Exclusive }
     }
@@ -230,6 +257,7 @@ impl<'a> PathOwners<'a> {
 
     /// Asks the index about a URL. `around` is the table's folder around that URL.
     fn search(&self, url: &str, around: Option<&Tied>) -> PathOwner {
+        // A folder that a document merely names is no floor: it may lie in another table's.
         let held = around.filter(|one| one.tie != Tie::Named);
         if self.is_reserved_for_others(url, held.map_or("", |one| &one.url)) {
             return PathOwner::Foreign;
@@ -263,7 +291,7 @@ impl<'a> PathOwners<'a> {
         })
     }
 
-    /// Returns an owner, unless that may be this table.
+    /// Returns an owner, unless that may be this table. A new table may be any staged one.
     fn other(&self, id: u64) -> Option<Owner> {
         let owner = super::find(self.store, id).filter(|_| self.id != Some(id));
         owner.filter(|it| self.id.is_some() || !matches!(it.holder, Holder::Staged { .. }))
@@ -293,15 +321,18 @@ fn outwards(folder: &str) -> impl Iterator<Item = &str> {
 fn folder_of(file: &str) -> Option<String> {
     let file = file.split(['?', '#']).next()?;
     let (start, path) = file.split_at(file.find("://").map_or(0, |at| at + "://".len()));
+
     let mut parts = Vec::new();
     for (at, part) in folders::parent(path).split('/').enumerate() {
         match part {
+            // The first part is the bucket, which `..` cannot leave.
             _ if at == 0 => parts.push(part),
             "" | "." => {}
             ".." => parts.truncate((parts.len() - 1).max(1)),
             _ => parts.push(part),
         }
     }
+
     // A folder that no table could have lies in one that a table may have.
     let url = format!("{start}{}", parts.join("/"));
     let around = std::iter::successors(Some(&*url), |inner| Some(folders::parent(inner)));

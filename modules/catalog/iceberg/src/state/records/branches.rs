@@ -1,4 +1,9 @@
 //! The record of a branch, and the ways to find it.
+//!
+//! `state/branches.rs` has the behaviour. The *lake* is the main catalog, and the *layer* has the
+//! rows that the branch has changed. An *incarnation* is a branch from one merge to the next. A
+//! *pinned* name also has the branch's id. A *prefix* is the name in REST paths: `lake-branch-dev`
+//! for `lake@dev`.
 
 use quorate_guest::{Index, IndexedTable, ReadStore, Table, versioned};
 

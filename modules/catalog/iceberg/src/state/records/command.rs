@@ -1,5 +1,8 @@
 //! The commands of the Iceberg catalog.
 //!
+//! A *warehouse* is a catalog, and a *namespace* a database. A *document* is a metadata file, and a
+//! *swap* points a table to a new one. A *moment* is a point in time.
+//!
 //! Names are resolved when a request is evaluated, so commands contain ids. `apply` checks that
 //! everything is still as the evaluation saw it, and otherwise refuses with
 //! [`errors::CONFLICT`](quorate_guest::errors::CONFLICT). The host then evaluates the request

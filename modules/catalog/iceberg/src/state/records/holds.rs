@@ -1,4 +1,8 @@
-//! The records of what moments, backups and branches hold.
+//! The records of what points in time (*moments*), backups and branches keep from deletion.
+//!
+//! `state/holds.rs` and `state/moments.rs` have the behaviour. A *document* is a metadata file. A
+//! *line* is the series of a table's records that one document serves. An *incarnation* is a branch
+//! from one merge to the next, with folders of its own.
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
@@ -21,8 +25,11 @@ pub struct Held {
 }
 versioned!(struct Held { 1 = { warehouse, levels, object } });
 
+/// The garbage of branches that waits for a cleanup, by warehouse and by the number of an
+/// incarnation or an erasure.
 pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_INCARNATIONS);
 
+/// The incarnations that backups keep, by warehouse and number.
 pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_INCARNATIONS);
 
 /// An incarnation that has ended, but that a held backup has.
@@ -61,10 +68,13 @@ pub fn ids(store: &dyn ReadStore, from: u64, count: usize) -> Vec<u64> {
     let warehouses = WAREHOUSES.scan_from(store, &from, &[tag::WAREHOUSES]).map(|row| row.0);
     let owners = OWNERS.scan_from(store, &from, &[tag::OWNERS]).map(|row| row.0);
     let mut ids: Vec<_> = warehouses.take(count).chain(owners.take(count)).collect();
+
+    // An id may have many held documents, so each read skips to the next id.
     let next_held = |from: u64| {
         Some(HELD.page(store, Some(&HELD.stored_key(&(from, 0))), 1).entries.first()?.0.0)
     };
     ids.extend(std::iter::successors(next_held(from), |id| next_held(id + 1)).take(count));
+
     ids.sort_unstable();
     ids.dedup();
     ids.truncate(count);

@@ -1,10 +1,15 @@
 //! The jobs of maintenance, as their payloads have them.
+//!
+//! A job is work that the catalog does later, in a log entry of its own.
+//! `state/maintenance/jobs.rs` runs these. To *review* a table is to decide which of its tasks are
+//! due.
 
 use quorate_guest::{Key, codec};
 
 use crate::shared::keys::tag;
 
-/// The id of a parent, the name of a namespace in it, and the name of a table in that.
+/// The cursor of a review: the id of a parent, the name of a namespace in it, and the name of a
+/// table in that namespace.
 pub(crate) type Position = (u64, String, String);
 
 /// The work of a job.

@@ -1,5 +1,9 @@
 //! The records and commands of maintenance. The golden tests fix the bytes.
 //!
+//! `state/maintenance.rs` has the behaviour. A *scheduled* task becomes due by a change of the
+//! catalog, and an *ordered* one comes from `ALTER TABLE .. EXECUTE`. A *switch* is the property
+//! `maintenance`. A *moment* is a point in time.
+//!
 //! | tag | key | value |
 //! |---|---|---|
 //! | 46 | `0` | [`Control`] |
@@ -131,12 +135,12 @@ pub enum State {
     Running,
     /// It has ended with success.
     Done,
-    /// It has ended without.
+    /// It has ended without success.
     Failed,
 }
 codec!(enum State { 0 = Waiting, 1 = Running, 2 = Done, 3 = Failed });
 
-/// The wishes of `ALTER TABLE .. EXECUTE`.
+/// The user and the arguments of `ALTER TABLE .. EXECUTE`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Order {
     /// The number of the user.
@@ -173,7 +177,7 @@ pub struct Task {
     pub table: Option<Subject>,
     /// The kind.
     pub work: Work,
-    /// The wishes of a user; `None` if the task is scheduled.
+    /// The order of a user; `None` if the task is scheduled.
     pub order: Option<Order>,
     /// The state.
     pub state: State,
@@ -275,7 +279,7 @@ pub enum Step {
         table: u64,
         /// The kind.
         work: Work,
-        /// The wishes.
+        /// The user and the arguments.
         order: Order,
         /// The first round of an expiry.
         round: Option<Round>,

@@ -1,4 +1,8 @@
 //! The records of the merge of a branch.
+//!
+//! `state/merge.rs` has the behaviour. A *publication* makes many changes visible at one LSN, for a
+//! large merge or restore. A *document* is a metadata file. To *replay* appends is to rebase them
+//! onto the main catalog's table. An *incarnation* is a branch from one merge to the next.
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 

@@ -1,4 +1,8 @@
 //! The rows and the command of a restore. The golden tests fix their bytes.
+//!
+//! A restore brings a catalog, database or table back to a *moment* (point in time). Its steps
+//! write a new metadata file (*document*) for each changed table, and its last step applies them
+//! all. `state/restore.rs` has the behaviour.
 
 use quorate_guest::{Table, codec, versioned};
 

@@ -1,4 +1,7 @@
-//! The change of the binding of a commit rule.
+//! The content of the command for `CREATE`, `ALTER` and `DROP COMMIT RULE`.
+//!
+//! These statements change a *binding*, which attaches a rule to a catalog, database or table.
+//! `state/rules/bindings.rs` has the stored record.
 
 use quorate_guest::codec;
 

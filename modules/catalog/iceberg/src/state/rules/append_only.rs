@@ -1,5 +1,8 @@
-//! The rule `rule.append-only=on`: a table loses no rows. Its files may be merged, and its
+//! The rule `rule.append-only=on`: a table loses no rows. Its files may be compacted, and its
 //! snapshots may expire.
+//!
+//! A table can lose rows in three ways, which [`check`] tests in turn: it is dropped or replaced, a
+//! new snapshot deletes rows, or a branch is moved to a snapshot that lacks rows.
 
 use std::collections::BTreeMap;
 
@@ -28,14 +31,18 @@ fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
     if case.after.is_none() {
         return Err("the rows of the table must stay".to_owned());
     }
+
     let Some(summary) = case.summary else { return Ok(()) };
     if case.is_replaced {
         let why = || "another history would replace the rows".to_owned();
         return case.object.current.map_or(Ok(()), |_| Err(why()));
     }
+
     let deletes = BTreeMap::from_iter(summary.summary_extension().deletes);
     summary.added.iter().try_for_each(|one| keeps_rows(one, deletes.get(&one.id).copied()))?;
+
     match case.object.current {
+        // `main` stays where it is, so another branch jumps.
         old if old == summary.current && jumps(summary) => {
             Err("a branch cannot go back or to another line".to_owned())
         }
@@ -53,6 +60,7 @@ pub(super) fn jumps(summary: &Summary) -> bool {
     updates && summary.added.iter().all(is_plain)
 }
 
+/// Checks that a snapshot is an append without deletes, or a compaction.
 fn keeps_rows(snapshot: &SnapshotSummary, deletes: Option<Deletes>) -> Result<(), String> {
     let SnapshotSummary { id, operation, deleted_records, .. } = snapshot;
     let by_files = deletes.map_or(0, |it| it.added_positions.saturating_add(it.added_equalities));
@@ -66,6 +74,8 @@ fn keeps_rows(snapshot: &SnapshotSummary, deletes: Option<Deletes>) -> Result<()
 /// Checks that the new snapshot of `main` has all rows of the `old` one.
 fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), String> {
     let added: BTreeMap<_, _> = summary.added.iter().map(|one| (one.id, one.parent_id)).collect();
+
+    // Walk back from the new head until the old one is found.
     let mut at = summary.current;
     for _ in 0..=added.len() + ADVANCE_MAX {
         let Some(id) = at else { break };
@@ -81,6 +91,7 @@ fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), Stri
             {
                 return Ok(());
             }
+            // A stored snapshot may be older than the rule, so it is checked here.
             None => {
                 let Some(found) = history::find(case.store, case.object.history.0, id) else {
                     break;

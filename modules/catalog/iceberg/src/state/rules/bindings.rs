@@ -1,5 +1,8 @@
 //! Bindings: the rows that let an installed rule judge the changes in a catalog, database or table.
 //!
+//! `CREATE COMMIT RULE` makes a binding. Its *place* is the catalog, database, table or view, and
+//! it also covers all that is inside. The judge reads the bindings of a change with [`of`].
+//!
 //! | tag | key | value |
 //! |---|---|---|
 //! | 60 | name in small letters | [`Binding`] |
@@ -112,6 +115,7 @@ pub(crate) fn of(
     if !exist(store, warehouse) {
         return Vec::new();
     }
+
     let names = places.flat_map(|place| BY_PLACE.keys(store, &(warehouse, place)));
     let names: BTreeSet<_> = names.collect();
     names.into_iter().filter_map(|name| BINDINGS.get(store, &name).map(|one| (name, one))).collect()
@@ -132,6 +136,7 @@ pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
         true => in_warehouse(store, warehouse).collect(),
         false => BY_PLACE.keys(store, &(warehouse, place)).collect(),
     };
+
     PROVENANCE.delete(store, &place);
     let gone = names.iter().filter_map(|name| remove(store, name));
     let rules: BTreeSet<_> = gone.map(|binding| binding.rule).collect();

@@ -1,4 +1,8 @@
 //! Finds the properties that end a row check without naming it: engines then write no statistics.
+//!
+//! Row checks read only the statistics in manifests. With `write.metadata.metrics.default = none`,
+//! engines write no bounds, so `rule.rows = 'amount >= 0'` can no longer judge new files. Such a
+//! check is *blinded*.
 
 use super::Switches;
 use super::rows::{NOT_NULL, ROWS};
@@ -23,7 +27,8 @@ enum Metrics {
 }
 
 impl Metrics {
-    /// `position` is that of the column, or of the one around it, in the table.
+    /// Returns the statistics that these properties give a column. `position` is that of the column
+    /// in the table, or that of the top-level column around it.
     fn of(properties: &Properties, column: &str, position: usize) -> Self {
         let value = |name: &str| properties.get(&format!("{METRICS}{name}"));
         let mode = value(&format!("column.{column}")).or_else(|| value("default"));
@@ -43,11 +48,13 @@ impl Blinded {
         let own = &after.properties;
         let terms = ROWS.value_for(switches, own).and_then(|it| parse(it).ok()).unwrap_or_default();
         let checks_nulls = NOT_NULL.value_for(switches, own).is_some();
+
         after.columns.iter().enumerate().find_map(|(position, top)| {
             let loses = |rule, column: String, needed: Metrics| {
                 let [old, new] = [before, own].map(|all| Metrics::of(all, &column, position));
                 (new < old && new < needed).then_some(Self { rule, column })
             };
+
             let mut checked = terms.iter().filter(|term| term.begins_with(&top.name));
             let blinded = checked.find_map(|term| {
                 let mut names = [term.column(), top.name.clone()].into_iter();

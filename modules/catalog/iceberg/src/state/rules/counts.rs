@@ -1,4 +1,5 @@
-//! Counts the objections of each binding.
+//! Counts the *objections* of each commit rule that `CREATE COMMIT RULE` has bound: its refusals,
+//! its warnings, and its failures to give a verdict. Built-in rules have no counts.
 //!
 //! A command counts its own warnings. [`refusals`](super::refusals) counts the rest.
 
@@ -35,6 +36,7 @@ pub fn count(store: &mut dyn WriteStore, rule: &String, counted: Counted, time_u
     if !BINDINGS.contains(store, rule) {
         return;
     }
+
     let mut counts = OBJECTIONS.get(store, rule).unwrap_or_default();
     match counted {
         Counted::Refusal => counts.refusals += 1,

@@ -1,5 +1,9 @@
 //! The rule that judges a change by an expression in its settings. The catalog runs this rule
 //! itself, so nothing is installed or compiled for it.
+//!
+//! The expression is CEL, such as `operation != 'drop'`, over the JSON of the change. [`check`]
+//! examines it when a user binds it. The judge runs it through [`Expressions`]. Work is counted in
+//! *steps*, so that no expression runs without an end.
 
 use std::collections::BTreeMap;
 
@@ -49,12 +53,15 @@ pub(crate) fn check(settings: &Properties) -> Result<(), String> {
     if text.len() > BYTES_MAX {
         return Err(format!("An expression has at most {BYTES_MAX} bytes. Split the rule"));
     }
+
     let condition = Condition::new(text, shape::CHANGE, Scrutiny::Full).map_err(|error| {
         let is_about_rows = error.kind == ErrorKind::Name && condition::parse(text).is_ok();
         let advice = if is_about_rows { format!("{ROW_CHECK}. ") } else { String::new() };
         format!("{advice}Wrong expression at {}", error.describe(text))
     })?;
-    // A trial on the present tables meets no drop.
+
+    // The dry run on the present tables meets no drop. An expression that forgets that `after` can
+    // be null would then fail at the first real drop, so drops are tried here.
     for operation in ["drop", "erase"] {
         let change = Document::of_json(&format!(r#"{{"operation": "{operation}", {REMOVAL}}}"#));
         if let Err(error) = condition.holds(&change, &mut Steps(STEPS_MAX))
@@ -76,6 +83,7 @@ pub(super) fn sides<'a>(
 ) -> super::json::ShownMembers {
     let texts = all.filter_map(|settings| settings.get(RuleUse::CHECK));
     let is_named = |variable| texts.clone().any(|text| text.contains(variable));
+    // `partial` is written only together with both sides.
     if is_named("partial") { super::json::BOTH } else { ["before", "after"].map(is_named) }
 }
 
@@ -98,6 +106,7 @@ impl Expressions {
             parsing = PARSING_STEPS * text.len();
             Condition::new(text, shape::CHANGE, Scrutiny::Types).map_err(|it| it.describe(text))
         });
+
         let message = settings.get(RuleUse::MESSAGE).filter(|message| !message.is_empty());
         let verdict = match condition.as_ref().map(|it| it.holds(change, &mut steps)) {
             Ok(Ok(true)) => Verdict::Accepted,

@@ -1,4 +1,5 @@
-//! The index of the namespaces, tables and views whose own properties forbid drops.
+//! The index of the namespaces, tables and views whose own properties switch on a *guard*: a rule
+//! that forbids drops, such as `rule.no-drop`.
 //!
 //! A database may have a million tables. With the index, its drop learns from a few reads that none
 //! of them has to be judged.
@@ -47,12 +48,15 @@ pub fn are_in(
     // Without the end mark, the levels are the beginning of those of nested namespaces.
     let mut below = GUARDS.prefix(&(warehouse, Levels(levels.to_vec())));
     below.pop();
+
+    // A binding applies if it is on this place, around it or inside of it.
     let applies = |name: String| {
         let Some(binding) = BINDINGS.get(store, &name) else { return false };
         switches.ids().any(|id| id == binding.place)
             || bindings::locate(store, warehouse, binding.place)
                 .is_some_and(|found| !found.is_dropped && found.levels.starts_with(levels))
     };
+
     switches.is_guarded()
         || prefix(store, &below).next().is_some()
         || bindings::in_warehouse(store, warehouse).any(applies)

@@ -1,5 +1,9 @@
 //! Bindings that pass from a dropped table or view to the one that a merge puts in its place, and
 //! back if a restore undoes the merge.
+//!
+//! A branch may drop `orders` and create a new `orders`. Its merge then replaces the old table (the
+//! *predecessor*) by one with another id (the *successor*). Bindings of commit rules name ids, so
+//! without [`pass_on`] the merge would end them.
 
 use quorate_guest::{ReadStore, Table, WriteStore};
 
@@ -43,6 +47,7 @@ pub fn take_back(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
         return;
     };
     INHERITED_BINDINGS.put(store, &id, &Vec::new());
+
     let own = bindings::locate(store, warehouse, id).map(|at| (at.levels, at.name));
     let bound = names.iter().filter_map(|name| BINDINGS.get(store, name));
     let successor = bound.filter(|it| it.warehouse == warehouse).map(|it| it.place).find(|place| {

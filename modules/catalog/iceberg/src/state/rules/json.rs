@@ -1,5 +1,10 @@
 //! Writes a change as the JSON that installed rules get. Its size has a limit, whatever the table.
 //!
+//! The [judge](super::judge) calls [`within`] for each change to which a rule is bound. Expressions
+//! read the same JSON. The *sides* `before` and `after` describe the table, and their *structures*
+//! are its schema, partitioning and order. A *correction* marks a member that was cut, so that an
+//! expression does not take a part for the whole. `docs/reference/rules.md` lists the members.
+//!
 //! Members are only ever added. A new member that is unknown or too large is left out and not cut,
 //! so a rule that needs the member fails, and accepts nothing that it has not seen.
 
@@ -111,9 +116,13 @@ pub(crate) fn within(
     let summary = case.summary.unwrap_or(&unchanged);
     let mut evidence: Evidence = summary.carried().unwrap_or_default();
     let sides = ChangeSides::of(case, evidence.before.take());
+
+    // The structures of both sides are written, or those of neither.
     let members = sides.members(if room > 0 { shown } else { NEITHER });
     let structure_bytes = members.iter().flatten().map(StructureMembers::bytes).sum();
     let members = members.map(|one| one.filter(|_| structure_bytes <= room).unwrap_or_default());
+
+    // Without a new metadata file, no branch or tag moves. Otherwise only the evidence tells.
     let moves = evidence.moves.as_deref().or(case.summary.is_none().then_some(&[]));
     let (mut lacks_members, mut further_bytes) = (moves.is_none(), 0);
 
@@ -123,6 +132,7 @@ pub(crate) fn within(
     };
     out.open('{');
     heading(&mut out, case, author);
+
     let named = [("before", case.before), ("after", case.after)];
     for (((field, side), members), _) in named.into_iter().zip(members).zip(shown).filter(|it| it.1)
     {
@@ -130,6 +140,7 @@ pub(crate) fn within(
             out.field(field).raw("null");
             continue;
         };
+
         out.field(field).open('{');
         let LongValues { before, after } = summary.carried().unwrap_or_default();
         let whole = if field == "before" { before } else { after };
@@ -140,12 +151,14 @@ pub(crate) fn within(
         for name in cut_values(summary, side, &whole) {
             correct(&[field, "properties", name], Correction::Unknown);
         }
+
         let from = out.len();
         members.write(&mut out);
         further_bytes += out.len() - from;
         lacks_members |= !members.is_whole();
         out.close('}');
     }
+
     out.field("dropped-columns").strings(&summary.dropped);
     out.field("renamed-columns").objects(&summary.renamed, |out, (from, to)| {
         out.field("from").string(from);
@@ -158,6 +171,7 @@ pub(crate) fn within(
     ] {
         is_short.then(|| correct(&[member], Correction::Incomplete));
     }
+
     out.field("rollback").flag(append_only::jumps(summary));
     let data = Data::of(case, summary);
     further_bytes += data.write_snapshots(&mut out, &evidence);
@@ -179,6 +193,7 @@ pub(crate) fn within(
     Input { text: out.finish(), lacks_members, further_bytes, structure_bytes, corrections }
 }
 
+/// Writes the members that say who does what to which table or view.
 fn heading(out: &mut Output, case: &FullCase<'_>, &Author { user, roles, .. }: &Author<'_>) {
     out.field("version").number(1);
     out.field("operation").string(match case.operation {
@@ -214,8 +229,8 @@ fn cut_values<'s>(
     cut.take(PROPERTIES_BYTES_MAX / TEXT_MAX).map(|(name, _)| name.as_str())
 }
 
-/// Writes a side, with the `whole` values in place of cut ones. Returns whether it has left out
-/// properties, and columns.
+/// Writes a side, with the `whole` values in place of cut ones. Returns two flags: true if it has
+/// left out properties, and true if it has left out columns.
 fn definition(
     out: &mut Output,
     side: Side<'_>,
@@ -228,6 +243,7 @@ fn definition(
     count(out.field("format-version"), side.format);
     out.field("location").string(side.location);
 
+    // The changed properties come first, so that the limit leaves out only others if it can.
     let is_changed =
         |name: &String| summary.properties.binary_search_by(|change| change.name.cmp(name)).is_ok();
     let all = definition.properties.iter();
@@ -263,6 +279,7 @@ fn columns(out: &mut Output, definition: &Definition, bytes_max: usize) -> u64 {
         Extent::Beginning(columns) => columns,
         _ => definition.columns.len() as u64,
     };
+
     let mut bytes = 0;
     out.open('[');
     for Column { name, sql_type, required, comment, .. } in &definition.columns {

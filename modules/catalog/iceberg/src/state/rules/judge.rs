@@ -1,4 +1,9 @@
-//! Asks all rules that hold for a change.
+//! Asks all [commit rules](super) that hold for a change, and collects their *objections*.
+//!
+//! `apply` has one [`Judge`] for each command, and calls [`Judge::objections_to`] for each changed
+//! table or view. The built-in rules come first. Then come the *bindings*, which name an installed
+//! rule or an expression, and get the change as JSON. All changes of a command share the limits on
+//! that JSON, so that rules cannot use up the catalog's fuel.
 
 use std::collections::BTreeMap;
 
@@ -108,6 +113,9 @@ impl Judge {
     ) -> Vec<Objection> {
         let own = &case.ruling().definition.properties;
         let (access, moment) = (&access_of(context, case.store), self.moment);
+
+        // A rule *yields* to a restore if another writer has set it since the restore's moment. If
+        // only such rules object, the restore passes with a warning.
         let yields =
             |on, rule: &str| moment.is_some_and(|at| provenance::yields(access, at, on, rule));
         let built_in = |rule: FullRule| {
@@ -117,6 +125,7 @@ impl Judge {
             let firm = rule.objection(case, switches, firm);
             firm.or(Some(Objection { warns: true, ..objection }))
         };
+
         let protects = |place| merge_only::objection(access, case, place, self.further.way);
         let mut found: Vec<_> = [switches].into_iter().chain(left).filter_map(protects).collect();
         found.extend(super::all().filter_map(built_in));
@@ -127,6 +136,8 @@ impl Judge {
             &self.further,
             &mut self.values,
         ));
+
+        // A switch whose rule this catalog lacks lets the change pass, with a warning.
         let unknown = switches.unknown(&case.named().definition.properties);
         found.extend(unknown.into_iter().map(|(name, value)| {
             Objection {
@@ -139,9 +150,10 @@ impl Judge {
                 has_failed: true,
             }
         }));
+
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
         let mut bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
-        // Such a rule is not asked, because it could use up the fuel of the restore.
+        // A binding that yields is not asked, because it could use up the fuel of the restore.
         let is_late = |(name, it): &mut (String, Binding)| {
             let place = moment.and_then(|_| bindings::locate(case.store, it.warehouse, it.place));
             place.is_some_and(|place| yields(place.on, name))
@@ -150,13 +162,19 @@ impl Judge {
             let reason = format!("it is not asked, because {} has bound it since", binding.user);
             Objection { rule, reason, warns: true, has_failed: false }
         }));
+
         let is_on = |rule: FullRule| rule.setting(switches.value(own, rule.property)).is_some();
         self.has_rules = !bound.is_empty() || super::all().any(is_on);
+
+        // If the command carries the same consent, these bindings have accepted it in its
+        // evaluation.
         let (consent, built_in) = (once::consent(context, case, &bound), found.len());
         if consent.is_none() || consent != case.summary.and_then(Summary::carried) {
             found = self.ask_all(context, case, bound, found);
         }
-        // After a refusal, the bindings were not asked.
+
+        // The consent counts only if the bindings were asked and had no objection. After a refusal
+        // by a built-in rule, they were not asked.
         self.accepted =
             consent.filter(|_| found.len() == built_in && found.iter().all(|it| it.warns));
         self.further = json::InputExtras::default();
@@ -177,20 +195,26 @@ impl Judge {
         // All expressions share one input.
         let installed = bound.iter().filter(|(_, it)| it.rule != expression::RULE).count();
         let count = bound.len().min(installed + 1);
+
+        // The evaluation saw no binding, and so left the facts for rules out of the command.
         if count > 0 && case.summary.is_some_and(Summary::lacks_evidence) {
             self.is_outdated = true;
             let (rule, reason) = (bound[0].0.clone(), "it was bound meanwhile".to_owned());
             return vec![Objection { rule, reason, warns: false, has_failed: true }];
         }
+
         let (mut shown, needed) = match installed {
             0 => (json::NEITHER, expression::sides(bound.iter().map(|(_, it)| &it.settings))),
             _ => (json::BOTH, json::BOTH),
         };
+
         let mut change = None;
         for (name, binding) in bound {
             if found.iter().any(|objection| !objection.warns) {
                 break;
             }
+
+            // This runs at most twice: after a failure without the sides, once more with them.
             let (verdict, lacks_members) = loop {
                 let input = change.get_or_insert_with(|| self.input(context, case, count, shown));
                 let is_read = binding.rule == expression::RULE && self.document.is_some();
@@ -205,6 +229,7 @@ impl Judge {
                 }
                 (shown, change) = (needed, None);
             };
+
             let (reason, has_failed) = match verdict {
                 Verdict::Accepted => continue,
                 Verdict::Refused(reason) => {
@@ -263,6 +288,7 @@ impl Judge {
         if !self.has_room() {
             return Verdict::Failed(TOO_LARGE.to_owned());
         }
+
         if rule == expression::RULE {
             let document = self.document.insert(Document::of_json(change));
             corrections.iter().for_each(|(path, correction)| document.correct(path, correction));
@@ -270,6 +296,7 @@ impl Judge {
             self.short_sides = SIDES.map(lacks);
             return self.evaluate(case, settings);
         }
+
         let settings: Vec<_> = settings.clone().into_iter().collect();
         rules::judge(case.store, rule, change, &settings)
     }
@@ -288,8 +315,11 @@ impl Judge {
         let Some(document) = self.document.as_ref().filter(|_| self.has_room()) else {
             return Verdict::Failed(TOO_LARGE.to_owned());
         };
+
         let (verdict, steps) = self.expressions.judge(document, settings);
         self.bytes += STEP_BYTES * steps;
+
+        // The expression may have failed only because a list of columns was cut.
         if matches!(verdict, Verdict::Failed(_)) && self.add_columns(case) {
             return self.evaluate(case, settings);
         }
@@ -337,6 +367,7 @@ impl FullRule {
                 summary: case.summary,
             }),
         };
+
         let reason = plain(&verdict.err()?);
         let rule = format!("{}={}", self.property, setting.value);
         Some(Objection { rule, reason, warns: setting.warns, has_failed: false })

@@ -1,4 +1,7 @@
-//! Names the rules and grants that end with an object, because they hang on its id.
+//! Words the warnings about commit rules and grants that a restore or merge ends.
+//!
+//! Bindings of rules and grants name an object by its id. If a database is dropped, or a table
+//! gives its name back to an earlier table, they do not pass to the object that has the name later.
 
 use std::collections::BTreeSet;
 
@@ -21,6 +24,7 @@ pub(crate) fn with_database(store: &dyn ReadStore, database: &Namespace) -> Opti
     let &Namespace { id, warehouse, .. } = database;
     let names = BY_PLACE.keys(store, &(warehouse, id));
     let mut lost: Vec<_> = names.map(|name| format!("the commit rule {name}")).collect();
+
     let sets =
         [ObjectType::Table, ObjectType::View].map(|it| Securable::object(warehouse, id, it, ALL));
     let places = sets.into_iter().chain([Securable::database(warehouse, id)]);
@@ -45,12 +49,14 @@ pub(crate) fn with_name(
         [present, earlier].map(|it| DEFINITIONS.get(store, &it.id).unwrap_or_default().properties);
     let guards = now.keys().filter(|name| is_guard(name) && then.get(*name) != now.get(*name));
     let mut lost = Vec::from_iter(guards.map(|name| format!("the property {name}")));
+
     let names = Vec::from_iter(BY_PLACE.keys(store, &(warehouse, present.id)));
-    // With one binding that it has passed on, an object takes all of them back.
+    // If the earlier object has passed on any of these bindings, it takes all of them back.
     let passed_on = INHERITED_BINDINGS.get(store, &earlier.id).unwrap_or_default();
     if !names.iter().any(|name| passed_on.contains(name)) {
         lost.extend(names.iter().map(|name| format!("the commit rule {name}")));
     }
+
     let grants = GRANTS.scan_prefix(store, &present.securable(warehouse)).take(GRANTS_MAX);
     let grants = grants.filter(|((_, grantee), grant)| {
         let had = GRANTS.get(store, &(earlier.securable(warehouse), *grantee)).unwrap_or_default();
@@ -65,6 +71,7 @@ pub(crate) fn with_name(
     })
 }
 
+/// Returns the words for some lost grants, or `None` if there are none to mention.
 fn of_grants(grants: impl Iterator<Item = ((Securable, u64), Grant)>) -> Option<String> {
     // A creator has got its privileges without a `GRANT`.
     let given = grants.filter(|(_, grant)| {

@@ -2,6 +2,9 @@
 //!
 //! Three kinds of changes cannot come from a branch, and so pass: maintenance, an administrator's
 //! restore, and the properties that no merge carries.
+//!
+//! Those properties are called *guards* here. The judge calls [`objection`] for tables and views,
+//! and `apply/protection.rs` calls [`to_direct`] and [`to_restore`].
 
 use quorate_sql::ObjectPrivilege;
 
@@ -15,7 +18,8 @@ use crate::format::metadata::properties::is_guard;
 use crate::shared::grants::{Access, Securable};
 use crate::state::model::Properties;
 
-/// The rule has no check of its own: it asks how a change comes, which [`objection`] learns.
+/// The rule's own check is empty, because a check does not learn by which way a change comes.
+/// [`objection`] judges instead.
 pub const RULE: FullRule = FullRule {
     property: "rule.merge-only",
     values: SwitchValues::One("on"),
@@ -50,9 +54,11 @@ pub fn to_restore(
     own: &Properties,
 ) -> Option<Objection> {
     let objection = to_direct(switches, own)?;
+
     let may_alter = |on| access.may(ObjectPrivilege::Alter, on);
     let may_end = switches.check_end(access, RULE.property).is_ok()
         && (!own.contains_key(RULE.property) || may_alter(on));
+
     let reason = "only a user with ALTER where this rule is set can restore. Ask an administrator";
     (!may_end && !may_alter(Securable::catalog(on.catalog)))
         .then(|| Objection { reason: reason.to_owned(), ..objection })
@@ -89,6 +95,7 @@ fn is_upkeep(access: &Access<'_>, case: &FullCase<'_>, summary: &Summary) -> boo
         return !may_lack_properties(summary)
             && summary.properties.iter().all(|it| is_guard(&it.name));
     }
+
     let before = case.object.current;
     let compacts = matches!(&summary.added[..], [new] if new.operation == "replace"
         && new.parent_id == before

@@ -8,10 +8,13 @@ pub(super) const RULE: Rule =
     Rule { property: "rule.naming", on: "snake_case", by_default: || false, check };
 
 fn check(case: &Case<'_>) -> Result<(), String> {
+    // A commit keeps the table's name, so an old name that breaks the rule does not stop it.
     let is_named = case.before.is_none() || case.summary.is_none();
     if is_named && !is_snake_case(&case.object.name) {
         return Err(format!("{} is not in snake_case", case.object.name));
     }
+
+    // A commit lists its new irregular names. A table that is checked as it is has no such list.
     let effects = case.summary.and_then(|summary| summary.effects.as_ref());
     let irregular = match effects {
         Some(effects) => effects.irregular_names.first(),
@@ -20,6 +23,7 @@ fn check(case: &Case<'_>) -> Result<(), String> {
         }
         None => None,
     };
+
     match irregular {
         Some(name) => Err(format!("column {name} is not in snake_case")),
         None => Ok(()),

@@ -1,5 +1,8 @@
-//! The facts by which rules compare two tables or views that no commit connects: one with the one
-//! whose name it takes, or one that comes back with what it was when it left.
+//! Lets commit rules compare two tables or views that no commit connects.
+//!
+//! A table may take the name of another one, or come back into a database after it was changed
+//! elsewhere. Either way could get round a rule such as `rule.columns=keep`. So the catalog takes
+//! the [`ObjectFacts`] of both, and makes up the summary of a commit from one to the other.
 //!
 //! | tag | key | value |
 //! |---|---|---|
@@ -57,6 +60,7 @@ impl ObjectFacts {
     /// paired by their names, and those of the same table by their ids.
     pub fn summary(&self, new: &Self) -> Summary {
         let mut summary = Summary { current: new.object.current, ..Summary::default() };
+
         let paired = self.structure.paired(&new.structure, self.object.id != new.object.id);
         let compared =
             paired.filter(|[(_, old), (_, new)]| summary.compare_names(old, new, true).is_ok());
@@ -67,9 +71,11 @@ impl ObjectFacts {
             },
             |sides| sides.map(|(structure, _)| structure),
         );
+
         if before.schema != after.schema || self.definition.columns != new.definition.columns {
             summary.columns = Some(Vec::new());
         }
+
         summary.effects = Some(Effects::default());
         summary.facts.get_or_insert_default();
         summary.carry(&after);
@@ -97,6 +103,7 @@ impl ObjectFacts {
             let all = all.map(|(name, one)| ((name, one.is_tag), one.snapshot));
             (!side.refs.is_too_long).then(|| all.collect::<BTreeMap<_, _>>())
         };
+
         let (old, new) = (heads(self)?, heads(new)?);
         let all = BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().map(|key| {
             let [from, to] = [&old, &new].map(|side| side.get(key).copied());
@@ -109,9 +116,12 @@ impl ObjectFacts {
 /// Returns the columns that a table whose schema the state lacks may have lost, wholly or in part.
 fn lost_columns(old: &Definition, new: &Definition) -> Vec<String> {
     let types: BTreeMap<_, _> = new.columns.iter().map(|it| (&it.name, &it.sql_type)).collect();
+    // A nested type (`STRUCT<..>`) that has changed may have lost fields.
     let is_lost = |Column { name, sql_type, .. }: &&Column| {
         types.get(name).is_none_or(|new| sql_type.contains('<') && *new != sql_type)
     };
+
+    // The definition has only the first columns, so any later one may be lost.
     let unknown = matches!(old.extent, Extent::Beginning(_))
         .then(|| format!("{} or a later one", old.columns.len() + 1));
     let lost = old.columns.iter().filter(is_lost).map(|column| short(&column.name));

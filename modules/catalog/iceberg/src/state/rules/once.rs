@@ -1,5 +1,7 @@
 //! Lets expressions judge a plain commit once, in its evaluation, and not on each frontend again.
 //!
+//! The *consent* is the proof that all bound expressions have accepted the commit.
+//!
 //! The command carries a digest of the bindings and of the names that the expressions have seen.
 //! `apply` makes the same digest from its own state, and judges anew if the two differ. So no other
 //! command has to know that a verdict depends on it. All else that an expression can read is in the
@@ -30,6 +32,7 @@ pub(super) fn consent(
     if !is_plain || !bound.iter().all(is_timeless) {
         return None;
     }
+
     let side = case.named();
     let names = vec![
         vec![context.caller.name.clone(), json::via(context)],

@@ -1,6 +1,10 @@
 //! Remembers who has set the rules of a table, view or database, and since when a table is under
 //! its checks of rows.
 //!
+//! The *author* of a rule matters to a restore: a writer must not be able to block it by setting a
+//! rule afterwards, see [`yields`]. The time of a table's *arrival* matters to a rollback, which
+//! may skip the checks only for a snapshot that has passed them here, see [`was_logged_here`].
+//!
 //! | tag | key | value |
 //! |---|---|---|
 //! | 66 | id of the table, view or namespace | [`Provenance`] |
@@ -22,6 +26,7 @@ pub const PROVENANCE: Table<u64, Provenance> = Table::new(tag::PROVENANCE);
 /// The author of the rules that a merge brings: any writer of the branch. No user has this number.
 pub const BRANCH: u64 = 0;
 
+/// The origin of the rules of one table, view or database.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Provenance {
     /// The LSN at which the table last moved under other checks, or got another history.
@@ -50,7 +55,8 @@ fn amend(store: &mut dyn WriteStore, id: u64, change: impl FnOnce(&mut Provenanc
     }
 }
 
-/// Notes who has set a rule of an object. `None` stands for an administrator, or for its removal.
+/// Notes who has set a rule of an object. `author` has the user and the LSN. `None` stands for an
+/// administrator, or for the removal of the rule.
 pub fn note_author(
     store: &mut dyn WriteStore,
     on: Securable,

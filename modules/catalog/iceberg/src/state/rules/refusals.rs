@@ -1,4 +1,6 @@
-//! Keeps the latest refusals by rules.
+//! Keeps the latest refusals by commit rules, for `quorate.rule_refusals`.
+//!
+//! An *epilogue* is a statement that the host runs after a request has ended.
 //!
 //! A refused request has no command, so its evaluation names an
 //! [epilogue](quorate_guest::requests::end_with), which becomes the command [`Refused`]. A large
@@ -76,6 +78,7 @@ impl Refused {
         let Securable { catalog, database, object: id, object_type } = on;
         let kind = object_type.keyword();
         let failed = if by.has_failed { " FAILED" } else { "" };
+
         let statement = format!(
             "{STATEMENT} {rule}{failed} ON {kind} {object} FOR {user} IDS {catalog} {database} {id} \
              SECRET = {reason}"
@@ -94,6 +97,7 @@ impl Refused {
         if context.caller.id != Caller::HOST.id || !tokens.accept(STATEMENT) {
             return Ok(None);
         }
+
         let by = RefusalCount { rule: tokens.string()?, has_failed: tokens.accept("FAILED") };
         let kind = match tokens.accept("ON VIEW") {
             true => ObjectType::View,
@@ -110,6 +114,8 @@ impl Refused {
     /// Counts and keeps the refusal.
     pub fn apply(self, context: &Context, store: &mut dyn WriteStore) {
         self.by.apply(context, store);
+
+        // A repeated refusal only raises the count of its row, and so pushes out no other row.
         let latest: Vec<_> = REFUSALS.iter(store).collect();
         let is_same = |Kept { refused: it, .. }: &Kept| {
             (&it.by.rule, it.on, &it.object, &it.user)
@@ -120,6 +126,7 @@ impl Refused {
             None => (latest.first().map_or(u64::MAX - KEPT_MAX, |(key, _)| key - 1), 1),
         };
         REFUSALS.put(store, &key, &Kept { refused: self, count, time_us: context.time_us });
+
         if count == 1 && latest.len() as u64 >= KEPT_MAX {
             REFUSALS.delete(store, &surplus(&latest));
         }

@@ -29,7 +29,10 @@ fn check(case: &FullCase<'_>, list: &str) -> Result<(), String> {
     let has = |side: Side<'_>, name: &str| {
         side.definition.properties.get(name).is_some_and(|value| !value.trim().is_empty())
     };
+    // A table that has lacked a property in this database may go on without it.
     let is_due = |name: &&str| case.earlier_here().is_none_or(|before| has(before, name));
+
+    // The summary may have left out the removal of a required property.
     if let Some(summary) = case.summary.filter(|summary| may_lack_properties(summary))
         && let Some(name) = names(list)
             .filter(is_due)
@@ -39,6 +42,7 @@ fn check(case: &FullCase<'_>, list: &str) -> Result<(), String> {
             "too many properties change at once to check {name}; use more commits"
         ));
     }
+
     let missing: Vec<_> = names(list).filter(|name| !has(after, name)).filter(is_due).collect();
     match missing[..] {
         [] => Ok(()),

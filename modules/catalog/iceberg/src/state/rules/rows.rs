@@ -1,5 +1,8 @@
-//! The rules about rows. `apply` reads no files, so these rules judge the [`Findings`] of the
-//! evaluation.
+//! The rules about rows, such as `rule.rows = 'amount >= 0'` and `rule.not-null = on`.
+//!
+//! `apply` reads no files. So the evaluation (`prepare/rows.rs`) compares the statistics in the
+//! manifests with these rules, and the command carries the [`Findings`]. This file turns the
+//! findings into objections. A verdict is *unknown* if the statistics do not decide it.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +34,8 @@ pub const ROWS: FullRule = FullRule {
 };
 /// Required columns have no NULL.
 pub const NOT_NULL: FullRule = switch("rule.not-null", "on");
-/// Statistics must decide these two rules. Without a value, this rule warns.
+/// Says what happens if the statistics do not decide the two rules above. Without a value, the
+/// change passes with a warning.
 const UNKNOWN: FullRule = switch("rule.unknown-rows", "refuse");
 /// Bound rules get the statistics of new rows.
 pub const STATISTICS: FullRule = switch("rule.row-statistics", "on");
@@ -46,8 +50,9 @@ pub struct Inspected {
 }
 codec!(struct Inspected { version, findings });
 
-/// Returns whether a table with its `own` properties brings rows under a check of another place.
-/// An equal check in the table or in its old database may be younger than the rows.
+/// Returns whether a table with its `own` properties comes under a new check of rows when it moves
+/// from `left` to `to`. An equal check in the table or in its old database does not count, because
+/// it may be younger than the rows.
 pub fn meets_checks(table: &Object, own: &Properties, [left, to]: [&Switches<'_>; 2]) -> bool {
     let is_met = |rule: &FullRule| {
         let place = to.origin(rule.property);
@@ -135,18 +140,22 @@ pub(super) fn objections(
             let (rule, reason) = (rule.property.to_owned(), plain(reason));
             all.push(Objection { rule, reason, warns, has_failed: false });
         };
+
+        // Rows that were in the table before only give a warning.
         if let Verdict::Unknown(why) | Verdict::Broken(why) | Verdict::BrokenBy(why, _) = present {
             object(
                 &format!("the rule holds for new rows only. Among the present ones, {why}"),
                 true,
             );
         }
+
         let value = switches.value(own, rule.property);
         if let Some(left) = left.filter(|_| further.rows.is_some())
             && super::is_weaker(rule.property, left.value(own, rule.property), value)
         {
             verdict.add(Verdict::Unknown("the table comes from a place without this rule".into()));
         }
+
         let setting = || rule.setting(value);
         let unknown = || UNKNOWN.setting(switches.value(own, UNKNOWN.property).or(Some(WARN)));
         if let Verdict::BrokenBy(_, found) = &verdict {

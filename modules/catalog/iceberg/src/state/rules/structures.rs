@@ -1,5 +1,8 @@
-//! Keeps the [`Structure`] of each table and view. A rename, a drop and the check of a rule read no
-//! document, and a plain append need not log its schema.
+//! Keeps the [`Structure`] of each table and view: its schema, partitioning and order.
+//!
+//! Commit rules need the structure while a change is applied, when no metadata file can be read.
+//! With this row, a rename, a drop and the check of a rule have it, and a plain append need not
+//! carry the schema through the log.
 //!
 //! | tag | key | value |
 //! |---|---|---|

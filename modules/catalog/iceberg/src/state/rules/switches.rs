@@ -1,4 +1,9 @@
-//! The properties that switch rules on around a table or namespace, and the exceptions from them.
+//! Finds the value of a rule's property (its *switch*) that counts for a table or namespace, and
+//! checks who may make an exception.
+//!
+//! The nearest value counts. If a database has `rule.no-drop = on`, then `off` on one of its tables
+//! is an *exception*, and needs `ALTER` on that database. Otherwise any owner of a table could end
+//! the rule. A value is *weaker* than another if it allows something that the other forbids.
 
 use std::collections::BTreeSet;
 
@@ -34,6 +39,7 @@ impl<'a> Switches<'a> {
     /// Reads the switches around a namespace, table or view.
     pub(crate) fn above(store: &dyn ReadStore, warehouse: &'a Warehouse, on: Securable) -> Self {
         let mut switches = Self::of(store, warehouse, NAMESPACES.get(store, &on.database));
+        // A database is not around itself.
         switches
             .namespaces
             .retain(|it| on.object_type != ObjectType::Database || it.id != on.database);
@@ -61,6 +67,7 @@ impl<'a> Switches<'a> {
         self.namespaces.iter().map(|one| one.id).chain([self.warehouse.id])
     }
 
+    /// Returns the properties of the namespaces and of the warehouse, the nearest first.
     fn around(&self) -> impl Iterator<Item = &Properties> {
         self.namespaces.iter().map(|one| &one.properties).chain([&self.warehouse.properties])
     }
@@ -160,6 +167,7 @@ impl<'a> Switches<'a> {
         Ok(())
     }
 
+    /// Checks each switch that changes. `is_object` is true for a table or view.
     fn check(
         &self,
         access: &Access<'_>,
@@ -176,6 +184,8 @@ impl<'a> Switches<'a> {
             if old == new {
                 continue;
             }
+
+            // An exception from the catalog's `table-override.` needs `ALTER` on the catalog.
             let given = |start: &str| {
                 let value = properties.get(&format!("{start}{property}"));
                 value.filter(|_| is_object).map(String::as_str)
@@ -184,6 +194,9 @@ impl<'a> Switches<'a> {
             if forced.is_some() && is_weaker(property, Some(new.unwrap_or(OFF)), forced) {
                 check_alter(access, property, Securable::catalog(*id), catalog)?;
             }
+
+            // The catalog's own value for new tables, and a value that is no weaker than the old
+            // one, make no new exception.
             let is_given = new == forced.or(given(TABLE_DEFAULT)) && before.is_none();
             let is_tightened = old.is_some() && !is_weaker(property, new, old);
             if let Some(new) = new.filter(|_| !is_given && !is_tightened) {
@@ -198,8 +211,8 @@ impl<'a> Switches<'a> {
         self.check_exception(access, property, OFF)
     }
 
-    /// Checks that the caller may let a value count here. The rule holds because of all places up
-    /// to the nearest one that allows as much.
+    /// Checks that the caller may let the value `new` count here. That needs `ALTER` on each
+    /// stricter place, outwards up to the first place that allows as much.
     fn check_exception(
         &self,
         access: &Access<'_>,
@@ -215,6 +228,7 @@ impl<'a> Switches<'a> {
             let on = Securable::database(*id, namespace.id);
             check_alter(access, property, on, &dotted(&namespace.levels, None))?;
         }
+
         match is_weaker(property, Some(new), properties.get(property).map(String::as_str)) {
             true => check_alter(access, property, Securable::catalog(*id), catalog),
             false => Ok(()),

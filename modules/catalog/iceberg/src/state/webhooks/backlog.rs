@@ -1,4 +1,8 @@
 //! Finds the changes that wait for a webhook.
+//!
+//! The *backlog* begins at the webhook's cursor, and has the changes that its filter wants and its
+//! owner may see. A merge or restore is one change (the *whole*) with many [parts](super::parts). A
+//! webhook that gets the whole skips the parts.
 
 use std::collections::BTreeMap;
 
@@ -30,6 +34,7 @@ pub struct Backlog {
 }
 
 impl Backlog {
+    /// Reads the backlog with the privileges of `access`.
     pub fn of(access: &Access<'_>, webhook: &Webhook) -> Self {
         let store = access.store;
         let first = webhook.cursor.max(next_change(store).saturating_sub(CHANGES_MAX));
@@ -40,6 +45,8 @@ impl Backlog {
             end: first,
             more_us: None,
         };
+
+        // Many changes have the same object or the same whole, so those decisions are remembered.
         let mut runs = PARTS.scan_from(store, &first, &[tag::CHANGE_PARTS]).peekable();
         let (mut bytes, mut seen, mut wholes) = (0, BTreeMap::new(), BTreeMap::new());
         let mut gets = |change: &Change| {
@@ -48,6 +55,7 @@ impl Backlog {
                     .entry((change.on, change.action.clone()))
                     .or_insert_with(|| is_visible(access, change))
         };
+
         let changes = CHANGES.scan_from(store, &first, &[tag::CHANGES]);
         for (count, (number, change)) in changes.enumerate() {
             if count == CHANGES_EXAMINED || bytes > BYTES_EXAMINED {
@@ -56,6 +64,9 @@ impl Backlog {
             }
             bytes += change.object.len() + change.details.len();
             backlog.end = number + 1;
+
+            // `runs` moves along with the changes, so its first item is the run that may have this
+            // one.
             runs.next_if(|(last, _)| *last < number);
             let gets_whole = |whole: u64| {
                 let decide = || CHANGES.get(store, &whole).is_some_and(|it| gets(&it));
@@ -70,6 +81,7 @@ impl Backlog {
         backlog
     }
 
+    /// Returns whether the receiver must hear that it may have missed changes.
     pub fn has_gap(&self) -> bool {
         self.is_restored || self.lost > 0
     }

@@ -1,4 +1,7 @@
 //! Decides which changes a webhook wants, and which changes a user may get.
+//!
+//! The [backlog](super::backlog) asks both questions for each change. A webhook on `lake.shop`
+//! wants the changes of that database and of all in it, and also a merge or restore of `lake`.
 
 use std::collections::BTreeSet;
 
@@ -45,11 +48,14 @@ pub struct Filter {
 codec!(struct Filter { catalog, object, is_table, actions });
 
 impl Filter {
+    /// Returns whether the filter wants a change. A rename counts under both names.
     pub fn wants(&self, change: &Change) -> bool {
         let Change { action, object, on, details, .. } = change;
         if !self.actions.is_empty() && !self.actions.contains(action) {
             return false;
         }
+
+        // A change of a branch, `lake@dev`, counts as one of its catalog.
         let name = match on.object_type {
             ObjectType::Catalog => object.split('@').next().unwrap_or(object),
             _ => object,
@@ -58,6 +64,7 @@ impl Filter {
             true => name == self.object,
             false => is_within(name, &self.object),
         };
+
         let old_name = || json::Object::parse(details).ok()?.get::<String>("old-name").ok()?;
         covers(name)
             || WIDE.contains(&action.as_str()) && is_within(&self.object, name)
@@ -65,6 +72,7 @@ impl Filter {
     }
 }
 
+/// Returns whether a dotted name is that of `place`, or of something in it.
 fn is_within(name: &str, place: &str) -> bool {
     name.strip_prefix(place).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
@@ -79,6 +87,8 @@ pub fn is_visible(access: &Access<'_>, change: &Change) -> bool {
         // The grants on a table move with the table to another database.
         return locate(store, on.catalog, on.object).is_some_and(|now| access.sees(now.on));
     }
+
+    // A restored database may have nested ones, in which the user has grants.
     let grants = access.grantees().flat_map(|id| GRANTS_OF.keys_prefix(store, &(id, on.catalog)));
     let databases: BTreeSet<_> = grants.take(GRANTS_MAX).map(|(on, _)| on.database).collect();
     let mut places = databases.into_iter().filter_map(|id| locate(store, on.catalog, id));

@@ -1,5 +1,9 @@
-//! Marks the changes that are parts of a restore or a merge. A webhook that sends the whole skips
-//! the parts.
+//! Marks the changes that are parts of a restore or a merge.
+//!
+//! A merge of 50 tables gives 50 changes (its *parts*) and one change `merge branch` (the *whole*).
+//! A webhook that sends the whole skips the parts. `apply` calls [`begin`] before it makes the
+//! parts, and [`end`] after them, which stores one *run* for these consecutive numbers. Without a
+//! webhook, nothing is stored.
 
 use quorate_guest::{ReadStore, Table, WriteStore, codec};
 
@@ -31,7 +35,7 @@ pub fn publish(store: &mut dyn WriteStore, publication: u64) {
     }
 }
 
-/// Returns the argument for [`end`].
+/// Returns the number of the first part, which [`end`] needs.
 pub fn begin(store: &dyn ReadStore) -> u64 {
     next_change(store)
 }
@@ -42,11 +46,14 @@ pub fn end(store: &mut dyn WriteStore, first: u64, whole: Option<u64>) {
     if next == first || WEBHOOKS.iter(store).next().is_none() {
         return;
     }
+
+    // Remove a few runs whose changes are no longer kept, and the runs that this one contains.
     let oldest = PARTS.iter(store).take(REMOVED_MAX).map(|(last, _)| last);
     let outdated = oldest.filter(|last| last + CHANGES_MAX < next);
     let nested = PARTS.scan_from(store, &first, &[tag::CHANGE_PARTS]).map(|(last, _)| last);
     for last in Vec::from_iter(outdated.chain(nested)) {
         PARTS.delete(store, &last);
     }
+
     PARTS.put(store, &(next - 1), &PartRange { first, whole });
 }

@@ -3,6 +3,10 @@
 //!
 //! Iceberg leaves properties free, so they are kept. Their writer may have meant to protect
 //! something, so maintenance deletes nothing that such a setting could have kept.
+//!
+//! Such a property is a *doubt*, and what it keeps is *spared*. For example,
+//! `maintenance.min-file-age = soon` spares everything. [`Settings`](super::Settings) asks this
+//! file before it allows a deletion, and statements show [`Doubt::warning`].
 
 use quorate_sql::limits::NEAR_CHARS_MAX;
 
@@ -51,7 +55,7 @@ fn could_limit(value: &str) -> bool {
         || words.iter().any(|word| word.eq_ignore_ascii_case(value.trim()))
 }
 
-/// Returns the values of a setting, unless this is one of them.
+/// Describes the valid values of a setting, or returns `None` if `value` is valid.
 fn wanted(setting: &str, value: &str) -> Option<&'static str> {
     let time = "a whole number above 0 with ms, s, m, h, d or w, such as 12h";
     let (fits, wanted) = match setting {
@@ -76,6 +80,7 @@ impl Doubt {
         if value.is_empty() {
             return None;
         }
+
         let Some(setting) = resembled(name) else {
             return (is_catalog && is_about_deletion(name) && could_limit(value)).then(|| Self {
                 spared: Spared::Everything,
@@ -83,10 +88,14 @@ impl Doubt {
                 advice: "catalogs have no such setting".to_owned(),
             });
         };
+
+        // A similar name with a value that could not keep anything is taken for the user's own
+        // note.
         let wanted = wanted(setting, value);
         if name != setting && wanted.is_some() && !could_limit(value) {
             return None;
         }
+
         let advice = if !is_catalog && setting == RETENTION {
             format!("set {SNAPSHOT_AGE} instead, or use ALTER CATALOG")
         } else if !is_catalog && OF_CATALOG.contains(&setting) {
@@ -94,8 +103,10 @@ impl Doubt {
         } else if name != setting {
             format!("did you mean {setting}?")
         } else {
+            // With the right name, place and value, there is no doubt.
             format!("use {}", wanted?)
         };
+
         let spared = match setting {
             SWITCH if flag(value) == Some(true) => Spared::Nothing,
             RETENTION if !is_catalog => Spared::Snapshots,
@@ -127,10 +138,12 @@ impl Doubt {
 /// Returns the doubts of a place that spare something, with the names of their properties. A right
 /// setting beside one does not end it, because it may be the value that was to be replaced.
 pub(super) fn all(own: &Properties, is_catalog: bool) -> impl Iterator<Item = (&str, Doubt)> {
+    // Only names that begin like `maintenance`, `history` or `gc.` are examined.
     let alike = own.iter().filter(|(name, value)| {
         let start = name.as_bytes().first_chunk::<3>().map(|it| it.map(|c| c.to_ascii_lowercase()));
         matches!(start.as_ref(), Some(b"mai" | b"his" | b"gc.")) && !value.is_empty()
     });
+
     alike.take(EXAMINED_MAX + 1).enumerate().filter_map(move |(count, (name, value))| {
         let doubt = match count {
             // The rest may have any setting. This one spares the most.

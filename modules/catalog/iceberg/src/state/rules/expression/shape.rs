@@ -1,4 +1,7 @@
 //! The types of the JSON of a change. An expression can name only these members.
+//!
+//! The type checker uses them when a rule is bound, and so finds a misspelt member at once. They
+//! must match what `rules/json.rs` writes. A `Word` is a text with a fixed set of values.
 
 use crate::format::cel::ObjectMembers;
 use crate::format::cel::Shape::{self, Any, Bool, Int, List, Map, Object, Text, Word};
@@ -48,6 +51,7 @@ const PART: Shape = Word(&[
     "partition",
     "order",
 ]);
+/// A table or view before or after the change.
 const SIDE: Shape = Object(&[
     ("properties", Map(&Text)),
     ("fields", List(&FIELD)),

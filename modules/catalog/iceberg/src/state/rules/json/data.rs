@@ -1,4 +1,8 @@
 //! Writes the members of a change about snapshots, branches, tags and rows.
+//!
+//! These are `snapshots`, `totals`, `lost-rows` and `refs` in the [JSON for rules](super). All
+//! numbers come from the summaries of snapshots, because `apply` reads no files. A *head* is the
+//! newest snapshot of a branch. Arrays of two have the values before and after the change.
 
 use std::collections::BTreeMap;
 
@@ -53,6 +57,8 @@ impl<'a> Data<'a> {
             out.field("summary").open('{');
             let numbers = numbers(one, self.deleted(one.id));
             numbers.iter().for_each(|(key, number)| out.field(key).string(&number.to_string()));
+
+            // The writer's other keys follow. They cannot replace the catalog's own counts.
             let from = out.len();
             for (key, value) in evidence.summaries.get(&one.id).into_iter().flatten() {
                 if !COUNTED.contains(&key.as_str()) && numbers.iter().all(|(own, _)| own != key) {
@@ -85,8 +91,10 @@ impl<'a> Data<'a> {
             out.close('}');
         }
         out.close('}');
+
         count(out.field("lost-rows"), self.lost_rows(totals.map(|[rows, ..]| rows)));
         count(out.field("removed-snapshots"), self.summary.removed.len() as u64);
+
         let Some(moves) = moves else { return };
         out.field("refs").objects(moves, |out, &Move { ref name, is_tag, from, to }| {
             out.field("name").string(name);
@@ -141,6 +149,7 @@ impl<'a> Data<'a> {
             steps.push(snapshot);
             at = snapshot.parent_id;
         }
+
         // The merge of a branch continues the snapshot before a compaction.
         let (store, history) = (self.case.store, self.case.object.history.0);
         let meets = at == from || !steps.is_empty() && have_same_rows(store, history, at, from);
@@ -160,6 +169,8 @@ impl<'a> Data<'a> {
             Some(totals(&history::find(store, history, id)?.snapshot, deleted.unwrap_or_default()))
         };
         let added = |id: i64| Some(totals(self.added.get(&id)?, self.deleted(id)));
+
+        // A side without a snapshot is empty. A snapshot that is not found has unknown totals.
         [from.map(stored), to.map(|id| added(id).or_else(|| stored(id)))]
             .map(|found| found.map_or([Some(0); 5], Option::unwrap_or_default))
     }

@@ -1,4 +1,7 @@
 //! Finds the structures before and after a change, and the parts in which the two sides differ.
+//!
+//! A *structure* is a table's schema, partitioning and order. A *side* is the table before or after
+//! the change. The [JSON for rules](super) gets the structures and its member `changed` from here.
 
 use super::structure::StructureMembers;
 use super::{FullCase, Operation};
@@ -17,6 +20,7 @@ const PARTS: [&str; 8] = [
     "order",
 ];
 
+/// The structures of the two sides of a change.
 pub struct ChangeSides<'a> {
     case: &'a FullCase<'a>,
     old: Structure,
@@ -47,6 +51,8 @@ impl<'a> ChangeSides<'a> {
         let differs = |part: fn(&Structure) -> &Option<String>| {
             self.new.as_ref().is_some_and(|new| part(new).is_none() || part(new) != part(&self.old))
         };
+
+        // The flags are in the order of `PARTS`.
         let flags = match (before, after) {
             (Some(old), Some(new)) => [
                 old.levels != new.levels,
@@ -62,6 +68,7 @@ impl<'a> ChangeSides<'a> {
                 differs(|it| &it.spec),
                 differs(|it| &it.order),
             ],
+            // All parts of a new object count as changed, and none of a dropped or recovered one.
             _ => [after.is_some() && operation != Operation::Recover; 8],
         };
         PARTS.into_iter().zip(flags).filter_map(|(name, is_changed)| is_changed.then_some(name))

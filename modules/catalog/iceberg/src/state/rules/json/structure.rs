@@ -1,4 +1,8 @@
 //! Writes the members `schema`, `fields`, `partition` and `order` of one side of a change.
+//!
+//! They are part of the [JSON for rules](super). `fields` is the schema as a flat list, in which a
+//! nested field has a path such as `address.city`. `partition` and `order` name their sources by
+//! these paths. A member that is unknown or too large is left out.
 
 use std::collections::BTreeMap;
 
@@ -23,6 +27,7 @@ impl StructureMembers {
         flat.out.open('[');
         let is_whole = parsed.and_then(|schema| flat.fields(None, &schema.fields)).is_some();
         flat.out.close(']');
+
         let source = |id: i32| flat.paths.get(&id).map_or("", String::as_str);
         let spec = spec.as_deref().and_then(|text| PartitionSpec::parse(text).ok());
         let partition = spec.and_then(|spec| {
@@ -32,6 +37,7 @@ impl StructureMembers {
                 out.field("transform").string(&field.transform.to_string());
             })
         });
+
         let order = order.as_deref().and_then(|text| SortOrder::parse(text).ok());
         let order = order.and_then(|order| {
             list(&order.fields, |out, field| {
@@ -41,6 +47,7 @@ impl StructureMembers {
                 out.field("null-order").string(field.null_order());
             })
         });
+
         Self([schema.clone(), is_whole.then(|| flat.out.finish()), partition, order])
     }
 
@@ -59,6 +66,7 @@ impl StructureMembers {
     }
 }
 
+/// Returns a list of objects as JSON, or `None` if it is too long.
 fn list<T>(items: &[T], members: impl Fn(&mut Output, &T)) -> Option<String> {
     let mut out = Output::default();
     out.objects(items, |out, item| {
@@ -109,6 +117,7 @@ impl Flat {
         out.field("required").flag(required);
         out.field("doc").string(doc);
         out.close('}');
+
         match kind {
             _ if out.len() > MEMBER_BYTES_MAX => return None,
             Type::Primitive(_) => {}
