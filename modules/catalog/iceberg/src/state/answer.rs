@@ -163,7 +163,8 @@ fn credential(
     keys: &Keys,
     further: impl IntoIterator<Item = String>,
 ) -> Vec<BodyPart> {
-    let (mut parts, first) = (Vec::new(), format!("{begin}\"storage-credentials\":["));
+    let mut parts = Vec::new();
+    let first = format!("{begin}\"storage-credentials\":[");
     for text in [keys.prefix()].into_iter().chain(further) {
         let mut prefix = Output::default();
         prefix.string(&text);

@@ -73,7 +73,8 @@ pub fn count_conflict(store: &mut dyn WriteStore, table: u64, now_us: u64) {
     let mut counts = COUNTS.get(store, &table).unwrap_or_default();
     counts.conflicts += 1;
     counts.series = if counts.has_paused(now_us) { 1 } else { counts.series + 1 };
-    let (second, (last, count)) = (now_us / SECOND_US, counts.second);
+    let second = now_us / SECOND_US;
+    let (last, count) = counts.second;
     counts.second = if second > last { (second, 1) } else { (last, count + 1) };
     COUNTS.put(store, &table, &counts);
 }

@@ -101,19 +101,23 @@ impl Branch {
     /// Returns whether the caller may write on the branch. `USAGE` on all catalogs does not count,
     /// because mere readers have that privilege.
     pub fn is_open_to(&self, access: &Access<'_>) -> bool {
-        let keys = access.grantees().map(|grantee| (self.securable(), grantee));
-        access.is_full() || {
-            let mut grants = GRANTS.get_many(access.store, keys).into_iter().flatten();
-            grants.any(|grant| grant.privileges.has(ObjectPrivilege::Usage))
+        if access.is_full() {
+            return true;
         }
+
+        let keys = access.grantees().map(|grantee| (self.securable(), grantee));
+        let mut grants = GRANTS.get_many(access.store, keys).into_iter().flatten();
+        grants.any(|grant| grant.privileges.has(ObjectPrivilege::Usage))
     }
 
     /// Fails while a merge in steps relies on the branch. A merge whose lock has lapsed finds the
     /// change of the branch at its next step.
     pub fn check_unfrozen(&self, store: &dyn ReadStore, now_us: u64) -> Result<(), Refusal> {
         let lock = self.merging.and_then(|number| Lock::of(store, number));
-        lock.filter(|lock| !lock.has_lapsed(store, now_us))
-            .map_or(Ok(()), |lock| Err(lock.refusal()))
+        match lock {
+            Some(lock) if !lock.has_lapsed(store, now_us) => Err(lock.refusal()),
+            _ => Ok(()),
+        }
     }
 }
 
@@ -136,7 +140,7 @@ pub fn current(store: &dyn ReadStore) -> Option<Branch> {
 /// Works as [`current`] for a warehouse of the store. Only a branch has `@` in its name, so the
 /// lake saves the read.
 pub fn of(store: &dyn ReadStore, warehouse: &Warehouse) -> Option<Branch> {
-    warehouse.name.contains('@').then(|| current(store))?
+    if warehouse.name.contains('@') { current(store) } else { None }
 }
 
 /// Returns the refusal for a branch that does not exist.

@@ -45,24 +45,26 @@ pub(crate) const PATH_STYLE: (&str, &str) =
 
 /// Returns the names of the client settings among `properties` that the catalog does not have too.
 pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {
-    let mut all: Vec<_> =
+    let mut settings: Vec<_> =
         properties.iter().filter(|(name, value)| is_client_setting(name, value)).collect();
-    if !all.is_empty() {
+    if !settings.is_empty() {
         let given = given(catalog);
-        all.retain(|(name, value)| {
+        settings.retain(|(name, value)| {
             let alias = if *name == "s3.region" { "client.region" } else { name };
             let storage = STORAGE.iter().find(|(_, known)| *known == alias);
             let storage = storage.and_then(|(own, _)| catalog.properties.get(*own));
             storage != Some(value) && given.iter().all(|set| set.get(*name) != Some(value))
         });
     }
-    all.into_iter().map(|(name, _)| name.clone()).collect()
+    settings.into_iter().map(|(name, _)| name.clone()).collect()
 }
 
 /// Removes the properties that [`found`] names, and returns their names.
 pub fn remove(catalog: &Warehouse, properties: &mut Properties) -> Vec<String> {
     let names = found(catalog, properties);
-    names.iter().for_each(|name| _ = properties.remove(name));
+    for name in &names {
+        properties.remove(name);
+    }
     names
 }
 
@@ -119,8 +121,8 @@ pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary, after: &De
     let is_plain =
         stays_plain || !after.properties.iter().any(|(name, value)| is_client_setting(name, value));
 
-    let new =
-        summary.carries::<Checked>().then_some(if is_plain { Mark::Plain } else { Mark::Allowed });
+    let mark = if is_plain { Mark::Plain } else { Mark::Allowed };
+    let new = summary.carries::<Checked>().then_some(mark);
     match new {
         _ if new == old => {}
         Some(mark) => CHECKED.put(store, &id, &mark),

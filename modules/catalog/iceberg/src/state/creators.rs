@@ -37,13 +37,18 @@ pub fn occupied_folder(
     is_registered: bool,
 ) -> Option<String> {
     let owner = OWNERS.get(store, &id)?;
-    let is_open = |one: &Folder| !one.is_path() || one.is_checked;
-    let is_occupied = |(one, sharing): &(&Folder, Sharing)| {
-        let earlier = || before.iter().flat_map(|it| &it.folders).filter(|it| it.url == one.url);
-        let was_open = earlier().any(is_open) || before.is_some_and(|it| it.contains(&one.url));
+    let is_open = |folder: &Folder| !folder.is_path() || folder.is_checked;
+    let is_occupied = |(folder, sharing): &(&Folder, Sharing)| {
+        let earlier =
+            || before.iter().flat_map(|owner| &owner.folders).filter(|old| old.url == folder.url);
+        let was_open =
+            earlier().any(is_open) || before.is_some_and(|owner| owner.contains(&folder.url));
         // Other tables may have written to a path while it was closed.
         let was_empty = *sharing == Sharing::Own && !is_registered && earlier().next().is_none();
-        is_open(one) && !was_open && !was_empty
+        is_open(folder) && !was_open && !was_empty
     };
-    sharing::of(store, id, &owner).into_iter().find(is_occupied).map(|(one, _)| one.url.clone())
+    sharing::of(store, id, &owner)
+        .into_iter()
+        .find(is_occupied)
+        .map(|(folder, _)| folder.url.clone())
 }

@@ -117,10 +117,16 @@ pub fn fits_policy(location: &str, folders: &[&str]) -> bool {
 /// Returns whether the caller may read a folder that a table on a branch has from the lake. The
 /// lake may have given the folder to a later table, or to another catalog.
 pub(crate) fn may_inherit(access: &Access<'_>, warehouse: u64, table: &Object, url: &str) -> bool {
-    let others = || owners::overlapping(access.store, Part::Locations, url, "");
-    access.may(ObjectPrivilege::Select, Securable::object(warehouse, ALL, Kind::Table, ALL))
-        || !UNREGISTERED.contains(access.store, &table.id)
-            && others().iter().all(|id| *id <= table.id)
+    if access.may(ObjectPrivilege::Select, Securable::object(warehouse, ALL, Kind::Table, ALL)) {
+        return true;
+    }
+    if UNREGISTERED.contains(access.store, &table.id) {
+        return false;
+    }
+
+    // Ids only grow, so a higher one is that of a later table.
+    let owners = owners::overlapping(access.store, Part::Locations, url, "");
+    owners.iter().all(|id| *id <= table.id)
 }
 
 /// Returns whether a folder differs from all others even without its last character.
@@ -133,7 +139,10 @@ fn has_random_end(url: &str) -> bool {
 impl Keys {
     /// Returns the keys for a table if the request asks for them and the caller gets any.
     pub fn wanted(request: &HttpRequest, access: &Access<'_>, object: &Object) -> Option<Self> {
-        is_wanted(request).then(|| Self::of(access, object))??.by(Ways::asked(request))
+        if !is_wanted(request) {
+            return None;
+        }
+        Self::of(access, object)?.by(Ways::asked(request))
     }
 
     /// Returns the keys for a table. They also open its earlier folders, where it still has files,
@@ -145,8 +154,10 @@ impl Keys {
         let on = object.securable(warehouse.id);
         let folders = [&object.location].into_iter().chain(&object.left).cloned().collect();
         let place = Place { warehouse, namespace };
-        let keys = Self::on(access, on, &place, &object.name, folders);
-        let mut keys = keys.filter(|_| object.kind == Kind::Table)?;
+        let mut keys = Self::on(access, on, &place, &object.name, folders)?;
+        if object.kind != Kind::Table {
+            return None;
+        }
 
         keys.writes = keys.writes && (keys.is_on_branch || !is_protected(access, &place, object));
 
@@ -186,9 +197,10 @@ impl Keys {
 
         // The creator will get all privileges on the table, and so needs none before.
         let folder = folders.first()?.clone();
-        let keys = match is_creator && gives_keys(&place.warehouse) {
-            true => Self::new(access, place, name, vec![folder], true),
-            false => Self::of_staged(access, place, name, folder)?,
+        let keys = if is_creator && gives_keys(&place.warehouse) {
+            Self::new(access, place, name, vec![folder], true)
+        } else {
+            Self::of_staged(access, place, name, folder)?
         };
 
         let spelling =
@@ -276,7 +288,8 @@ impl Keys {
             let others = owners::overlapping(access.store, Part::Locations, url, "");
             owner.holder == Holder::Live || others.iter().all(|id| *id == then.id)
         };
-        self.folders.retain(|url| owner.folders.iter().any(|one| one.url == *url) && is_alone(url));
+        self.folders
+            .retain(|url| owner.folders.iter().any(|folder| folder.url == *url) && is_alone(url));
         (self.folder() == then.location).then_some(self)
     }
 
@@ -342,9 +355,11 @@ impl Keys {
 /// Returns whether a table takes the caller's changes only by merge. Keys that write its files
 /// would be a way around that.
 fn is_protected(access: &Access<'_>, place: &Place, table: &Object) -> bool {
-    !access.maintains() && {
-        let switches = Switches::of(access.store, &place.warehouse, Some(place.namespace.clone()));
-        let own = super::keys::DEFINITIONS.get(access.store, &table.id).unwrap_or_default();
-        merge_only::to_direct(&switches, &own.properties).is_some_and(|it| !it.warns)
+    if access.maintains() {
+        return false;
     }
+
+    let switches = Switches::of(access.store, &place.warehouse, Some(place.namespace.clone()));
+    let own = super::keys::DEFINITIONS.get(access.store, &table.id).unwrap_or_default();
+    merge_only::to_direct(&switches, &own.properties).is_some_and(|objection| !objection.warns)
 }

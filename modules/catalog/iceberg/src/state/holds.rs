@@ -151,10 +151,10 @@ pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id
 
     // The new id also answers for the files of the snapshots that the old id has removed, and for
     // its last document.
-    let both = [object.id, id].into_iter().flat_map(|id| retired::of(store, id));
+    let of_both_ids = [object.id, id].into_iter().flat_map(|id| retired::of(store, id));
     let last = Retired { document: object.metadata.location.clone(), used_us: at.time_us };
-    let all = both.chain([last]).collect();
-    retired::save(store, id, all);
+    let documents = of_both_ids.chain([last]).collect();
+    retired::save(store, id, documents);
 
     let earlier = || Ledger::with_forks(store, warehouse, object);
     let mut ledger = LEDGERS.get(store, &id).unwrap_or_else(earlier);
@@ -164,7 +164,8 @@ pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id
 
 /// Updates the ledger of a dropped table or view that comes back under its old id.
 pub fn recovered(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped) {
-    let (old, id) = (Ledger::of(store, &dropped.object), dropped.object.id);
+    let id = dropped.object.id;
+    let old = Ledger::of(store, &dropped.object);
     let mut ledger = old.clone();
     ledger.former.add(store, warehouse, dropped, id);
     if ledger != old {

@@ -33,7 +33,8 @@ pub(crate) fn check(
     table: &Object,
     file: &str,
 ) -> Result<(), Refusal> {
-    let (store, root) = (access.store, &*warehouse.location);
+    let store = access.store;
+    let root = &*warehouse.location;
     let denied =
         |why: &str| Err(Refusal::new(Reason::Denied, format!("Cannot read {file}: {why}")));
     check_ending(file)?;

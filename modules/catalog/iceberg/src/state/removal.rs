@@ -155,10 +155,16 @@ pub fn dropped(store: &dyn ReadStore, id: u64) -> Option<(DroppedKey, Dropped)> 
 
 /// Continues the removals that have waited because a moment needed this record.
 pub fn resume(store: &mut dyn WriteStore, held: &Object) {
-    let dropped = dropped(store, held.id).filter(|_| DEFINITIONS.contains(store, &held.id));
-    let last = dropped.as_ref().map(|(_, dropped)| dropped.object.clone());
-    if last.or_else(|| OBJECTS.get(store, &held.id)).is_none_or(|it| it.history.0 != held.history.0)
-    {
+    // A purged table has no definition, and its time in the recycle bin is over.
+    let mut dropped = dropped(store, held.id);
+    if dropped.is_some() && !DEFINITIONS.contains(store, &held.id) {
+        dropped = None;
+    }
+
+    // The history must stay if the live or recoverable table still uses it.
+    let in_recycle_bin = dropped.as_ref().map(|(_, dropped)| dropped.object.clone());
+    let present = in_recycle_bin.or_else(|| OBJECTS.get(store, &held.id));
+    if present.is_none_or(|present| present.history.0 != held.history.0) {
         begin(store, &Removal::history_of(held));
     }
 

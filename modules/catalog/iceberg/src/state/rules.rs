@@ -221,9 +221,16 @@ impl<'a> FullCase<'a> {
         side: Side<'a>,
     ) -> Self {
         let ends = matches!(operation, Operation::Drop | Operation::Erase);
-        let (before, after) = (ends.then_some(side), (!ends).then_some(side));
-        let (summary, is_replaced) = (None, false);
-        Self { store, operation, warehouse, object, before, after, summary, is_replaced }
+        Self {
+            store,
+            operation,
+            warehouse,
+            object,
+            before: ends.then_some(side),
+            after: (!ends).then_some(side),
+            summary: None,
+            is_replaced: false,
+        }
     }
 
     /// Returns the side whose name the change has.
@@ -353,8 +360,11 @@ pub(crate) fn is_weaker(property: &str, new: Option<&str>, old: Option<&str>) ->
 
 /// Returns a namespace and those around it, the nearest first.
 fn lineage(store: &dyn ReadStore, inner: Option<Namespace>) -> Vec<Namespace> {
-    let parent = |one: &Namespace| {
-        (one.parent != one.warehouse).then(|| super::keys::NAMESPACES.get(store, &one.parent))?
+    let parent = |child: &Namespace| {
+        if child.parent == child.warehouse {
+            return None;
+        }
+        super::keys::NAMESPACES.get(store, &child.parent)
     };
     std::iter::successors(inner, parent).collect()
 }

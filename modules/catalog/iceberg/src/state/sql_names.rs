@@ -52,8 +52,11 @@ pub fn is_catalog_name(name: &str) -> bool {
 /// Returns the names by which a `GRANT` means exactly this object, if there are any. The names at a
 /// moment do not count: other objects may have them today.
 pub fn in_grant(store: &dyn ReadStore, on: Securable) -> Option<Names> {
-    let is_meant =
-        |name| meanings(store, on.catalog, name).next().is_some_and(|it| it.id == on.database);
+    let is_meant = |name| {
+        meanings(store, on.catalog, name)
+            .next()
+            .is_some_and(|namespace| namespace.id == on.database)
+    };
     let names = names_of(store, on)?;
     let leads_there = names.catalog.as_deref().is_some_and(is_catalog_name)
         && names.database.as_deref().is_none_or(is_meant);

@@ -4,9 +4,9 @@
 //! `apply/times.rs` passes the rows to [`mended`]. Each kind of row with a time must be listed
 //! there.
 //!
-//! Most times are those of past events. They are *redated* to the present, which is later than the
-//! truth, so nothing ends early. A time before which files may be deleted is *forgotten* instead:
-//! it becomes 0.
+//! Most times are those of past events. They are *redated* to the time to which the clock was set
+//! back. That is later than the truth, so nothing ends early. A time before which files may be
+//! deleted is *forgotten* instead: it becomes 0.
 
 use quorate_guest::Codec;
 

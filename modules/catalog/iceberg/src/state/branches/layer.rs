@@ -28,7 +28,10 @@ pub const BYTES_MAX: u64 = 128 << 20;
 /// Returns `None` if the incarnation `number` has not touched a key, `Some(None)` if it has deleted
 /// the key, and else the value.
 pub(super) fn read(store: &dyn ReadStore, number: u64, key: &[u8]) -> Option<Option<Vec<u8>>> {
-    (key.len() <= LAYERED_BYTES_MAX).then(|| LAYERS.get(store, &(number, Tail(key.to_vec()))))?
+    if key.len() > LAYERED_BYTES_MAX {
+        return None;
+    }
+    LAYERS.get(store, &(number, Tail(key.to_vec())))
 }
 
 /// Returns whether the incarnation `number` has written or deleted a key.
@@ -59,11 +62,13 @@ pub fn write(
                 let message = "A name is too long for a branch. Choose a shorter one";
                 return Err(Refusal::new(Reason::TooLarge, message));
             }
-            // The lake has no row of this kind to hide, so the deletion needs no mark.
+            // A branch inherits no row of this kind, so the deletion needs no mark.
             (OnBranch::Own, None) => LAYERS.delete(store, &(branch.number, Tail(key))),
             (OnBranch::Inherited | OnBranch::Own, _) => {
                 // Each grant of the caller seems to exist, so the command indexes no new one.
-                if let Some(indexed) = index_of_grant(&key).filter(|_| value.is_some()) {
+                if value.is_some()
+                    && let Some(indexed) = index_of_grant(&key)
+                {
                     LAYERS.put(store, &(branch.number, Tail(indexed)), &Some(Vec::new()));
                 }
                 LAYERS.put(store, &(branch.number, Tail(key)), &value);

@@ -57,10 +57,12 @@ impl<'a> Branched<'a> {
         let (on, grantee): (Securable, u64) =
             Key::decode_key(&mut key.strip_prefix(&[tag::GRANTS])?).ok()?;
         let caller = self.caller.as_ref()?;
-        (grantee == caller.lake.context.caller.id && on.catalog == self.warehouse.id).then(|| {
-            let privileges = self.privileges(caller, on).with(Privileges::FINAL);
-            Grant { privileges, ..Grant::default() }
-        })
+        if grantee != caller.lake.context.caller.id || on.catalog != self.warehouse.id {
+            return None;
+        }
+
+        let privileges = self.privileges(caller, on).with(Privileges::FINAL);
+        Some(Grant { privileges, ..Grant::default() })
     }
 
     /// Returns false for a key in the index of grants that only the layer has, and that gives the
@@ -81,7 +83,7 @@ impl<'a> Branched<'a> {
         }
 
         if !may_write {
-            return held.iter().filter(|one| [Select, Usage].contains(one)).collect();
+            return held.iter().filter(|privilege| [Select, Usage].contains(privilege)).collect();
         }
 
         let gained = match on.object_type {
@@ -96,14 +98,19 @@ impl<'a> Branched<'a> {
         // The layer's own grants count only for an object that the lake does not know.
         let mut key = vec![tag::GRANTS];
         (on, lake.context.caller.id).encode_key(&mut key);
-        let as_creator = self.own(&key).flatten().filter(|_| today.is_none());
+        let as_creator = if today.is_none() { self.own(&key).flatten() } else { None };
         let as_creator: Grant = as_creator.map(|grant| decoded(&grant)).unwrap_or_default();
         held.with(gained).with(as_creator.privileges)
     }
 
     /// Returns an inherited table or view as the object of privileges in the lake.
     fn today(&self, on: Securable) -> Option<Securable> {
-        let (lake, id) = (self.past.present, Some(on.object).filter(|id| *id != ALL)?);
+        if on.object == ALL {
+            return None;
+        }
+
+        let lake = self.past.present;
+        let id = on.object;
         let origin = self.origin(id)?;
         let held = || HELD.scan_prefix(lake, &id).last().map(|(_, held)| held.object);
         Some(OBJECTS.get(lake, &id).or_else(held).unwrap_or(origin).securable(on.catalog))

@@ -88,9 +88,10 @@ impl<'a> Branched<'a> {
             tag::DEFINITIONS => {
                 let mut definition: Definition = decoded(&value);
                 // Only a view has dialects.
-                match definition.dialects.is_empty() {
-                    true => fence(&mut definition.properties),
-                    false => _ = definition.properties.remove(METADATA_PATH),
+                if definition.dialects.is_empty() {
+                    fence(&mut definition.properties);
+                } else {
+                    definition.properties.remove(METADATA_PATH);
                 }
                 Some(definition.pack())
             }

@@ -98,14 +98,14 @@ pub fn proven_origin(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
 
 /// Stores the summary extension of a commit. The history of `table` has the new snapshots.
 pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, counts: &NewCounts) {
-    let (SummaryExtension { mut times, refs, .. }, (history, end)) =
-        (summary.summary_extension(), table.history);
+    let SummaryExtension { mut times, refs, .. } = summary.summary_extension();
+    let (history, end) = table.history;
 
     // A command describes only its last `DESCRIBED_MAX` snapshots. If it adds more, an earlier
     // snapshot without a note is no longer known to be plain.
     if let Some(list) = refs {
         let added = summary.added.len();
-        let old = TABLE_REFS.get(store, &history).filter(|_| added <= DESCRIBED_MAX);
+        let old = if added <= DESCRIBED_MAX { TABLE_REFS.get(store, &history) } else { None };
         let noted_from = old.map_or(end - added.min(DESCRIBED_MAX) as u64, |old| old.noted_from);
         TABLE_REFS.put(store, &history, &Branches { list, noted_from });
     }
@@ -114,12 +114,14 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
         times.into_iter().flatten().map(|time_ms| (table.changed.lsn, time_ms))
     };
     let mut counts = counts.clone();
-    for (one, later) in summary.added.iter().zip((0..summary.added.len()).rev()) {
-        let is_described = summary.has_facts() && later < DESCRIBED_MAX;
-        let (id, parent) = (one.id, compacted(one).filter(|_| is_described));
+    for (snapshot, later_count) in summary.added.iter().zip((0..summary.added.len()).rev()) {
+        let id = snapshot.id;
+        let is_described = summary.has_facts() && later_count < DESCRIBED_MAX;
+        let parent = if is_described { compacted(snapshot) } else { None };
         let rows_from = parent.map(|parent| origin_of_rows(store, history, parent));
-        let proven = parent.filter(|_| summary.carries::<Proven>());
-        let (deleted, times) = (counts.remove(&id).unwrap_or_default(), times.remove(&id));
+        let proven = if parent.is_some() && summary.carries::<Proven>() { parent } else { None };
+        let deleted = counts.remove(&id).unwrap_or_default();
+        let times = times.remove(&id);
         let note = SnapshotNote {
             deleted,
             is_staged: times.is_some(),
@@ -133,7 +135,9 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
     }
 
     // The remaining counts and times are about snapshots that were in the history before.
-    times.keys().for_each(|id| _ = counts.entry(*id).or_default());
+    for id in times.keys() {
+        counts.entry(*id).or_default();
+    }
     for (id, deleted) in counts {
         if SNAPSHOTS.contains(store, &(history, id)) {
             let mut note =

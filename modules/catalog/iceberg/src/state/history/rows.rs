@@ -166,7 +166,7 @@ impl TableTotals {
             _ if table.format == 1 => true,
             // Only earlier releases have written this history, and they made no notes.
             u64::MAX => {
-                RECENT.get(store, &table.id).and_then(|it| it.size?.delete_files) == Some(0)
+                RECENT.get(store, &table.id).and_then(|recent| recent.size?.delete_files) == Some(0)
             }
             first => first <= number,
         };

@@ -72,7 +72,7 @@ impl Former {
         self.binned.retain(|lsns, _| has_backup(store, *lsns));
 
         self.ids.extend(ids.into_iter().chain([object.id]));
-        self.ids.retain(|one| *one != id && HELD.scan_prefix(store, one).next().is_some());
+        self.ids.retain(|former| *former != id && HELD.scan_prefix(store, former).next().is_some());
         self.ids = self.ids.iter().rev().take(IDS_MAX).copied().collect();
     }
 }
@@ -98,7 +98,7 @@ pub(super) fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Ve
 
     let records = |id| records_at(store, warehouse.id, id, lsns.iter().copied());
     let records = ids.into_iter().chain([id]).flat_map(records);
-    records.map(|it| it.metadata.location).chain(binned.into_values()).collect()
+    records.map(|record| record.metadata.location).chain(binned.into_values()).collect()
 }
 
 /// Returns the documents that must stay in the metadata log of a table.

@@ -62,7 +62,8 @@ pub fn exist(store: &dyn ReadStore, warehouse: u64) -> bool {
 
 /// Returns the holds that tell a clean about the incarnations of a warehouse.
 pub(super) fn holds(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Hold> {
-    let open = branches::all(store, warehouse.id).map(|it| Incarnation::of(store, warehouse, &it));
+    let open =
+        branches::all(store, warehouse.id).map(|branch| Incarnation::of(store, warehouse, &branch));
     let mut saved = SAVED.scan_prefix(store, &warehouse.id);
     let kept = open.chain(saved.by_ref().take(LISTED_MAX).map(|(_, saved)| saved.incarnation));
     let mut holds: Vec<_> = kept.map(Hold::Incarnation).collect();
@@ -71,10 +72,12 @@ pub(super) fn holds(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Hold> {
     let listed = ended.by_ref().take(LISTED_MAX);
     holds.extend(listed.map(|((_, number), ended)| Hold::Ended { number, ended }));
 
-    let (saved, ended) = (saved.next().map(|(key, _)| key.1), ended.next().map(|(key, _)| key.1));
+    // The scans now stand at the first incarnations that the list has no room for.
+    let unlisted_saved = saved.next().map(|((_, number), _)| number);
+    let unlisted_ended = ended.next().map(|((_, number), _)| number);
     // A saved incarnation that is left out may name any earlier file.
-    let earlier_us = if saved.is_some() { 0 } else { u64::MAX };
-    let first = saved.into_iter().chain(ended).min();
+    let earlier_us = if unlisted_saved.is_some() { 0 } else { u64::MAX };
+    let first = unlisted_saved.into_iter().chain(unlisted_ended).min();
     holds.extend(first.map(|number| Hold::LaterIncarnations { number, earlier_us }));
     holds
 }

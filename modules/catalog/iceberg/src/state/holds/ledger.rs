@@ -142,8 +142,9 @@ impl Ledger {
     /// Returns the last use of a snapshot: the latest of `since_us`, its stamp, and the time in
     /// `refs`.
     fn used_us(&self, id: i64, stored_us: Option<u64>) -> u64 {
-        let by_refs = self.refs.0.binary_search(&id).ok().map(|_| self.refs.1);
-        self.since_us.max(stored_us.max(by_refs).unwrap_or(0))
+        let (earlier_heads, changed_us) = &self.refs;
+        let as_head_us = if earlier_heads.binary_search(&id).is_ok() { *changed_us } else { 0 };
+        self.since_us.max(stored_us.unwrap_or(0)).max(as_head_us)
     }
 
     /// Returns the last use of any of the snapshots that a commit removes, or `None` if the commit
@@ -166,38 +167,38 @@ impl Ledger {
     pub fn record(
         store: &mut dyn WriteStore,
         settings: &Settings<'_>,
-        at: &CommitChange<'_>,
+        commit: &CommitChange<'_>,
     ) -> Self {
-        let stored = LEDGERS.get(store, &at.new.id);
+        let stored = LEDGERS.get(store, &commit.new.id);
         let mut ledger =
-            stored.clone().unwrap_or_else(|| Self::of(store, at.old.unwrap_or(at.new)));
+            stored.clone().unwrap_or_else(|| Self::of(store, commit.old.unwrap_or(commit.new)));
 
-        match at.old.filter(|old| old.history.0 == at.new.history.0) {
-            Some(old) => ledger.leave_heads(store, old, at),
+        match commit.old.filter(|old| old.history.0 == commit.new.history.0) {
+            Some(old) => ledger.leave_heads(store, old, commit),
             // The table is new or has another history, so no earlier use of its snapshots is known.
-            None => ledger.since_us = at.new.changed.time_us,
+            None => ledger.since_us = commit.new.changed.time_us,
         }
 
-        ledger.follow_writers(store, settings, at);
-        ledger.follow_take_overs(store, settings.warehouse.id, at.old.unwrap_or(at.new));
-        ledger.continue_forks(at);
+        ledger.follow_writers(store, settings, commit);
+        ledger.follow_take_overs(store, settings.warehouse.id, commit.old.unwrap_or(commit.new));
+        ledger.continue_forks(commit);
 
         assert!(ledger.refs.0.is_sorted(), "a head that the search misses would expire early");
         if stored.as_ref() != Some(&ledger) {
-            LEDGERS.put(store, &at.new.id, &ledger);
+            LEDGERS.put(store, &commit.new.id, &ledger);
         }
         ledger
     }
 
     /// Stamps the snapshots that are no longer heads after a commit.
-    fn leave_heads(&mut self, store: &mut dyn WriteStore, old: &Object, at: &CommitChange<'_>) {
-        let Object { current, history: (history, count), changed, .. } = *at.new;
+    fn leave_heads(&mut self, store: &mut dyn WriteStore, old: &Object, commit: &CommitChange<'_>) {
+        let Object { current, history: (history, count), changed, .. } = *commit.new;
         // Without snapshots there is nothing to stamp. The `current` of a view is a version.
         if count == 0 {
             return;
         }
 
-        let earlier = at.summary.effects.as_ref().and_then(|effects| effects.earlier.as_ref());
+        let earlier = commit.summary.effects.as_ref().and_then(|effects| effects.earlier.as_ref());
         if let Some(earlier) = earlier
             && let Some(refs) = &earlier.refs
         {
@@ -217,7 +218,7 @@ impl Ledger {
 
         // The old head of `main` and the new snapshots were in use until now, except for the new
         // head.
-        let ids = at.summary.added.iter().map(|one| one.id).chain(old.current);
+        let ids = commit.summary.added.iter().map(|snapshot| snapshot.id).chain(old.current);
         let left: Vec<_> = ids.filter(|id| Some(*id) != current).collect();
         self.stamp(store, history, &left, changed.time_us);
     }
@@ -243,20 +244,21 @@ impl Ledger {
         &mut self,
         store: &dyn ReadStore,
         settings: &Settings<'_>,
-        at: &CommitChange<'_>,
+        commit: &CommitChange<'_>,
     ) {
-        let now_us = at.new.changed.time_us;
-        for (snapshot, name) in at.seen.writers.iter().cloned() {
-            let Some(added) = at.summary.added.iter().find(|one| one.id == snapshot) else {
+        let now_us = commit.new.changed.time_us;
+        for (snapshot, name) in commit.seen.writers.iter().cloned() {
+            let Some(added) = commit.summary.added.iter().find(|new| new.id == snapshot) else {
                 continue;
             };
 
             // A registered snapshot was committed elsewhere, at a time that only its writer tells.
             let made_us = u64::try_from(added.timestamp_ms).unwrap_or(0).saturating_mul(1000);
             let age_us = settings.file_age_us();
-            let (mut pending_us, mut resumed_us) = (now_us.min(made_us).saturating_sub(age_us), 0);
+            let mut pending_us = now_us.min(made_us).saturating_sub(age_us);
+            let mut resumed_us = 0;
 
-            if let Some(place) = self.writers.iter().position(|one| one.name == name) {
+            if let Some(place) = self.writers.iter().position(|writer| writer.name == name) {
                 let known = self.writers.remove(place);
                 let has_paused = known.last_us < pending_us;
                 resumed_us = if has_paused { now_us } else { known.resumed_us };
@@ -280,24 +282,29 @@ impl Ledger {
         }
 
         // The last writer of a table stays however long it pauses.
-        self.writers.retain(|one| {
-            let end_us = one.pause_end_us(settings);
-            now_us <= end_us || clock::age_us(store, now_us) <= end_us || one.is_last(store, at.new)
+        self.writers.retain(|writer| {
+            let end_us = writer.pause_end_us(settings);
+            now_us <= end_us
+                || clock::age_us(store, now_us) <= end_us
+                || writer.is_last(store, commit.new)
         });
     }
 
     /// Notes in each fork the first document that this cluster writes, and the registered
     /// documents.
-    fn continue_forks(&mut self, at: &CommitChange<'_>) {
-        let (old, new) = (&at.old.unwrap_or(at.new).metadata.location, &at.new.metadata.location);
+    fn continue_forks(&mut self, commit: &CommitChange<'_>) {
+        let old = &commit.old.unwrap_or(commit.new).metadata.location;
+        let new = &commit.new.metadata.location;
         for fork in self.forks.values_mut() {
-            if !at.is_registered && fork.registered.is_empty() {
+            if !commit.is_registered && fork.registered.is_empty() {
                 fork.first.get_or_insert_with(|| new.clone());
-            } else if at.is_registered && fork.registered.len() < REGISTERED_MAX {
+            } else if commit.is_registered && fork.registered.len() < REGISTERED_MAX {
                 fork.registered.push(new.clone());
                 // No table names the replaced document any more, so its commits need a hold.
                 let has_commits = *old != fork.base && !fork.registered.contains(old);
-                fork.displaced.extend(has_commits.then(|| old.clone()));
+                if has_commits {
+                    fork.displaced.push(old.clone());
+                }
             }
         }
     }
@@ -324,11 +331,11 @@ impl StreamingWriter {
 
     /// Returns whether only compactions came after its last snapshot.
     pub fn is_last(&self, store: &dyn ReadStore, table: &Object) -> bool {
-        let before_merge = |id: &i64| {
+        let before_compaction = |id: &i64| {
             let found = history::find(store, table.history.0, *id)?.snapshot;
-            found.parent_id.filter(|_| found.operation == "replace")
+            if found.operation == "replace" { found.parent_id } else { None }
         };
-        let mut chain = std::iter::successors(table.current, before_merge).enumerate();
+        let mut chain = std::iter::successors(table.current, before_compaction).enumerate();
         chain.any(|(depth, id)| id == self.snapshot || depth == MERGES_MAX)
     }
 }

@@ -92,7 +92,7 @@ pub fn of(store: &dyn ReadStore, now_us: u64, id: u64) -> Option<Holding> {
         _ => HELD
             .scan_prefix(store, &id)
             .next()
-            .map(|(_, it)| (it.warehouse, it.levels, it.object))?,
+            .map(|(_, held)| (held.warehouse, held.levels, held.object))?,
     };
 
     let warehouse = WAREHOUSES.get(store, &warehouse)?;
@@ -110,10 +110,11 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
     holds.extend(journal.map(|journal| Hold::Retention { since_us: journal.earliest_us(now_us) }));
 
     // Backups and branches keep their moments in the same index as tags do.
-    let open = branches::all(store, warehouse.id).map(|it| (it.name.clone(), it.expires_us()));
+    let open =
+        branches::all(store, warehouse.id).map(|branch| (branch.name.clone(), branch.expires_us()));
     let open = BTreeMap::from_iter(open);
     for ((id, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &warehouse.id) {
-        let backup = (name == BACKUP_MOMENT).then(|| BACKUPS.get(store, &lsn)).flatten();
+        let backup = if name == BACKUP_MOMENT { BACKUPS.get(store, &lsn) } else { None };
         let saved =
             incarnations::of_moment(&name).and_then(|number| SAVED.get(store, &(id, number)));
         holds.push(match (backup, saved, open.get(&name).copied()) {
@@ -141,8 +142,9 @@ pub fn of_object(
     warehouse: &Warehouse,
     object: &Object,
 ) -> Vec<Hold> {
-    let (id, ledger, last) =
-        (object.id, Ledger::with_forks(store, warehouse.id, object), &object.metadata.location);
+    let id = object.id;
+    let last = &object.metadata.location;
+    let ledger = Ledger::with_forks(store, warehouse.id, object);
     let mut holds: Vec<_> = saved(store, warehouse, id).into_iter().map(Hold::Document).collect();
     // An object that has lost its folders is held only by backups.
     let Some(owner) = OWNERS.get(store, &id) else { return holds };
@@ -153,20 +155,24 @@ pub fn of_object(
         Some(namespace) => Settings::of(store, warehouse, namespace),
         None => Settings::of_catalog(warehouse),
     };
-    let (settings, is_purged) = (around.table(store, id), !DEFINITIONS.contains(store, &id));
+    let settings = around.table(store, id);
+    // A purge removes the definition, and leaves the folders until their files are deleted.
+    let is_purged = !DEFINITIONS.contains(store, &id);
 
     // Each take-over holds the documents from which the commits of the earlier owner are found.
-    for (taken, fork) in ledger.forks {
+    for (take_over_lsn, fork) in ledger.forks {
         holds.extend(fork.displaced.into_iter().map(Hold::Displaced));
         match removal::dropped(store, id).map(|(_, dropped)| dropped.at.lsn) {
             // A purge of a table that was dropped after the take-over gives up those commits too.
-            Some(lsn) if lsn > taken && is_purged => continue,
+            Some(lsn) if lsn > take_over_lsn && is_purged => continue,
             // The earlier owner may have recovered it.
             Some(_) => holds.push(Hold::Document(last.clone())),
             None => {}
         }
         // A registration before the take-over may have brought it, with the lost commits.
-        holds.extend((fork.base != *last).then(|| Hold::Document(fork.base.clone())));
+        if fork.base != *last {
+            holds.push(Hold::Document(fork.base.clone()));
+        }
         holds.push(Hold::TakeOverBase {
             base: fork.base,
             first: fork.first,
@@ -183,10 +189,16 @@ pub fn of_object(
         holds.push(Hold::Retired { document, used_us, until_us });
     }
 
-    for writer in ledger.writers.into_iter().filter(|_| !is_purged) {
-        let until_us = (!writer.is_last(store, object)).then(|| writer.pause_end_us(&settings));
-        if until_us.is_none_or(|until_us| now_us <= until_us) {
-            holds.push(Hold::Writer { name: writer.name, pending_us: writer.pending_us, until_us });
+    if !is_purged {
+        for writer in ledger.writers {
+            let until_us = (!writer.is_last(store, object)).then(|| writer.pause_end_us(&settings));
+            if until_us.is_none_or(|until_us| now_us <= until_us) {
+                holds.push(Hold::Writer {
+                    name: writer.name,
+                    pending_us: writer.pending_us,
+                    until_us,
+                });
+            }
         }
     }
 
@@ -197,14 +209,18 @@ pub fn of_object(
         holds.push(pause(now_us, &settings));
     }
 
-    holds.extend((!may_delete_files(settings.own())).then_some(Hold::Gc));
+    if !may_delete_files(settings.own()) {
+        holds.push(Hold::Gc);
+    }
     let left_us = UNREGISTERED.get(store, &id);
     holds.extend(left_us.map(|time_us| Hold::Unregistered { document: last.clone(), time_us }));
 
     let folders = sharing::of(store, id, &owner);
     if !holds.is_empty() || folders.iter().any(|(_, sharing)| *sharing != Sharing::Own) {
         let folders = folders.into_iter();
-        holds.extend(folders.map(|(one, sharing)| Hold::Folder { url: one.url.clone(), sharing }));
+        holds.extend(
+            folders.map(|(folder, sharing)| Hold::Folder { url: folder.url.clone(), sharing }),
+        );
     }
     holds
 }

@@ -41,23 +41,22 @@ pub fn record(
     store: &mut dyn WriteStore,
     settings: &Settings<'_>,
     ledger: &Ledger,
-    at: &CommitChange<'_>,
+    commit: &CommitChange<'_>,
 ) {
-    let Some((old, used_us)) = at.old.zip(ledger.last_use_us(store, at)) else { return };
+    let Some((old, used_us)) = commit.old.zip(ledger.last_use_us(store, commit)) else { return };
 
     // A proof must outlast the minimum age. Other documents may be forgotten after that age.
-    let before_us = match needs_proof(store, old.id, ledger) {
-        true => 0,
-        false => {
-            clock::age_us(store, at.new.changed.time_us).saturating_sub(settings.file_age_us())
-        }
+    let before_us = if needs_proof(store, old.id, ledger) {
+        0
+    } else {
+        clock::age_us(store, commit.new.changed.time_us).saturating_sub(settings.file_age_us())
     };
     add(store, old.id, Retired { document: old.metadata.location.clone(), used_us }, before_us);
 }
 
 /// Adds a document. May forget those that were last used before `before_us`.
 fn add(store: &mut dyn WriteStore, id: u64, new: Retired, before_us: u64) {
-    let is_needed = |one: &Retired| one.used_us >= before_us;
+    let is_needed = |retired: &Retired| retired.used_us >= before_us;
     let mut newer = RETIRED.get(store, &(id, NEWER)).unwrap_or_default();
     newer.push(new);
     if newer.len() <= NEWER_MAX && newer.iter().all(is_needed) {
@@ -93,7 +92,7 @@ fn needs_proof(store: &dyn ReadStore, id: u64, ledger: &Ledger) -> bool {
     let mut folders = sharing::of(store, id, &owner).into_iter();
     !ledger.writers.is_empty()
         || !ledger.forks.is_empty()
-        || folders.any(|(one, is)| is == Sharing::Shared || one.is_path())
+        || folders.any(|(folder, kind)| kind == Sharing::Shared || folder.is_path())
 }
 
 #[cfg(test)]

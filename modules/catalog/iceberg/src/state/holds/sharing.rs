@@ -51,15 +51,16 @@ pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Fold
 
     // A folder of an earlier release has no row, and nothing tells whether the catalog made it or a
     // client registered it. Its random name counts only if an administrator says so.
-    let earlier = |folder: &Folder| {
-        let is_around = |one: &&Folder| one.url == folder.url || is_in(&folder.url, &one.url);
+    let guessed = |folder: &Folder| {
+        let is_around = |outer: &&Folder| outer.url == folder.url || is_in(&folder.url, &outer.url);
         let is_own = owner.folders.iter().filter(is_around).any(has_random_name)
             && WAREHOUSE_HOLDS.get(store, &owner.warehouse).is_some_and(|held| held.trusts_names);
         if is_own { Sharing::Own } else { Sharing::Shared }
     };
 
-    let sharing = |one: &Folder| stored.get(&one.url).copied().unwrap_or_else(|| earlier(one));
-    owner.folders.iter().map(|one| (one, sharing(one))).collect()
+    let sharing =
+        |folder: &Folder| stored.get(&folder.url).copied().unwrap_or_else(|| guessed(folder));
+    owner.folders.iter().map(|folder| (folder, sharing(folder))).collect()
 }
 
 /// Returns whether a location ends as those that the catalog or Trino make up, and not in a date.
@@ -93,15 +94,17 @@ pub fn known(
     };
 
     // Of the folders that one owner has around `url`, the innermost decides.
-    let at = |id: u64| {
+    let sharing_for = |id: u64| {
         let owner = owners::find(store, id)?;
-        let has = |one: &Folder| one.url == url || !one.is_path() && is_in(url, &one.url);
-        let around = of(store, id, &owner).into_iter().filter(|(one, _)| has(one));
-        around.max_by_key(|(one, _)| one.url.len()).map(|(_, sharing)| sharing)
+        let has =
+            |folder: &Folder| folder.url == url || !folder.is_path() && is_in(url, &folder.url);
+        let around = of(store, id, &owner).into_iter().filter(|(folder, _)| has(folder));
+        around.max_by_key(|(folder, _)| folder.url.len()).map(|(_, sharing)| sharing)
     };
 
     let earlier = owners::at(store, Part::Locations, url).filter(is_same_table);
-    let is_live = |id: &u64| OWNERS.get(store, id).is_some_and(|it| it.holder == Holder::Live);
+    let is_live =
+        |id: &u64| OWNERS.get(store, id).is_some_and(|owner| owner.holder == Holder::Live);
     let sharers = owners::at(store, Part::Paths, url).filter(|id| is_live(id) || is_same_table(id));
-    id.into_iter().chain(earlier).chain(sharers).find_map(at)
+    id.into_iter().chain(earlier).chain(sharers).find_map(sharing_for)
 }

@@ -56,7 +56,7 @@ pub fn committed(
 
     let around = Settings::of(store, warehouse, namespace);
     let settings = around.with(object.id, Cow::Borrowed(properties));
-    let is_changed = summary.properties.iter().any(|one| resembled(&one.name).is_some());
+    let is_changed = summary.properties.iter().any(|change| resembled(&change.name).is_some());
     // A changed setting may have switched maintenance off. The review then cancels the tasks.
     if is_changed || settings::is_registered(summary) || settings.is_on(store) {
         review(store, object.changed.time_us, &settings, namespace, object);
@@ -194,8 +194,9 @@ pub fn load(store: &dyn ReadStore, object: &Object) -> Load {
 fn load_with(store: &dyn ReadStore, object: &Object, size: Option<Size>) -> Load {
     let current = object.current.and_then(|id| history::find(store, object.history.0, id));
     // DuckDB states no sizes. Its files count as small until a compaction has left them alone.
-    let counts = current
-        .and_then(|one| Some((one.snapshot.total_files?, one.snapshot.total_bytes.unwrap_or(0))));
+    let counts = current.and_then(|commit| {
+        Some((commit.snapshot.total_files?, commit.snapshot.total_bytes.unwrap_or(0)))
+    });
     let (files, bytes) = counts.unwrap_or_default();
     Load { files, bytes, deletes: size.and_then(|size| size.delete_files).unwrap_or(0) }
 }
@@ -230,9 +231,11 @@ pub(super) fn awaited_branch(
     table: u64,
 ) -> Option<String> {
     let key = Tail(keys::OBJECTS.stored_key(&table));
-    let all = BRANCHES.scan_prefix(store, &warehouse).map(|(_, branch)| branch);
-    let mut young = all.filter(|it| now_us < it.began.time_us + BRANCH_WAIT_US);
-    young.find(|it| LAYERS.contains(store, &(it.number, key.clone()))).map(|it| it.name)
+    let branches = BRANCHES.scan_prefix(store, &warehouse).map(|(_, branch)| branch);
+    let mut young = branches.filter(|branch| now_us < branch.began.time_us + BRANCH_WAIT_US);
+    young
+        .find(|branch| LAYERS.contains(store, &(branch.number, key.clone())))
+        .map(|branch| branch.name)
 }
 
 fn cancel(store: &mut dyn WriteStore, warehouse: u64, table: u64) {

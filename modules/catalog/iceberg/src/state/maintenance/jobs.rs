@@ -76,24 +76,26 @@ fn review(
     let (from, all) = ((warehouse.id, parent, name), NAMESPACE_NAMES.prefix(&warehouse.id));
     let found: Vec<_> = NAMESPACE_NAMES.scan_from(store, &from, &all).take(STEP_ROWS + 1).collect();
 
-    let mut left = STEP_ROWS;
+    let mut rows_left = STEP_ROWS;
     for (key, id) in found {
-        let first = Some(std::mem::take(&mut table)).filter(|_| key == from).unwrap_or_default();
+        // The name of the table in the cursor counts only in the cursor's own namespace.
+        let cursor_table = std::mem::take(&mut table);
+        let first = if key == from { cursor_table } else { String::new() };
         let (_, parent, name) = key;
-        if left == 0 {
+        if rows_left == 0 {
             return Some((parent, name, first));
         }
-        left -= 1;
+        rows_left -= 1;
 
         let namespace = live_namespace(store, id).filter(|one| one.levels.starts_with(&levels));
         let Some(namespace) = namespace else { continue };
         let around = Settings::of(store, &warehouse, &namespace);
         let names = OBJECT_NAMES.scan_from(store, &name_key(id, &first), &OBJECT_NAMES.prefix(&id));
-        for ((.., table), entry) in names.take(left + 1).collect::<Vec<_>>() {
-            if left == 0 {
+        for ((.., table), entry) in names.take(rows_left + 1).collect::<Vec<_>>() {
+            if rows_left == 0 {
                 return Some((parent, name, table));
             }
-            left -= 1;
+            rows_left -= 1;
             if let Some(object) = OBJECTS.get(store, &entry.id) {
                 let settings = around.table(store, object.id);
                 due::review(store, now_us, &settings, &namespace, &object);
@@ -132,7 +134,10 @@ pub(super) fn patience_us(store: &dyn ReadStore, task: &Task) -> u64 {
 /// Returns the name of the catalog of a new compaction, if all known workers lack an engine for it.
 fn unserved(store: &dyn ReadStore, task: &Task) -> Option<String> {
     let is_new = task.work == Work::Merge && task.lease == 0 && is_open_to_workers(store, task);
-    let warehouse = is_new.then(|| WAREHOUSES.get(store, &task.warehouse))??;
+    if !is_new {
+        return None;
+    }
+    let warehouse = WAREHOUSES.get(store, &task.warehouse)?;
     offers::lacks_engine(store, &warehouse).then_some(warehouse.name)
 }
 

@@ -57,14 +57,18 @@ pub(crate) fn check_running(store: &dyn ReadStore, work: Work) -> Result<(), Ref
     if control(store).is_paused {
         return Err(paused());
     }
-    let checked = if work == Work::Merge { Ok(()) } else { clock::check_deletion(store) };
-    checked.map_err(|why| Refusal::new(Reason::Argument, format!("Not now: {}", why.message)))
+    if work == Work::Merge {
+        return Ok(());
+    }
+    clock::check_deletion(store)
+        .map_err(|why| Refusal::new(Reason::Argument, format!("Not now: {}", why.message)))
 }
 
 /// Pauses maintenance or resumes it.
 pub fn pause(store: &mut dyn WriteStore, is_paused: bool) {
     let mut control = control(store);
-    if std::mem::replace(&mut control.is_paused, is_paused) != is_paused {
+    if control.is_paused != is_paused {
+        control.is_paused = is_paused;
         CONTROL.put(store, &0, &control);
     }
 }
@@ -127,12 +131,14 @@ pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
     offers::claimed(store, now_us, claim);
 
     // A due task may turn out to have no work. The worker then gets the next one.
-    let row = (0..STALE_MAX)
-        .map_while(|_| {
-            let (number, task) = next(store, now_us, claim)?;
-            Some(take(store, now_us, claim, number, task))
-        })
-        .find_map(|row| row);
+    let mut row = None;
+    for _ in 0..STALE_MAX {
+        let Some((number, task)) = next(store, now_us, claim) else { break };
+        row = take(store, now_us, claim, number, task);
+        if row.is_some() {
+            break;
+        }
+    }
 
     let columns = Columns::new(names).integers(&["Task", "Lease", "Ordered", "TimeMs"]);
     Reply::rows(columns.0, row.into_iter().collect())
@@ -141,7 +147,7 @@ pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
 /// Returns the due task that has waited longest, among those that the worker wants and may get.
 fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)> {
     let kinds: Vec<_> =
-        claim.kinds.iter().filter(|it| check_running(store, **it).is_ok()).collect();
+        claim.kinds.iter().filter(|kind| check_running(store, **kind).is_ok()).collect();
     let locks = Lock::all(store);
     let is_wanted = |(warehouse, work): &(u64, u8)| {
         locks.iter().all(|lock| lock.warehouse != *warehouse)
@@ -181,7 +187,8 @@ fn take(
             settle(store, now_us, (number, task), &report);
             return None;
         }
-        (task.failures, task.message) = (task.failures + 1, message);
+        task.failures += 1;
+        task.message = message;
         queue::count(store, &task, |tally| tally.failed += 1);
     }
 
@@ -231,8 +238,12 @@ fn take(
 
 /// Starts the next attempt at a task, with a new lease.
 fn begin(task: &mut Task, now_us: u64, worker: &str, lease_us: u64) {
-    (task.state, task.lease, task.worker) = (State::Running, task.lease + 1, worker.to_owned());
-    (task.started_us, task.ended_us, task.again_us) = (Some(now_us), None, None);
+    task.state = State::Running;
+    task.lease += 1;
+    worker.clone_into(&mut task.worker);
+    task.started_us = Some(now_us);
+    task.ended_us = None;
+    task.again_us = None;
     task.lease_us = (lease_us, now_us.saturating_add(lease_us));
 }
 
@@ -265,7 +276,8 @@ fn abandon(store: &mut dyn WriteStore, now_us: u64, number: u64, mut task: Task)
 pub fn held(store: &dyn ReadStore, Lease { task, lease }: Lease) -> Result<Option<Task>, Refusal> {
     let message = match TASKS.get(store, &task) {
         Some(found) if found.lease == lease && lease > 0 => {
-            return Ok(Some(found).filter(|found| found.state == State::Running));
+            let is_running = found.state == State::Running;
+            return Ok(is_running.then_some(found));
         }
         Some(found) => format!("Task {task} is at lease {}, not {lease}", found.lease),
         None => format!(
@@ -326,7 +338,8 @@ pub fn settle(
         task.order.is_some() && (ending != Ending::Yielded || task.lease >= ORDER_ATTEMPTS_MAX);
     let is_failure = ending == Ending::Failed || is_last && ending != Ending::Done;
 
-    (task.ended_us, task.message) = (Some(now_us), message(ending, &report.message));
+    task.ended_us = Some(now_us);
+    task.message = message(ending, &report.message);
     task.files = task.files.saturating_add(report.files);
     task.bytes = task.bytes.saturating_add(report.bytes);
     task.failures = if ending == Ending::Done { 0 } else { task.failures + u64::from(is_failure) };
@@ -356,7 +369,8 @@ pub fn settle(
         Ending::Skipped => retry_us << DOUBLINGS_SKIPPED,
         Ending::Failed => retry_us << (task.failures - 1).min(DOUBLINGS_MAX),
     };
-    (task.state, task.rest_us) = (State::Waiting, now_us.saturating_add(pause_us));
+    task.state = State::Waiting;
+    task.rest_us = now_us.saturating_add(pause_us);
     task.due_us = if is_failure && task.failures >= FAILURES_MAX { NEVER } else { task.rest_us };
     queue::save(store, number, Some(&task));
 }
@@ -389,8 +403,11 @@ fn complete(
         let history = object.history.0;
         let commits = HISTORY.scan_from(store, &(history, from), &HISTORY.prefix(&history));
         let snapshots = commits.take(COMMITS_MAX).map(|(_, commit)| commit.snapshot);
-        for one in snapshots.filter(|one| one.operation == "replace") {
-            let gain = one.deleted_files.unwrap_or(0).saturating_sub(one.added_files.unwrap_or(0));
+        for compaction in snapshots.filter(|compaction| compaction.operation == "replace") {
+            let gain = compaction
+                .deleted_files
+                .unwrap_or(0)
+                .saturating_sub(compaction.added_files.unwrap_or(0));
             left.files = left.files.saturating_sub(gain);
         }
         plan.merged = left.least(due::load(store, object));
@@ -441,7 +458,9 @@ pub fn expired(
     let report = Report { message, again_after_us, ..Report::default() };
     settle(store, now_us, (number, task.clone()), &report);
 
-    if let Some(mut plan) = PLANS.get(store, &task.slot()).filter(|_| task.order.is_none()) {
+    if task.order.is_none()
+        && let Some(mut plan) = PLANS.get(store, &task.slot())
+    {
         plan.is_held = round.held > 0;
         PLANS.put(store, &task.slot(), &plan);
         if round.is_partial {

@@ -27,16 +27,19 @@ fn skeleton(letters: impl IntoIterator<Item = char>) -> String {
 /// Returns the ids of the live tables and views of all catalogs that `name` may mean, and of a few
 /// others. `name` has the namespace, but no catalog. Returns `None` if too many names are similar.
 pub fn find(store: &dyn ReadStore, name: &str) -> Option<Vec<u64>> {
-    let (wanted, mut left, mut ids) = (skeleton(name.chars()), ROWS_MAX, Vec::new());
+    let wanted = skeleton(name.chars());
+    let mut rows_left = ROWS_MAX;
+    let mut ids = Vec::new();
 
     // Each place is a warehouse or a namespace, with the part of the name that must lie in it.
     let mut places: Vec<_> = WAREHOUSES.iter(store).map(|(id, _)| (id, id, &*wanted)).collect();
     while let Some((warehouse, place, wanted)) = places.pop() {
         let nested = NAMESPACE_NAMES.prefix(&(warehouse, place));
-        let nested = beginnings::<u64>(store, &nested, wanted, &mut left)?;
+        let nested = beginnings::<u64>(store, &nested, wanted, &mut rows_left)?;
         places.extend(nested.into_iter().map(|(id, rest)| (warehouse, id, rest)));
 
-        let objects = beginnings::<Entry>(store, &OBJECT_NAMES.prefix(&place), wanted, &mut left)?;
+        let objects =
+            beginnings::<Entry>(store, &OBJECT_NAMES.prefix(&place), wanted, &mut rows_left)?;
         let fits = |rest: &str| rest.is_empty() || SUFFIXES.iter().any(|it| rest.starts_with(it));
         ids.extend(objects.into_iter().filter(|(_, rest)| fits(rest)).map(|(entry, _)| entry.id));
     }
@@ -49,11 +52,11 @@ fn beginnings<'w, V: Codec>(
     store: &dyn ReadStore,
     index: &[u8],
     wanted: &'w str,
-    left: &mut usize,
+    rows_left: &mut usize,
 ) -> Option<Vec<(V, &'w str)>> {
     let (mut low, high, mut found) = (index.to_vec(), prefix_end(index), Vec::new());
     while let Some((key, value)) = store.scan(&low, &high, false, 1).pairs.pop() {
-        *left = left.checked_sub(1)?;
+        *rows_left = rows_left.checked_sub(1)?;
         let name = String::decode_key(&mut &key[index.len()..]).expect("stored keys decode");
 
         // `Err` has the shortest beginning of the name that does not fit.

@@ -48,7 +48,9 @@ pub fn save(store: &mut dyn WriteStore, now_us: u64, worker: &String, offer: Off
     OFFERS.put(store, worker, &(now_us, offer));
 
     let all: Vec<_> = OFFERS.iter(store).map(|(name, (time_us, _))| (time_us, name)).collect();
-    if let Some((_, oldest)) = all.iter().min().filter(|_| all.len() > OFFERS_MAX) {
+    if all.len() > OFFERS_MAX
+        && let Some((_, oldest)) = all.iter().min()
+    {
         OFFERS.delete(store, oldest);
     }
     true
@@ -76,7 +78,8 @@ pub fn disproved(store: &mut dyn WriteStore, warehouse: &Warehouse) {
         return;
     }
 
-    let dead: Vec<_> = OFFERS.iter(store).filter(|(_, (_, one))| one.serves(warehouse)).collect();
+    let dead: Vec<_> =
+        OFFERS.iter(store).filter(|(_, (_, offer))| offer.serves(warehouse)).collect();
     for (worker, (time_us, _)) in dead {
         OFFERS.put(store, &worker, &(time_us, Offer::default()));
     }

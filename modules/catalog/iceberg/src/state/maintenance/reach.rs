@@ -143,7 +143,8 @@ pub fn changed(store: &mut dyn WriteStore, id: u64) {
 
 /// Lets the next scheduled clean visit a table or view.
 pub fn visit(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
-    let (known, running) = (LITTERED.get(store, &(warehouse, id)), attempt(store, warehouse));
+    let known = LITTERED.get(store, &(warehouse, id));
+    let running = attempt(store, warehouse);
     let is_new = match known {
         // The row must name the running clean, or that clean would take the table off the list.
         Some(known) => running.is_some() && known != running,
@@ -234,14 +235,16 @@ pub fn note(store: &mut dyn WriteStore, warehouse: &Warehouse, task: &Task, note
                 }
             });
         }
-        CleanupFinding::Swept(all) => {
-            all.into_iter().for_each(|it| ENDED.delete(store, &(warehouse.id, it)))
+        CleanupFinding::Swept(numbers) => {
+            for number in numbers {
+                ENDED.delete(store, &(warehouse.id, number));
+            }
         }
         CleanupFinding::Searched => {
-            amend(store, warehouse.id, |it, running| it.search.end(task, running))
+            amend(store, warehouse.id, |rounds, running| rounds.search.end(task, running))
         }
         CleanupFinding::Visited => {
-            amend(store, warehouse.id, |it, running| it.visit.end(task, running))
+            amend(store, warehouse.id, |rounds, running| rounds.visit.end(task, running))
         }
     }
 }
@@ -254,9 +257,14 @@ fn confine(store: &mut dyn WriteStore, versions: &BTreeMap<u64, Option<u64>>) {
 
     // The frontier moves past the ids that the worker has reached. Each of them without a proof
     // gets a row, because an id below the frontier would otherwise count as confined.
-    let (old, last) = (frontier(store), versions.keys().next_back().copied());
-    let passed = if last >= Some(old) { holds::ids(store, old, IDS_MAX) } else { Vec::new() };
-    let passed: Vec<_> = passed.into_iter().filter(|id| Some(*id) <= last).collect();
+    let old_frontier = frontier(store);
+    let passed: Vec<u64> = match versions.keys().next_back() {
+        Some(&last_read) if last_read >= old_frontier => {
+            let next_ids = holds::ids(store, old_frontier, IDS_MAX);
+            next_ids.into_iter().filter(|id| *id <= last_read).collect()
+        }
+        _ => Vec::new(),
+    };
     for id in passed.iter().copied() {
         if !is_proven(store, id) {
             REACH.put(store, &(UNCONFINED, id), &0);
@@ -266,7 +274,7 @@ fn confine(store: &mut dyn WriteStore, versions: &BTreeMap<u64, Option<u64>>) {
         REACH.put(store, &FRONTIER, &(last + 1));
     }
 
-    for (id, _) in versions.range(..old) {
+    for (id, _) in versions.range(..old_frontier) {
         if is_proven(store, *id) {
             REACH.delete(store, &(UNCONFINED, *id));
         }
@@ -280,7 +288,7 @@ fn cleaned(store: &mut dyn WriteStore, warehouse: &Warehouse, tables: &BTreeMap<
         let key = (warehouse.id, id);
         let is_table = |store: &dyn ReadStore| {
             OWNERS.get(store, &id).is_some_and(|owner| owner.warehouse == warehouse.id)
-                && version(store, id) > Some(0)
+                && version(store, id).is_some_and(|version| version != 0)
         };
         match LITTERED.get(store, &key) {
             None if is_unfinished && is_table(store) => LITTERED.put(store, &key, &None),

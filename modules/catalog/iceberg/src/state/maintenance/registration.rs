@@ -24,9 +24,10 @@ pub fn check(
     document: &Pointer,
     location: &str,
 ) -> Result<(), Refusal> {
-    let running = TALLIES.get(store, &(warehouse, Work::Clean as u8)).and_then(|it| it.cleaning);
+    let running =
+        TALLIES.get(store, &(warehouse, Work::Clean as u8)).and_then(|tally| tally.cleaning);
     let has_lease =
-        |number: &u64| TASKS.get(store, number).is_some_and(|it| now_us < it.lease_us.1);
+        |number: &u64| TASKS.get(store, number).is_some_and(|task| now_us < task.lease_us.1);
     let Some(number) = running.filter(has_lease) else { return Ok(()) };
 
     // The worker already counts the files of this document as alive if it is the newest one of a
@@ -34,7 +35,7 @@ pub fn check(
     let is_newest = |id: &u64| {
         let object =
             OBJECTS.get(store, id).or_else(|| Some(removal::dropped(store, *id)?.1.object));
-        DEFINITIONS.contains(store, id) && object.is_some_and(|it| it.metadata == *document)
+        DEFINITIONS.contains(store, id) && object.is_some_and(|known| known.metadata == *document)
     };
     let known = owners::overlapping(store, Part::Locations, location, "");
     if known.is_empty() || known.iter().any(is_newest) {

@@ -53,12 +53,15 @@ impl<'a> Settings<'a> {
 
     /// Reads the settings of a database.
     pub fn of(store: &dyn ReadStore, warehouse: &'a Warehouse, namespace: &'a Namespace) -> Self {
-        let parent = |one: &Namespace| {
-            (one.parent != one.warehouse).then(|| NAMESPACES.get(store, &one.parent)).flatten()
+        let parent = |child: &Namespace| {
+            if child.parent == child.warehouse {
+                return None;
+            }
+            NAMESPACES.get(store, &child.parent)
         };
         let outer = std::iter::successors(parent(namespace), parent);
         let mut inner = vec![(namespace.id, Cow::Borrowed(&namespace.properties))];
-        inner.extend(outer.map(|one| (one.id, Cow::Owned(one.properties))));
+        inner.extend(outer.map(|database| (database.id, Cow::Owned(database.properties))));
         Self { warehouse, inner }
     }
 
@@ -112,8 +115,8 @@ impl<'a> Settings<'a> {
 
     /// Returns the nearest value that `read` accepts. Some settings count only in the catalog.
     fn find<T>(&self, name: &str, read: impl Fn(&str) -> Option<T>) -> Option<T> {
-        let inner = self.inner.iter().filter(|_| !OF_CATALOG.contains(&name));
-        let all = inner.map(|(_, own)| &**own).chain([&self.warehouse.properties]);
+        let inner = if OF_CATALOG.contains(&name) { &[][..] } else { &self.inner[..] };
+        let all = inner.iter().map(|(_, own)| &**own).chain([&self.warehouse.properties]);
         all.filter_map(|properties| properties.get(name)).find_map(|value| read(value))
     }
 
@@ -199,8 +202,13 @@ pub fn time_us(text: &str) -> Option<u64> {
 
 /// Reads `on` or `off`, in any case.
 fn flag(value: &str) -> Option<bool> {
-    let is = |word: &str| value.eq_ignore_ascii_case(word);
-    (is("on") || is("off")).then(|| is("on"))
+    if value.eq_ignore_ascii_case("on") {
+        Some(true)
+    } else if value.eq_ignore_ascii_case("off") {
+        Some(false)
+    } else {
+        None
+    }
 }
 
 /// Returns the switch that one catalog, database, table or view has itself. `key` has the id of the
@@ -244,8 +252,12 @@ pub fn is_setting(name: &str) -> bool {
 /// # Errors
 /// Fails if the files of a running writer could be deleted.
 pub fn check_catalog(set: &Properties, all: &Properties) -> Result<(), Refusal> {
-    let (age, write) = (all.get(FILE_AGE), all.get(LONGEST_WRITE).map_or("1d", String::as_str));
-    match age.filter(|_| set.contains_key(FILE_AGE) || set.contains_key(LONGEST_WRITE)) {
+    if !set.contains_key(FILE_AGE) && !set.contains_key(LONGEST_WRITE) {
+        return Ok(());
+    }
+
+    let write = all.get(LONGEST_WRITE).map_or("1d", String::as_str);
+    match all.get(FILE_AGE) {
         Some(age) if time_us(age).is_some_and(|us| us < time_us(write).unwrap_or(DAY_US)) => {
             let message = format!(
                 "{FILE_AGE} = {age} is below {LONGEST_WRITE} = {write}, so files of running \
@@ -299,9 +311,13 @@ pub fn check_commit(
     if is_registered(summary) {
         return Ok(());
     }
-    let mut set =
-        summary.properties.iter().filter_map(|one| Some((&*one.name, one.value.as_deref()?)));
-    set.try_for_each(|one| check_inner(access, warehouse, object.securable(warehouse.id), one))
+    let mut set = summary
+        .properties
+        .iter()
+        .filter_map(|change| Some((&*change.name, change.value.as_deref()?)));
+    set.try_for_each(|property| {
+        check_inner(access, warehouse, object.securable(warehouse.id), property)
+    })
 }
 
 /// Returns whether a document comes from elsewhere. It switches nothing on.
@@ -314,8 +330,10 @@ pub fn is_registered(summary: &Summary) -> bool {
 /// # Errors
 /// Fails if it looks like a setting and is not followed.
 pub fn check_inner_name(name: &str, value: &str) -> Result<(), Refusal> {
-    let doubt = Doubt::of(name, value, false);
-    doubt.map_or(Ok(()), |doubt| Err(Refusal::new(Reason::Argument, doubt.warning(name))))
+    match Doubt::of(name, value, false) {
+        Some(doubt) => Err(Refusal::new(Reason::Argument, doubt.warning(name))),
+        None => Ok(()),
+    }
 }
 
 /// Checks that the caller may set a property below the catalog.
@@ -325,10 +343,10 @@ fn check_inner(
     tables: Securable,
     (name, value): (&str, &str),
 ) -> Result<(), Refusal> {
-    match name == SWITCH && flag(value) == Some(true) {
-        true => check_deletion(access, warehouse, tables, "switch it on"),
-        false => Ok(()),
+    if name == SWITCH && flag(value) == Some(true) {
+        return check_deletion(access, warehouse, tables, "switch it on");
     }
+    Ok(())
 }
 
 /// Checks that the caller may have files of `tables` deleted: it must be able to switch maintenance

@@ -112,11 +112,16 @@ impl ReadStore for Past<'_> {
 
             // `among_undo` cuts long ends, so the scan may find keys outside of the range.
             let (is_below, is_above) = (key < low, high <= key);
-            if if reverse { is_below } else { is_above } {
+            let has_passed_range = if reverse { is_below } else { is_above };
+            if has_passed_range {
                 break;
-            } else if is_below || is_above {
+            }
+            if is_below || is_above {
                 continue;
-            } else if count == max_rows {
+            }
+
+            // The page ends before this key. The rows from here on are not corrected yet.
+            if count == max_rows {
                 rows.retain(|other, _| if reverse { key < &other[..] } else { &other[..] < key });
                 next = Some(if reverse { [key, &[0]].concat() } else { key.to_vec() });
                 break;

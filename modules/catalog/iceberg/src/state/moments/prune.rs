@@ -72,7 +72,8 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
 
         let (read, is_released) = examine(store, warehouse, &key, lsn);
         bytes += read;
-        if is_released && !std::mem::replace(&mut is_littered, true) {
+        if is_released && !is_littered {
+            is_littered = true;
             due::clean_soon(store, now.time_us, warehouse);
         }
         journal.swept = (lsn, [&key[..], &[0]].concat());
@@ -86,9 +87,10 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
     // No moment is kept any more, so the marks of erasures and then the journal can go.
     let erased: Vec<_> = ERASED.scan_prefix(store, &warehouse).take(STEP_ROWS).collect();
     erased.iter().for_each(|(key, _)| ERASED.delete(store, key));
-    match erased.len() == STEP_ROWS {
-        true => plan(store, (warehouse, &mut journal), 0),
-        false => JOURNALS.delete(store, &warehouse),
+    if erased.len() == STEP_ROWS {
+        plan(store, (warehouse, &mut journal), 0);
+    } else {
+        JOURNALS.delete(store, &warehouse);
     }
 }
 
@@ -114,7 +116,11 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
     }
 
     let own = undo::key(key, lsn);
-    let record = (key[0] == tag::LAKE_OBJECTS).then(|| UNDO.get(store, &own)?.value).flatten();
+    let record = if key[0] == tag::LAKE_OBJECTS {
+        UNDO.get(store, &own).and_then(|row| row.value)
+    } else {
+        None
+    };
     UNDO.delete(store, &own);
     UNDO_ORDER.delete(store, &(warehouse, lsn, Tail(key.to_vec())));
 

@@ -88,8 +88,9 @@ pub(super) fn resolve_by(
                  beginning"
             )));
         }
-        let tag = is_possible(&[], text).then(|| TAGS.get(store, &(*id, text.clone())));
-        if let Some(tag) = tag.flatten() {
+        if is_possible(&[], text)
+            && let Some(tag) = TAGS.get(store, &(*id, text.clone()))
+        {
             return Ok(Moment { at: tag.at, tag: Some(text.clone()) });
         }
         if BranchName::of(text).id.is_some() {
@@ -106,7 +107,8 @@ pub(super) fn resolve_by(
         }
     }
 
-    let (now, retained) = (Stamp::of(context), retained(store, *id));
+    let now = Stamp::of(context);
+    let retained = retained(store, *id);
     let age_us = clock::age_us(store, now.time_us);
     let gone = || {
         missing(match &retained {
@@ -124,10 +126,13 @@ pub(super) fn resolve_by(
     let future = || missing("it is in the future".to_owned());
 
     if let Some((generation, lsn)) = position(text) {
-        let lsn = match generation == requests::generation(store) {
-            true => Some(lsn).filter(|lsn| *lsn <= now.lsn).ok_or_else(future)?,
-            false => requests::lsn_of(store, generation, lsn)
-                .ok_or_else(|| missing("it is not in the history of this cluster".to_owned()))?,
+        let lsn = if generation != requests::generation(store) {
+            requests::lsn_of(store, generation, lsn)
+                .ok_or_else(|| missing("it is not in the history of this cluster".to_owned()))?
+        } else if lsn > now.lsn {
+            return Err(future());
+        } else {
+            lsn
         };
         let time_us = time_of(store, *id, lsn, age_us).ok_or_else(gone)?;
         return Ok(Moment { at: Stamp { lsn, time_us }, tag: None });

@@ -122,8 +122,9 @@ impl<'a> Shown<'a> {
     /// Returns the grant on a table or view, which has moved with it.
     fn grant(&self, key: &[u8]) -> Option<Vec<u8>> {
         let (on, grantee) = <(Securable, u64)>::decode_key(&mut &key[1..]).ok()?;
-        let today = (![0, ALL].contains(&on.object)).then(|| self.moved(on.object, on.database));
-        let key = (today.flatten().unwrap_or(on), grantee);
+        let is_on_one_object = ![0, ALL].contains(&on.object);
+        let today = if is_on_one_object { self.moved(on.object, on.database) } else { None };
+        let key = (today.unwrap_or(on), grantee);
         GRANTS.get(self.past.present, &key).map(|grant| grant.pack())
     }
 
@@ -202,8 +203,13 @@ fn split<'n>(store: &dyn ReadStore, name: &'n str) -> Option<(Warehouse, String,
 
     // The name of a tag may look like the end of a prefix.
     let find = |(catalog, text, tag)| Some((keys::warehouse(store, catalog)?, text, tag));
-    let found = of_name().and_then(find).or_else(|| find(of_prefix()?));
-    found.filter(|_| keys::warehouse_id(store, name).is_none())
+    let found = of_name().and_then(find).or_else(|| find(of_prefix()?))?;
+
+    // A catalog that has this very name comes first.
+    if keys::warehouse_id(store, name).is_some() {
+        return None;
+    }
+    Some(found)
 }
 
 impl ReadStore for Shown<'_> {

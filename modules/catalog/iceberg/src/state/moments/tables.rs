@@ -64,8 +64,8 @@ pub fn needed(
         // A value is that of the moments from the change before it up to its own.
         let mut from = erased;
         for (lsn, time_us, value) in rows.chain([(u64::MAX, now_us, present)]) {
-            let is_tagged = tags.get(tags.partition_point(|tag| *tag < from));
-            let is_tagged = is_tagged.is_some_and(|tag| *tag < lsn);
+            let first_tag = tags.get(tags.partition_point(|tag| *tag < from));
+            let is_tagged = first_tag.is_some_and(|tag| *tag < lsn);
             let is_retained = journal.retention_us > 0 && journal.floor.lsn.max(from) < lsn;
             from = from.max(lsn);
             if !is_tagged && !is_retained {
@@ -87,7 +87,9 @@ pub fn needed(
             for id in snapshots {
                 let known = needed.snapshots.entry(id).or_insert(until);
                 *known = known.zip(until).map(|(known, until)| known.max(until));
-                needed.retained.extend(is_retained.then_some(id));
+                if is_retained {
+                    needed.retained.insert(id);
+                }
             }
         }
     }
@@ -95,7 +97,7 @@ pub fn needed(
     // These snapshots share their files with a branch in a backup.
     if SAVED.scan_prefix(store, &warehouse).next().is_some() {
         let is_saved = |incarnation| {
-            SAVED.get(store, &(warehouse, incarnation)).is_some_and(|it| erased < it.lsns.1)
+            SAVED.get(store, &(warehouse, incarnation)).is_some_and(|saved| erased < saved.lsns.1)
         };
         let merged = table.merged_snapshots().filter(|(_, incarnation)| is_saved(*incarnation));
         needed.snapshots.extend(merged.map(|(id, _)| (id, None)));
@@ -137,11 +139,13 @@ pub fn keep<'a>(
 fn left_refs(old: &Table<'_>, new: &Table<'_>) -> Option<Box<Earlier>> {
     let head = |table: &Table<'_>, name: &str| table.refs.get(name).map(|one| one.snapshot_id);
     let leaves = |name: &str| name != "main" && head(old, name) != head(new, name);
-    old.refs.keys().any(|name| leaves(name)).then(|| {
-        let refs = old.own_refs().into_iter().filter(|(name, _)| leaves(name));
-        let refs = Some(refs.take(REFS_TOLD_MAX).collect());
-        Box::new(Earlier { refs, allowed_by: Some(NO_JOURNAL), ..Earlier::default() })
-    })
+    if !old.refs.keys().any(|name| leaves(name)) {
+        return None;
+    }
+
+    let refs = old.own_refs().into_iter().filter(|(name, _)| leaves(name));
+    let refs = Some(refs.take(REFS_TOLD_MAX).collect());
+    Some(Box::new(Earlier { refs, allowed_by: Some(NO_JOURNAL), ..Earlier::default() }))
 }
 
 /// Returns the earlier records that a table or view had at some kept moments, each once. The LSNs
@@ -198,7 +202,10 @@ pub fn record_commit(
     earlier: Option<&Earlier>,
 ) -> Result<(), Refusal> {
     let journal = JOURNALS.get(store, &warehouse).filter(Journal::is_on);
-    let Some(mut journal) = journal.filter(|_| object.kind == Kind::Table) else { return Ok(()) };
+    let Some(mut journal) = journal else { return Ok(()) };
+    if object.kind != Kind::Table {
+        return Ok(());
+    }
 
     let is_allowed = |one: &&Earlier| one.allowed_by.is_none_or(|seen| seen == journal.version);
     let Some(Earlier { heads, refs, properties, .. }) = earlier.filter(is_allowed) else {
@@ -230,8 +237,10 @@ pub fn newest(store: &dyn ReadStore, then: &Object) -> Object {
 /// Returns a time up to which moments have a dropped table or view, or `None` if a tag has it.
 pub fn held_until(store: &dyn ReadStore, warehouse: u64, dropped: &Dropped) -> Option<u64> {
     let Dropped { object, at, .. } = dropped;
-    let is_held = |_: &Journal| HELD.scan_prefix(store, &object.id).next().is_some();
-    let Some(journal) = JOURNALS.get(store, &warehouse).filter(is_held) else { return Some(0) };
+    let Some(journal) = JOURNALS.get(store, &warehouse) else { return Some(0) };
+    if HELD.scan_prefix(store, &object.id).next().is_none() {
+        return Some(0);
+    }
 
     let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
     let first = (warehouse, object.created.lsn.max(erased), String::new());

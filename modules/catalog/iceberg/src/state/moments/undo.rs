@@ -152,20 +152,27 @@ impl<'a> Recorder<'a> {
             return None;
         }
 
-        let (old, id) = (self.store.get(changed), id_in(changed));
-        let value = old.as_deref().or(new).filter(|_| old.as_deref() != new)?;
+        let old = self.store.get(changed);
+        if old.as_deref() == new {
+            return None;
+        }
+
+        // The journal is that of the row's warehouse, which the old or the new value tells.
+        let id = id_in(changed);
+        let value = old.as_deref().or(new)?;
         let object = (changed[0] == tag::LAKE_OBJECTS).then(|| decoded::<Object>(value));
         let warehouse = match changed[0] {
             tag::NAMESPACES => decoded::<Namespace>(value).warehouse,
             tag::NAMESPACE_NAMES => id,
             // No moment reaches a definition before its object.
-            tag::DEFINITIONS => old.as_ref().and_then(|_| OWNERS.get(self.store, &id))?.warehouse,
+            tag::DEFINITIONS if old.is_none() => return None,
+            tag::DEFINITIONS => OWNERS.get(self.store, &id)?.warehouse,
             _ => self.place(object.as_ref().map_or(id, |object| object.namespace))?.0,
         };
 
         let existed = old.is_some();
         // A recovered object serves its earlier moments itself again.
-        if let Some(object) = object.as_ref().filter(|_| !existed) {
+        if !existed && let Some(object) = &object {
             HELD.delete(self.store, &(id, Held::line(object)));
         }
 
@@ -174,7 +181,10 @@ impl<'a> Recorder<'a> {
 
         // If the object is dropped or leaves its line, only earlier moments need its last document.
         // `HELD` then keeps that document, unless those moments were erased.
-        let object = object.filter(|_| existed)?;
+        if !existed {
+            return None;
+        }
+        let object = object?;
         let line = Held::line(&object);
         if new.is_some_and(|new| Held::line(&decoded(new)) == line) {
             return None;

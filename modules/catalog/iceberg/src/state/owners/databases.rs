@@ -109,7 +109,8 @@ pub fn obstacle(
 
     // The folder may not be a table's or lie in one. Tables inside the folder are no obstacle: they
     // keep their own folders.
-    let (inside, floor) = (format!("{url}/"), outer.map_or(&*warehouse.location, |(url, _)| url));
+    let inside = format!("{url}/");
+    let floor = outer.map_or(&*warehouse.location, |(url, _)| url);
     let locations = super::around(store, Part::Locations, &inside, "");
     let paths = super::around(store, Part::Paths, &inside, floor);
     let mut objects = locations.into_iter().chain(paths).map(|(_, id)| id);

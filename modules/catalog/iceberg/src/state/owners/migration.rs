@@ -147,12 +147,12 @@ pub fn adopt(store: &mut dyn WriteStore, warehouse: u64, holder: Holder, object:
         return 1;
     }
     let folder = |url: String, role| Folder { url, role, is_checked: false, chosen_us: None };
-    let mut all: Vec<_> =
+    let mut owned: Vec<_> =
         object.left.iter().map(|url| folder(url.clone(), Role::Earlier)).collect();
-    all.push(folder(object.location.clone(), Role::Location));
+    owned.push(folder(object.location.clone(), Role::Location));
 
     // The old index of locations is not needed for this object any more.
-    for Folder { url, .. } in &all {
+    for Folder { url, .. } in &owned {
         let key = Tail(format!("{url}/").into_bytes());
         if FOLDERS.get(store, &key) == Some(object.id) {
             FOLDERS.delete(store, &key);
@@ -168,9 +168,9 @@ pub fn adopt(store: &mut dyn WriteStore, warehouse: u64, holder: Holder, object:
             _ => value,
         };
         let role = if name == METADATA_PATH { Role::Metadata } else { Role::Data };
-        all.extend(folders::resolve(whole).ok().map(|url| folder(url, role)));
+        owned.extend(folders::resolve(whole).ok().map(|url| folder(url, role)));
     }
 
-    save(store, object.id, Some(&Owner { warehouse, holder, folders: all }));
+    save(store, object.id, Some(&Owner { warehouse, holder, folders: owned }));
     1 + columns::bytes(&definition.columns) / ROW_BYTES + definition.properties.len() / 16
 }

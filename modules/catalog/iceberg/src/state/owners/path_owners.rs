@@ -114,13 +114,15 @@ impl<'a> PathOwners<'a> {
     /// Works as [`of_id`](Self::of_id), with a row that the caller has read already.
     pub fn of_owner(store: &'a dyn ReadStore, id: Option<u64>, owner: Option<Owner>) -> Self {
         let warehouse = owner.as_ref().map(|owner| owner.warehouse);
-        let folders = owner.into_iter().flat_map(|owner| owner.folders).map(|one| {
-            let tie = match one.is_checked {
-                _ if one.is_path() => Tie::Path,
-                true => Tie::CheckedLocation,
-                false => Tie::Location,
+        let folders = owner.into_iter().flat_map(|owner| owner.folders).map(|folder| {
+            let tie = if folder.is_path() {
+                Tie::Path
+            } else if folder.is_checked {
+                Tie::CheckedLocation
+            } else {
+                Tie::Location
             };
-            Tied { url: one.url, tie }
+            Tied { url: folder.url, tie }
         });
         Self {
             store,
@@ -204,9 +206,9 @@ impl<'a> PathOwners<'a> {
 
         // Of the table's folders around this one, the strongest tie counts, and then the innermost.
         // Some ties need no search in the index.
-        let around = self.folders.iter().filter(|one| is_in(inside, &one.url));
-        let around = around.max_by_key(|one| (one.tie, one.url.len()));
-        match around.map(|one| one.tie) {
+        let around = self.folders.iter().filter(|tied| is_in(inside, &tied.url));
+        let around = around.max_by_key(|tied| (tied.tie, tied.url.len()));
+        match around.map(|tied| tied.tie) {
             Some(Tie::CheckedLocation) => return self.own(),
             Some(Tie::Path) if self.own_paths().iter().any(|path| is_in(inside, path)) => {
                 return self.own();
@@ -217,14 +219,16 @@ impl<'a> PathOwners<'a> {
         // The writer of a new table may have begun in an earlier incarnation of its branch.
         let is_of_branch =
             branches::is_in_fork(inside) || self.id.is_some() && branches::is_within(inside);
-        if is_of_branch && !around.is_some_and(|one| branches::is_within(&one.url)) {
+        if is_of_branch && !around.is_some_and(|tied| branches::is_within(&tied.url)) {
             return PathOwner::Foreign;
         }
 
         // The files of a table may lie in thousands of folders, so results are used again.
         let mut searched = self.searched.borrow_mut();
-        let mut known = searched.iter().filter(|it| it.around.as_ref() == around);
-        match known.find(|it| it.folder == folder || it.is_tree && is_in(inside, &it.folder)) {
+        let mut known = searched.iter().filter(|earlier| earlier.around.as_ref() == around);
+        match known.find(|earlier| {
+            earlier.folder == folder || earlier.is_tree && is_in(inside, &earlier.folder)
+        }) {
             Some(known) => known.owner,
             None if searched.len() == SEARCHES_MAX => PathOwner::Unknown,
             None => {
@@ -293,8 +297,12 @@ impl<'a> PathOwners<'a> {
 
     /// Returns an owner, unless that may be this table. A new table may be any staged one.
     fn other(&self, id: u64) -> Option<Owner> {
-        let owner = super::find(self.store, id).filter(|_| self.id != Some(id));
-        owner.filter(|it| self.id.is_some() || !matches!(it.holder, Holder::Staged { .. }))
+        let owner = super::find(self.store, id)?;
+        let may_be_this_table = match self.id {
+            Some(own_id) => own_id == id,
+            None => matches!(owner.holder, Holder::Staged { .. }),
+        };
+        if may_be_this_table { None } else { Some(owner) }
     }
 
     /// Returns the outermost folder around a folder in which the index has no further folder.

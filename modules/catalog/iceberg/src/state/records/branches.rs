@@ -65,15 +65,17 @@ pub struct Branch {
     pub merging: Option<u64>,
 }
 versioned!(struct Branch { 1 = {
-    id, number, previous, warehouse, name, warehouse_location, incarnation, at, user, creator, created, began, used_us,
-    expiry_us, version, merging, file_age_us,
+    id, number, previous, warehouse, name, warehouse_location, incarnation, at, user, creator,
+    created, began, used_us, expiry_us, version, merging, file_age_us,
 } });
 
 /// Returns the branch of a warehouse with this name, which may be pinned.
 pub fn find(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Branch> {
     let BranchName { name, id } = BranchName::of(name);
-    let found =
-        is_possible(&[], name).then(|| BRANCHES.get(store, &(warehouse, name.to_owned())))?;
+    if !is_possible(&[], name) {
+        return None;
+    }
+    let found = BRANCHES.get(store, &(warehouse, name.to_owned()));
     found.filter(|branch| id.is_none_or(|id| id == branch.state().id))
 }
 
@@ -91,8 +93,13 @@ pub fn split(name: &str) -> Option<(&str, &str)> {
 pub fn named(store: &dyn ReadStore, name: &str) -> Option<Branch> {
     let (catalog, branch) = split(name)?;
     let branch = if name.contains('@') { meant(branch) } else { unescaped(branch) };
-    let found = find(store, keys::warehouse_id(store, catalog)?, &branch);
-    found.filter(|_| keys::warehouse_id(store, name).is_none())
+    let found = find(store, keys::warehouse_id(store, catalog)?, &branch)?;
+
+    // A catalog that has this very name comes first.
+    if keys::warehouse_id(store, name).is_some() {
+        return None;
+    }
+    Some(found)
 }
 
 /// Returns the refusal for a request that only the lake takes. `name` is `catalog@branch`.

@@ -34,12 +34,16 @@ fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
 
     let Some(summary) = case.summary else { return Ok(()) };
     if case.is_replaced {
-        let why = || "another history would replace the rows".to_owned();
-        return case.object.current.map_or(Ok(()), |_| Err(why()));
+        if case.object.current.is_some() {
+            return Err("another history would replace the rows".to_owned());
+        }
+        return Ok(());
     }
 
     let deletes = BTreeMap::from_iter(summary.summary_extension().deletes);
-    summary.added.iter().try_for_each(|one| keeps_rows(one, deletes.get(&one.id).copied()))?;
+    for snapshot in &summary.added {
+        keeps_rows(snapshot, deletes.get(&snapshot.id).copied())?;
+    }
 
     match case.object.current {
         // `main` stays where it is, so another branch jumps.

@@ -132,9 +132,10 @@ pub(crate) fn remove(store: &mut dyn WriteStore, name: &String) -> Option<Bindin
 /// Removes the bindings of a place that is gone for good; for a warehouse, all in it. The draft of
 /// a command cannot release a rule, so a job does.
 pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
-    let names: Vec<_> = match place == warehouse {
-        true => in_warehouse(store, warehouse).collect(),
-        false => BY_PLACE.keys(store, &(warehouse, place)).collect(),
+    let names: Vec<_> = if place == warehouse {
+        in_warehouse(store, warehouse).collect()
+    } else {
+        BY_PLACE.keys(store, &(warehouse, place)).collect()
     };
 
     PROVENANCE.delete(store, &place);

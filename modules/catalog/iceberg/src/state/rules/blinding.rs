@@ -60,10 +60,10 @@ impl Blinded {
                 let mut names = [term.column(), top.name.clone()].into_iter();
                 names.find_map(|name| loses(ROWS.property, name, Metrics::Bounds))
             });
-            blinded.or_else(|| {
-                (checks_nulls && top.required)
-                    .then(|| loses(NOT_NULL.property, top.name.clone(), Metrics::Counts))?
-            })
+            if blinded.is_none() && checks_nulls && top.required {
+                return loses(NOT_NULL.property, top.name.clone(), Metrics::Counts);
+            }
+            blinded
         })
     }
 

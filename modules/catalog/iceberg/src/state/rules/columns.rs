@@ -10,7 +10,11 @@ pub(super) const RULE: Rule =
     Rule { property: "rule.columns", on: "keep", by_default: edition::is_second, check };
 
 fn check(case: &Case<'_>) -> Result<(), String> {
-    let Some(summary) = case.summary.filter(|_| case.changes_columns()) else { return Ok(()) };
+    let Some(summary) = case.summary else { return Ok(()) };
+    if !case.changes_columns() {
+        return Ok(());
+    }
+
     match summary.dropped.iter().chain(summary.renamed.iter().map(|(old, _)| old)).next() {
         Some(name) => Err(format!("column {name} must stay")),
         None => Ok(()),

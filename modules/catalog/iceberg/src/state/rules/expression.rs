@@ -45,10 +45,13 @@ const REMOVAL: &str = r#""version": 1, "kind": "table", "time": "2030-01-01T00:0
 /// Returns the message for the user, with the place of a mistake in the expression.
 pub(crate) fn check(settings: &Properties) -> Result<(), String> {
     let is_known = |name: &String| name == RuleUse::CHECK || name == RuleUse::MESSAGE;
-    let Some(text) = settings.get(RuleUse::CHECK).filter(|_| settings.keys().all(is_known)) else {
-        return Err("Such a rule has CHECK (expression), may have MESSAGE, and has no other \
-                    properties"
-            .to_owned());
+    let text = match settings.get(RuleUse::CHECK) {
+        Some(text) if settings.keys().all(is_known) => text,
+        _ => {
+            return Err("Such a rule has CHECK (expression), may have MESSAGE, and has no other \
+                        properties"
+                .to_owned());
+        }
     };
     if text.len() > BYTES_MAX {
         return Err(format!("An expression has at most {BYTES_MAX} bytes. Split the rule"));
@@ -90,7 +93,8 @@ pub(super) fn sides<'a>(
 /// Returns whether the expression in some settings may read the time of a change.
 pub(super) fn reads_time(settings: &Properties) -> bool {
     let text = settings.get(RuleUse::CHECK).map_or("", String::as_str);
-    text.split(|letter: char| !letter.is_ascii_alphabetic() && letter != '_').any(|it| it == "time")
+    text.split(|letter: char| !letter.is_ascii_alphabetic() && letter != '_')
+        .any(|word| word == "time")
 }
 
 /// The expressions that one command has read, by their texts.
@@ -101,7 +105,9 @@ impl Expressions {
     /// Returns the verdict of a binding on a change, and the number of steps for the verdict.
     pub fn judge(&mut self, change: &Document, settings: &Properties) -> (Verdict, usize) {
         let text = settings.get(RuleUse::CHECK).map_or("", String::as_str);
-        let (mut steps, mut parsing) = (Steps(STEPS_MAX), text.len() / 8);
+        let mut steps = Steps(STEPS_MAX);
+        // The first use of an expression pays for parsing it, and later ones only for the look-up.
+        let mut parsing = text.len() / 8;
         let condition = self.0.entry(text.to_owned()).or_insert_with(|| {
             parsing = PARSING_STEPS * text.len();
             Condition::new(text, shape::CHANGE, Scrutiny::Types).map_err(|it| it.describe(text))

@@ -16,10 +16,16 @@ pub(super) const RULE: FullRule = FullRule {
 };
 
 fn check(case: &FullCase<'_>, value: &str) -> Result<(), String> {
-    let Some(after) = case.after.filter(|_| case.object.kind == Kind::Table) else { return Ok(()) };
-    let had = case.earlier_here().map_or(0, |before| before.format);
-    match after.format > had.max(value.parse().unwrap_or(u64::MAX)) {
-        true => Err(format!("format version {} is higher than {value}", after.format)),
-        false => Ok(()),
+    let Some(after) = case.after else { return Ok(()) };
+    if case.object.kind != Kind::Table {
+        return Ok(());
     }
+
+    // A table that has had a higher version in this database may keep it.
+    let had = case.earlier_here().map_or(0, |before| before.format);
+    let allowed = had.max(value.parse().unwrap_or(u64::MAX));
+    if after.format > allowed {
+        return Err(format!("format version {} is higher than {value}", after.format));
+    }
+    Ok(())
 }

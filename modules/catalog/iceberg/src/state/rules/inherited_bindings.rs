@@ -50,7 +50,8 @@ pub fn take_back(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
 
     let own = bindings::locate(store, warehouse, id).map(|at| (at.levels, at.name));
     let bound = names.iter().filter_map(|name| BINDINGS.get(store, name));
-    let successor = bound.filter(|it| it.warehouse == warehouse).map(|it| it.place).find(|place| {
+    let places = bound.filter(|binding| binding.warehouse == warehouse);
+    let successor = places.map(|binding| binding.place).find(|place| {
         let found = bindings::locate(store, warehouse, *place);
         found.is_some_and(|at| at.is_dropped && Some((at.levels, at.name)) == own)
     });

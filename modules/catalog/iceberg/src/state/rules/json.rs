@@ -119,14 +119,18 @@ pub(crate) fn within(
 
     // The structures of both sides are written, or those of neither.
     let members = sides.members(if room > 0 { shown } else { NEITHER });
-    let structure_bytes = members.iter().flatten().map(StructureMembers::bytes).sum();
-    let members = members.map(|one| one.filter(|_| structure_bytes <= room).unwrap_or_default());
+    let structure_bytes: usize = members.iter().flatten().map(StructureMembers::bytes).sum();
+    let fits = structure_bytes <= room;
+    let members = members
+        .map(|side| if fits { side.unwrap_or_default() } else { StructureMembers::default() });
 
     // Without a new metadata file, no branch or tag moves. Otherwise only the evidence tells.
     let moves = evidence.moves.as_deref().or(case.summary.is_none().then_some(&[]));
-    let (mut lacks_members, mut further_bytes) = (moves.is_none(), 0);
+    let mut lacks_members = moves.is_none();
+    let mut further_bytes = 0;
 
-    let (mut out, mut corrections) = (Output::default(), Vec::new());
+    let mut out = Output::default();
+    let mut corrections = Vec::new();
     let mut correct = |path: &[&str], correction| {
         corrections.push((path.iter().map(|key| (*key).to_owned()).collect(), correction));
     };
@@ -134,8 +138,10 @@ pub(crate) fn within(
     heading(&mut out, case, author);
 
     let named = [("before", case.before), ("after", case.after)];
-    for (((field, side), members), _) in named.into_iter().zip(members).zip(shown).filter(|it| it.1)
-    {
+    for (((field, side), members), is_shown) in named.into_iter().zip(members).zip(shown) {
+        if !is_shown {
+            continue;
+        }
         let Some(side) = side else {
             out.field(field).raw("null");
             continue;
@@ -145,8 +151,10 @@ pub(crate) fn within(
         let LongValues { before, after } = summary.carried().unwrap_or_default();
         let whole = if field == "before" { before } else { after };
         let is_short = definition(&mut out, side, summary, &whole);
-        for (member, _) in ["properties", "columns"].into_iter().zip(is_short).filter(|it| it.1) {
-            correct(&[field, member], Correction::Incomplete);
+        for (member, is_short) in ["properties", "columns"].into_iter().zip(is_short) {
+            if is_short {
+                correct(&[field, member], Correction::Incomplete);
+            }
         }
         for name in cut_values(summary, side, &whole) {
             correct(&[field, "properties", name], Correction::Unknown);
@@ -169,7 +177,9 @@ pub(crate) fn within(
         ("renamed-columns", summary.renamed.len() >= NAMES_MAX),
         ("snapshots", summary.added.len() > SNAPSHOTS_MAX),
     ] {
-        is_short.then(|| correct(&[member], Correction::Incomplete));
+        if is_short {
+            correct(&[member], Correction::Incomplete);
+        }
     }
 
     out.field("rollback").flag(append_only::jumps(summary));
@@ -222,8 +232,9 @@ fn cut_values<'s>(
     side: Side<'s>,
     whole: &'s Properties,
 ) -> impl Iterator<Item = &'s str> {
-    let changed = summary.properties.iter().filter(|it| !whole.contains_key(&it.name));
-    let changed = changed.filter_map(|it| side.definition.properties.get_key_value(&it.name));
+    let changed = summary.properties.iter().filter(|change| !whole.contains_key(&change.name));
+    let changed =
+        changed.filter_map(|change| side.definition.properties.get_key_value(&change.name));
     let cut = changed.filter(|(name, value)| may_be_cut(name, value));
     // More of them do not fit into the text.
     cut.take(PROPERTIES_BYTES_MAX / TEXT_MAX).map(|(name, _)| name.as_str())
@@ -252,9 +263,10 @@ fn definition(
     out.field("properties").open('{');
     for (name, value) in changed.chain(all.filter(|(name, _)| !is_changed(name))) {
         bytes += PROPERTY_BYTES + name.len() + value.len();
-        match bytes <= PROPERTIES_BYTES_MAX {
-            true => out.field(name).string(whole.get(name).unwrap_or(value)),
-            false => omitted += 1,
+        if bytes <= PROPERTIES_BYTES_MAX {
+            out.field(name).string(whole.get(name).unwrap_or(value));
+        } else {
+            omitted += 1;
         }
     }
     out.close('}');

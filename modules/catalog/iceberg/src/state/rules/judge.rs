@@ -112,7 +112,8 @@ impl Judge {
         (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Vec<Objection> {
         let own = &case.ruling().definition.properties;
-        let (access, moment) = (&access_of(context, case.store), self.moment);
+        let access = &access_of(context, case.store);
+        let moment = self.moment;
 
         // A rule *yields* to a restore if another writer has set it since the restore's moment. If
         // only such rules object, the restore passes with a warning.
@@ -154,8 +155,9 @@ impl Judge {
         let places = switches.ids().chain(left.into_iter().flat_map(Switches::ids));
         let mut bound = bindings::of(case.store, case.warehouse.id, places.chain([case.object.id]));
         // A binding that yields is not asked, because it could use up the fuel of the restore.
-        let is_late = |(name, it): &mut (String, Binding)| {
-            let place = moment.and_then(|_| bindings::locate(case.store, it.warehouse, it.place));
+        let is_late = |(name, binding): &mut (String, Binding)| {
+            let place =
+                moment.and_then(|_| bindings::locate(case.store, binding.warehouse, binding.place));
             place.is_some_and(|place| yields(place.on, name))
         };
         found.extend(bound.extract_if(.., is_late).map(|(rule, binding)| {
@@ -168,15 +170,17 @@ impl Judge {
 
         // If the command carries the same consent, these bindings have accepted it in its
         // evaluation.
-        let (consent, built_in) = (once::consent(context, case, &bound), found.len());
+        let consent = once::consent(context, case, &bound);
+        let count_before_bindings = found.len();
         if consent.is_none() || consent != case.summary.and_then(Summary::carried) {
             found = self.ask_all(context, case, bound, found);
         }
 
         // The consent counts only if the bindings were asked and had no objection. After a refusal
         // by a built-in rule, they were not asked.
-        self.accepted =
-            consent.filter(|_| found.len() == built_in && found.iter().all(|it| it.warns));
+        let has_consent =
+            found.len() == count_before_bindings && found.iter().all(|objection| objection.warns);
+        self.accepted = if has_consent { consent } else { None };
         self.further = json::InputExtras::default();
         found
     }
@@ -193,7 +197,8 @@ impl Judge {
         mut found: Vec<Objection>,
     ) -> Vec<Objection> {
         // All expressions share one input.
-        let installed = bound.iter().filter(|(_, it)| it.rule != expression::RULE).count();
+        let installed =
+            bound.iter().filter(|(_, binding)| binding.rule != expression::RULE).count();
         let count = bound.len().min(installed + 1);
 
         // The evaluation saw no binding, and so left the facts for rules out of the command.
@@ -204,7 +209,10 @@ impl Judge {
         }
 
         let (mut shown, needed) = match installed {
-            0 => (json::NEITHER, expression::sides(bound.iter().map(|(_, it)| &it.settings))),
+            0 => (
+                json::NEITHER,
+                expression::sides(bound.iter().map(|(_, binding)| &binding.settings)),
+            ),
             _ => (json::BOTH, json::BOTH),
         };
 
@@ -227,7 +235,8 @@ impl Judge {
                 if shown == needed || !matches!(verdict, Verdict::Failed(_)) {
                     break (verdict, input.lacks_members);
                 }
-                (shown, change) = (needed, None);
+                shown = needed;
+                change = None;
             };
 
             let (reason, has_failed) = match verdict {
@@ -312,8 +321,9 @@ impl Judge {
 
     /// Evaluates an expression for the present change.
     fn evaluate(&mut self, case: &FullCase<'_>, settings: &Properties) -> Verdict {
-        let Some(document) = self.document.as_ref().filter(|_| self.has_room()) else {
-            return Verdict::Failed(TOO_LARGE.to_owned());
+        let document = match &self.document {
+            Some(document) if self.has_room() => document,
+            _ => return Verdict::Failed(TOO_LARGE.to_owned()),
         };
 
         let (verdict, steps) = self.expressions.judge(document, settings);
@@ -355,7 +365,11 @@ impl FullRule {
         switches: &Switches<'_>,
         value: Option<&str>,
     ) -> Option<Objection> {
-        let setting = self.setting(value).filter(|_| case.operation != Operation::Recover)?;
+        let setting = self.setting(value)?;
+        if case.operation == Operation::Recover {
+            return None;
+        }
+
         let verdict = match self.check {
             RuleFunction::Full(check) => check(case, setting.value),
             RuleFunction::Plain(check) => check(&Case {

@@ -30,12 +30,14 @@ pub(crate) fn with_database(store: &dyn ReadStore, database: &Namespace) -> Opti
     let places = sets.into_iter().chain([Securable::database(warehouse, id)]);
     let grants = places.flat_map(|on| GRANTS.scan_prefix(store, &on)).take(GRANTS_MAX);
     lost.extend(of_grants(grants));
-    (!lost.is_empty()).then(|| {
-        format!(
-            "its drop also ends {}. The Undo does not bring these back: create them again after it",
-            lost.join(", and ")
-        )
-    })
+    if lost.is_empty() {
+        return None;
+    }
+
+    Some(format!(
+        "its drop also ends {}. The Undo does not bring these back: create them again after it",
+        lost.join(", and ")
+    ))
 }
 
 /// Returns the warning for a restore that gives the name of `present` back to `earlier`.
@@ -63,12 +65,14 @@ pub(crate) fn with_name(
         !had.privileges.contains(grant.privileges)
     });
     lost.extend(of_grants(grants));
-    (!lost.is_empty()).then(|| {
-        format!(
-            "it comes back without these settings of its successor: {}. Set them again",
-            lost.join(", ")
-        )
-    })
+    if lost.is_empty() {
+        return None;
+    }
+
+    Some(format!(
+        "it comes back without these settings of its successor: {}. Set them again",
+        lost.join(", ")
+    ))
 }
 
 /// Returns the words for some lost grants, or `None` if there are none to mention.

@@ -59,9 +59,12 @@ pub fn to_restore(
     let may_end = switches.check_end(access, RULE.property).is_ok()
         && (!own.contains_key(RULE.property) || may_alter(on));
 
+    if may_end || may_alter(Securable::catalog(on.catalog)) {
+        return None;
+    }
+
     let reason = "only a user with ALTER where this rule is set can restore. Ask an administrator";
-    (!may_end && !may_alter(Securable::catalog(on.catalog)))
-        .then(|| Objection { reason: reason.to_owned(), ..objection })
+    Some(Objection { reason: reason.to_owned(), ..objection })
 }
 
 /// Returns the objection of one place to the change of a table or view.
@@ -78,7 +81,9 @@ pub(super) fn objection(
         (ChangeOrigin::Restore, _) | (_, Operation::Recover | Operation::Erase) => {
             to_restore(access, switches, case.object.securable(case.warehouse.id), own)
         }
-        (_, Operation::Commit) if case.summary.is_some_and(|it| is_upkeep(access, case, it)) => {
+        (_, Operation::Commit)
+            if case.summary.is_some_and(|summary| is_upkeep(access, case, summary)) =>
+        {
             None
         }
         _ => Some(objection),
@@ -89,11 +94,12 @@ pub(super) fn objection(
 /// compaction, so only the word of a maintainer counts.
 fn is_upkeep(access: &Access<'_>, case: &FullCase<'_>, summary: &Summary) -> bool {
     let Evidence { updates, moves, .. } = summary.carried().unwrap_or_default();
-    let only =
-        |names: &[&str]| !updates.is_empty() && updates.iter().all(|it| names.contains(&&**it));
+    let only = |names: &[&str]| {
+        !updates.is_empty() && updates.iter().all(|update| names.contains(&&**update))
+    };
     if only(&["set-properties", "remove-properties"]) {
         return !may_lack_properties(summary)
-            && summary.properties.iter().all(|it| is_guard(&it.name));
+            && summary.properties.iter().all(|change| is_guard(&change.name));
     }
 
     let before = case.object.current;

@@ -9,8 +9,8 @@ pub(super) const RULE: Rule =
 
 fn check(case: &Case<'_>) -> Result<(), String> {
     // A commit keeps the table's name, so an old name that breaks the rule does not stop it.
-    let is_named = case.before.is_none() || case.summary.is_none();
-    if is_named && !is_snake_case(&case.object.name) {
+    let checks_name = case.before.is_none() || case.summary.is_none();
+    if checks_name && !is_snake_case(&case.object.name) {
         return Err(format!("{} is not in snake_case", case.object.name));
     }
 
@@ -19,7 +19,7 @@ fn check(case: &Case<'_>) -> Result<(), String> {
     let irregular = match effects {
         Some(effects) => effects.irregular_names.first(),
         None if case.before.is_none() && case.summary.is_none() => {
-            case.after.columns.iter().map(|one| &one.name).find(|name| !is_snake_case(name))
+            case.after.columns.iter().map(|column| &column.name).find(|name| !is_snake_case(name))
         }
         None => None,
     };

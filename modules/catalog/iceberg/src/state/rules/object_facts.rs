@@ -45,7 +45,7 @@ versioned!(struct ObjectFacts { 1 = { object, definition, structure, refs, total
 impl ObjectFacts {
     /// Describes a table or view with the rows and the branch `main` that this record has.
     pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
-        let current = object.current.filter(|_| object.kind == Kind::Table);
+        let current = if object.kind == Kind::Table { object.current } else { None };
         let object = Object { current, left: Vec::new(), ..object.clone() };
         Self {
             definition: DEFINITIONS.get(store, &object.id).unwrap_or_default(),
@@ -64,13 +64,13 @@ impl ObjectFacts {
         let paired = self.structure.paired(&new.structure, self.object.id != new.object.id);
         let compared =
             paired.filter(|[(_, old), (_, new)]| summary.compare_names(old, new, true).is_ok());
-        let [before, after] = compared.map_or_else(
-            || {
-                summary.dropped = lost_columns(&self.definition, &new.definition);
-                [self, new].map(|side| side.structure.clone())
-            },
-            |sides| sides.map(|(structure, _)| structure),
-        );
+        let [before, after] = if let Some(sides) = compared {
+            sides.map(|(structure, _)| structure)
+        } else {
+            // Without two comparable schemas, only the columns of the definitions tell.
+            summary.dropped = lost_columns(&self.definition, &new.definition);
+            [self, new].map(|side| side.structure.clone())
+        };
 
         if before.schema != after.schema || self.definition.columns != new.definition.columns {
             summary.columns = Some(Vec::new());
@@ -79,7 +79,8 @@ impl ObjectFacts {
         summary.effects = Some(Effects::default());
         summary.facts.get_or_insert_default();
         summary.carry(&after);
-        let (moves, before) = (self.moves(new), Some(before));
+        let moves = self.moves(new);
+        let before = Some(before);
         summary.carry(&Evidence { moves, before, ..Evidence::default() });
         summary
     }

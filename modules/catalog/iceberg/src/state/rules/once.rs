@@ -21,13 +21,17 @@ pub(super) fn consent(
     case: &FullCase<'_>,
     bound: &[(String, Binding)],
 ) -> Option<Accepted> {
-    let summary = case.summary.filter(|_| !bound.is_empty())?;
+    let summary = case.summary?;
+    if bound.is_empty() {
+        return None;
+    }
+
     let is_plain = case.operation == Operation::Commit
         && !case.is_replaced
         && summary.operation != "rollback"
         && !append_only::jumps(summary);
-    let is_timeless = |(_, it): &(String, Binding)| {
-        it.rule == expression::RULE && !expression::reads_time(&it.settings)
+    let is_timeless = |(_, binding): &(String, Binding)| {
+        binding.rule == expression::RULE && !expression::reads_time(&binding.settings)
     };
     if !is_plain || !bound.iter().all(is_timeless) {
         return None;

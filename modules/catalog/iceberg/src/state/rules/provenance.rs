@@ -78,7 +78,7 @@ pub fn note_arrival(store: &mut dyn WriteStore, id: u64, lsn: u64) {
 /// writer has set it since, and the caller could end it.
 pub fn yields(access: &Access<'_>, moment: u64, on: Securable, rule: &str) -> bool {
     let author =
-        PROVENANCE.get(access.store, &id_of(on)).and_then(|mut it| it.authors.remove(rule));
+        PROVENANCE.get(access.store, &id_of(on)).and_then(|mut known| known.authors.remove(rule));
     author.is_some_and(|(user, lsn)| lsn > moment && user != access.context.caller.id)
         && access.may(ObjectPrivilege::Alter, on)
 }
@@ -89,5 +89,6 @@ pub fn was_logged_here(store: &dyn ReadStore, table: &Object, snapshot: i64) -> 
     let arrived = PROVENANCE.get(store, &table.id).unwrap_or_default().arrived;
     let times = NOTES.get(store, &(table.history.0, snapshot)).unwrap_or_default().times;
     let added = history::find(store, table.history.0, snapshot).map(|commit| commit.at.lsn);
-    times.last().map(|(lsn, _)| *lsn).or(added) > Some(arrived.max(table.created.lsn))
+    let logged = times.last().map(|(lsn, _)| *lsn).or(added);
+    logged.is_some_and(|lsn| lsn > arrived.max(table.created.lsn))
 }

@@ -117,8 +117,8 @@ impl Refused {
 
         // A repeated refusal only raises the count of its row, and so pushes out no other row.
         let latest: Vec<_> = REFUSALS.iter(store).collect();
-        let is_same = |Kept { refused: it, .. }: &Kept| {
-            (&it.by.rule, it.on, &it.object, &it.user)
+        let is_same = |Kept { refused: known, .. }: &Kept| {
+            (&known.by.rule, known.on, &known.object, &known.user)
                 == (&self.by.rule, self.on, &self.object, &self.user)
         };
         let (key, count) = match latest.iter().find(|(_, kept)| is_same(kept)) {

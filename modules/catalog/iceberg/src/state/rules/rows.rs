@@ -96,15 +96,22 @@ pub fn inherited(switches: &Switches<'_>) -> Option<u64> {
 /// Fails with a conflict if the findings stem from other checks, as on a frontend that lags. The
 /// host then evaluates the request again. The version of a table covers its own properties.
 pub fn check_fresh(case: &FullCase<'_>, switches: &Switches<'_>) -> Result<(), Refusal> {
-    let Some(summary) = case.summary.filter(|it| it.current.is_some()) else { return Ok(()) };
+    let Some(summary) = case.summary.filter(|summary| summary.current.is_some()) else {
+        return Ok(());
+    };
     let is_checked = case.object.kind == Kind::Table
         && case.operation != Operation::Restore
         && (summary.current != case.object.current || summary.columns.is_some());
-    let now = inherited(switches).filter(|_| is_checked);
-    match now.is_none() || now == summary.carried().and_then(|found: Findings| found.inherited) {
-        true => Ok(()),
-        false => Err(Refusal::new(Reason::Conflict, "the checks of rows have changed meanwhile")),
+    if !is_checked {
+        return Ok(());
     }
+
+    let Some(now) = inherited(switches) else { return Ok(()) };
+    let evaluated = summary.carried().and_then(|found: Findings| found.inherited);
+    if evaluated != Some(now) {
+        return Err(Refusal::new(Reason::Conflict, "the checks of rows have changed meanwhile"));
+    }
+    Ok(())
 }
 
 /// Returns the refusal of a value of [`ROWS`].
@@ -132,25 +139,26 @@ pub(super) fn objections(
 ) -> Vec<Objection> {
     let own = &case.ruling().definition.properties;
     let found = further.findings(case);
-    let mut all = Vec::new();
+    let mut objections = Vec::new();
     for (rule, mut verdict, present) in
         [(ROWS, found.rows, found.present_rows), (NOT_NULL, found.not_null, found.present_not_null)]
     {
-        let mut object = |reason: &str, warns| {
+        let mut add_objection = |reason: &str, warns| {
             let (rule, reason) = (rule.property.to_owned(), plain(reason));
-            all.push(Objection { rule, reason, warns, has_failed: false });
+            objections.push(Objection { rule, reason, warns, has_failed: false });
         };
 
         // Rows that were in the table before only give a warning.
         if let Verdict::Unknown(why) | Verdict::Broken(why) | Verdict::BrokenBy(why, _) = present {
-            object(
+            add_objection(
                 &format!("the rule holds for new rows only. Among the present ones, {why}"),
                 true,
             );
         }
 
         let value = switches.value(own, rule.property);
-        if let Some(left) = left.filter(|_| further.rows.is_some())
+        if further.rows.is_some()
+            && let Some(left) = left
             && super::is_weaker(rule.property, left.value(own, rule.property), value)
         {
             verdict.add(Verdict::Unknown("the table comes from a place without this rule".into()));
@@ -164,13 +172,13 @@ pub(super) fn objections(
         if let Verdict::Broken(why) | Verdict::BrokenBy(why, _) = &verdict
             && let Some(setting) = setting()
         {
-            object(why, setting.warns);
+            add_objection(why, setting.warns);
         } else if let Verdict::Unknown(why) = &verdict
             && let Some((setting, unknown)) = setting().zip(unknown())
         {
             let reason = format!("the result is unknown ({}): {why}", UNKNOWN.property);
-            object(&reason, setting.warns || unknown.warns);
+            add_objection(&reason, setting.warns || unknown.warns);
         }
     }
-    all
+    objections
 }

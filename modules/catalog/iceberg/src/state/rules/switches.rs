@@ -40,9 +40,9 @@ impl<'a> Switches<'a> {
     pub(crate) fn above(store: &dyn ReadStore, warehouse: &'a Warehouse, on: Securable) -> Self {
         let mut switches = Self::of(store, warehouse, NAMESPACES.get(store, &on.database));
         // A database is not around itself.
-        switches
-            .namespaces
-            .retain(|it| on.object_type != ObjectType::Database || it.id != on.database);
+        switches.namespaces.retain(|namespace| {
+            on.object_type != ObjectType::Database || namespace.id != on.database
+        });
         switches
     }
 
@@ -85,10 +85,15 @@ impl<'a> Switches<'a> {
         is_void: impl Fn(Securable) -> bool,
     ) -> Option<&'s str> {
         let Warehouse { id, properties, .. } = self.warehouse;
-        let around =
-            self.namespaces.iter().map(|it| (Securable::database(*id, it.id), &it.properties));
+        let around = self
+            .namespaces
+            .iter()
+            .map(|namespace| (Securable::database(*id, namespace.id), &namespace.properties));
         let mut all = [own].into_iter().chain(around);
-        let near = all.find_map(|(on, all)| all.get(property).filter(|_| !is_void(on)));
+        let near = all.find_map(|(on, properties)| {
+            let value = properties.get(property)?;
+            if is_void(on) { None } else { Some(value) }
+        });
         near.or_else(|| properties.get(property)).map(String::as_str)
     }
 
@@ -187,8 +192,10 @@ impl<'a> Switches<'a> {
 
             // An exception from the catalog's `table-override.` needs `ALTER` on the catalog.
             let given = |start: &str| {
-                let value = properties.get(&format!("{start}{property}"));
-                value.filter(|_| is_object).map(String::as_str)
+                if !is_object {
+                    return None;
+                }
+                properties.get(&format!("{start}{property}")).map(String::as_str)
             };
             let forced = given(TABLE_OVERRIDE);
             if forced.is_some() && is_weaker(property, Some(new.unwrap_or(OFF)), forced) {
@@ -199,7 +206,10 @@ impl<'a> Switches<'a> {
             // one, make no new exception.
             let is_given = new == forced.or(given(TABLE_DEFAULT)) && before.is_none();
             let is_tightened = old.is_some() && !is_weaker(property, new, old);
-            if let Some(new) = new.filter(|_| !is_given && !is_tightened) {
+            if !is_given
+                && !is_tightened
+                && let Some(new) = new
+            {
                 self.check_exception(access, property, new)?;
             }
         }
@@ -229,10 +239,10 @@ impl<'a> Switches<'a> {
             check_alter(access, property, on, &dotted(&namespace.levels, None))?;
         }
 
-        match is_weaker(property, Some(new), properties.get(property).map(String::as_str)) {
-            true => check_alter(access, property, Securable::catalog(*id), catalog),
-            false => Ok(()),
+        if is_weaker(property, Some(new), properties.get(property).map(String::as_str)) {
+            return check_alter(access, property, Securable::catalog(*id), catalog);
         }
+        Ok(())
     }
 }
 

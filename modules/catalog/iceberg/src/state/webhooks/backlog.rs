@@ -48,7 +48,9 @@ impl Backlog {
 
         // Many changes have the same object or the same whole, so those decisions are remembered.
         let mut runs = PARTS.scan_from(store, &first, &[tag::CHANGE_PARTS]).peekable();
-        let (mut bytes, mut seen, mut wholes) = (0, BTreeMap::new(), BTreeMap::new());
+        let mut bytes = 0;
+        let mut seen = BTreeMap::new();
+        let mut wholes = BTreeMap::new();
         let mut gets = |change: &Change| {
             webhook.subscription.filter.wants(change)
                 && *seen
@@ -69,12 +71,12 @@ impl Backlog {
             // one.
             runs.next_if(|(last, _)| *last < number);
             let gets_whole = |whole: u64| {
-                let decide = || CHANGES.get(store, &whole).is_some_and(|it| gets(&it));
+                let decide = || CHANGES.get(store, &whole).is_some_and(|change| gets(&change));
                 *wholes.entry(whole).or_insert_with(decide)
             };
             let run = runs.peek().filter(|(_, run)| run.first <= number);
-            let is_told = run.is_some_and(|(_, run)| run.whole.is_none_or(gets_whole));
-            if !is_told && gets(&change) {
+            let is_covered = run.is_some_and(|(_, run)| run.whole.is_none_or(gets_whole));
+            if !is_covered && gets(&change) {
                 backlog.changes.push((number, change));
             }
         }

@@ -82,11 +82,11 @@ impl Doubt {
         }
 
         let Some(setting) = resembled(name) else {
-            return (is_catalog && is_about_deletion(name) && could_limit(value)).then(|| Self {
-                spared: Spared::Everything,
-                setting: None,
-                advice: "catalogs have no such setting".to_owned(),
-            });
+            if !is_catalog || !is_about_deletion(name) || !could_limit(value) {
+                return None;
+            }
+            let advice = "catalogs have no such setting".to_owned();
+            return Some(Self { spared: Spared::Everything, setting: None, advice });
         };
 
         // A similar name with a value that could not keep anything is taken for the user's own

@@ -51,23 +51,23 @@ impl<'a> Data<'a> {
         let omitted = self.summary.added.len().saturating_sub(SNAPSHOTS_MAX);
         let mut further = 0;
         out.field("snapshots").open('[');
-        for one in &self.summary.added[omitted..] {
+        for snapshot in &self.summary.added[omitted..] {
             out.open('{');
-            out.field("operation").string(&one.operation);
+            out.field("operation").string(&snapshot.operation);
             out.field("summary").open('{');
-            let numbers = numbers(one, self.deleted(one.id));
+            let numbers = numbers(snapshot, self.deleted(snapshot.id));
             numbers.iter().for_each(|(key, number)| out.field(key).string(&number.to_string()));
 
             // The writer's other keys follow. They cannot replace the catalog's own counts.
             let from = out.len();
-            for (key, value) in evidence.summaries.get(&one.id).into_iter().flatten() {
+            for (key, value) in evidence.summaries.get(&snapshot.id).into_iter().flatten() {
                 if !COUNTED.contains(&key.as_str()) && numbers.iter().all(|(own, _)| own != key) {
                     out.field(key).string(value);
                 }
             }
             out.close('}');
-            id(out.field("id"), Some(one.id));
-            id(out.field("parent"), one.parent_id);
+            id(out.field("id"), Some(snapshot.id));
+            id(out.field("parent"), snapshot.parent_id);
             further += out.len() - from;
             out.close('}');
         }
@@ -87,7 +87,9 @@ impl<'a> Data<'a> {
         out.field("totals").open('{');
         for (side, totals) in ["before", "after"].into_iter().zip(totals) {
             out.field(side).open('{');
-            TOTALS.into_iter().zip(totals).for_each(|(name, it)| optional(out.field(name), it));
+            for (name, total) in TOTALS.into_iter().zip(totals) {
+                optional(out.field(name), total);
+            }
             out.close('}');
         }
         out.close('}');
@@ -132,11 +134,11 @@ impl<'a> Data<'a> {
     /// Returns the rows that snapshots delete, less those that they add.
     fn lost_by<'s>(&self, snapshots: impl IntoIterator<Item = &'s SnapshotSummary>) -> u64 {
         let (mut gone, mut new) = (0_u64, 0_u64);
-        for one in snapshots.into_iter().filter(|one| one.operation != "replace") {
-            let deleted = self.deleted(one.id);
-            gone = gone.saturating_add(deleted.deleted_rows(one).unwrap_or(0));
+        for snapshot in snapshots.into_iter().filter(|snapshot| snapshot.operation != "replace") {
+            let deleted = self.deleted(snapshot.id);
+            gone = gone.saturating_add(deleted.deleted_rows(snapshot).unwrap_or(0));
             gone = gone.saturating_add(deleted.stated.added_equalities);
-            new = new.saturating_add(one.added_records.unwrap_or(0));
+            new = new.saturating_add(snapshot.added_records.unwrap_or(0));
         }
         gone.saturating_sub(new)
     }
@@ -164,7 +166,7 @@ impl<'a> Data<'a> {
     fn totals(&self, [from, to]: [Option<i64>; 2]) -> [TotalValues; 2] {
         let (store, history) = (self.case.store, self.case.object.history.0);
         let stored = |id: i64| {
-            let counted = self.counts.get(&id).copied().filter(|_| !self.case.is_replaced);
+            let counted = if self.case.is_replaced { None } else { self.counts.get(&id).copied() };
             let deleted = counted.or_else(|| Some(NOTES.get(store, &(history, id))?.deleted));
             Some(totals(&history::find(store, history, id)?.snapshot, deleted.unwrap_or_default()))
         };

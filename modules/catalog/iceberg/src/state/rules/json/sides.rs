@@ -37,8 +37,12 @@ impl<'a> ChangeSides<'a> {
 
     /// Returns the members of the sides that exist and are shown.
     pub fn members(&self, shown: super::ShownMembers) -> [Option<StructureMembers>; 2] {
-        let before = self.case.before.filter(|_| shown[0]).map(|_| StructureMembers::of(&self.old));
-        let after = self.case.after.filter(|_| shown[1]).map(|_| match (&self.new, &before) {
+        let [shows_before, shows_after] = shown;
+        let has_before = shows_before && self.case.before.is_some();
+        let has_after = shows_after && self.case.after.is_some();
+
+        let before = has_before.then(|| StructureMembers::of(&self.old));
+        let after = has_after.then(|| match (&self.new, &before) {
             (None, Some(same)) => same.clone(),
             (new, _) => StructureMembers::of(new.as_ref().unwrap_or(&self.old)),
         });

@@ -61,7 +61,9 @@ impl StructureMembers {
 
     pub fn write(&self, out: &mut Output) {
         for (name, json) in NAMES.into_iter().zip(&self.0) {
-            json.iter().for_each(|json| out.field(name).raw(json));
+            if let Some(json) = json {
+                out.field(name).raw(json);
+            }
         }
     }
 }
