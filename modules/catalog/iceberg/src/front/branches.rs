@@ -1,4 +1,9 @@
-//! Requests about branches, and the way of a request on a branch into the log.
+//! Branches of a catalog: their statements, their system table, and the commands that run on them.
+//!
+//! A request on a branch, such as a commit to a table of `lake@dev`, is evaluated by the same code
+//! as one on the main catalog, but with the store of the branch. `http::branches` and
+//! `sql::branches` then pass the result to [`confined`], so that its command changes only the
+//! branch.
 
 use quorate_guest::{Evaluation, Then, Writing};
 
@@ -13,7 +18,9 @@ pub(crate) mod condition;
 pub mod relation;
 pub mod statements;
 
-/// Turns an evaluation on the store of a branch into an evaluation for the host.
+/// Wraps the command of an evaluation so that it runs on the branch. Fails if the branch does not
+/// take that change from the caller. `asked` tells whether an HTTP client wants keys of the storage
+/// or signatures.
 pub fn confined(
     branched: &Branched<'_>,
     evaluation: Evaluation<Command>,
@@ -28,6 +35,7 @@ pub fn confined(
             None => BranchCommand::Run { id, number, command },
         })
     };
+
     Ok(match evaluation {
         Evaluation::Reply(reply) => Evaluation::Reply(reply),
         Evaluation::Listing(listing) => Evaluation::Listing(listing),
@@ -38,7 +46,7 @@ pub fn confined(
                 Then::Reply(reply) => Then::Reply(reply),
                 Then::Command(command) => Then::Command(wrap(command)?),
             };
-            // The host knows only the folder of the lake.
+            // The host knows only the warehouse of the main catalog, and no branch location.
             owned.fill(warehouse_location.clone());
             Evaluation::Write(Writing { claims, owned, documents, then })
         }

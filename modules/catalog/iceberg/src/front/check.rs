@@ -1,4 +1,13 @@
-//! Checks the rows of the Iceberg catalog.
+//! Finds contradictions in the stored rows of the Iceberg catalog, such as a name without a record.
+//!
+//! The module's check (`route/check.rs`), which `CHECK MODULE` runs, reads all rows in the order of
+//! their keys, and passes those of this catalog to [`Check::row`]. The first byte of a key is its
+//! *tag*, which tells the kind of the row. Each row must decode, and must agree with the rows to
+//! which it refers. A `Verdict` is `Ok`, or the description of the contradiction.
+//!
+//! This file checks catalogs, namespaces, tables, views and snapshots. Each submodule checks the
+//! rows of one feature. All reads go through `Audit`, because the SDK's `Table` panics on damaged
+//! data.
 
 use quorate_guest::Table;
 
@@ -34,7 +43,7 @@ mod rules;
 /// The outcomes without their index, for look-ups that do not panic on damaged data.
 const OUTCOMES: Table<(u64, u64), Outcome> = Table::new(tag::OUTCOMES);
 
-/// The check of one page.
+/// Checks the rows of one page of the state.
 pub struct Check<'a> {
     audit: &'a Audit<'a>,
 }
@@ -45,7 +54,8 @@ impl<'a> Check<'a> {
         Self { audit }
     }
 
-    /// Checks a row. `stored` is its key, which begins with `tag`.
+    /// Checks one row. `stored` is its whole key, which begins with `tag`. For kinds of rows that
+    /// end in `.map(drop)` here, it is enough that they decode.
     pub fn row(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
         let key = &stored[1..];
         match tag {
@@ -113,6 +123,7 @@ impl<'a> Check<'a> {
         }
     }
 
+    /// Checks the record of a catalog: its id, its entry in the index of names, and its rules.
     fn warehouse(&self, id: u64, warehouse: &Warehouse) -> Verdict {
         self.audit.id(id)?;
         let name = &warehouse.name;
@@ -122,6 +133,7 @@ impl<'a> Check<'a> {
         rules::switches(&warehouse.properties, &format!("catalog '{name}'"))
     }
 
+    /// Checks an entry of the index of catalog names. `folded` is the name without regard to case.
     fn warehouse_name(&self, (folded, name): (String, String), id: u64) -> Verdict {
         ensure(folded == fold(&name), || format!("name '{name}' is indexed as '{folded}'"))?;
         let warehouse: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(&id))?;
@@ -129,18 +141,22 @@ impl<'a> Check<'a> {
         ensure(matches, || format!("the index has '{name}', but there is no such catalog"))
     }
 
+    /// Checks the record of a namespace: its id, parent, name, rules and location.
     fn namespace(&self, id: u64, namespace: &Namespace) -> Verdict {
         self.audit.id(id)?;
         let name = dotted(&namespace.levels, None);
         ensure(namespace.id == id, || format!("namespace '{name}' is stored under id {id}"))?;
+
         let above = self.levels(namespace.parent, namespace.warehouse)?.ok_or_else(|| {
             format!("namespace '{name}' belongs to no catalog and no other namespace")
         })?;
         let matches = namespace.levels.split_last().is_some_and(|(_, own)| own == above);
         ensure(matches, || format!("namespace '{name}' has other levels than its parent"))?;
+
         let named = self.audit.read(&NAMESPACE_NAMES.stored_key(&namespace_key(namespace)))?;
         ensure(named == Some(id), || format!("the index of names lacks namespace '{name}'"))?;
         rules::switches(&namespace.properties, &format!("namespace '{name}'"))?;
+
         let warehouse = WAREHOUSES.stored_key(&namespace.warehouse);
         match self.audit.read::<Warehouse>(&warehouse)? {
             Some(_) => self.owned(id, &name),
@@ -154,20 +170,25 @@ impl<'a> Check<'a> {
         ensure(matches, || format!("the index has '{}', but there is no such namespace", key.2))
     }
 
+    /// Checks the record of a table or view: its id, namespace, name, definition and location.
     fn object(&self, id: u64, object: &Object) -> Verdict {
         self.audit.id(id)?;
         let name = &object.name;
         ensure(object.id == id, || format!("object '{name}' is stored under id {id}"))?;
+
+        // A dropped namespace keeps its tables until a job has dropped them.
         let namespace: Option<Namespace> =
             self.audit.read(&NAMESPACES.stored_key(&object.namespace))?;
         ensure(namespace.is_some() || self.is_dropped(object.namespace)?, || {
             format!("object '{name}' belongs to no namespace")
         })?;
+
         let entry = self.audit.read(&OBJECT_NAMES.stored_key(&name_key(object.namespace, name)))?;
         ensure(
             entry == Some(Entry { id, kind: object.kind }) || self.is_being_settled(id)?,
             || format!("the index of names lacks object '{name}'"),
         )?;
+
         let definition: Option<Definition> = self.audit.read(&DEFINITIONS.stored_key(&id))?;
         ensure(definition.is_some(), || format!("object '{name}' has no definition"))?;
         self.owned(id, name)
@@ -186,23 +207,27 @@ impl<'a> Check<'a> {
         ensure(matches, || format!("the index has '{name}', but there is no such object"))
     }
 
+    /// Checks that the index of snapshots leads to this row of a table's history.
     fn commit(&self, (history, number): (u64, u64), commit: &Commit) -> Verdict {
         let id = commit.snapshot.id;
         let indexed: Option<u64> = self.audit.read(&SNAPSHOTS.stored_key(&(history, id)))?;
         ensure(indexed == Some(number), || format!("the index of snapshots lacks snapshot {id}"))
     }
 
+    /// Checks that an entry of the index of snapshots leads to that snapshot.
     fn snapshot(&self, (history, id): (u64, i64), number: u64) -> Verdict {
         let commit: Option<Commit> = self.audit.read(&HISTORY.stored_key(&(history, number)))?;
         let matches = commit.is_some_and(|commit| commit.snapshot.id == id);
         ensure(matches, || format!("the index has snapshot {id}, which is in no history"))
     }
 
+    /// Checks that a note belongs to a snapshot of a history.
     fn note(&self, key: (u64, i64)) -> Verdict {
         let number: Option<u64> = self.audit.read(&SNAPSHOTS.stored_key(&key))?;
         ensure(number.is_some(), || format!("a note on snapshot {}, which is in no history", key.1))
     }
 
+    /// Checks that the metadata which a restore has prepared for a table belongs to that restore.
     fn draft(&self, (number, id): (u64, u64), draft: &Stored) -> Verdict {
         let restore: Option<Restore> = self.audit.read(&RESTORES.stored_key(&number))?;
         let matches = restore.is_some() && draft.rewound.id == id;
@@ -223,6 +248,7 @@ impl<'a> Check<'a> {
         if found.is_some() {
             return Ok(found);
         }
+
         let dropped: Option<DroppedPlace> = self.audit.read(&DROPPED_PLACES.stored_key(&place))?;
         Ok(dropped.map(|dropped| dropped.levels))
     }
@@ -234,6 +260,7 @@ impl<'a> Check<'a> {
     }
 }
 
+/// Checks that a dropped table or view is stored under its own name and id.
 fn dropped((.., name, id): &(u64, Levels, String, u64), dropped: &Dropped) -> Verdict {
     let matches = dropped.object.id == *id && dropped.object.name == *name;
     ensure(matches, || format!("dropped object '{name}' is stored under another name or id"))

@@ -1,8 +1,16 @@
-//! The relations of the database `quorate` that tell about warehouses, for `SELECT` and for
-//! `quorate lake`.
+//! The *inventory*: the system tables that list what the catalogs own in their warehouses. `SELECT`
+//! and `quorate lake` read them page by page.
 //!
 //! `quorate lake clean` deletes the files that belong to none of the tables here. So a caller gets
 //! either all rows or an error, and never only the tables that it may see.
+//!
+//! These four are in the database `quorate`:
+//!
+//! - `warehouses`: each catalog with its location
+//! - `warehouse_tables`: the metadata files (*documents*) whose files must stay, of live and
+//!   dropped tables and views, and of those that only points in time (*moments*) need
+//! - `warehouse_folders`: each location (*folder*) with its *owner*, a database, table or view
+//! - `warehouse_ages`: the time for which files must stay
 
 use quorate_guest::contract;
 use quorate_guest::{
@@ -114,9 +122,12 @@ pub fn scan(
     let unknown =
         || Failure::of(errors::UNKNOWN_TABLE, format!("Unknown table '{DATABASE}.{name}'"));
     let (.., page) = found.ok_or_else(unknown)?;
+
     if !access.is_full() {
         access.check_system(SystemPrivilege::Operate)?;
     }
+
+    // These two need all owners. A migration that still builds them is finished on a draft.
     let mut store = Draft::new(access.store);
     if [FOLDERS, ages::NAME].contains(&name) {
         migration::finish(&mut store)?;
@@ -129,6 +140,8 @@ pub fn scan(
 fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let page = OWNERS.page(store, cursor, PAGE_OWNERS);
     let rows = page.entries.iter().flat_map(|(id, owner)| folders_of(store, *id, owner));
+
+    // Only the first page has the locations of the branches.
     let warehouses = cursor.is_none().then(|| WAREHOUSES.iter(store)).into_iter().flatten();
     let branches = warehouses.filter_map(|(_, warehouse)| folder_of_branches(store, &warehouse));
     RelationPage { rows: branches.chain(rows).collect(), next: page.next }
@@ -151,6 +164,7 @@ pub(crate) fn folders_of(store: &dyn ReadStore, id: u64, owner: &Owner) -> Vec<V
     let (is_cleaned, catalog) = (cleaned(store, &warehouse, (id, owner)), warehouse.name);
     let Some((name, kind, state)) = describe_owner(store, id, owner) else { return rows };
     let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
+
     for (folder @ Folder { url, role, chosen_us, .. }, sharing) in sharing::of(store, id, owner) {
         let role = match role {
             Role::Location => "LOCATION",
@@ -158,6 +172,7 @@ pub(crate) fn folders_of(store: &dyn ReadStore, id: u64, owner: &Owner) -> Vec<V
             Role::Metadata => "METADATA",
             Role::Earlier | Role::EarlierPath => "EARLIER",
         };
+
         let cells: [&str; 6] = [&catalog, &name, &kind, state, role, url];
         let chosen = chosen_us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
         let cells = cells.into_iter().map(|text| text.to_owned().into());
@@ -209,13 +224,15 @@ fn warehouses(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     RelationPage { rows: page.entries.into_iter().map(row).collect(), next: page.next }
 }
 
-/// Returns live tables and views first, then dropped ones, then those that only moments need. The
-/// first byte of a cursor is the tag of the rows at which the page begins.
+/// Returns one page of `warehouse_tables`: live tables and views first, then dropped ones, then
+/// those that only points in time need. A cursor is a stored key, so its first byte tells in which
+/// of the three groups the page begins.
 fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let mut page = RelationPage::default();
     if cursor.is_some_and(|key| key >= &HELD_TAG[..]) {
         return held(store, cursor, page);
     }
+
     let mut from = cursor;
     if from.is_none_or(|key| key < &DROPPED_TAG[..]) {
         let objects = OBJECTS.page(store, from, PAGE_ROWS);
@@ -228,6 +245,7 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
         }
         from = None;
     }
+
     let dropped = DROPPED.page(store, from, PAGE_ROWS);
     page.rows.extend(prepared_rows(store, dropped.entries.iter().map(|((.., id), _)| *id)));
     page.rows.extend(dropped.entries.into_iter().filter_map(|entry| dropped_row(store, entry)));
@@ -235,7 +253,8 @@ fn tables(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     if page.next.is_some() { page } else { held(store, None, page) }
 }
 
-/// Adds the documents that moments need, as dropped tables and views: their files must stay.
+/// Adds the metadata files that only points in time need. They are listed as dropped tables and
+/// views, so that their files stay.
 fn held(store: &dyn ReadStore, cursor: Option<&[u8]>, mut page: RelationPage) -> RelationPage {
     let held = HELD.page(store, cursor, PAGE_ROWS);
     page.rows.extend(held.entries.into_iter().filter_map(|(_, held)| held_row(store, held)));
@@ -250,8 +269,9 @@ pub(crate) fn tables_of(store: &dyn ReadStore, id: u64) -> Vec<Vec<Value>> {
     last.into_iter().chain(held).chain(prepared_rows(store, [id])).collect()
 }
 
-/// Returns the documents that publications have prepared for some ids, as dropped tables and views.
-/// One answer has them and the pointers, so a clean knows each before and after it becomes visible.
+/// Returns the metadata files that a large restore or merge has prepared for some ids, but not yet
+/// published. They are listed as dropped tables and views. The same page has the current files of
+/// these ids, so a cleanup knows a file both before and after it is published.
 fn prepared_rows(store: &dyn ReadStore, ids: impl IntoIterator<Item = u64>) -> Vec<Vec<Value>> {
     let mut locks = Lock::all(store);
     locks.retain(|lock| lock.visible.is_none());
@@ -277,6 +297,7 @@ fn dropped_row(store: &dyn ReadStore, (key, dropped): (DroppedKey, Dropped)) -> 
 }
 
 fn held_row(store: &dyn ReadStore, Held { warehouse, levels, object }: Held) -> Option<Vec<Value>> {
+    // `dropped_row` lists the same record already.
     let is_listed = DEFINITIONS.contains(store, &object.id)
         && removal::dropped(store, object.id).is_some_and(|(_, it)| it.object == object);
     let name = dotted(&levels, Some(&object.name));
@@ -298,9 +319,11 @@ fn place(store: &dyn ReadStore, id: u64) -> Option<(u64, Vec<String>, &'static s
     }
 }
 
+/// The lowest keys of dropped objects, and of those that only points in time need.
 const DROPPED_TAG: [u8; 1] = [crate::shared::keys::tag::DROPPED];
 const HELD_TAG: [u8; 1] = [crate::shared::keys::tag::HELD];
 
+/// Returns a row of `warehouse_tables`, or `None` if the catalog is gone.
 fn row(
     store: &dyn ReadStore,
     warehouse: u64,

@@ -1,4 +1,8 @@
-//! The relation `quorate.history`: how far back each catalog can be read.
+//! The system table `quorate.history`: how far back each catalog can be read.
+//!
+//! A catalog keeps points in time (*moments*) for its retention and for its tags. Such a catalog
+//! has a *journal* in the state, from which its row is made. The router calls `filtered` for each
+//! page of a `SELECT`.
 
 use quorate_guest::{
     ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, Value,
@@ -56,14 +60,17 @@ pub fn filtered(
     )
 }
 
+/// Returns the row of a catalog, if it has a retention or tags, and if the caller sees it.
 fn row(access: &Access<'_>, id: u64, journal: &Journal) -> Option<Row> {
     let store = access.store;
     let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
+    // The index also has the points in time that only backups keep.
     let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| is_tagged(&key.2));
     let is_shown =
         (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
     let age_us = clock::age_us(access.store, access.context.time_us);
     let since = (journal.retention_us > 0).then(|| journal.earliest_us(age_us));
+
     Some(vec![
         WAREHOUSES.get(store, &id).filter(|_| is_shown)?.name.into(),
         duration::text(journal.retention_us).into(),

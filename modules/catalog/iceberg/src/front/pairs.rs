@@ -1,7 +1,12 @@
 //! `SHOW CHANGED OBJECTS FROM state TO state`: the databases, tables and views that may differ
-//! between two states of a catalog, and how they pair. A diff compares these pairs.
+//! between two states of a catalog. A *state*, or *side*, is the main catalog (*lake*), a branch,
+//! or a point in time such as `lake@month_end`.
 //!
 //! Only the catalog knows what privileges hide. A hidden object has a row without names.
+//!
+//! The diffs of the Python package and of the console send this statement, and then compare the two
+//! objects that each row *pairs*: for a renamed table its old and its new name, and for a replaced
+//! one the two tables with that name. A long answer takes several evaluations (`parts.rs`).
 
 use quorate_guest::{Failure, Reply, Tokens, Value};
 use quorate_sql::quote_ident;
@@ -39,9 +44,10 @@ const COLUMNS: [&str; 10] = [
     "OnlyCompacted",
     "Hidden",
 ];
+/// The number of columns before the flags.
 const TEXT_COLUMNS: usize = 7;
 
-/// The last columns.
+/// The last three columns.
 #[derive(Default)]
 struct Flags {
     is_changed_in_main: bool,
@@ -73,6 +79,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
     let to = tokens.expect("TO").and_then(|()| tokens.text())?;
     let resumed: Option<Cursor> = parts::resumed(tokens)?;
     tokens.end()?;
+
     let both = Comparison {
         scope,
         before: ComparedCatalog::open(scope, &from)?,
@@ -81,6 +88,9 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
     if both.before.warehouse != both.after.warehouse {
         return Err(invalid(format!("{from} and {to} are not two states of one catalog")));
     }
+
+    // The cursor of a restore serves here too. Its pass `Survey` visits the tables and views that
+    // may differ, and `Databases` the databases.
     let mut rows = Vec::new();
     let mut cursor = resumed.unwrap_or_default();
     for _ in 0..VISITED_MAX {
@@ -95,6 +105,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
             }
         }
     }
+
     let reply = Reply::rows(Columns::new(COLUMNS).integers(&COLUMNS[TEXT_COLUMNS..]).0, rows);
     let statement = format!("{KEYWORDS} FROM {} TO {}", quote_ident(&from), quote_ident(&to));
     let next = Some(cursor).filter(|cursor| cursor.pass != RestorePass::End);
@@ -106,11 +117,13 @@ fn namespace(levels: Option<&Vec<String>>) -> Value {
     levels.map(|levels| serde_json::json!(levels).to_string()).into()
 }
 
+/// Returns the row for a change of which the caller may see no name.
 fn nameless() -> Row {
     let unknown = std::iter::repeat_n(Value::Null, TEXT_COLUMNS);
     unknown.chain(Flags { is_hidden: true, ..Flags::default() }.cells()).collect()
 }
 
+/// Returns whether an object has the same name and the same version on both sides.
 fn is_same(one: &Placed, other: &Placed) -> bool {
     one.is_at(other)
         && one.object.changed == other.object.changed
@@ -118,7 +131,8 @@ fn is_same(one: &Placed, other: &Placed) -> bool {
 }
 
 impl Comparison<'_> {
-    /// Returns the next id that a branch has written, or the lake between the two sides.
+    /// Returns the lowest id after the cursor that may differ: one that a branch has written, or
+    /// that the main catalog may have changed between the two sides.
     fn next_id(&self, cursor: Cursor) -> Option<u64> {
         let in_lake =
             (self.before.base() != self.after.base()).then(|| cursor.next_id(self.scope.store));
@@ -128,7 +142,9 @@ impl Comparison<'_> {
             .min()
     }
 
-    /// Pairs an object with the earlier holder of its name, whose readers it gets, or with itself.
+    /// Returns the row of a table or view, unless it is unchanged. If another object had its name
+    /// before, the row pairs these two, because readers of the name now get the new one. Otherwise
+    /// the row pairs the object with its earlier self.
     fn object(&self, id: u64) -> Option<Row> {
         let Self { before, after, .. } = self;
         let was = before.find(id);
@@ -140,6 +156,7 @@ impl Comparison<'_> {
             (None, None) => return None,
             (None, Some(_)) => "created",
             (Some(was), None) => match after.namesake(was) {
+                // A new object has taken the name, and its row says "replaced".
                 Some(successor) if before.find(successor.object.id).is_none() => return None,
                 _ => "dropped",
             },
@@ -148,9 +165,12 @@ impl Comparison<'_> {
             (Some(_), Some(_)) => "renamed",
         };
         let old = holder.as_ref().or(was.as_ref());
+
+        // The row names only the sides that the caller may see.
         let seen = [new.as_ref().filter(|it| after.shows(it)), old.filter(|it| before.shows(it))];
         let Some(known) = seen[0].or(seen[1]) else { return Some(nameless()) };
         let is_hidden = seen.map(|it| it.is_some()) != [new.is_some(), old.is_some()];
+
         let source = was.as_ref().filter(|was| before.shows(was));
         let renamed = source.filter(|was| seen[0].is_some_and(|new| !was.is_at(new)));
         let is_changed_in_main = after.is_branch()
@@ -158,6 +178,7 @@ impl Comparison<'_> {
                 let now = Placed::live(self.scope.store, before.warehouse, then.object.id);
                 now.is_none_or(|now| !is_same(then, &now))
             });
+
         let mut row: Row = vec![known.object.kind.name().into(), change.into()];
         for side in seen {
             row.extend([
@@ -172,8 +193,9 @@ impl Comparison<'_> {
         Some(row)
     }
 
-    /// Returns whether only proven compactions lie between two heads. A writer of a branch chooses
-    /// the ids of its snapshots, and could take one that the lake has.
+    /// Returns whether only proven compactions lie between two current snapshots. That is never
+    /// claimed for a branch: its writer chooses the ids of snapshots, and could take one that the
+    /// main catalog has.
     fn is_compacted(&self, old: &Placed, new: &Placed) -> bool {
         let [old, new] = [&old.object, &new.object];
         let origin =
@@ -190,8 +212,11 @@ impl Comparison<'_> {
         let sides = [&self.after, &self.before];
         let record = sides.iter().find_map(|side| keys::live_namespace(side.whole(), id))?;
         let found = sides.map(|side| keys::namespace(side.whole(), side.warehouse, &record.levels));
+
+        // Two ids may have had the name. Only the newer one gets the row.
         found.iter().flatten().next().filter(|newest| newest.id == id)?;
-        // A branch shows locations of its own.
+
+        // A branch shows locations of its own, which are no change.
         let compared = |it: &Namespace| -> Properties {
             it.properties.clone().into_iter().filter(|(name, _)| name != LOCATION).collect()
         };
@@ -201,6 +226,7 @@ impl Comparison<'_> {
             [Some(_), None] => "created",
             [None, _] => "dropped",
         };
+
         let mut row: Row = vec!["database".into(), change.into()];
         for (side, one) in sides.into_iter().zip(&found) {
             if one.as_ref().is_some_and(|it| !side.sees(Securable::database(it.warehouse, it.id))) {

@@ -1,4 +1,9 @@
-//! Answers that take several evaluations. The host joins their rows and warnings.
+//! Splits an answer that is too much work for one evaluation, such as that of
+//! `SHOW CHANGED OBJECTS`.
+//!
+//! Each evaluation returns some rows, and names a *follow-up*: the same statement with
+//! `RESUME '1-0-42'`, where the numbers are the bytes of its progress. The host runs the follow-up,
+//! and joins the rows and warnings of all parts.
 
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Codec, Failure, ReadStore, Reply, Tokens, errors};
@@ -10,12 +15,14 @@ pub fn resumed<P: Codec>(tokens: &mut Tokens<'_>) -> Result<Option<P>, Failure> 
     if !tokens.accept("RESUME") {
         return Ok(None);
     }
+
     let bytes: Option<Vec<u8>> = tokens.string()?.split('-').map(|it| it.parse().ok()).collect();
     let progress = bytes.and_then(|bytes| P::unpack(&bytes).ok());
     progress.map(Some).ok_or_else(|| invalid("Unknown step. Run the statement without RESUME"))
 }
 
-/// Completes one reply of an answer. `statement` goes on at `next`.
+/// Completes the reply of one part. If there is a `next` progress, names the follow-up that resumes
+/// `statement` there.
 pub fn part(
     store: &dyn ReadStore,
     reply: Reply,
@@ -31,6 +38,9 @@ pub fn part(
             continue_with(store, &format!("{statement} RESUME '{}'", bytes.join("-")));
         }
     }
+
+    // The number of this warning tells the host to join the parts. Only the users of a host that
+    // cannot do so see the text.
     let message = "These rows are only a part of the answer. Upgrade this frontend to get all rows";
     reply.with_warning(errors::PARTIAL_ANSWER.number, message)
 }

@@ -1,8 +1,14 @@
-//! Finds the catalogs, databases, tables and views that a filter names.
+//! Finds the catalogs, databases, tables and views that a filter names, such as
+//! `WHERE Catalog = 'lake' AND Table = 'orders'`. System tables use this search in the indexes of
+//! names, so that they need not read all their rows.
 //!
 //! SQL compares names without regard to case, and joins the levels of a namespace with dots. So a
 //! name can mean several objects. Each function returns `None` if the budget does not suffice, and
 //! none looks at privileges.
+//!
+//! The *budget* limits the reads of one search. After `None`, the caller reads the whole system
+//! table instead. A *spelling* of a name is the same name in any case, such as `Orders` for
+//! `orders`.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Key, ReadStore};
@@ -44,6 +50,7 @@ impl Search<'_> {
         let Name::Folded(name) = &self.wanted.database else {
             return self.budget.all(NAMESPACE_NAMES.scan_prefix(self.store, &catalog));
         };
+
         let parent = |levels: &[String]| keys::below(self.store, (catalog, catalog), levels);
         let below = |levels: &[String]| Some(NAMESPACE_NAMES.prefix(&(catalog, parent(levels)?)));
         let named = |levels: &Vec<String>| {
@@ -51,6 +58,7 @@ impl Search<'_> {
             let key = (catalog, parent(outer)?, last.clone());
             NAMESPACE_NAMES.get(self.store, &key).map(|id| (key, id))
         };
+
         let mut found: Vec<_> = self.levels(name, below)?.iter().filter_map(named).collect();
         found.sort_unstable();
         Some(found)
@@ -68,7 +76,7 @@ impl Search<'_> {
         Some(found)
     }
 
-    /// Returns the ids of the same.
+    /// Returns the ids of the wanted live tables and views of a catalog.
     pub fn live(&self, catalog: u64) -> Option<Vec<u64>> {
         Some(self.objects(catalog)?.iter().map(|on| on.object).collect())
     }
@@ -109,10 +117,14 @@ impl Search<'_> {
         Some(self.budget.all(catalogs)?.contains(&catalog))
     }
 
+    /// Returns the levels of the wanted databases from which tables or views were dropped. These
+    /// come from the keys of the dropped objects, because the database itself may be gone.
     fn databases_of_dropped(&self, catalog: u64) -> Option<Vec<Vec<String>>> {
         if let Name::Folded(name) = &self.wanted.database {
             return self.levels(name, |levels| Some(keys::dropped_below(catalog, levels)));
         }
+
+        // Each step reads one key, and then jumps over the other keys of the same database.
         let first = |from: Option<&[u8]>| {
             DROPPED.page_prefix(self.store, &catalog, from, 1).entries.pop().map(|(key, _)| key.1)
         };
@@ -127,9 +139,11 @@ impl Search<'_> {
         name: &str,
         below: impl Fn(&[String]) -> Option<Vec<u8>>,
     ) -> Option<Vec<Vec<String>>> {
+        // Each open item has the levels that were found so far, and the rest of the name.
         let (mut found, mut open) = (Vec::new(), vec![(Vec::new(), name)]);
         while let Some((outer, rest)) = open.pop() {
             let Some(prefix) = below(&outer) else { continue };
+            // A level may itself contain dots, so each dot may or may not end the level.
             for end in rest.match_indices('.').map(|(at, _)| at).chain([rest.len()]) {
                 for level in self.spellings(&prefix, &rest[..end])? {
                     let levels = [&outer[..], &[level]].concat();
@@ -149,14 +163,17 @@ impl Search<'_> {
         let mut found = Vec::new();
         // No name has a control character, so the keys of the last spelling are below this end.
         let high = [prefix, name.as_bytes(), &[1]].concat();
+        // Upper case sorts before lower case, so this is the lowest spelling.
         let first = [prefix, name.to_ascii_uppercase().as_bytes()].concat();
         let mut from = Some(first).filter(|_| !name.contains('\0'));
+
         while let Some(low) = from {
             self.budget.spend()?;
             let page = self.store.scan(&low, &high, false, 1);
             from = page.next;
             // A page of a moment may be empty although more follow.
             let Some((key, _)) = page.pairs.first() else { continue };
+
             let stored = String::decode_key(&mut &key[prefix.len()..]).expect("stored keys decode");
             let next = spelling_after(name.as_bytes(), stored.as_bytes());
             from = next.map(|next| [prefix, &next].concat());
@@ -166,9 +183,12 @@ impl Search<'_> {
     }
 }
 
-/// Returns the lowest spelling of the lower-case `name` that is above `stored`.
+/// Returns the lowest spelling of the lower-case `name` that sorts after `stored`. For `ab`, that
+/// is `Ab` after `AB`, and `aB` after `Az`.
 fn spelling_after(name: &[u8], stored: &[u8]) -> Option<Vec<u8>> {
     let common = name.iter().zip(stored).take_while(|(a, b)| a.eq_ignore_ascii_case(b)).count();
+    // The result keeps as much of `stored` as possible, has a higher byte at `at`, and then the
+    // lowest spelling of the rest.
     (0..name.len().min(common + 1)).rev().find_map(|at| {
         let cases = [name[at].to_ascii_uppercase(), name[at]];
         let higher = cases.into_iter().find(|case| Some(case) > stored.get(at))?;

@@ -14,6 +14,10 @@
 //! - [`list`], [`show`] and [`recycled`]: `SHOW`. `columns`: `DESC`
 //! - [`moments`]: tags, erasure, and the catalog at a moment. `branches`: the catalog on a branch
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
+//!
+//! The router opens a [`Lake`] for the catalog that a statement names, and calls it through the
+//! trait `Catalog`. A *document* is the metadata file of a table or view, a *definition* is the
+//! summary of its columns and properties in the state, and a *moment* is a point in time.
 
 use std::borrow::Cow;
 
@@ -158,12 +162,15 @@ impl<'a> Lake<'a> {
         self.scope.documents.iter().find(|document| document.location == location)
     }
 
-    /// Returns the document from which a table or view is read.
+    /// Returns the metadata file from which a table or view is read. At a point in time, that may
+    /// be a newer file than the record names.
     fn source(&self, object: &Object) -> Pointer {
         self.moment.map_or_else(|| object.metadata.clone(), |shown| shown.source(object))
     }
 
-    /// Returns the JSON of a table or view, or why there is none, once the host has read it.
+    /// Returns the metadata of a table or view as JSON, as this catalog, branch or point in time
+    /// shows it. Returns `None` if the host has not read the file yet, and an error with the
+    /// message if the file is gone or damaged.
     fn content(&self, object: &Object) -> Option<Result<Cow<'a, [u8]>, String>> {
         let (kind, pointer) = (object.kind.name(), self.source(object));
         let content = match self.document(&pointer.location)?.content.as_deref() {
@@ -171,6 +178,7 @@ impl<'a> Lake<'a> {
             Some(content) if !has_digest(content, &pointer.digest) => Err("damaged"),
             Some(content) => metadata::plain(content, DOCUMENT_BYTES_MAX).map_err(|_| "damaged"),
         };
+
         let message =
             |why| format!("The metadata file of the {kind} is {why}: {}", pointer.location);
         Some(content.map_err(message).and_then(|content| match self.moment {

@@ -1,5 +1,9 @@
-//! The tables whose next ordinary append this catalog would refuse or change. The host asks for
-//! this list before an upgrade, on the rows of the catalog that is still active.
+//! Lists the tables whose next ordinary append this version of the catalog would refuse or change.
+//!
+//! Before an upgrade, the host runs the new module on the rows of the one that is still active, and
+//! reads this list with [`scan`]. Each table gets an imagined append of one row. The *effect* in a
+//! row is `refused` if a commit rule forbids the append, `changed` if the append removes a
+//! property, and `not checked` if only the table's files could tell.
 
 use quorate_guest::{RelationPage, Value};
 
@@ -24,7 +28,7 @@ const PAGE_TABLES: u32 = 256;
 /// The size of the definitions and of the rules' input after which a page ends, in bytes.
 const PAGE_BYTES_MAX: usize = 512 << 10;
 
-/// The imagined append to one table.
+/// The result of the imagined append to one table.
 #[derive(Default)]
 struct TrialAppend {
     rows: Vec<Vec<Value>>,
@@ -37,6 +41,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let objects = OBJECTS.page(access.store, cursor, PAGE_TABLES);
     let mut rows = Vec::new();
     let mut bytes = 0;
+
     for (id, table) in objects.entries.iter().filter(|(_, it)| it.kind == Kind::Table) {
         if bytes >= PAGE_BYTES_MAX {
             return RelationPage { rows, next: Some(OBJECTS.stored_key(id)) };
@@ -48,13 +53,15 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     RelationPage { rows, next: objects.next }
 }
 
-/// Returns `None` for a table that is being dropped, or that the caller cannot see.
+/// Tries an append to one table. Returns `None` for a table that is being dropped, or that the
+/// caller cannot see.
 fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
     let store = access.store;
     let namespace = live_namespace(store, table.namespace)?;
     let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
     let mut definition =
         DEFINITIONS.get(store, &table.id).filter(|_| access.sees(table.securable(warehouse.id)))?;
+
     let levels = namespace.levels.clone();
     let name = format!("{}.{}", warehouse.name, dotted(&levels, Some(&table.name)));
     let mut found = Vec::new();
@@ -64,6 +71,7 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
 
     let properties = &mut definition.properties;
     let mut bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
+    // The state keeps only a limited part of the properties.
     let may_have_more = properties.len() >= CHANGED_MAX || bytes >= CHANGED_BYTES_MAX;
     if may_have_more && !CHECKED.contains(store, &table.id) {
         add("not checked", "only its metadata file has all its properties");
@@ -79,14 +87,17 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
     let switches = Switches::of(store, &warehouse, Some(namespace));
     let mut judge = Judge::default();
     let objections = judge.objections_to(access.context, &case, (&switches, None));
+
+    // The imagined append has no files, so a rule that needs their statistics cannot be tried.
     let is_on = |rule: &FullRule| rule.value_for(&switches, &definition.properties).is_some();
     let reads_rows = judge.has_rules && is_on(&rows::STATISTICS);
     let is_strict = rows::is_strict(&switches, &definition.properties);
     if reads_rows || is_strict && [rows::ROWS, rows::NOT_NULL].iter().any(is_on) {
         add("not checked", "its rules depend on the statistics in the files of a real append");
     }
+
     for objection in objections {
-        // A rule that has failed may have used much time.
+        // A rule that has failed may have used much time, so the page ends after this table.
         bytes += if objection.has_failed { PAGE_BYTES_MAX } else { 0 };
         if !objection.warns && !reads_rows {
             let verb = if objection.has_failed { "cannot evaluate" } else { "forbids" };
@@ -97,6 +108,7 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
             add("refused", &reason);
         }
     }
+
     Some(TrialAppend {
         rows: found,
         bytes: bytes + judge.bytes + columns::bytes(&definition.columns),

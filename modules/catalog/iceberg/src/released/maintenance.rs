@@ -1,4 +1,9 @@
 //! The tasks that expire snapshots, compact small files and delete garbage.
+//!
+//! This file keeps the released paths and types of maintenance for other crates; the catalog itself
+//! does not call it. The types that are defined here, such as `model::Step`, are *frozen* in their
+//! released form. The catalog works with a *twin* of each, which may grow, and the functions here
+//! convert between both (`twin.rs`). All other items are re-exported.
 
 pub use crate::front::maintenance::*;
 pub use crate::state::maintenance::*;

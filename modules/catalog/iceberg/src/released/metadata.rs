@@ -1,4 +1,8 @@
-//! The metadata documents of Iceberg tables and views, as pure functions.
+//! The metadata files (*documents*) of Iceberg tables and views, under their released path.
+//!
+//! Other crates use this file; the catalog itself does not. Most items are re-exported from
+//! `catalog-format`. [`Summary`] is *frozen* in its released form. The catalog works with a *twin*
+//! of it, which may grow, and the functions here convert between both (`twin.rs`).
 
 use quorate_guest::{Codec, DecodeError, Reader, Writer};
 

@@ -1,4 +1,9 @@
-//! Turns a write into new documents and a command, which it tries on a draft.
+//! The released interface of `prepare`, which turns a write into new metadata files (*documents*)
+//! and a command.
+//!
+//! Other crates use this file; the catalog itself does not. Its functions call the catalog's own
+//! `prepare`, and convert between the catalog's types and the *frozen* ones, which keep their
+//! released form (`twin.rs`). All other items are re-exported.
 
 use quorate_guest::{Evaluation, Reply};
 

@@ -1,4 +1,9 @@
-//! `RESTORE`: gives a table, a database or a catalog the content of a moment.
+//! The released interface of `RESTORE`, which gives a table, a database or a catalog the content
+//! that it had at a point in time (*moment*).
+//!
+//! Other crates use this file; the catalog itself does not. The types that [`model`] defines are
+//! *frozen* in their released form. The catalog works with a *twin* of each, which may grow, and
+//! the functions here convert between both (`twin.rs`). All other items are re-exported.
 
 use std::collections::BTreeMap;
 

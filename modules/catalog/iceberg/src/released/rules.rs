@@ -1,4 +1,9 @@
-//! Conditions that each change of a table or view must fulfil.
+//! The released interface of commit rules: conditions that each change of a table or view must
+//! fulfil.
+//!
+//! Other crates use this file; the catalog itself does not. A *case* is the change that a rule
+//! judges. [`Case`] and [`FullCase`] are *frozen* in their released form. The functions here
+//! convert them to the catalog's own types, which may grow, and call the catalog's rules.
 
 use quorate_guest::{Context, ReadStore};
 

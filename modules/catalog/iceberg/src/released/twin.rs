@@ -1,6 +1,11 @@
-//! Converts between a frozen type and its twin in the product.
+//! Converts between a frozen type and its twin. The other files of `released` call it.
 //!
-//! The promise about data keeps the bytes of both equal, so no mapping of fields can go stale.
+//! A type that a release has published is *frozen*: a new field or variant would break programs
+//! that use it. So the catalog works with a private *twin*, which may grow. For example,
+//! `released::command::Command` is frozen, and `state::command::Command` is its twin.
+//!
+//! A value is converted by encoding it, and decoding the bytes as the other type. Stored data must
+//! stay readable, so both types keep the same bytes, and no mapping of fields can go stale.
 
 use quorate_guest::{Codec, Evaluation, Then, Writing};
 

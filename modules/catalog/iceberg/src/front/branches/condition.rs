@@ -1,4 +1,8 @@
-//! The conditions that tie a merge or a drop to the state that somebody has reviewed.
+//! Ensures that `MERGE BRANCH` and `DROP BRANCH` act on the branch that the user has reviewed.
+//!
+//! A name alone is not enough: another run of a job may have replaced the branch, or committed to
+//! it. So a statement can carry two conditions. A *pinned* name such as `dev~17` has the id of the
+//! branch, and `IF VERSION '..'` has the column `Version` of `SHOW BRANCHES`.
 
 use quorate_guest::{Failure, ReadStore, Tokens};
 
@@ -7,10 +11,11 @@ use crate::format::versions::{BranchName, BranchVersion};
 use crate::state::branches::{self, Branch};
 use crate::state::model::Warehouse;
 
-/// The branch that a statement means.
+/// The branch that a statement names, with the statement's conditions.
 pub struct WantedBranch {
-    /// The name, which may be pinned.
+    /// The name: `dev`, or `dev~17` with the id.
     name: String,
+    /// The version after `IF VERSION`.
     pub version: Option<BranchVersion>,
 }
 
@@ -31,6 +36,7 @@ impl WantedBranch {
     pub fn check(&self, found: BranchVersion) -> Result<(), Refusal> {
         let BranchName { name, id } = BranchName::of(&self.name);
         let mut ids = id.into_iter().chain(self.version.map(|version| version.id));
+
         let why = match self.version {
             _ if ids.any(|id| id != found.id) => {
                 "was replaced, perhaps by another run of the job. Leave the branch to that run"
@@ -45,7 +51,8 @@ impl WantedBranch {
         Err(Refusal::new(Reason::Conflict, format!("Branch {name} {why}. Nothing was changed")))
     }
 
-    /// Works as [`namesake`](Self::namesake). A branch that is gone fails a condition, too.
+    /// Returns the branch that has the name now. If there is none and the statement has a
+    /// condition, the error is a conflict, as for any other failed condition.
     pub fn existing(&self, store: &dyn ReadStore, lake: &Warehouse) -> Result<Branch, Refusal> {
         let has_condition = self.version.is_some() || BranchName::of(&self.name).id.is_some();
         self.namesake(store, lake).map_err(|unknown| match has_condition {

@@ -1,4 +1,8 @@
-//! The relation `quorate.branches`, and `SHOW BRANCHES`.
+//! Lists branches, one row for each: the system table `quorate.branches` for all catalogs, and
+//! `SHOW BRANCHES` for one catalog.
+//!
+//! The host gets the columns from [`describe`], and calls [`scan`] for each page of a `SELECT`.
+//! With `WHERE Catalog = 'lake'`, only the branches of that catalog are read.
 
 use quorate_guest::ColumnType::{self, Text, Timestamp};
 use quorate_guest::{
@@ -52,10 +56,13 @@ pub fn scan(
         let is_seen = access.sees(Securable::catalog(branch.warehouse));
         is_seen.then(|| [vec![branch.lake(store).name.into()], row(store, branch)].concat())
     };
+
     narrowed(
         (Wanted::of(&describe(), constraints), cursor),
+        // With a filter: the ids of the wanted catalogs, and then the rows of each.
         |wanted, budget| Search { store, wanted, budget }.catalogs(),
         |id| Vec::from_iter(branches::all(store, *id).filter_map(|branch| seen(&branch))),
+        // Without a filter: one page of all branches.
         |cursor| {
             let page = BRANCHES.page(store, cursor, PAGE_ROWS);
             let rows = page.entries.iter().filter_map(|(_, branch)| seen(branch));
@@ -68,11 +75,13 @@ pub fn scan(
 pub(super) fn show(store: &dyn ReadStore, warehouse: u64) -> Result<Reply, Failure> {
     let times = COLUMNS.iter().filter(|(_, kind)| *kind == Timestamp).map(|(name, _)| *name);
     let columns = Columns::new(COLUMNS.map(|(name, _)| name)).timestamps(&Vec::from_iter(times));
+
     let mut answer = Answer::from(columns);
     branches::all(store, warehouse).for_each(|branch| answer.push(row(store, &branch)));
     answer.reply(None)
 }
 
+/// Returns the cells of a branch, in the order of `COLUMNS`.
 fn row(store: &dyn ReadStore, branch: &Branch) -> Row {
     vec![
         branch.name.as_str().into(),

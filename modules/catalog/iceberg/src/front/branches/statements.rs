@@ -1,4 +1,8 @@
-//! `CREATE BRANCH`, `ALTER BRANCH`, `DROP BRANCH` and `SHOW BRANCHES`.
+//! Parses and evaluates `CREATE BRANCH`, `ALTER BRANCH`, `DROP BRANCH` and `SHOW BRANCHES`.
+//!
+//! The router calls [`evaluate`] for a statement with these keywords, such as
+//! `CREATE BRANCH dev ON CATALOG lake`. A change becomes a `BranchCommand`, which `apply::branches`
+//! runs. `lake` is the main catalog, from which the branch is made.
 
 use quorate_guest::{Evaluation, Failure, Tokens, errors};
 
@@ -42,6 +46,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<BranchEvaluation> {
     }
 }
 
+/// Evaluates the rest of `CREATE BRANCH`, or with `replaces` of `CREATE OR REPLACE BRANCH`.
 fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> BranchEvaluation {
     let may_exist = !replaces && tokens.accept("IF NOT EXISTS");
     let (name, lake) = names(scope, tokens)?;
@@ -50,10 +55,12 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> BranchE
         if tokens.accept("PROPERTIES") { expiry(tokens)? } else { Some(DEFAULT_EXPIRY_US) };
     let returns = !may_exist && tokens.accept("RETURNING VERSION");
     tokens.end()?;
+
     if may_exist && branches::find(scope.store, lake.id, &name).is_some() {
         let note = Failure::of(errors::ALREADY_EXISTS, format!("Branch '{name}' already exists"));
         return noted_if(true, note).map(Evaluation::Reply);
     }
+
     let at = moments::as_of(scope.context, scope.store, &lake, as_of)?;
     let warehouse = lake.id;
     let command = match replaces {
@@ -68,6 +75,7 @@ fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     tokens.expect("SET")?;
     let expiry_us = expiry(tokens)?;
     tokens.end()?;
+
     let branch = branches::find(scope.store, lake.id, &name);
     let id = branch.ok_or_else(|| branches::unknown(&lake.name, &name))?.id;
     propose(scope, BranchCommand::Alter { id, expiry_us })
@@ -78,9 +86,11 @@ fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     let (name, lake) = names(scope, tokens)?;
     let wanted = WantedBranch::parse(name, tokens)?;
     tokens.end()?;
+
     if may_lack && let Err(unknown) = wanted.namesake(scope.store, &lake) {
         return noted_if(true, unknown.into()).map(Evaluation::Reply);
     }
+
     let branch = wanted.existing(scope.store, &lake)?;
     wanted.check(branch.state())?;
     let always = BranchCommand::Drop { id: branch.id };
@@ -91,6 +101,9 @@ fn show(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     let named =
         (tokens.accept("FROM") || tokens.accept("IN")).then(|| tokens.name()).transpose()?;
     tokens.end()?;
+
+    // A session on a branch or at a point in time, such as `lake@dev`, lists the branches of
+    // `lake`.
     let name = named.as_deref().unwrap_or_else(|| scope.current().catalog_name());
     let lake = lake(scope, name.rsplit_once('@').map_or(name, |(catalog, _)| catalog))?;
     relation::show(scope.store, lake.id).map(Evaluation::Reply)
@@ -114,7 +127,8 @@ pub fn lake(scope: &Scope<'_>, name: &str) -> Result<Warehouse, Failure> {
     Ok(warehouse)
 }
 
-/// Reads the properties of a branch, and returns its expiry.
+/// Reads `('expire-after' = '..')`, and returns that duration in microseconds. Returns `None` for a
+/// branch that never expires.
 fn expiry(tokens: &mut Tokens<'_>) -> Result<Option<u64>, Failure> {
     tokens.expect("(")?;
     if tokens.string()? != EXPIRE_AFTER {
@@ -123,6 +137,7 @@ fn expiry(tokens: &mut Tokens<'_>) -> Result<Option<u64>, Failure> {
     tokens.expect("=")?;
     let value = tokens.string()?;
     tokens.expect(")")?;
+
     if value.eq_ignore_ascii_case(NEVER) {
         return Ok(None);
     }

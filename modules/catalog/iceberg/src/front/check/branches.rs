@@ -1,4 +1,9 @@
-//! Checks the branches against their tags, and the rows of a layer against each other.
+//! The part of the state's check (`check.rs`) for branches.
+//!
+//! Each branch needs its catalog, and a catalog tag that keeps the point in time at which the
+//! branch began. The rows that a branch has changed are its *layer*. A row of a layer has the
+//! layer's number and an ordinary key. Its value is the ordinary value, or `None` if the branch has
+//! deleted that row.
 
 use quorate_guest::{Codec, Table};
 
@@ -21,11 +26,13 @@ impl Check<'_> {
         match tag {
             tag::LAKE_BRANCHES => self.branch(&decoded_key(&stored[1..])?, &decoded(value)?),
             tag::BRANCH_IDS => self.audit.index_key(&BY_ID, &BRANCHES, stored),
+            // The remaining rows are those of layers.
             _ => {
                 let (number, Tail(key)) = decoded_key(&stored[1..])?;
                 self.audit.id(number)?;
                 let is_possible = OnBranch::of(&key).is_layered();
                 ensure(is_possible, || format!("layer {number} has a row that none can have"))?;
+
                 let value: Option<Vec<u8>> = decoded(value)?;
                 value.map_or(Ok(()), |value| self.row_of_layer(number, &key, &value))
             }
@@ -36,12 +43,15 @@ impl Check<'_> {
         let Branch { name, warehouse, .. } = branch;
         ensure(*key == branch.key(), || format!("branch {name} has the key of another"))?;
         self.audit.id(branch.number)?;
+
         let lake: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(warehouse))?;
         let has_location = lake.is_some_and(|lake| lake.location == branch.warehouse_location);
         ensure(has_location, || format!("branch {name} lacks its warehouse"))?;
+
         let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(key))?;
         let is_held = tag.is_some_and(|tag| tag.at == branch.at);
         ensure(is_held, || format!("no tag pins the point in time of branch {name}"))?;
+
         self.audit.indexed(&BY_ID, key, branch)
     }
 
@@ -68,7 +78,8 @@ impl Check<'_> {
         ensure(fits, || format!("a key in layer {number} does not fit its record"))
     }
 
-    /// Returns false if a layer has deleted a record, or has a record that does not fit.
+    /// Returns whether the record under `key` agrees with a name in layer `number`. A record that
+    /// the layer has deleted does not. A record that the layer lacks is not checked.
     fn agrees<V: Codec>(
         &self,
         number: u64,

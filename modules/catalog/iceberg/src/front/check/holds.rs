@@ -1,4 +1,9 @@
-//! Checks the rows of holds.
+//! The part of the state's check (`check.rs`) for pins, which the code calls *holds*.
+//!
+//! A pin is a stored reason to keep snapshots or files, such as a backup or a streaming writer.
+//! Each pin must decode, and the thing that it keeps must exist: a catalog, a snapshot, or an
+//! *owner*, which is a database, table or view in the index of locations. An *incarnation* is a
+//! branch from its creation or last merge until its next merge or its drop.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +27,9 @@ impl Check<'_> {
             self.audit.read::<Owner>(&OWNERS.stored_key(&id)).map(|owner| owner.is_some())
         };
         let has_owner = || is_owner(decoded_key(key)?);
+
         let exists = match tag {
+            // A backup refers to no other row.
             tag::BACKUPS => {
                 decoded_key::<u64>(key).and(decoded::<BackupHold>(value)).map(|_| true)?
             }
@@ -34,6 +41,8 @@ impl Check<'_> {
             tag::ENDED_INCARNATIONS => {
                 decoded_key::<(u64, u64)>(key).and(decoded::<Ended>(value)).map(|_| true)?
             }
+            // A backup has this incarnation. Its point in time must be kept, unless the catalog is
+            // gone.
             tag::SAVED_INCARNATIONS => {
                 let ((id, number), saved): ((u64, u64), Saved) =
                     (decoded_key(key)?, decoded(value)?);
@@ -42,12 +51,14 @@ impl Check<'_> {
                 self.audit.read::<u64>(&moment)?.is_some()
                     || self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&id))?.is_none()
             }
+            // The keys of these four kinds begin with the id of an owner.
             tag::TENURES => decoded::<BTreeMap<String, Sharing>>(value).and(has_owner())?,
             tag::LEDGERS => decoded::<Ledger>(value).and(has_owner())?,
             tag::UNREGISTERED => decoded::<u64>(value).and(has_owner())?,
             tag::RETIRED => {
                 decoded::<Vec<Retired>>(value).and(is_owner(decoded_key::<(u64, u8)>(key)?.0))?
             }
+            // `tag::USED`: the time at which a snapshot was last the head of a branch or tag.
             _ => {
                 decoded::<u64>(value)?;
                 self.audit.read::<u64>(&SNAPSHOTS.stored_key(&decoded_key(key)?))?.is_some()

@@ -1,4 +1,10 @@
-//! Checks the rows of maintenance.
+//! The part of the state's check (`check.rs`) for maintenance: expiry, compaction and cleanup.
+//!
+//! A *plan* schedules one kind of work for one table or catalog; its key is a *slot*. A *task* is
+//! one run of such work. Each open task belongs to a plan, unless a user has *ordered* it with
+//! `ALTER TABLE .. EXECUTE`. A *tally* counts the tasks of one kind in a catalog.
+//!
+//! `state/maintenance/reach.rs` explains the rows that tell a cleanup which tables to read.
 
 use quorate_guest::Table;
 
@@ -31,7 +37,8 @@ impl Check<'_> {
             tag::PLANS => self.plan(decoded_key(key)?, &decoded(value)?),
             tag::TASKS => self.task(decoded_key(key)?, &decoded(value)?),
             tag::TASK_QUEUE => self.audit.index_key(&QUEUE, &TASKS, stored),
-            // The other direction does not hold before the migration has ended.
+            // Each entry of this index needs its task. The reverse is not checked: before the
+            // migration has ended, an order may lack its entry.
             tag::TASK_ORDERS => self.audit.index_key(&ORDERS, &TASKS, stored),
             tag::ENDED_TASKS => {
                 let number = decoded_key::<(u8, u64)>(key).and(decoded(value))?;
@@ -39,6 +46,7 @@ impl Check<'_> {
                 ensure(has_ended, || format!("task {number} is listed as ended, but is not"))
             }
             tag::REACH => self.reach(decoded_key(key)?, decoded(value)?),
+            // A table or view that the next scheduled cleanup visits.
             tag::LITTERED => {
                 let (warehouse, id): (u64, u64) =
                     decoded::<Attempt>(value).and(decoded_key(key))?;
@@ -55,10 +63,13 @@ impl Check<'_> {
         }
     }
 
+    /// Checks a row about *unconfined* tables, which may name files outside of their locations. All
+    /// ids from the *frontier* on count as unconfined, so only lower ids are listed.
     fn reach(&self, key @ (part, id): (u8, u64), value: u64) -> Verdict {
         if key == FRONTIER {
             return self.audit.id(value.saturating_sub(1));
         }
+
         let frontier: Option<u64> = self.audit.read(&REACH.stored_key(&FRONTIER))?;
         let fits = part == UNCONFINED && Some(id) < frontier;
         ensure(fits, || format!("{id} is listed as unconfined beyond the frontier"))
@@ -68,38 +79,48 @@ impl Check<'_> {
         self.audit.read(&TASKS.stored_key(&number))
     }
 
+    /// Checks that the table or catalog of a plan exists, and that the plan's task is open.
     fn plan(&self, slot @ (warehouse, table, _): Slot, plan: &Plan) -> Verdict {
         let exists = match table {
+            // The slot of a whole catalog has 0 in place of a table.
             0 => self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&warehouse))?.is_some(),
             _ => self.audit.read::<Object>(&OBJECTS.stored_key(&table))?.is_some(),
         };
         ensure(exists, || format!("maintenance is planned for {slot:?}, which does not exist"))?;
+
         let Some(number) = plan.task else { return Ok(()) };
         let fits = self.find_task(number)?.is_some_and(|one| one.is_open() && one.slot() == slot);
         ensure(fits, || format!("a plan has task {number}, which is not its open one"))
     }
 
+    /// Checks a task against the counter of tasks, its plan, its tally and the queue.
     fn task(&self, number: u64, task: &Task) -> Verdict {
         let control: Option<Control> = self.audit.read(&CONTROL.stored_key(&0))?;
         let is_given = control.is_some_and(|control| number <= control.last_task);
         ensure(is_given, || format!("task {number} has a number that was never given"))?;
+
         if task.is_open() && task.order.is_none() {
             let plan: Option<Plan> = self.audit.read(&PLANS.stored_key(&task.slot()))?;
             let is_planned = plan.is_some_and(|plan| plan.task == Some(number));
             ensure(is_planned, || format!("task {number} belongs to no plan"))?;
         }
+
+        // A catalog has one running cleanup at a time.
         if (task.work, task.state) == (Work::Clean, State::Running) {
             let key = TALLIES.stored_key(&(task.warehouse, task.work as u8));
             let is_alone =
                 self.audit.read::<Tally>(&key)?.is_none_or(|one| one.cleaning == Some(number));
             ensure(is_alone, || format!("task {number} cleans beside another one"))?;
         }
+
         self.audit.indexed(&QUEUE, &number, task)
     }
 
+    /// Checks that the catalog of a tally exists, and that the cleanup which it names is running.
     fn tally(&self, (warehouse, _): (u64, u8), tally: &Tally) -> Verdict {
         let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(&warehouse))?;
         ensure(catalog.is_some(), || format!("tasks are counted for the unknown id {warehouse}"))?;
+
         let Some(number) = tally.cleaning else { return Ok(()) };
         let runs = self.find_task(number)?.is_some_and(|task| task.state == State::Running);
         ensure(runs, || format!("task {number} counts as cleaning, but does not run"))

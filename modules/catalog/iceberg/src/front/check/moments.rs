@@ -1,4 +1,12 @@
-//! Checks the rows of moments against each other.
+//! The part of the state's check (`check.rs`) for points in time, which the code calls *moments*.
+//!
+//! A catalog that keeps points in time has a *journal*, which counts its tags. `TAG_ORDER` lists by
+//! LSN the points in time that tags and backups keep. An *undo row* has the value that a key had
+//! before a change, and `UNDO_ORDER` is the index of these rows. `HELD` has the records of tables
+//! and views that only points in time still need.
+//!
+//! "Tag" has two meanings here: `tag::..` is the first byte of a key, and `Tag` is a named point in
+//! time.
 
 use super::Check;
 use crate::format::metadata::{Heads, Refs, Values};
@@ -17,7 +25,8 @@ impl Check<'_> {
         match tag {
             tag::JOURNALS => {
                 let (id, journal): (u64, Journal) = (decoded_key(key)?, decoded(value)?);
-                // The names of the moments that only backups need begin with `@`.
+                // The names of the points in time that only backups need begin with `@`. `A` is the
+                // next character, so the range has exactly these names.
                 let is_saved = |lsn| {
                     let [low, high] =
                         ["@", "A"].map(|it| TAG_ORDER.stored_key(&(id, lsn, it.to_owned())));
@@ -27,6 +36,7 @@ impl Check<'_> {
                 ensure(has_moments == journal.last_tag.is_some(), || {
                     format!("the history of catalog {id} has a wrong number of tags")
                 })?;
+
                 ensure(journal.is_on() || journal.has_job, || {
                     format!("no job removes the history of catalog {id}")
                 })
@@ -40,6 +50,8 @@ impl Check<'_> {
             }
             tag::TAG_ORDER => {
                 let (id, lsn, name): (u64, u64, String) = decoded_key(key)?;
+
+                // An entry belongs to a backup, to a branch that a backup has saved, or to a tag.
                 if name == BACKUP_MOMENT {
                     let backup: Option<BackupHold> = self.audit.read(&BACKUPS.stored_key(&lsn))?;
                     let is_known = backup.is_some() && self.journal(id)?.last_tag >= Some(lsn);
@@ -52,10 +64,12 @@ impl Check<'_> {
                         format!("no saved branch pins the point in time {lsn}")
                     });
                 }
+
                 let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
                 let matches = tag.is_some_and(|tag| tag.at.lsn == lsn);
                 ensure(matches, || format!("the index has '{name}', but there is no such tag"))
             }
+            // The tags that restores have created, by user.
             tag::RESTORE_TAGS => {
                 let (id, user, name): (u64, String, String) = decoded_key(key)?;
                 let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(id, name.clone())))?;
@@ -84,12 +98,14 @@ impl Check<'_> {
                     && live.is_none_or(|live| Held::line(&live) != key.1);
                 ensure(fits, || format!("'{}' is held under a wrong key", held.object.name))
             }
+            // `tag::ERASED`: the LSN before which no point in time has a table.
             _ => {
                 decoded::<u64>(value).and(self.journal(decoded_key::<(u64, u64)>(key)?.0)).map(drop)
             }
         }
     }
 
+    /// Returns the journal of a catalog. Fails if there is none.
     fn journal(&self, warehouse: u64) -> Result<Journal, String> {
         let journal = self.audit.read(&JOURNALS.stored_key(&warehouse))?;
         journal.ok_or_else(|| {
@@ -98,7 +114,7 @@ impl Check<'_> {
     }
 }
 
-/// Checks that an earlier value is one of its key.
+/// Checks that the value in an undo row decodes as the type that the `changed` key has.
 fn earlier(changed: &[u8], value: &[u8]) -> Verdict {
     match changed {
         [tag::NAMESPACES, ..] => decoded::<Namespace>(value).map(drop),
@@ -106,6 +122,7 @@ fn earlier(changed: &[u8], value: &[u8]) -> Verdict {
         [tag::LAKE_OBJECTS, ..] => decoded::<Object>(value).map(drop),
         [tag::LAKE_OBJECT_NAMES, ..] => decoded::<Entry>(value).map(drop),
         [tag::DEFINITIONS, ..] => decoded::<Definition>(value).map(drop),
+        // The last byte of the key tells the part of the metadata (`state/moments/tables.rs`).
         [tag::DOCUMENT_PARTS, .., 0] => decoded::<Heads>(value).map(drop),
         [tag::DOCUMENT_PARTS, .., 1] => decoded::<Refs>(value).map(drop),
         [tag::DOCUMENT_PARTS, .., 2] => decoded::<Values>(value).map(drop),

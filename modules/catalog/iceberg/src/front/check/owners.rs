@@ -1,4 +1,11 @@
-//! Checks the index of folders against the owners, and the owners against their records.
+//! The part of the state's check (`check.rs`) for storage locations, which the code calls
+//! *folders*.
+//!
+//! An *owner* is a database, table or view with the list of its locations. Its `Holder` tells
+//! whether it is a database, or a live, dropped or staged table or view. `FOLDER_OWNERS` is the
+//! index from a location to its owner. Owners, index and the records of the objects must agree.
+//!
+//! Schema 1 of the catalog had no owners. They may be missing until the *migration* has built them.
 
 use super::Check;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
@@ -31,6 +38,7 @@ impl Check<'_> {
                 });
                 ensure(matches, || format!("staged table '{name}' has no locations"))
             }
+            // A row of schema 1 may remain only until the migration has made its owner.
             tag::FOLDERS => {
                 let is_due = !self.is_migrated()? && self.find(decoded(value)?)?.is_none();
                 ensure(is_due, || "the migration has left a location of schema 1".to_owned())
@@ -54,6 +62,7 @@ impl Check<'_> {
         Ok(progress.is_some_and(|progress| progress.is_done()))
     }
 
+    /// Checks that the object of an owner exists with the same locations, and checks each location.
     fn owner(&self, id: u64, owner: &Owner) -> Verdict {
         self.audit.id(id)?;
         let location = owner.location();
@@ -61,6 +70,7 @@ impl Check<'_> {
             let earlier = owner.folders.iter().filter(|one| one.role == Role::Earlier);
             object.location == location && earlier.map(|one| &one.url).eq(&object.left)
         };
+
         let exists = match owner.holder.clone() {
             Holder::Database => {
                 self.audit.read::<Namespace>(&NAMESPACES.stored_key(&id))?.is_some()
@@ -77,21 +87,28 @@ impl Check<'_> {
         ensure(exists && !location.is_empty(), || {
             format!("location {location} belongs to no database, table or view")
         })?;
+
         owner.folders.iter().try_for_each(|folder| self.folder(id, owner, folder))
     }
 
+    /// Checks that a location is in the index, and contains no location of another table or view.
     fn folder(&self, id: u64, owner: &Owner, folder: &Folder) -> Verdict {
         let url = &folder.url;
         let indexed = self.audit.read(&FOLDER_OWNERS.stored_key(&owner.key(id, folder)))?;
         ensure(indexed == Some(id), || format!("the index of locations lacks {url}"))?;
-        // Paths may overlap, and so may folders of schema 1 and of a table that was created again.
+
+        // A database contains its tables. The `write.*.path` of tables may overlap. So may the
+        // unchecked locations, of schema 1 and of a table that was created again.
         if owner.holder == Holder::Database || folder.is_path() || !folder.is_checked {
             return Ok(());
         }
+
         let (low, high) = owners::after(owner, id, folder);
         let next: Option<u64> = self.audit.first(&low, &high).map(|id| decoded(&id)).transpose()?;
         let Some(next) = next.filter(|next| *next != id) else { return Ok(()) };
         let Some(other) = self.find(next)? else { return Ok(()) };
+
+        // An overlap counts only while the catalogs of both owners exist.
         let mut are_live = true;
         for warehouse in [owner.warehouse, other.warehouse] {
             are_live &= self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&warehouse))?.is_some();

@@ -1,4 +1,10 @@
-//! Checks the rows of publications against each other.
+//! The part of the state's check (`check.rs`) for atomic publishes, which the code calls
+//! *publications*.
+//!
+//! A large restore or merge prepares its changes in *batches*, and makes them visible at one LSN
+//! (`docs/internals/moments.md`). Meanwhile it holds a *lock*. A batch is first *tried*, which
+//! writes its rows into a *layer* above the state, and later *settled*, which writes them into the
+//! state itself. So exactly the batches from `settled` up to `tried` are stored.
 
 use super::Check;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
@@ -35,6 +41,7 @@ impl Check<'_> {
                 let is_open = (settled..tried).contains(&index);
                 ensure(is_open, || format!("publication {number} does not know batch {index}"))
             }
+            // The remaining rows are those of layers.
             _ => {
                 let (number, Tail(row)): (u64, Tail) = decoded_key(key)?;
                 decoded::<Option<Vec<u8>>>(value).and(self.publication(number))?;
@@ -43,8 +50,8 @@ impl Check<'_> {
         }
     }
 
-    /// Returns whether a visible layer has the record of an object. The state itself may lack its
-    /// name between two batches.
+    /// Returns whether a published layer has the record of an object. Between two batches, the
+    /// state itself may lack the name of such an object.
     pub(super) fn is_being_settled(&self, id: u64) -> Result<bool, String> {
         let locks: Vec<Lock> = self.audit.read(&LOCKS.stored_key(&0))?.unwrap_or_default();
         locks.iter().filter(|lock| lock.visible.is_some()).try_fold(false, |found, lock| {
@@ -53,6 +60,7 @@ impl Check<'_> {
         })
     }
 
+    /// Checks that the publication of a lock has its catalog tag and its next batch.
     fn lock(&self, &Lock { number, warehouse, .. }: &Lock) -> Verdict {
         let Publication { tag, settled, tried, .. } = self.publication(number)?;
         let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(warehouse, tag)))?;

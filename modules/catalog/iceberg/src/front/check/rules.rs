@@ -1,4 +1,9 @@
-//! Checks the rows of commit rules.
+//! The part of the state's check (`check.rs`) for commit rules.
+//!
+//! A *binding*, made by `CREATE COMMIT RULE`, attaches a rule to a *place*: a catalog, database or
+//! table. A *switch* is a property that turns a built-in rule on, such as `rule.naming`. Each row
+//! must belong to a place or binding that exists, and no switch may name a rule that this build of
+//! the catalog lacks.
 
 use quorate_guest::Table;
 
@@ -23,6 +28,7 @@ impl Check<'_> {
             tag::BINDINGS => self.binding(&decoded_key(&stored[1..])?, &decoded(value)?),
             tag::BINDING_PLACES => self.audit.index_key(&BY_PLACE, &BINDINGS, stored),
             tag::BINDING_RULES => self.audit.index_key(&BY_RULE, &BINDINGS, stored),
+            // Bindings that pass from a dropped table to the one that a merge puts in its place.
             tag::INHERITED_BINDINGS => {
                 let (id, _): (u64, Vec<String>) = (decoded_key(&stored[1..])?, decoded(value)?);
                 ensure(self.properties(id)?.is_some(), || {
@@ -38,11 +44,13 @@ impl Check<'_> {
                     (decoded_key(&stored[1..])?, decoded(value)?);
                 ensure(self.properties(id)?.is_some(), || format!("the unknown id {id} has moved"))
             }
+            // The counts of a binding's warnings and refusals.
             tag::OBJECTIONS => {
                 let (name, _): (String, Objections) = (decoded_key(&stored[1..])?, decoded(value)?);
                 let binding: Option<Binding> = self.audit.read(&BINDINGS.stored_key(&name))?;
                 ensure(binding.is_some(), || format!("the unknown commit rule '{name}' has counts"))
             }
+            // `tag::GUARDS`: the objects that a rule keeps. Their properties must still say so.
             _ => {
                 let (_, _, id): (u64, Levels, u64) = decoded_key(&stored[1..])?;
                 let is_guarded = self.properties(id)?.is_some_and(|all| guards::is_guarded(&all));
@@ -51,6 +59,7 @@ impl Check<'_> {
         }
     }
 
+    /// Checks that the place of a binding exists, and that both indexes have the binding.
     fn binding(&self, name: &String, binding: &Binding) -> Verdict {
         let Binding { warehouse, place, .. } = binding;
         let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(warehouse))?;

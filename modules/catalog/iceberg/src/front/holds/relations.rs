@@ -1,5 +1,12 @@
-//! The list of holds as two relations: `quorate.holds` for people, and `quorate.warehouse_holds`
-//! for a clean, which gets all rows or an error.
+//! Lists the pins (*holds*): the reasons why maintenance must keep snapshots or files.
+//!
+//! `state/holds/list.rs` collects the pins of one catalog, table or view. This file turns them into
+//! the rows of two system tables, which the host reads page by page:
+//!
+//! - `quorate.holds` is for people. It explains each pin in words, and has only the objects that
+//!   the caller may see.
+//! - `quorate.warehouse_holds` is for a cleanup (*clean*), which deletes the files that nothing
+//!   keeps. A missing row could cost files, so the caller gets all rows or an error.
 
 use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
@@ -30,9 +37,9 @@ use crate::state::owners::migration;
 pub const FOR_PEOPLE: &str = "holds";
 /// The name of the relation for a clean.
 pub const FOR_CLEAN: &str = "warehouse_holds";
-/// The position of the column `Name` in it.
+/// The position of the column `Name` in `quorate.warehouse_holds`.
 const NAME_AT: usize = 2;
-/// The position of the column `Scope`, and its values.
+/// The position of the column `Scope` in `quorate.holds`, and its values.
 const SCOPE_AT: usize = 8;
 const OF_CATALOG: &str = "CATALOG";
 const OF_TABLE: &str = "TABLE";
@@ -51,13 +58,16 @@ pub fn describe() -> [Relation; 2] {
             .flat_map(|(names, kind)| names.split(' ').map(move |name| filter::column(name, kind)));
         Relation { name: RelationName::new(DATABASE, name), columns: columns.collect() }
     };
+
     let (names, times) = (("Catalog Database Table Kind Name", Text), ("Since Until", Timestamp));
     let mut for_people = relation(FOR_PEOPLE, [names, times, ("Reason Scope", Text)]);
     for_people.columns[SCOPE_AT].constrainable = true;
+
     let mut for_clean =
         relation(FOR_CLEAN, [("Id", Int), ("Kind Name Location Detail", Text), ("TimeMs", Int)]);
     for_clean.columns[0].constrainable = true;
     for_clean.columns[NAME_AT].constrainable = true;
+
     [for_people, for_clean]
 }
 
@@ -77,9 +87,12 @@ pub fn scan(
         migration::finish(&mut store)?;
         first = lower_bound(constraints, 0);
     }
+
     // The first id of the page, and the number of its rows that earlier pages had.
     let cursor = cursor.map_or(Ok((first, 0)), <(u64, u64)>::unpack);
     let (from, sent) = cursor.map_err(|error| invalid(format!("cursor: {error}")))?;
+
+    // One more id than the page visits tells where the next page begins.
     let (ids, mut rows) = (list::ids(&store, from, PAGE_IDS + 1), Vec::new());
     for id in ids.iter().copied().take(PAGE_IDS) {
         let Some(holding) = list::of(&store, access.time_us(), id) else { continue };
@@ -95,7 +108,7 @@ pub fn scan(
     Ok(RelationPage { rows, next: ids.get(PAGE_IDS).map(|id| (*id, 0_u64).pack()) })
 }
 
-/// Returns one page of the relation for people, for the objects that the constraints name.
+/// Returns one page of `quorate.holds`, for the objects that the constraints name.
 #[doc(hidden)]
 pub fn filtered(
     access: &Access<'_>,
@@ -105,6 +118,7 @@ pub fn filtered(
     let store = access.store;
     let wants_tables = filter::text(constraints, Some(SCOPE_AT)).admits(OF_TABLE);
     let wanted = Wanted::of(&describe()[0], constraints);
+
     narrowed(
         (wanted.or_else(|| (!wants_tables).then(Wanted::default)), cursor),
         |wanted, budget| {
@@ -114,7 +128,8 @@ pub fn filtered(
                 if !wants_tables {
                     return Some(own);
                 }
-                // The database of a left-over table is shown with an empty name.
+                // The tables of a database that is being dropped are shown with an empty database
+                // name. No index finds them, so the search gives up and all rows are read.
                 if wanted.database.admits("") && search.has_left_overs(catalog)? {
                     return None;
                 }
@@ -126,7 +141,7 @@ pub fn filtered(
     )
 }
 
-/// Returns one page of the relation for a clean, for the name in the constraints.
+/// Returns one page of `quorate.warehouse_holds`, for the name in the constraints.
 pub fn named(
     access: &Access<'_>,
     constraints: &[Constraint],
@@ -135,11 +150,13 @@ pub fn named(
     check_worker(access)?;
     let (store, name) = (access.store, filter::text(constraints, Some(NAME_AT)));
     let is_narrowed = name != Name::Any && access.context.schema >= OWNERS_SCHEMA;
+
     narrowed(
         (is_narrowed.then(Wanted::default), cursor),
         |wanted, budget| {
             let search = Search { store, wanted, budget };
-            // No name leads to the tables that only moments need.
+            // No name leads to the tables that only points in time need, so all of them are
+            // candidates.
             let held = budget.all(HELD.iter(store).map(|((id, _), _)| id))?;
             let owners = search.in_catalogs(|catalog| owners(&search, catalog, &name))?;
             Some([search.catalogs()?, held, owners].concat())
@@ -149,7 +166,8 @@ pub fn named(
     )
 }
 
-/// Moments need no row: their snapshots are in the documents of `quorate.warehouse_tables`.
+/// Returns the rows of `quorate.warehouse_holds` for one catalog, table or view. Points in time
+/// need no row: their snapshots are in the metadata files of `quorate.warehouse_tables`.
 pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
     let (name, location, uuid) = match object {
         Some((levels, it)) => (
@@ -159,6 +177,7 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
         ),
         None => (warehouse.name, warehouse.location, String::new()),
     };
+
     let kept = holds.into_iter().filter_map(|hold| kept(hold, &location, &uuid));
     let row = |Columns { kind, location, detail, time_ms }| {
         let id = id.cast_signed().into();
@@ -167,7 +186,8 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
     kept.map(Kept::encode).map(row).collect()
 }
 
-/// Returns a hold as a clean needs it. `location` and `uuid` are those of its owner.
+/// Returns a pin in the form that a cleanup reads, or `None` if the cleanup needs no row for it.
+/// `location` and `uuid` are those of the pinned catalog, table or view.
 fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
     let ms = |time_us: u64| time_us.div_ceil(1000).cast_signed();
     let (root, location) = (|| root(location), location.to_owned());
@@ -210,6 +230,7 @@ fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
     })
 }
 
+/// Returns the rows of `quorate.holds` for one catalog, table or view, if the caller may see them.
 fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
     // The names of folders and writers are a part of a table's metadata.
     let is_seen = match &object {
@@ -219,6 +240,7 @@ fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> 
     if !is_seen && check_worker(access).is_err() {
         return Vec::new();
     }
+
     let (database, table) = object.map(|(levels, it)| (dotted(&levels, None), it.name)).unzip();
     let row = |Told { kind, name, times, reason }| {
         let names = [Some(warehouse.name.clone()), database.clone(), table.clone()];
@@ -230,7 +252,7 @@ fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> 
     holds.into_iter().filter_map(|hold| told(hold, access.time_us())).map(row).collect()
 }
 
-/// A hold in words.
+/// A pin in words, as `quorate.holds` shows it.
 struct Told {
     kind: &'static str,
     name: Option<String>,
@@ -239,6 +261,7 @@ struct Told {
     reason: &'static str,
 }
 
+// The texts of the column `Reason`.
 const TAG: &str = "The tag keeps all tables as they were. DROP TAG ends that.";
 const BRANCH: &str = "The branch keeps its own files, and all tables as they were at its \
     beginning. DROP BRANCH or the expiry of the branch ends that.";
@@ -265,6 +288,7 @@ const UNREGISTERED: &str = "Another catalog may have the table, so all files in 
                             stay. Registering it again or ERASE TABLE ends the pin.";
 const GC: &str = "gc.enabled is off, so all snapshots and files stay.";
 
+/// Describes a pin for people. Returns `None` for a pin that `quorate.holds` leaves out.
 fn told(hold: Hold, now_us: u64) -> Option<Told> {
     let (kind, name, times, reason) = match hold {
         Hold::Tag { name, time_us } => ("TAG", Some(name), [Some(time_us), None], TAG),

@@ -1,5 +1,12 @@
-//! The statements that begin and end holds. The host sends those about backups, and
-//! `HOLD WAREHOUSE` before a take-over.
+//! Parses and evaluates the statements that begin and end pins (*holds*), which keep snapshots and
+//! files from maintenance. Each becomes a `PinCommand`, which `apply::holds` runs.
+//!
+//! - `HOLD BACKUP`, `RELEASE BACKUP` and `RELEASE BACKUPS BEFORE` keep and free the files of a
+//!   backup. The host sends them.
+//! - `HOLD WAREHOUSE` comes from the host before this cluster takes a warehouse over. It keeps the
+//!   files of commits that this cluster may lack, until a user runs `RELEASE WAREHOUSE`.
+//! - `EXECUTE own_folders()` and `share_folders()` declare whether other programs may have files in
+//!   the locations of a table or catalog.
 
 use quorate_guest::contract::HostStatement;
 use quorate_guest::requests::continue_with;
@@ -49,7 +56,9 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
     };
     tokens.end()?;
     let Some(pin_command) = pin_command else { return Ok(Some(Evaluation::Reply(Reply::done()))) };
-    // The command gets a later LSN than that of the state.
+
+    // A run on a draft finds refusals, and keeps a command without effect out of the log. The real
+    // command gets a later LSN than that of the state.
     let (mut context, mut draft) = (scope.context.clone(), Draft::new(scope.store));
     context.lsn += 1;
     let reply = apply(&context, &mut draft, pin_command.clone())?;
@@ -60,7 +69,8 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
     }))
 }
 
-/// Returns `None` for a folder that is no warehouse: the host takes over any folder.
+/// Reads the rest of `HOLD ..`. Returns `None` for a location that is no catalog's warehouse. That
+/// is no error, because the host sends the statement for any location that it takes over.
 fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<PinCommand>, Failure> {
     if tokens.accept("WAREHOUSE") {
         let warehouse = warehouse_at(scope, &tokens.string()?)?;
@@ -68,6 +78,7 @@ fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<PinCommand>
             warehouse.map(|warehouse| PinCommand::HoldWarehouse { warehouse, is_held: true })
         );
     }
+
     tokens.expect("BACKUP")?;
     let wrong =
         || invalid("Invalid time after FOR. Use a whole number with s, m, h, d or w: '30d'");
@@ -75,6 +86,7 @@ fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<PinCommand>
     Ok(Some(PinCommand::HoldBackup { for_us: for_us.transpose()? }))
 }
 
+/// Reads the rest of `RELEASE ..`.
 fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<PinCommand, Failure> {
     let missing = |message: String| Failure::of(errors::NOT_FOUND, message);
     if tokens.accept("WAREHOUSE") {
@@ -83,6 +95,7 @@ fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<PinCommand, Fai
         let warehouse = warehouse.ok_or_else(|| missing(unknown.to_owned()))?;
         return Ok(PinCommand::HoldWarehouse { warehouse, is_held: false });
     }
+
     if tokens.accept("BACKUP") {
         let lsn = tokens.number()?;
         check_backups(&scope.access())?;
@@ -91,17 +104,23 @@ fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<PinCommand, Fai
             false => Err(missing(format!("No backup is held at LSN {lsn}. See quorate.holds"))),
         };
     }
+
+    // This form leaves backups alone whose pin ends at a time of its own.
     tokens.expect("BACKUPS BEFORE")?;
     let end: u64 = tokens.number()?;
     let older = BACKUPS.iter(scope.store).take_while(|(lsn, _)| *lsn < end);
     let mut older = older.filter(|(_, backup)| backup.until_us.is_none()).map(|(lsn, _)| lsn);
     let lsns = older.by_ref().take(RELEASED_MAX).collect();
+
+    // The host repeats the statement for the remaining backups.
     if older.next().is_some() {
         continue_with(scope.store, &HostStatement::RELEASE_BACKUPS_BEFORE.with(&end.to_string()));
     }
     Ok(PinCommand::ReleaseBackups { lsns })
 }
 
+/// Returns the id of the catalog whose warehouse is at `url`. Fails if the caller lacks the
+/// privileges of a worker.
 fn warehouse_at(scope: &Scope<'_>, url: &str) -> Result<Option<u64>, Failure> {
     check_worker(&scope.access())?;
     let url = folders::resolve(url)?;
@@ -117,13 +136,16 @@ struct Procedure {
 }
 
 impl Procedure {
+    /// Returns `None` for any other statement, which another parser then gets.
     fn parse(tokens: &mut Tokens<'_>) -> Option<Self> {
         let is_catalog = tokens.accept("ALTER CATALOG");
         (is_catalog || tokens.accept("ALTER TABLE")).then_some(())?;
+
         let mut parts = vec![tokens.name().ok()?];
         while !is_catalog && parts.len() < 3 && tokens.accept(".") {
             parts.push(tokens.name().ok()?);
         }
+
         let sharing = match tokens.accept("EXECUTE own_folders ( )") {
             true => Sharing::Own,
             false => tokens.accept("EXECUTE share_folders ( )").then_some(Sharing::Shared)?,
@@ -138,6 +160,7 @@ impl Procedure {
             let warehouse = Lake::open(scope, &name)?.warehouse.id;
             return Ok(PinCommand::TrustNames { warehouse, trusts: sharing == Sharing::Own });
         }
+
         let name = ObjectName { name, database: parts.pop(), catalog: parts.pop() };
         let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
         Ok(PinCommand::Share {

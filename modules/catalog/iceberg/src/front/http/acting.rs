@@ -1,7 +1,11 @@
-//! Hides the owner of a view from an engine that acts for its users.
+//! Hides the owner of a view from an engine that *acts* for its users: one that has a login of its
+//! own, and sends requests in their names.
 //!
 //! Trino runs a view as the user in one of the view's properties. Each writer of the view can name
 //! any user there, and the engine would get the privileges of that user.
+//!
+//! So when such an engine loads a view, `objects.rs` asks this file first, and the answer lacks
+//! that property.
 
 use quorate_guest::Evaluation;
 use quorate_guest::roles::actor;
@@ -15,10 +19,12 @@ use crate::state::answer;
 use crate::state::client_settings;
 use crate::state::model::{Kind, Object};
 
+/// The property with the user as whom Trino runs the view.
 const OWNER: &str = "trino.run-as-owner";
 
 impl Call<'_> {
-    /// Answers such an engine with a view. Returns `None` for a table, and for other clients.
+    /// Answers the load of a view by an acting engine. Returns `None` for a table, and for other
+    /// clients.
     pub(super) fn view_for_actor(&self, object: &Object) -> Option<Evaluated> {
         let acts = actor(&self.scope.context.caller.roles).is_some();
         (acts && object.kind == Kind::View).then(|| self.load_without_owner(object))
@@ -31,9 +37,11 @@ impl Call<'_> {
             None => self.scope.metadata(&object.metadata)?,
         };
         let Some(document) = document else { return Ok(Evaluation::Read(vec![location.clone()])) };
+
         let mut view = View::parse(&document)?;
         view.properties.remove(OWNER);
         client_settings::remove(&self.scope.warehouse(self.warehouse())?, &mut view.properties);
+
         let json = String::from_utf8(view.to_json()).expect("metadata is written as UTF-8");
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(
@@ -43,6 +51,9 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+
+        // The record of a view that the branch has not written names a file of the main catalog,
+        // which no engine on the branch must get.
         if self.branch.is_some_and(|branched| !branched.branch.has_written(object)) {
             return self.with_copy(copy_of_base(object, json.into_bytes()), |copy| {
                 answer::shown(Some(&copy.location), &copy.json, None, None)

@@ -1,4 +1,9 @@
 //! Lets one commit also answer the appends that wait for the same table.
+//!
+//! Writers of one table take turns: the host lets one request hold the table's advisory lock
+//! (*turn*), and the others wait. `objects.rs` evaluates each commit to a single table through this
+//! file, which offers the waiting requests to `prepare` as the commit's *company*. Their appends
+//! can then share one metadata file and one command, and the host sends them the same answer.
 
 use std::collections::BTreeSet;
 
@@ -11,13 +16,14 @@ use crate::state::appends::Further;
 use crate::state::command::Client;
 use crate::state::rules::refusals::Refused;
 
-/// The maximum size of a request that is parsed in each round of an evaluation, in bytes.
+/// The size in bytes up to which a request body is cheap enough to parse each time that the host
+/// repeats an evaluation.
 pub(super) const SHORT_BYTES_MAX: usize = 64 << 10;
 
 impl Call<'_> {
-    /// Evaluates a commit to one table with `run`. `parse` reads a waiting request with the same
-    /// path, if it is for the same table. A refusal may be due to another request, so the commit is
-    /// then evaluated alone.
+    /// Evaluates a commit to one table with `run`, together with the requests that wait for the
+    /// table. `parse` reads the body of a waiting request, and returns `None` unless it is a commit
+    /// to the same table.
     pub(super) fn with_waiting(
         &self,
         parse: impl Fn(&[u8]) -> Option<Commit<'_>>,
@@ -26,10 +32,13 @@ impl Call<'_> {
         let run = |company: &Company<'_>| self.scope.tentatively(company, &run);
         let store = self.scope.store;
         let requests = turns::waiting(store);
+
+        // One command must not record two answers under the same `Idempotency-Key`.
         let mut keys = BTreeSet::new();
         if let Client::Http { key: Some(own) } = self.client {
             keys.insert(own.0);
         }
+
         let mut waiting = Vec::new();
         for (index, request) in requests.iter().enumerate().filter(|(_, one)| self.is_like(one)) {
             let Ok(key) = Key::of(&self.scope, request) else {
@@ -48,10 +57,15 @@ impl Call<'_> {
         if waiting.is_empty() {
             return run(&Company::of(1));
         }
+
+        // A refusal may be due to one of the other requests. So it does not count, and the commit
+        // is evaluated again alone.
         let evaluation = run(&Company::with(&waiting)).or_else(|_| {
             Refused::withdraw(store);
             run(&Company::with(&[]))
         })?;
+
+        // The host must know which of the waiting requests the command has taken.
         if let Evaluation::Write(writing) = &evaluation
             && let Then::Command(command) = &writing.then
         {

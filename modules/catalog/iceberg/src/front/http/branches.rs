@@ -1,4 +1,9 @@
-//! Requests on a branch. Most are answered as for the lake, from another store.
+//! Serves REST requests on a branch, such as `GET /v1/lake-branch-dev/namespaces`.
+//!
+//! The router offers each HTTP request to [`evaluate`] first. If the prefix names a branch, the
+//! ordinary code answers from the store of the branch. Only a table or view that the branch has not
+//! written yet needs more: it is served as its *base*, which is the object as it was in the main
+//! catalog (*lake*) when the branch began.
 
 use quorate_guest::{Evaluation, HttpAnswer, HttpRequest, Reply};
 
@@ -18,8 +23,10 @@ use crate::state::{answer, keys};
 
 /// Answers a request whose prefix names a branch. Returns `None` for any other.
 pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<BranchCommand>> {
+    // The path is `/v1/{prefix}/..`.
     let prefix = path::unescape(request.path.split('/').nth(2)?).ok()?;
     let opened = Branched::open(scope.context, scope.store, &prefix).transpose()?;
+
     let evaluated = opened.and_then(|branched| {
         let operation = routes::find(request)?;
         if !is_offered(operation) {
@@ -28,6 +35,7 @@ pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<B
         if !operation.reads() {
             branched.check_open()?;
         }
+
         let scope = Scope { store: &branched, ..*scope };
         confined(&branched, answered(scope, request, Some(&branched))?, Some(Ways::asked(request)))
     });
@@ -43,7 +51,9 @@ fn is_offered(operation: Operation) -> bool {
 }
 
 impl Call<'_> {
-    /// Returns the refusal for the prefix of a branch that does not exist.
+    /// Returns the refusal for a prefix that has the form of a branch of a known catalog, when
+    /// there is no such branch. A caller without privileges in the catalog must not learn that it
+    /// exists, and gets `None`.
     pub(super) fn lost_branch(&self) -> Option<Refusal> {
         let (store, prefix) = (self.scope.store, self.warehouse());
         let (catalog, name) = branches::split(prefix)?;
@@ -52,9 +62,9 @@ impl Call<'_> {
             .then(|| branches::unknown(catalog, &unescaped(name)))
     }
 
-    /// Answers with a table or view that a branch has not written, and returns `None` for any
-    /// other. The record of such a table names a document of the lake, which no engine on the
-    /// branch must get.
+    /// Answers with the base of a table or view that a branch has not written, and returns `None`
+    /// for any other. The record of such a table names a metadata file of the main catalog, which
+    /// no engine on the branch must get.
     pub(super) fn inherited(&self, object: &Object) -> Option<Evaluated> {
         let branched = self.branch.filter(|branched| !branched.branch.has_written(object))?;
         Some(self.load_base(branched, object))
@@ -72,13 +82,16 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+
         let (mut copy, keys) = (copy_of_base(object, json.into_owned()), self.wanted_keys(object));
-        // An engine writes its files before the first commit.
+        // An engine writes its files before the first commit, and DuckDB creates no directories.
         if object.kind == Kind::Table && branched.check_open().is_ok() {
             copy.folders = empty_folders(&object.location);
         }
+
         self.with_copy(copy, |copy| {
             let etag = copy.etag.clone();
+            // The keys that the client knows may have expired, although the metadata is the same.
             match keys.is_none() && self.request.method == "GET" && self.knows(&etag) {
                 true => HttpAnswer::new(304).with_header("etag", etag),
                 false => answer::shown(Some(&copy.location), &copy.json, Some(etag), keys.as_ref()),
@@ -87,7 +100,7 @@ impl Call<'_> {
     }
 }
 
-/// Names the file for a table or view that a branch has not written.
+/// Returns the base `json` of a table or view with the name of its file (see `copies.rs`).
 pub(super) fn copy_of_base(object: &Object, json: Vec<u8>) -> MetadataCopy {
     MetadataCopy::new(object, &object.metadata.spelling().write(&object.location), json)
 }

@@ -1,4 +1,8 @@
-//! `GET /v1/config`, the first request of each client.
+//! Answers `GET /v1/config?warehouse=lake`, the first request of each REST client.
+//!
+//! The parameter names a catalog by its name or URL, a branch (`lake@dev`) or a point in time
+//! (*moment*). The answer has the *prefix* that the client puts into all later paths, the
+//! properties for the client and its new tables, and the offered endpoints.
 
 use quorate_guest::{HttpAnswer, percent_encode};
 
@@ -24,15 +28,19 @@ impl Call<'_> {
         let wanted = self.warehouse();
         let (context, store) = (self.scope.context, self.scope.store);
         if let Some(Branched { warehouse, branch, .. }) = Branched::open(context, store, wanted)? {
+            // A client that has named the branch with its id (`dev~17`) keeps the id in the prefix,
+            // and so never reaches a later branch with the same name.
             let name = match unescaped(wanted).ends_with(&branch.pinned("")) {
                 true => branches::prefix(&branch.pinned(&warehouse.name)),
                 false => branches::prefix(&warehouse.name),
             };
             return Ok(reply(config(&Warehouse { name, ..warehouse }, None)));
         }
+
         if let Some(shown) = Shown::open(context, store, wanted)? {
             return Ok(reply(config(&shown.warehouse, Some(shown.prefix()))));
         }
+
         let warehouse = match wanted {
             "" => self.only_warehouse()?,
             name => self.find_warehouse(name)?,
@@ -49,17 +57,21 @@ impl Call<'_> {
             let found = WAREHOUSES.iter(store).map(|(_, one)| one).find(|one| one.location == url);
             found.filter(|one| self.scope.access().sees(Securable::catalog(one.id)))
         };
+
         let found = keys::warehouse(store, name).or_else(by_url);
         let found = found.ok_or_else(|| Refusal::no_warehouse(name))?;
         self.scope.access().check_seen(Securable::catalog(found.id), &found.name)?;
         Ok(found)
     }
 
+    /// Returns the warehouse for a client that names none. Fails unless the caller sees exactly
+    /// one.
     fn only_warehouse(&self) -> Result<Warehouse, Refusal> {
         let access = self.scope.access();
         let all = WAREHOUSES.iter(self.scope.store);
         let seen = all.filter(|(id, _)| access.sees(Securable::catalog(*id)));
         let mut warehouses: Vec<_> = seen.map(|(_, one)| one).take(NAMES_MAX).collect();
+
         if warehouses.len() == 1
             && let Some(only) = warehouses.pop()
         {
@@ -83,11 +95,14 @@ fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
     };
     let [defaults, overrides] = given(warehouse);
     let mut defaults = named(TABLE_DEFAULT, defaults);
+
+    // The settings of the storage have other names for clients than in the catalog.
     for (own, name) in STORAGE {
         if let Some(value) = warehouse.properties.get(own) {
             defaults.insert(name.to_owned(), value.clone());
         }
     }
+
     let mut overrides = named(TABLE_OVERRIDE, overrides);
     let prefix = moment.as_ref().unwrap_or(&warehouse.name);
     overrides.insert("prefix".to_owned(), percent_encode(prefix.as_bytes()));

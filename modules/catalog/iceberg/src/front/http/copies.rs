@@ -1,8 +1,11 @@
-//! Gives a file to metadata that no commit has written: that of a moment, and the base on a branch.
+//! Writes a file for metadata that no commit has written: that of a table at a point in time
+//! (*moment*), and that of a table or view which a branch has not changed yet (its *base*).
 //!
 //! Some clients ignore the metadata in an answer, and read `metadata-location`. So a load writes a
 //! *copy* of that metadata, unless the store has it. The name follows from the content, so all
 //! frontends agree on it without a command, and anybody may delete a copy.
+//!
+//! The loads in `moments.rs`, `branches.rs` and `acting.rs` end here.
 
 use quorate_guest::parts::{self, Reading};
 use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
@@ -20,7 +23,7 @@ pub(super) struct MetadataCopy {
     pub etag: String,
     /// The URL of the file, in the spelling of the table.
     pub location: String,
-    /// The empty folders that the answer needs too.
+    /// The empty directories that must exist before the client gets the answer.
     pub folders: Vec<(String, Vec<u8>)>,
 }
 
@@ -44,7 +47,8 @@ impl MetadataCopy {
 }
 
 impl Call<'_> {
-    /// Answers once the store has the file of a copy.
+    /// Answers once the store has the file of a copy. The first evaluation asks the host to read
+    /// the file. The second one writes the file if it is missing.
     pub(super) fn with_copy(
         &self,
         mut copy: MetadataCopy,
@@ -58,6 +62,8 @@ impl Call<'_> {
             parts::read_anew(scope.store, &url);
             return Ok(Evaluation::Read(vec![url]));
         };
+
+        // `None` means that the store lacks the file.
         let is_same = scope.bytes_of(read).map(|found| *found == *copy.json.as_bytes());
         if is_same == Some(false) {
             let message = format!(
@@ -66,15 +72,18 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::Damaged, message));
         }
+
         let (answer, mut documents) = (answer(&copy), std::mem::take(&mut copy.folders));
         if is_same.is_none() {
-            // A full store, or that of another cluster, can still be read by all other clients.
+            // A store that is full or belongs to another cluster refuses the file. The load must
+            // still succeed, because most clients never open the file.
             parts::write_if_possible(scope.store);
             documents.push((url, copy.json.into_bytes()));
         }
         if documents.is_empty() {
             return Ok(reply(answer));
         }
+
         scope.hand_over(&mut documents);
         let ((claims, owned), then) = (Default::default(), Then::Reply(Reply::http(answer)));
         Ok(Evaluation::Write(Writing { claims, owned, documents, then }))

@@ -1,4 +1,10 @@
-//! Requests for keys and signatures. Neither reads a document or writes a log entry.
+//! Gives engines access to the storage of a table, which Iceberg calls *access delegation*.
+//!
+//! There are two *ways*: vended credentials (*keys*), which come with a load or from
+//! `GET ../tables/{table}/credentials`, and the signature of one S3 request, from
+//! `POST ../tables/{table}/sign`. The module only names the allowed locations (*folders*); the
+//! frontend inserts the secrets into the answer. Neither request reads a metadata file or writes a
+//! log entry.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +21,8 @@ use crate::state::delegation::{Keys, PROPERTY, SIGNING, Ways, is_wanted};
 use crate::state::model::{Kind, Object};
 
 impl Call<'_> {
-    /// Returns the keys that come with a loaded table.
+    /// Returns the keys that come with a loaded table, if the client asks for them and may have
+    /// them.
     pub(super) fn wanted_keys(&self, object: &Object) -> Option<Keys> {
         is_wanted(self.request).then(|| self.keys(object))??.by(Ways::asked(self.request))
     }
@@ -43,11 +50,15 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::Unsupported, message));
         };
+
+        // The folder is `s3://bucket/..`.
         let (scope, bucket) = (keys.scope(), keys.folder().split('/').nth(2).unwrap_or_default());
         let mut request = signing::parse(&self.request.body)?;
         request.is_virtual_hosted = signing::may_be_virtual_hosted(&request, bucket);
-        // The name of the store itself may begin as the bucket's. The frontend knows that name, and
-        // refuses the wrong reading.
+
+        // The bucket is either in the host name or in the path. The store's own host name may
+        // happen to begin with the bucket's name, so the second reading is tried too. The frontend
+        // knows that host name, and refuses the wrong reading.
         request.folders = opened(&scope, &request, bucket).or_else(|refusal| {
             request.is_virtual_hosted = false;
             opened(&scope, &request, bucket).map_err(|_| refusal)
@@ -62,6 +73,7 @@ impl Call<'_> {
             Ok(object) => object,
             Err(why) if self.moment.is_some() => return Err(why),
             Err(why) => {
+                // An engine writes the files of a staged table before the table exists.
                 let (name, user) = (self.name(), self.scope.context.caller.id);
                 let place =
                     self.place_to_create(Kind::Table).ok().filter(|_| is_possible(&[], name));
@@ -69,6 +81,7 @@ impl Call<'_> {
                 return keys.map(Some).ok_or(why);
             }
         };
+
         let on = object.securable(self.warehouse_id()?);
         access.check(ObjectPrivilege::Select, on, &object.name)?;
         Ok(self.keys(&object))
@@ -86,6 +99,7 @@ fn opened(scope: &KeyScope, request: &S3Request, bucket: &str) -> Result<Vec<Str
                  owns the file, and end the prefix of a list with /"
             )));
         };
+
         if writes && !scope.written.iter().any(|folder| is_around(&folder)) {
             return Err(signing::denied(&format!(
                 "you may only read {url}. Writing needs INSERT, UPDATE or DELETE on the table, and \

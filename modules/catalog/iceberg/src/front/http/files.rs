@@ -1,4 +1,9 @@
-//! Tells the host whether it may send a file of a table to the caller. The console shows rows so.
+//! Tells the host whether it may send a file of a table to the caller.
+//!
+//! The console shows the rows of a table by reading its files through the frontend. Before each
+//! file, the host sends `GET ../tables/{table}/file-access?location=..`, which is no part of
+//! Iceberg's specification. The caller needs `SELECT`, and the file must lie in a location of the
+//! table (`state/readable.rs`).
 
 use quorate_guest::{HttpAnswer, percent_encode};
 use quorate_sql::ObjectPrivilege;
@@ -19,19 +24,28 @@ impl Call<'_> {
         let table = scope.object(Kind::Table, self.warehouse(), &self.levels(), self.name())?;
         scope.access().check(ObjectPrivilege::Select, table.securable(id), &table.name)?;
         let file = folders::resolve(&parameter(self.request, "location")?.unwrap_or_default())?;
+
+        // At a point in time or on a branch, the warehouse is still that of the main catalog today.
         let present = self.moment.map_or(scope.store, |shown| shown.past.present);
         let present = self.branch.map_or(present, |branched| branched.past.present);
         let warehouse = WAREHOUSES.get(present, &id).expect("a name leads to a warehouse");
         let lake = access_of(scope.context, present);
+
+        // The *origin* is the table's record in the main catalog when the branch began.
         match self.branch.map(|branched| (&branched.warehouse, branched.origin(table.id))) {
+            // The request is not on a branch.
             None => readable::check(&lake, &warehouse, &table, &file)?,
+            // The table was created on the branch.
             Some((own, None)) => readable::check(&scope.access(), own, &table, &file)?,
-            // The folder around a fork has only files of this table.
+            // A branch wrote the file. The parent of the table's location there has only files of
+            // this table.
             Some(_) if folders::is_in(&file, folders::parent(&table.location)) => {
                 readable::check_ending(&file)?;
             }
+            // The table has inherited the file from the main catalog.
             Some((_, Some(origin))) => readable::check(&lake, &warehouse, &origin, &file)?,
         }
+
         let answer = HttpAnswer::new(204)
             .with_header("quorate-file", percent_encode(file.as_bytes()))
             .with_header("quorate-folder", percent_encode(warehouse.location.as_bytes()));

@@ -1,4 +1,9 @@
-//! Requests for a moment. Most are answered as for the present, from another store.
+//! Serves REST requests for a point in time (*moment*), such as the catalog `lake@month_end`.
+//!
+//! `http.rs` asks this file before it runs an operation. If the prefix names a point in time,
+//! writes are refused, and the ordinary code answers reads from a store that shows the past
+//! (`Shown`). Only the load of a table needs more: its metadata is derived from a newer file, and
+//! gets the safeguards (`fence`) that keep an engine from deleting the table's files.
 
 use quorate_guest::{Evaluation, HttpAnswer};
 
@@ -21,6 +26,7 @@ impl Call<'_> {
         if !operation.reads() {
             return Ok(read_only(store, self.warehouse()).map(Err));
         }
+
         let (scope, variables) = (Scope { store: &shown, ..self.scope }, self.variables.clone());
         let call = Call { scope, variables, moment: Some(&shown), ..*self };
         Ok(Some(call.run(operation)))
@@ -36,8 +42,8 @@ impl Call<'_> {
         }
     }
 
-    /// Answers with a table of a moment. With `is_partial`, it has only the snapshots of its
-    /// branches and tags.
+    /// Answers with a table at a point in time. `then` is its record of that time. With
+    /// `is_partial`, the table has only the snapshots of its branches and tags.
     pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
         let source = shown.source(then);
         let unreadable = |why: Refusal| {
@@ -48,11 +54,14 @@ impl Call<'_> {
         let Some(document) = self.scope.metadata(&source).map_err(unreadable)? else {
             return Ok(Evaluation::Read(vec![source.location]));
         };
+
         let mut table = shown.table(then, &document)?;
         fence(&mut table);
         let folder = Spelling::of(&table.location).write(&fence_folder(&then.location));
+
         let whole = (!is_partial).then(|| table.to_json()).transpose()?;
-        // An unchanged table can be read at any size, as in the present.
+        // An unchanged table can be read at any size, as in the present: if it is too large, the
+        // answer leaves out its history.
         let whole = whole.filter(|json| json.len() <= SHOWN_BYTES_MAX || source != then.metadata);
         let json = whole.map_or_else(|| table.without_history().to_json(), Ok)?;
         if json.len() > SHOWN_BYTES_MAX {
@@ -63,9 +72,11 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+
         let keys = self.wanted_keys(then);
         self.with_copy(MetadataCopy::new(then, &folder, json), |copy| {
             let etag = copy.etag.clone();
+            // The keys that the client knows may have expired, although the metadata is the same.
             match keys.is_none() && self.knows(&etag) {
                 true => HttpAnswer::new(304).with_header("etag", etag),
                 false => answer::of_moment(&copy.location, &copy.json, etag, keys.as_ref()),

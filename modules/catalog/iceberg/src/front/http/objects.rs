@@ -1,4 +1,10 @@
-//! Operations on tables and views.
+//! The REST operations on tables and views (*objects*): list, load, create, commit, register, drop
+//! and rename.
+//!
+//! `Call::run` in `http.rs` calls one method for each route, such as `load` for `GET
+//! /v1/{prefix}/namespaces/{namespace}/tables/{table}`. Reads are answered from the state. Writes
+//! go to `prepare`, which makes the new metadata file (*document*) and the command.
+//! `Evaluation::Read` asks the host to read files, and then to evaluate the request again.
 
 use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
 use quorate_sql::ObjectPrivilege;
@@ -26,10 +32,13 @@ impl Call<'_> {
         let page = Page::of(self.request)?;
         let (access, from) = (self.scope.access(), page.after.clone().unwrap_or_default());
         let visible = access.visible(self.warehouse_id()?, namespace);
+
         let found = keys::entries(access.store, &visible, namespace, &Name::Any, from);
         let found = found.filter(|(_, one)| one.kind == kind && visible.has(one.kind, one.id));
         let names = found.map(|(name, _)| name);
+        // The scan begins at the last name of the previous page.
         let names = names.skip_while(|name| Some(name) == page.after.as_ref());
+
         let answer = page.answer("identifiers", names, |out, name| {
             out.open('{');
             out.field("namespace").strings(&levels);
@@ -43,6 +52,7 @@ impl Call<'_> {
         let object = self.object(kind)?;
         let on = object.securable(self.warehouse_id()?);
         self.scope.access().check(ObjectPrivilege::Select, on, &object.name)?;
+
         let wanted = parameter(self.request, "snapshots")?.map(|text| text.to_ascii_lowercase());
         let is_partial = match wanted.as_deref() {
             None | Some("all") => false,
@@ -52,16 +62,21 @@ impl Call<'_> {
                 return Err(Refusal::new(Reason::Invalid, message));
             }
         };
+
+        // These clients must not get the stored file: an engine that acts for its users, one on a
+        // branch that has not written the object, and one at a point in time.
         if let Some(evaluated) = self.view_for_actor(&object).or_else(|| self.inherited(&object)) {
             return evaluated;
         }
         if let Some(shown) = self.moment.filter(|_| kind == Kind::Table) {
             return self.load_at(shown, &object, is_partial);
         }
+
         let keys = self.wanted_keys(&object);
         if let Some(evaluation) = self.unchecked(&object, keys.as_ref())? {
             return Ok(evaluation);
         }
+
         let etag = answer::etag(&object, is_partial);
         // The keys that the client knows may have expired, although the metadata is the same.
         if keys.is_none() && self.knows(&etag) {
@@ -73,8 +88,9 @@ impl Call<'_> {
         }
     }
 
-    /// Answers with a copy of a document that has properties which steer clients. Returns `None`
-    /// if the client may get the stored document.
+    /// Serves an object whose metadata file is from an earlier release, and so may have client
+    /// settings, which a writer could use against other users' engines. Answers with a copy without
+    /// these settings. Returns `None` if the client may get the stored file.
     pub(super) fn unchecked(
         &self,
         object: &Object,
@@ -121,7 +137,8 @@ impl Call<'_> {
     }
 
     pub(super) fn commit(&self, kind: Kind) -> Evaluated {
-        // The host evaluates the request again with the document. Parses a long body only then.
+        // The host evaluates the request a second time, with the metadata file. A long body is
+        // parsed only then.
         if self.scope.documents.is_empty() {
             let is_long = self.request.body.len() > SHORT_BYTES_MAX;
             match self.object(kind) {
@@ -136,6 +153,7 @@ impl Call<'_> {
                 _ => {}
             }
         }
+
         let mut commit = Commit::parse(&self.request.body)?;
         commit.cleanup = self.cleanup();
         let object = (self.warehouse(), &self.levels()[..], self.name());
@@ -145,8 +163,9 @@ impl Call<'_> {
         )
     }
 
-    /// Returns the files that the client deletes after an expiry. Java's library loads the table
-    /// again first. An unknown client is taken to do the worst.
+    /// Tells by the headers which files the client deletes after it has expired snapshots. Java's
+    /// library loads the table again first, and so spares the snapshots that the catalog has kept.
+    /// An unknown client is taken to delete the files of all snapshots that it has named.
     fn cleanup(&self) -> Cleanup {
         let header = |name| self.request.header(name).unwrap_or_default();
         let version = header("x-client-version");
@@ -164,13 +183,17 @@ impl Call<'_> {
     pub(super) fn commit_transaction(&self) -> Evaluated {
         let on = Securable::catalog(self.warehouse_id()?);
         self.scope.access().check_seen(on, self.warehouse())?;
+
         let mut commits = Commit::parse_transaction(&self.request.body)?;
         commits.iter_mut().for_each(|(_, commit)| commit.cleanup = self.cleanup());
+
         let run = |company: &Company<'_>| {
             let prepared = self.scope.prepare_transaction(self.warehouse(), &commits, company)?;
             prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))
         };
-        // DuckDB sends each commit as a transaction.
+
+        // DuckDB sends each commit as a transaction. So a transaction of one table takes waiting
+        // appends along, as a plain commit does.
         let [(table, _)] = &commits[..] else {
             return self.scope.tentatively(&Company::of(commits.len()), run);
         };
@@ -240,13 +263,17 @@ impl Call<'_> {
         self.scope.object(kind, self.warehouse(), &self.levels(), self.name())
     }
 
+    /// Turns the result of `prepare` into the evaluation for the host.
     fn proceed(&self, prepared: Prepared) -> Evaluated {
+        // A commit that changes nothing is answered with the present metadata, and needs the same
+        // care as a load.
         if let Prepared::Unchanged(object) | Prepared::Repeated(object) = &prepared
             && let Some(evaluated) =
                 self.inherited(object).or_else(|| self.unchecked(object, None).transpose())
         {
             return self.scope.check_load(object).and(evaluated);
         }
+
         let unchanged = |object: &Object| Reply::http(answer::loaded(object, None));
         self.scope.take_step(self.client, prepared, unchanged)
     }

@@ -1,7 +1,12 @@
-//! Ties an `Idempotency-Key` to one request.
+//! Recognises a repeated REST request by its header `Idempotency-Key`.
 //!
-//! An answer is recorded under two digests: that of the key, and that of the request with its user.
-//! So no other request can find it, and the first digest shows that the key is taken.
+//! A client that got no answer sends the same request again with the same key, and must get the
+//! recorded answer (*outcome*) instead of a second change. `http.rs` looks the key up before it
+//! runs an operation.
+//!
+//! An answer is recorded under a pair of digests: that of the key, and that of the request with its
+//! user. So no other request can find the answer, and the first digest alone shows that the key is
+//! taken.
 
 use quorate_guest::{Codec, HttpRequest, clock};
 use serde_json::Value;
@@ -17,9 +22,9 @@ use crate::state::outcome::{LIFETIME_US, Outcome};
 /// The key of a request.
 #[derive(Clone, Copy)]
 pub(super) struct Key {
-    /// The UUID. Schemas before 6 have recorded answers under it.
+    /// The UUID that the client sent. Schemas before 6 have recorded answers under it.
     sent: (u64, u64),
-    /// The two digests.
+    /// The digest of the UUID, and that of the request with its user.
     pub stored: (u64, u64),
 }
 
@@ -31,9 +36,11 @@ impl Key {
         let Some(text) = request.header("idempotency-key").filter(|_| !reads) else {
             return Ok(None);
         };
+
         let invalid =
             || Refusal::new(Reason::Invalid, "Invalid Idempotency-Key: it must be a UUID");
         let sent = parse_uuid(text).ok_or_else(invalid)?;
+
         let (user, body) = (scope.context.caller.id, content(body));
         let whole = [user.pack(), method.pack(), path.pack(), query.pack(), body.pack()].concat();
         Ok(Some(Self { sent, stored: (half(&sent.pack()), half(&whole)) }))
@@ -45,6 +52,9 @@ impl Key {
         if let Some(outcome) = OUTCOMES.get(store, &self.stored) {
             return Ok(Some(outcome));
         }
+
+        // The key may still be taken: by an answer that an old schema has recorded under the UUID,
+        // or by another request with the same first digest. Expired answers do not count.
         let age_us = clock::age_us(store, context.time_us);
         let counts = |one: &Outcome| one.time_us.saturating_add(LIFETIME_US) >= age_us;
         let mut others = OUTCOMES.scan_prefix(store, &self.stored.0);
@@ -60,8 +70,9 @@ impl Key {
     }
 }
 
-/// Returns the digest of a body. A client that writes its JSON again may choose another order, and
-/// would delete the files of its commit after a refusal.
+/// Returns the digest of a body. The members of short JSON are sorted first: a client that repeats
+/// a request may write them in another order, and would delete the files of its commit after a
+/// refusal.
 fn content(body: &[u8]) -> u64 {
     match (body.len() <= SHORT_BYTES_MAX).then(|| serde_json::from_slice::<Value>(body)) {
         Some(Ok(mut json)) => {
@@ -72,6 +83,7 @@ fn content(body: &[u8]) -> u64 {
     }
 }
 
+/// Returns the first 64 bits of the digest of some bytes.
 fn half(bytes: &[u8]) -> u64 {
     digest(bytes).first_chunk().map_or(0, |half| u64::from_be_bytes(*half))
 }

@@ -3,6 +3,9 @@
 //! Clients write a blank as `+` or `%20`, proxies turn `%2B` into `+`, and some clients encode a
 //! name twice. Of the readings that the client may mean, the one whose names exist counts. A change
 //! is refused if two readings lead to different things that exist.
+//!
+//! For example, `../tables/a+b` can mean the table `a b` or `a+b`. A *reading* is one way to decode
+//! such a text. `http.rs` calls `Call::names` once for each request, before it runs the operation.
 
 use quorate_guest::{HttpRequest, ReadStore};
 
@@ -37,11 +40,13 @@ impl Reading {
     }
 }
 
-/// Returns the readings that a client may mean in the path and in `parent`, the likeliest first.
+/// Returns the readings that a client may mean, the likeliest first: those for the path, and those
+/// for the parameter `parent`. Known clients are recognised by their headers.
 fn readings(request: &HttpRequest, reads: bool) -> (&'static [Reading], &'static [Reading]) {
     let agent = request.header("user-agent").unwrap_or_default().to_ascii_lowercase();
     let version = request.header("x-client-version").unwrap_or_default();
     let any = &[Blank, Plus, Twice];
+
     if version.starts_with("Apache Iceberg") {
         (&[Blank], &[Blank, Twice])
     } else if version.starts_with("PyIceberg") {
@@ -69,7 +74,9 @@ impl Call<'_> {
             }
             (_, Some((first, rest))) => (*first, rest.to_vec(), in_path),
         };
-        // A prefix comes from this catalog, which writes no `+` for a blank.
+
+        // The warehouse comes first, because the other names are sought in it. A prefix comes from
+        // this catalog, which writes no `+` for a blank.
         let is_prefix = !variables.is_empty();
         let order = if is_prefix { [Plus, Blank, Twice] } else { [Blank, Plus, Twice] };
         let may_guess = operation.reads() || !warehouse.contains('+');
@@ -82,22 +89,29 @@ impl Call<'_> {
             let is_branch = || !is_prefix && branches::named(scope.store, &names[0]).is_some();
             usize::from(exists || is_branch() || is_moment() || is_url())
         })?;
+
         let rest = best(ways, &rest, operation.reads(), |rest| self.existing(&names[0], rest))?;
         names.extend(rest);
         Ok(names)
     }
 
-    /// Returns how many of a namespace and a name in it exist. A stranger learns nothing by it.
+    /// Counts the `names` that exist: 0 without the namespace, 1 with only the namespace, 2 with
+    /// the table or view too. Returns 0 to a caller without privileges in the catalog, who must not
+    /// learn which names exist.
     fn existing(&self, warehouse: &str, names: &[String]) -> usize {
         let context = self.scope.context;
         let shown = Shown::open(context, self.scope.store, warehouse).ok().flatten();
         let store = shown.as_ref().map_or(self.scope.store, |shown| shown as &dyn ReadStore);
+
         let id = keys::warehouse_id(store, warehouse).filter(|id| !self.scope.is_stranger(*id));
         let id = id.and_then(|id| keys::namespace_id(store, id, &path::levels(&names[0])));
         let Some(namespace) = id else { return 0 };
+
         let Some(name) = names.get(1).filter(|name| is_possible(&[], name)) else { return 1 };
+        // The path is `/v1/{prefix}/namespaces/{namespace}/views/..`.
         let is_view = self.request.path.split('/').nth(5) == Some("views");
         let kind = if is_view { Kind::View } else { Kind::Table };
+        // A table that the caller has staged counts too.
         let staging = (namespace, name.clone(), context.caller.id);
         let exists = keys::entry(store, namespace, name).is_some_and(|entry| entry.kind == kind)
             || !is_view && shown.is_none() && STAGED.scan_prefix(store, &staging).next().is_some();
@@ -105,8 +119,8 @@ impl Call<'_> {
     }
 }
 
-/// Returns the first reading of `texts` of which most names exist. Unless `may_guess`, fails if
-/// another one is as good. Most requests have one reading, and need no look-up.
+/// Decodes `texts` in each of the `ways`, and returns the first result with the most existing
+/// names. Unless `may_guess`, fails if another result is as good and names other things.
 fn best(
     ways: &[Reading],
     texts: &[&str],
@@ -116,6 +130,8 @@ fn best(
     let read = |way: &Reading| texts.iter().map(|text| way.of(text)).collect();
     let mut all: Vec<Vec<String>> = ways.iter().map(read).collect::<Result<_, Refusal>>()?;
     all.dedup();
+
+    // Most requests have one reading, and need no look-up.
     if all.len() > 1 {
         let most = all.iter().map(|names| existing(names)).max().unwrap_or(0);
         all.retain(|names| existing(names) == most);

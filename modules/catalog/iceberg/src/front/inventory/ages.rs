@@ -1,7 +1,9 @@
-//! The relation `warehouse_ages`, from which `quorate lake clean` learns how long files must stay.
+//! The system table `quorate.warehouse_ages`, from which `quorate lake clean` learns how old a file
+//! must be before it may be deleted. `inventory.rs` checks the caller, and calls `page`.
 //!
-//! Each catalog has a row for its warehouse. A table has a row for each of its folders only if a
-//! property may be meant to keep its files, but is not understood. Such a row has no age.
+//! Each catalog has a row with its warehouse and that age. Settings are *unclear* if a property may
+//! be meant to keep files, but is not understood. The age is then `NULL`. A table has rows, one for
+//! each of its locations (*folders*), only if its own settings are unclear.
 
 use quorate_guest::{ColumnType, ReadStore, RelationPage, Value, clock};
 
@@ -20,6 +22,7 @@ pub(super) const COLUMNS: InventoryColumns = &[
     ("PausedAtMs", ColumnType::Int),
 ];
 
+/// Returns one page. The first page begins with the rows of all catalogs.
 pub(super) fn page(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let mut rows = Vec::new();
     if cursor.is_none() {
@@ -39,17 +42,20 @@ fn of_catalog(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Value> {
     texts.chain([ms(age_us), ms(clock::paused_at(store))]).collect()
 }
 
-/// Returns the rows of a table whose age is unclear. The row of the catalog covers a doubt there.
+/// Returns the rows of a live table whose settings are unclear. It needs none if those of its
+/// catalog are unclear too: the row of the catalog covers all its tables.
 fn of_owner(store: &dyn ReadStore, id: u64, owner: &Owner) -> Option<Vec<Vec<Value>>> {
     let warehouse = WAREHOUSES.get(store, &owner.warehouse)?;
     let namespace = match &owner.holder {
         Holder::Live => live_namespace(store, OBJECTS.get(store, &id)?.namespace)?,
         Holder::Database | Holder::Staged { .. } | Holder::Dropped { .. } => return None,
     };
+
     let around = Settings::of(store, &warehouse, &namespace);
     if Settings::of_catalog(&warehouse).is_unclear() || !around.table(store, id).is_unclear() {
         return None;
     }
+
     let (name, ..) = describe_owner(store, id, owner)?;
     let name = format!("{}.{name}", warehouse.name);
     // A property can name any folder, so only a checked path counts as the table's.

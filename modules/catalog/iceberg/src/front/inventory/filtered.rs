@@ -1,4 +1,9 @@
-//! The tables and folders of the inventory, as far as a filter on `Catalog` or `Name` wants them.
+//! Reads `quorate.warehouse_tables` and `quorate.warehouse_folders` through the indexes of names,
+//! when a query has a filter such as `WHERE Name = 'lake.shop.orders'`.
+//!
+//! The router calls [`scan`] for each page of the inventory. A filter *narrows* the scan: a
+//! `Search` finds the ids that may match, and only their rows are made. Without a usable filter, or
+//! if the search gives up (`None`), `inventory.rs` reads all rows.
 
 use quorate_guest::{Constraint, Failure, RelationPage};
 
@@ -35,15 +40,18 @@ pub fn scan(
     let (store, catalog) = (access.store, filter::name(constraints, Some(CATALOG_AT)));
     let full_name = filter::text(constraints, Some(NAME_AT));
     let state = filter::text(constraints, Some(STATE_AT));
+    // A caller without the privileges takes the plain scan, which refuses the caller.
     let is_narrowed = narrows(name, NAME_AT)
         && (catalog != Name::Any || full_name != Name::Any)
         && access.context.schema >= OWNERS_SCHEMA
         && check_worker(access).is_ok();
+
     narrowed(
         (is_narrowed.then(|| Wanted { catalog, ..Wanted::default() }), cursor),
         |wanted, budget| {
             let search = Search { store, wanted, budget };
-            // No name leads to staged tables, nor to those that only moments need.
+            // No name leads to staged tables, nor to those that only points in time need. So all of
+            // them are candidates, unless the filter on `State` excludes them.
             let mut ids = match name {
                 FOLDERS if state.admits("STAGED") => {
                     [search.catalogs()?, budget.all(STAGED.iter(store).map(|it| it.1))?].concat()
@@ -57,6 +65,7 @@ pub fn scan(
         |&id| match name {
             FOLDERS => match OWNERS.get(store, &id) {
                 Some(owner) => folders_of(store, id, &owner),
+                // The id of a catalog stands for the location of its branches.
                 None => Vec::from_iter(
                     WAREHOUSES.get(store, &id).and_then(|it| folder_of_branches(store, &it)),
                 ),
@@ -76,6 +85,7 @@ pub(crate) fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Opt
         ids.extend([search.live(catalog)?, search.dropped(catalog)?].concat());
         Some(())
     };
+
     if let Name::Folded(name) = full_name {
         let start = fold(&WAREHOUSES.get(search.store, &catalog)?.name) + ".";
         let Some(rest) = name.strip_prefix(&start) else { return Some(Vec::new()) };
@@ -87,5 +97,7 @@ pub(crate) fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Opt
     } else {
         add(Name::Any, Name::Any)?;
     }
+
+    // No name leads to the tables of a database that is being dropped, so the search gives up.
     (!search.has_left_overs(catalog)?).then_some(ids)
 }

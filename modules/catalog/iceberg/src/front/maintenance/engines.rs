@@ -1,5 +1,9 @@
-//! `OFFER ENGINE`, by which a worker tells which catalogs it can compact, and `APPLY TASK`, by
-//! which a worker commits for an engine that has no login.
+//! The two statements that a worker needs for compaction. The router calls this file by their
+//! keywords.
+//!
+//! An *engine* is the program that compacts files for a worker. With `OFFER ENGINE`, the worker
+//! tells for which catalogs it has one, so that a user's compaction does not wait in vain. With
+//! `APPLY TASK`, the worker commits the result for an engine that has no login of its own.
 
 use quorate_guest::{Evaluation, Failure, Reply, Tokens};
 
@@ -35,15 +39,18 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinComma
     if !tokens.accept("OFFER ENGINE") {
         return Ok(None);
     }
+
     let worker = tokens.string()?.chars().take(NAME_CHARS_MAX).collect();
     tokens.expect("FOR")?;
     let mut offer = Offer { is_general: tokens.accept("ALL"), ..Offer::default() };
+    // The list has the exceptions: catalogs without an engine after `ALL`, and else those with one.
     let has_list = if offer.is_general { tokens.accept("EXCEPT") } else { !tokens.accept("NONE") };
     if has_list {
         let names = items(tokens, CATALOGS_MAX, |it| Ok((it.string()?.to_lowercase(), ())))?;
         offer.exceptions = names.into_keys().collect();
     }
     tokens.end()?;
+
     let (pin_command, mut store) = (PinCommand::Offer { worker, offer }, Draft::new(scope.store));
     apply(scope.context, &mut store, pin_command.clone())?;
     Ok(Some(match store.is_unchanged() {
@@ -64,28 +71,35 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
         return Ok(None);
     }
     check_worker(&scope.access())?;
+
     let task = tokens.number()?;
     tokens.expect("LEASE")?;
     let lease = Lease { task, lease: tokens.number()? };
     tokens.expect("AGE")?;
     let (age_ms, json): (u64, _) = (tokens.number()?, tokens.string()?);
     tokens.end()?;
+
     let (task, warehouse) = leases::running(scope.store, lease)?;
     let table = leases::going_on(scope.store, &task)?.table.filter(|_| task.work == Work::Merge);
     let (namespace, object) = table.ok_or_else(|| invalid("APPLY TASK is only for compaction"))?;
+
     if age_ms >= Settings::of_catalog(&warehouse).longest_write_us() / 1000 {
         return Err(invalid(format!(
             "The compaction has written for {age_ms} ms, so a cleanup may have deleted its files. \
              Raise {LONGEST_WRITE} of the catalog"
         )));
     }
+
     let commit = Commit::parse(json.as_bytes()).map_err(Refusal::from)?;
     if !commit.only_replaces() {
         return Err(invalid("A compaction can only add one snapshot of the kind replace to main"));
     }
+
     let prepare = prepare::Scope::of(scope);
     let name = (warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
     let mut prepared = prepare.prepare_commit(Kind::Table, name, &commit, &Company::of(1))?;
+
+    // This marks the snapshot as a proven compaction, for which a diff need not compare rows.
     if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
         swap.summary.carry(&Proven { task: lease.task });
     }

@@ -1,4 +1,10 @@
-//! `ALTER TABLE .. EXECUTE`, and `WAIT FOR TASK`, with which it continues.
+//! Lets a user order maintenance of one table, as with `ALTER TABLE orders EXECUTE
+//! expire_snapshots(retain_last => 10)`.
+//!
+//! The statement logs an *order*: a task with the user's arguments. It then names `WAIT FOR TASK n`
+//! as its follow-up, which the host repeats until the task has ended. Workers do compactions
+//! (`Work::Merge`) and cleanups (`Work::Clean`). An expiry needs no worker: it runs in *rounds*
+//! within the user's statements.
 
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, errors};
@@ -36,10 +42,12 @@ pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Proc
         return Err(refusal::wrong_object(&name.to_string(), "BASE TABLE"));
     }
     scope.access().check(ObjectPrivilege::Alter, object.securable(warehouse.id), &object.name)?;
+
     let control = queue::control(scope.store);
     if control.is_paused {
         return Err(leases::paused().into());
     }
+
     let place = Place { warehouse, namespace: lake.namespace(name.database.as_deref())? };
     let (work, order) = order(scope, &place, &object, procedure)?;
     if work != Work::Merge && !may_delete_files(&definition.properties) {
@@ -48,18 +56,21 @@ pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Proc
             object.name
         )));
     }
-    // The follow-up needs the number now. A random gap keeps it free while other tasks get theirs.
+
+    // The follow-up must name the task before the command has run. A random gap makes it unlikely
+    // that another task takes the number first.
     let number = control.last_task + 1 + u64::from(scope.context.seed()[0]);
     let (table, wishes) = (object.id, order.clone());
     let step = |round| Step::Order { number, table, work, order, round };
     continue_with(scope.store, &TaskStatement::Wait(number).to_string());
+
     match work {
         Work::Expire => expire(scope, (&place, &object), &wishes, |round| step(Some(round))),
         _ => log(scope, step(None), Vec::new()),
     }
 }
 
-/// Checks the arguments.
+/// Checks the arguments of a procedure, and returns the kind of its task and the order.
 fn order(
     scope: &Scope<'_>,
     place: &Place,
@@ -79,6 +90,7 @@ fn order(
                                other. Leave out the argument location";
                 return Err(Failure::of(errors::UNSUPPORTED, message));
             }
+
             let write_us = Settings::of_catalog(&place.warehouse).longest_write_us();
             let (before_us, latest_us) = (time_us(older_than)?, now_us.saturating_sub(write_us));
             if before_us.is_some_and(|before_us| before_us > latest_us) {
@@ -88,6 +100,7 @@ fn order(
                     timestamp_text(latest_us)
                 )));
             }
+
             (Work::Clean, Order { before_us, ..order })
         }
         Procedure::RewriteDataFiles {
@@ -104,6 +117,8 @@ fn order(
                 "batch_parallelism": batch_parallelism,
                 "where": filter.map(|filter| filter.to_string()),
             });
+
+            // The worker gets only the arguments that the user has given.
             given.as_object_mut().into_iter().for_each(|all| all.retain(|_, one| !one.is_null()));
             let arguments = given.to_string();
             if arguments.len() > ARGUMENTS_BYTES_MAX {
@@ -115,11 +130,13 @@ fn order(
     })
 }
 
+/// Converts the argument `older_than` to microseconds since 1970.
 fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
     let text = match cutoff {
         Cutoff::SecondsAgo(ago) => return Ok(now_us.saturating_sub(ago.saturating_mul(SECOND_US))),
         Cutoff::Time(text) => text,
     };
+
     let plain = text.strip_suffix('Z').unwrap_or(text);
     let (whole, fraction) = plain.split_once('.').unwrap_or((plain, ""));
     let is_fraction = fraction.len() <= 6 && fraction.bytes().all(|byte| byte.is_ascii_digit());
@@ -135,15 +152,19 @@ fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
 pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> ProcedureEvaluation {
     let leases::Target { warehouse, table } = leases::going_on(scope.store, task)?;
     let (namespace, object) = table.ok_or_else(|| invalid("The task has no table"))?;
+    // The user may have lost the privilege since the last round.
     if task.order.is_some() {
         let on = object.securable(warehouse.id);
         scope.access().check(ObjectPrivilege::Alter, on, &object.name)?;
     }
+
     let order = task.order.clone().unwrap_or_default();
     let place = Place { warehouse, namespace };
     expire(scope, (&place, &object), &order, |round| Step::Expire(lease, round))
 }
 
+/// Evaluates one round of an expiry, or asks the host for the table's metadata file first. `step`
+/// makes the command for the round.
 fn expire(
     scope: &Scope<'_>,
     (place, object): (&Place, &Object),
@@ -165,7 +186,8 @@ fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Proc
     )?)
 }
 
-/// Evaluates `WAIT FOR TASK`.
+/// Evaluates `WAIT FOR TASK`: returns the result of an ended task, or names itself as the
+/// follow-up.
 pub(super) fn wait(scope: &Scope<'_>, number: u64) -> ProcedureEvaluation {
     let (store, caller) = (scope.store, scope.context.caller.id);
     let is_own = |task: &Task| task.order.as_ref().is_some_and(|order| order.user == caller);
@@ -174,6 +196,7 @@ pub(super) fn wait(scope: &Scope<'_>, number: u64) -> ProcedureEvaluation {
         let message = format!("There is no task {number}. quorate.maintenance lists the last ones");
         return Err(Failure::of(errors::NOT_FOUND, message));
     };
+
     if task.state == State::Done {
         let columns = Columns::new(["Task", "Snapshots", "Files", "Bytes", "Message"]);
         let columns = columns.integers(&["Task", "Snapshots", "Files", "Bytes"]);
@@ -181,11 +204,15 @@ pub(super) fn wait(scope: &Scope<'_>, number: u64) -> ProcedureEvaluation {
         let row = numbers.into_iter().chain([task.message.into()]).collect();
         return Ok(Evaluation::Reply(Reply::rows(columns.0, vec![row])));
     }
+
+    // A scheduled task that has failed is waiting for its next attempt.
     let has_failed = task.state == State::Waiting && task.order.is_none() && task.failures > 0;
     if task.state == State::Failed || has_failed {
         let message = format!("Task {number} has failed: {}", task.message);
         return Err(Failure::of(errors::OTHER, message));
     }
+
+    // The wait ends with an error if maintenance was paused, or if the table was dropped.
     leases::going_on(store, &task)?;
     continue_with(store, &TaskStatement::Wait(number).to_string());
     match task.work == Work::Expire && is_own(&task) {

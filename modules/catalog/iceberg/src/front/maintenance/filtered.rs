@@ -1,4 +1,9 @@
-//! The relations of maintenance, as far as a filter on catalog, database or table wants them.
+//! Reads the system tables of maintenance through the indexes of names, when a query has a filter
+//! such as `WHERE Catalog = 'lake'`.
+//!
+//! The router calls [`scan`] for each page. Each call of `narrowed` gets three functions: one
+//! searches the keys that may match the filter, one makes the rows of a key, and `whole` reads a
+//! page without a filter. `whole` also serves if the search gives up and returns `None`.
 
 use quorate_guest::{Constraint, Failure, RelationPage};
 
@@ -23,6 +28,7 @@ pub fn scan(
     let (store, asked) = (access.store, (Wanted::of(&relation, constraints), cursor));
     let whole =
         |cursor: Option<&[u8]>| Ok(relations::scan(access, name, cursor).unwrap_or_default());
+
     Some(match name {
         relations::HEALTH => narrowed(
             asked,
@@ -42,9 +48,11 @@ pub fn scan(
             },
             whole,
         ),
+        // `quorate.maintenance`, the list of tasks.
         _ => narrowed(
             asked,
             |wanted, budget| {
+                // Earlier schemas lack the index of the tasks that users have ordered.
                 let is_indexed = access.context.schema >= ORDERS_SCHEMA;
                 is_indexed.then(|| tasks(&Search { store, wanted, budget }))?
             },
@@ -57,19 +65,24 @@ pub fn scan(
     })
 }
 
-/// Returns the numbers of the wanted tasks. A task is in a plan, or an open order, or has ended.
+/// Returns the numbers of the wanted tasks. Each task is found in one of three places: in the plan
+/// that has scheduled it, among the open orders of users, or among the ended tasks.
 fn tasks(search: &Search<'_>) -> Option<Vec<u64>> {
     let Search { store, wanted, budget } = *search;
     let ended = ENDED.iter(store).map(|(_, number)| number);
     let unplanned = budget.all(ended.chain(ORDERS.all(store)).filter_map(|number| {
         TASKS.get(store, &number).map(|task| (number, task.warehouse, task.table))
     }))?;
+
     search.in_catalogs(|catalog| {
         let unplanned = unplanned.iter().filter(|(_, warehouse, _)| *warehouse == catalog);
+        // No name leads to the tables of a database that is being dropped. While there is one, all
+        // tasks of the catalog are candidates.
         if wanted.is_whole_catalog() || search.has_left_overs(catalog)? {
             let planned = budget.all(PLANS.scan_prefix(store, &catalog).map(|(_, it)| it.task))?;
             return Some(planned.into_iter().flatten().chain(unplanned.map(|it| it.0)).collect());
         }
+
         let mut ids = search.live(catalog)?;
         ids.sort_unstable();
         // A task shows the present name of its table, or else the last known one.

@@ -1,4 +1,9 @@
-//! `quorate.table_health`: the size of each table, and advice. It reads no document.
+//! The system table `quorate.table_health`: the size of each table, and advice such as "The table
+//! needs compaction".
+//!
+//! `relations.rs` has the columns, and it and `filtered.rs` call this file for the rows. All
+//! numbers come from the state, so no metadata file is read. A number that the state lacks is
+//! `NULL`.
 
 use quorate_guest::{ReadStore, RelationPage, Value};
 
@@ -35,11 +40,14 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     if object.kind != Kind::Table || !access.sees(object.securable(namespace.warehouse)) {
         return None;
     }
+
     let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
     let around = Settings::of(store, &warehouse, &namespace);
     let settings = around.table(store, object.id);
+
     let recent = RECENT.get(store, &object.id);
     let snapshots = recent.as_ref().map(|recent| recent.snapshots);
+    // `history.1` counts the snapshots that were ever added to the table.
     let snapshots = snapshots.or((object.history.1 == 0).then_some(0));
     let size = recent.and_then(|recent| recent.size);
     let (files, bytes, deletes) = match object.current {
@@ -52,6 +60,7 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     };
     let mean = bytes.zip(files).and_then(|(bytes, files)| bytes.checked_div(files));
     let metadata = size.map(|size| size.bytes);
+
     let state = match settings.is_on(store) {
         false => "OFF",
         true if control(store).is_paused => "PAUSED",
@@ -61,6 +70,7 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let counts = COUNTS.get(store, &object.id).unwrap_or_default();
     let is_contended = counts.is_contended(access.time_us()) && !is_merging(&settings);
     let advice = advice(store, &settings, object, (is_long, is_contended));
+
     let names = [warehouse.name.clone(), dotted(&namespace.levels, None), object.name.clone()];
     let numbers = [snapshots, files, mean, deletes, metadata];
     let cells = names.map(Value::from).into_iter();
@@ -73,6 +83,9 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     Some(cells.chain(totals.map(|number| number.map_or(Value::Null, int))).collect())
 }
 
+/// Returns the sentences of the column `Advice`. `is_long` says that the table has many snapshots
+/// or large metadata, and `is_contended` that many of its appends conflict. `Work::Merge` is
+/// compaction.
 fn advice(
     store: &dyn ReadStore,
     settings: &Settings<'_>,
@@ -85,6 +98,7 @@ fn advice(
     let task = |work: Work| -> Option<Task> { TASKS.get(store, &plan(work).task?) };
     let is_on = settings.is_on(store);
     let mut parts = Vec::new();
+
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
         let lacks_engine = offers::lacks_engine(store, settings.warehouse);
         parts.push(match task(Work::Merge) {
@@ -95,9 +109,11 @@ fn advice(
         });
         parts.extend(lacks_engine.then_some(offers::INSTALL));
     }
+
     let declined = DECLINED.get(store, &(settings.warehouse.id, object.id, Work::Merge as u8));
     let declined = declined.map(|why| format!("The last compaction has changed nothing: {why}."));
     parts.extend(declined.as_deref());
+
     if is_long {
         parts.push(match is_on {
             _ if !may_delete_files(settings.own()) => {
@@ -110,9 +126,11 @@ fn advice(
             false => "Its metadata is large: switch maintenance on, or run expire_snapshots.",
         });
     }
+
     if [Work::Expire, Work::Merge].into_iter().filter_map(task).any(|one| one.failures >= FAILING) {
         parts.push("A task keeps failing: see quorate.maintenance.");
     }
+
     if is_contended {
         parts.push(
             "Many appends conflict: set commit.merge-appends = true, unless writers read the table \
@@ -120,6 +138,7 @@ fn advice(
              Rebasing can double their rows.",
         );
     }
+
     let doubt = settings.doubts().next().map(|(name, doubt)| doubt.warning(name));
     parts.extend(doubt.as_deref());
     parts.join(" ")

@@ -1,7 +1,18 @@
-//! `READ TASK` and `NOTE TASK`, by which a worker reads only the part of the lake that concerns its
-//! task, and tells what it has found there. `docs/internals/maintenance.md` lists their forms.
+//! `READ TASK` and `NOTE TASK`, the statements of a worker that cleans a catalog in *parts* of some
+//! hundred tables. With `READ TASK 7 LEASE 1 OWNERS 12, 13`, the worker reads only the rows that
+//! concern a part. With `NOTE TASK`, it stores what it has found. `docs/internals/maintenance.md`
+//! lists all forms.
 //!
 //! The last row of each answer is `END`, or `CUT` if the catalog cannot give all rows.
+//!
+//! The first column of a row, `Part`, tells what the row is. The statements use these words:
+//!
+//! - *owner*: a database, table or view in the index of locations (*folders*)
+//! - *confined*: a table that is known to name only files in its own locations
+//! - *littered*: a table that waits for the next scheduled cleanup (*clean*)
+//! - *stray*: an unknown table in the warehouse that may name files outside of its location
+//! - *search*: a listing of the whole warehouse, which finds strays. *visit*: a cleanup of all
+//!   tables
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,11 +66,13 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
     if !reads && !tokens.accept("NOTE TASK") {
         return Ok(None);
     }
+
     check_worker(&scope.access())?;
     let task = tokens.number()?;
     tokens.expect("LEASE")?;
     let lease = Lease { task, lease: tokens.number()? };
     let mut store = Draft::new(scope.store);
+
     if !reads {
         let pin_command = PinCommand::Note { lease, note: note(tokens)? };
         tokens.end()?;
@@ -71,16 +84,20 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
             Evaluation::Command(pin_command)
         }));
     }
+
+    // The answers need all owners. A migration that still builds them is finished on the draft.
     migration::finish(&mut store)?;
     let (task, warehouse) = leases::running(&store, lease)?;
     let rows =
         Asked { store: &store, now_us: scope.context.time_us, task, warehouse }.read(tokens)?;
     tokens.end()?;
+
     let last = fact(if rows.is_some() { "END" } else { "CUT" }, 0, "");
     let rows = rows.into_iter().flatten().chain([last]).collect();
     Ok(Some(Evaluation::Reply(Reply::rows(Columns::new(COLUMNS).0, rows))))
 }
 
+/// Reads the rest of `NOTE TASK n LEASE k`.
 fn note(tokens: &mut Tokens<'_>) -> Result<CleanupFinding, Failure> {
     Ok(if tokens.accept("CONFINED") {
         let one = |tokens: &mut Tokens<'_>| {
@@ -106,7 +123,7 @@ fn note(tokens: &mut Tokens<'_>) -> Result<CleanupFinding, Failure> {
     })
 }
 
-/// Takes a list with commas.
+/// Reads a list with commas, of at most `max` items. `item` reads one key with its value.
 pub(crate) fn items<K: Ord, V>(
     tokens: &mut Tokens<'_>,
     max: usize,
@@ -122,11 +139,14 @@ pub(crate) fn items<K: Ord, V>(
     Err(invalid(format!("The list has more than {max} items. Send it in several statements")))
 }
 
+/// Returns a row in the order of `COLUMNS`: `cells` up to `Detail`, the id, and in `more` the
+/// catalog and the sharing.
 fn row(cells: [&str; 6], id: u64, more: [&str; 2]) -> Row {
     let id = id.to_string();
     cells.into_iter().chain([&*id]).chain(more).map(Value::from).collect()
 }
 
+/// Returns a row that has only `Part`, `Id` and `Detail`.
 fn fact(part: &str, id: u64, detail: &str) -> Row {
     row([part, "", "", "", "", detail], id, [""; 2])
 }
@@ -141,6 +161,7 @@ fn texts<const N: usize>(row: Row) -> [String; N] {
     })
 }
 
+/// The running task for which a worker reads, and its catalog.
 struct Asked<'a> {
     store: &'a dyn ReadStore,
     now_us: u64,
@@ -149,7 +170,7 @@ struct Asked<'a> {
 }
 
 impl Asked<'_> {
-    /// Returns `None` if there are too many rows.
+    /// Answers the rest of `READ TASK n LEASE k`. Returns `None` if there are too many rows.
     fn read(&self, tokens: &mut Tokens<'_>) -> Result<Option<Vec<Row>>, Failure> {
         let (store, warehouse) = (self.store, self.warehouse.id);
         let ids = if tokens.accept("PLAN") {
@@ -179,6 +200,8 @@ impl Asked<'_> {
         Ok(ids.map(|ids| ids.into_iter().map(|id| fact("ID", id, "")).collect()))
     }
 
+    /// Answers `PLAN`, with which a cleanup begins: all warehouses, the pins and strays of the
+    /// task's catalog, the last search, and the tables to clean.
     fn plan(&self) -> Vec<Row> {
         let all = WAREHOUSES.iter(self.store);
         let all =
@@ -186,8 +209,11 @@ impl Asked<'_> {
         let mut rows: Vec<_> = all.chain(self.holds(self.warehouse.id)).collect();
         let branches = inventory::folder_of_branches(self.store, &self.warehouse);
         rows.extend(branches.map(|folder| self.folder(self.warehouse.id, folder)));
+
         let rounds = ROUNDS.get(self.store, &self.warehouse.id).unwrap_or_default();
         rows.extend(rounds.strays.keys().map(|url| fact("STRAY", 0, url)));
+
+        // Returns how much of a period that began at `time_us` was left when the task started.
         let left_us = |time_us: Option<u64>, period_us: u64| {
             let end_us = time_us.map_or(0, |time_us| time_us.saturating_add(period_us));
             end_us.saturating_sub(self.task.started_us.unwrap_or(self.now_us))
@@ -202,6 +228,7 @@ impl Asked<'_> {
             let covered_us = time_us.saturating_sub(settings.longest_write_us());
             rows.push(fact("SEARCHED", 0, &covered_us.to_string()));
         }
+
         let interval_us = settings.clean_interval_us();
         let visit_us = left_us(rounds.visit.time_us, interval_us.saturating_mul(VISIT_INTERVALS));
         rows.push(match &self.task.table {
@@ -211,7 +238,8 @@ impl Asked<'_> {
         rows
     }
 
-    /// Returns the owners of all folders that overlap with some.
+    /// Answers `NEAR`: returns the owners of all locations that overlap with one of `urls`, or
+    /// `None` if a limit is exceeded.
     fn near(&self, urls: impl Iterator<Item = String>) -> Option<Vec<u64>> {
         let (mut ids, mut read) = (BTreeSet::new(), 0);
         for url in urls {
@@ -226,7 +254,8 @@ impl Asked<'_> {
         Some(ids.into_iter().collect())
     }
 
-    /// Returns the rows that the relations of a clean have for one id.
+    /// Answers `OWNERS` for one id: its version, and its rows of `quorate.warehouse_tables`,
+    /// `warehouse_folders` and `warehouse_holds`.
     fn owner(&self, id: u64) -> Vec<Row> {
         let version = reach::version(self.store, id).map_or(String::new(), |it| it.to_string());
         let mut rows = vec![fact("OWNER", id, &version)];
@@ -234,10 +263,12 @@ impl Asked<'_> {
             let [catalog, name, kind, state, url, document] = texts(table);
             rows.push(row(["TABLE", &name, &kind, &state, &url, &document], id, [&catalog, ""]));
         }
+
         let owner = OWNERS.get(self.store, &id);
         for folder in owner.iter().flat_map(|owner| inventory::folders_of(self.store, id, owner)) {
             rows.push(self.folder(id, folder));
         }
+
         rows.extend(self.holds(id));
         rows
     }
@@ -250,6 +281,7 @@ impl Asked<'_> {
         row([part, &name, &kind, &state, &url, &role], id, [&catalog, &sharing])
     }
 
+    /// Converts the rows that `warehouse_holds` has for one id.
     fn holds(&self, id: u64) -> impl Iterator<Item = Row> {
         let holding = list::of(self.store, self.now_us, id).into_iter();
         holding.flat_map(move |holding| for_clean(id, holding)).map(move |hold| {

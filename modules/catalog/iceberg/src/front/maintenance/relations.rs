@@ -1,7 +1,13 @@
-//! `quorate.maintenance` and `quorate.maintenance_counts`, and the folders that a clean may enter.
+//! The system tables of maintenance: `quorate.maintenance` with a row for each task, and
+//! `quorate.maintenance_counts` with a row for each catalog and kind of task. `health.rs` makes the
+//! rows of the third one. The host reads them page by page, through `filtered.rs`.
 //!
 //! A relation knows the time of the last entry of the log. So a task whose time has come since is
 //! still shown as scheduled. Workers find it by `NextMs` and their own clocks.
+//!
+//! This file also decides in which locations (*folders*) the running cleanup (*clean*) may delete,
+//! for the column `Cleaned` of `quorate.warehouse_folders`. That depends on the *switch*: the
+//! property that turns maintenance on for a table, a database or a catalog.
 
 use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
@@ -124,15 +130,18 @@ pub(super) fn task(access: &Access<'_>, is_paused: bool, number: u64, task: Task
     if !sees(access, &task) {
         return None;
     }
+
     let state = match task.state {
         State::Done => "DONE",
         State::Failed => "FAILED",
+        // `lease_us.1` is the end of the lease. After that, another worker can claim the task.
         State::Running if now_us < task.lease_us.1 => "RUNNING",
         _ if is_paused => "PAUSED",
         State::Waiting if task.failures > 0 => "FAILED",
         State::Waiting if now_us < task.due_us => "SCHEDULED",
         _ => "DUE",
     };
+
     let table = queue::present(store, &task);
     let (database, table) = table.map(|at| (dotted(&at.levels, None), at.name)).unzip();
     let text = |text: String| Value::from(Some(text).filter(|text| !text.is_empty()));
@@ -172,24 +181,28 @@ pub(super) fn count(
     if !sees_catalog(access, warehouse) {
         return None;
     }
+
+    // The queue is ordered by time, so the due tasks are one range of its keys.
     let [low, high] = [0, access.time_us() + 1].map(|time_us| {
         let mut key = vec![tag::TASK_QUEUE];
         (warehouse, work, time_us).encode_key(&mut key);
         key
     });
     let due = store::range(access.store, &low, &high).take(DUE_MAX).count() as u64;
+
     let catalog = WAREHOUSES.get(access.store, &warehouse)?.name;
     let names = [catalog.into(), Work::ALL.get(usize::from(work))?.name().into()];
     let numbers =
         [due, tally.running, tally.failing, tally.done, tally.failed, tally.files, tally.bytes];
+
     let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
     let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());
     let next = next_us.filter(|us| *us != NEVER).map_or(Value::Null, |us| int(us.div_ceil(1000)));
     Some(names.into_iter().chain(numbers.map(int)).chain([next]).collect())
 }
 
-/// Returns a function that tells whether the running clean of a catalog may delete in a folder of
-/// an owner.
+/// Returns a function that tells whether the running cleanup of a catalog may delete in a location
+/// of an `owner`, which is a database, table or view.
 pub fn cleaned<'o>(
     store: &dyn ReadStore,
     warehouse: &Warehouse,
@@ -198,6 +211,9 @@ pub fn cleaned<'o>(
     let running = TALLIES.get(store, &(warehouse.id, Work::Clean as u8));
     let task = running.and_then(|tally| TASKS.get(store, &tally.cleaning?));
     let catalog = || Settings::of_catalog(warehouse).is_on(store);
+
+    // A cleanup that a user has ordered covers only its table. A scheduled one follows the
+    // switches.
     let is_on = task.is_some_and(|task| {
         !control(store).is_paused
             && match task.table {
@@ -205,7 +221,9 @@ pub fn cleaned<'o>(
                 None => inner_switch(store, warehouse, id, owner).unwrap_or_else(catalog),
             }
     });
-    // A property can name any folder. Only the switch of the catalog reaches those of others.
+
+    // A `write.*.path` can name any location, also one of another table. Only the switch of the
+    // catalog lets a cleanup enter such an unchecked path.
     let is_everywhere = is_on && catalog();
     move |folder| {
         is_everywhere
@@ -221,7 +239,8 @@ pub(crate) fn cleans_catalog(store: &dyn ReadStore, warehouse: &Warehouse) -> bo
         && Settings::of_catalog(warehouse).is_on(store)
 }
 
-/// Returns the nearest switch of an owner below its catalog.
+/// Returns the switch of an owner, or else that of the nearest database around it. Returns `None`
+/// if the switch of the catalog decides.
 fn inner_switch(
     store: &dyn ReadStore,
     warehouse: &Warehouse,
@@ -229,17 +248,20 @@ fn inner_switch(
     owner: &Owner,
 ) -> Option<bool> {
     let key = (warehouse.id, id);
-    // A dropped database may have had it off.
+    // The value for a database that is gone. It may have had maintenance off.
     let mut gone = Some(false);
     let mut own =
         DEFINITIONS.get(store, &id).map(|one| settings::switch(store, key, &one.properties));
+
     let namespace = match &owner.holder {
         Holder::Database => Some(id),
         Holder::Live => OBJECTS.get(store, &id).map(|object| object.namespace),
         Holder::Staged { namespace, .. } => Some(*namespace),
+        // Another catalog may have an unregistered table.
         Holder::Dropped { .. } if UNREGISTERED.contains(store, &id) => return Some(false),
         Holder::Dropped { levels, name } => {
             let dropped = DROPPED.get(store, &(key.0, Levels(levels.clone()), name.clone(), id));
+            // A purged table has stored the switches that it had at its drop.
             if dropped.as_ref().is_some_and(|dropped| dropped.purge) {
                 let switch = SWITCHES.get(store, &key).unwrap_or_default();
                 (own, gone) = (own.or(Some(switch.own)), switch.around);
@@ -247,6 +269,7 @@ fn inner_switch(
             dropped.map(|dropped| dropped.object.namespace)
         }
     };
+
     let namespace = namespace.and_then(|id| live_namespace(store, id));
     let around = namespace.as_ref().map(|namespace| Settings::of(store, warehouse, namespace));
     if around.as_ref().unwrap_or(&Settings::of_catalog(warehouse)).is_unclear() {

@@ -1,4 +1,9 @@
-//! Evaluates the statements of workers, and those that pause them.
+//! Evaluates the statements with which a worker does a task, and `PAUSE` and `RESUME MAINTENANCE`.
+//!
+//! A worker sends `CLAIM TASK`, and gets a task with a *lease*: the right to work on it for some
+//! time. It extends the lease with `RENEW TASK n LEASE k`, and reports with `FINISH TASK`. For an
+//! expiry it sends `RUN TASK`, and the catalog does the work. The router parses these statements,
+//! and calls [`evaluate`]. Most become a `Step` in a command.
 
 use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{Property, TaskLease, TaskStatement};
@@ -31,9 +36,11 @@ pub fn evaluate(
     statement: TaskStatement,
 ) -> Result<Evaluation<Command>, Failure> {
     let own = |TaskLease { task, lease }| Lease { task, lease };
+    // Ordinary users wait for the tasks that they have ordered.
     if !matches!(statement, TaskStatement::Wait(_)) {
         check_worker(&scope.access())?;
     }
+
     let step = match statement {
         TaskStatement::Pause => Step::Pause(true),
         TaskStatement::Resume => Step::Pause(false),
@@ -48,6 +55,7 @@ pub fn evaluate(
     Ok(Evaluation::Command(Command { action, client: Client::Sql }))
 }
 
+/// Evaluates `RUN TASK`.
 fn run(scope: &Scope<'_>, lease: Lease) -> Result<Evaluation<Command>, Failure> {
     match leases::held(scope.store, lease)? {
         None => Ok(Evaluation::Reply(Reply::done())),
@@ -59,9 +67,11 @@ fn run(scope: &Scope<'_>, lease: Lease) -> Result<Evaluation<Command>, Failure> 
     }
 }
 
+/// Reads the properties of `CLAIM TASK`.
 fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure> {
     let (worker, kinds) = (scope.context.caller.name.clone(), Work::ALL.to_vec());
     let mut claim = Claim { worker, kinds, lease_us: LEASE_US, skip: Vec::new() };
+
     for Property { key, value } in properties {
         let wrong = |wanted: &str| wrong(&key, &value, wanted);
         match key.as_str() {
@@ -87,9 +97,11 @@ fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure>
     Ok(claim)
 }
 
+/// Reads the properties of `FINISH TASK`.
 fn report(properties: Vec<Property>) -> Result<Report, Failure> {
     const ENDINGS: &str = "done, failed, yielded or skipped";
     let (mut report, mut ending) = (Report::default(), None);
+
     for Property { key, value } in properties {
         let wrong = |wanted: &str| wrong(&key, &value, wanted);
         let number = || value.parse().map_err(|_| wrong("a whole number"));
@@ -110,6 +122,7 @@ fn report(properties: Vec<Property>) -> Result<Report, Failure> {
             _ => return Err(unknown(&key, "state, message, files, bytes and again_after")),
         }
     }
+
     let missing = || invalid(format!("'state' is missing in PROPERTIES. Use {ENDINGS}"));
     Ok(Report { ending: ending.ok_or_else(missing)?, ..report })
 }

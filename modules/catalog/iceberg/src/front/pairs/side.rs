@@ -1,4 +1,8 @@
-//! One state of a catalog, as it is and as the caller sees it.
+//! One of the two sides that `SHOW CHANGED OBJECTS` compares (`pairs.rs`): the main catalog, a
+//! point in time (*moment*) or a branch.
+//!
+//! A side is read in two ways. To pair objects correctly, the comparison needs all of them
+//! (`whole`). To fill a row, it may use only those that the caller sees (`shows`).
 
 use quorate_guest::{Failure, ReadStore};
 
@@ -12,6 +16,7 @@ use crate::state::moments::shown::Shown;
 use crate::state::restore::plan::Placed;
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
 
+/// One side of a comparison.
 pub struct ComparedCatalog<'a> {
     scope: &'a Scope<'a>,
     pub warehouse: u64,
@@ -48,7 +53,7 @@ impl<'a> ComparedCatalog<'a> {
         matches!(self.state, CatalogState::Branch(_))
     }
 
-    /// Returns the LSN of the lake's rows in this state, unless they are the present ones.
+    /// Returns the LSN as of which this side reads the main catalog, or `None` for the present.
     pub fn base(&self) -> Option<u64> {
         match &self.state {
             CatalogState::Main => None,
@@ -57,7 +62,7 @@ impl<'a> ComparedCatalog<'a> {
         }
     }
 
-    /// Returns the next id that a branch has written.
+    /// Returns the next id after the cursor that this side has written, if it is a branch.
     pub fn next_id(&self, cursor: Cursor) -> Option<u64> {
         let CatalogState::Branch(branched) = &self.state else { return None };
         let from = cursor.after.map_or(0, |id| id.saturating_add(1));
@@ -69,7 +74,7 @@ impl<'a> ComparedCatalog<'a> {
         }
     }
 
-    /// Returns the state with all its objects.
+    /// Returns the store with all objects of this side, also those that are hidden from the caller.
     pub fn whole(&self) -> &dyn ReadStore {
         match &self.state {
             CatalogState::Moment(moment) => &moment.past,
@@ -77,6 +82,7 @@ impl<'a> ComparedCatalog<'a> {
         }
     }
 
+    /// Returns the store from which the caller's own requests to this side are answered.
     fn of_caller(&self) -> &dyn ReadStore {
         match &self.state {
             CatalogState::Main => self.scope.store,
@@ -85,11 +91,12 @@ impl<'a> ComparedCatalog<'a> {
         }
     }
 
+    /// Returns the table or view with this id, and the levels of its namespace.
     pub fn find(&self, id: u64) -> Option<Placed> {
         Placed::live(self.whole(), self.warehouse, id)
     }
 
-    /// Returns the object with the name and the kind of one of another state.
+    /// Returns the object of this side that has the name and the kind of `other`.
     pub fn namesake(&self, other: &Placed) -> Option<Placed> {
         let namespace = keys::namespace_id(self.whole(), self.warehouse, &other.levels)?;
         let entry = keys::entry(self.whole(), namespace, &other.object.name)?;
@@ -100,6 +107,7 @@ impl<'a> ComparedCatalog<'a> {
         access_of(self.scope.context, self.of_caller()).sees(on)
     }
 
+    /// Returns whether the caller may learn of a table or view of this side.
     pub fn shows(&self, Placed { object, .. }: &Placed) -> bool {
         OBJECTS.contains(self.of_caller(), &object.id)
             && self.sees(object.securable(self.warehouse))

@@ -1,7 +1,14 @@
-//! Decides by a trial whether a binding may be created or changed, and tells the result.
+//! Rejects a `CREATE` or `ALTER COMMIT RULE` whose rule does not work, before the rule can block
+//! writers.
 //!
 //! Only the evaluation tries a rule. So the log's old commands end as they did, and no commit waits
 //! for a trial.
+//!
+//! The router calls [`check`] after the statement has become a command. The *binding* is the rule
+//! with its settings and its catalog, database or table. It gets a dry run (*trial*) on a sample of
+//! tables and changes. A rule that *fails*, by giving no verdict, is rejected unless it only warns.
+//! A rule that *refuses* some cases is admitted with a warning. `EXPLAIN CREATE COMMIT RULE`
+//! returns the counts of the dry run instead.
 
 use quorate_guest::rules::{self, Verdict};
 use quorate_guest::{Failure, Reply, Tokens, Value, errors};
@@ -19,8 +26,8 @@ use crate::state::rules::judge::plain;
 
 /// The forms of the dry run, for the description of the module.
 pub const FORMS: [&str; 2] = ["EXPLAIN CREATE COMMIT RULE ..", "EXPLAIN ALTER COMMIT RULE .."];
-/// The input with which a rule is asked about its settings, and the tag of its rejection. Any other
-/// answer is no objection, because older rules take the input for a change.
+/// The input that asks a rule about its settings, and the beginning of a reason that rejects them.
+/// Any other answer accepts the settings, because older rules take the input for a change.
 const SETTINGS_CALL: &str = r#"{"version":1,"operation":"settings"}"#;
 const SETTINGS_TAG: &str = "invalid-settings:";
 
@@ -39,7 +46,7 @@ pub fn explained(text: &str) -> Option<&str> {
     (tokens.accept("CREATE COMMIT RULE") || tokens.accept("ALTER COMMIT RULE")).then_some(statement)
 }
 
-/// Tries the binding that a command leaves. The report on any other command is empty.
+/// Tries the binding as it would be after a command. The report on any other command is empty.
 ///
 /// # Errors
 /// Fails if the rule rejects its settings, or would refuse changes for lack of a verdict.
@@ -47,7 +54,9 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
     let Action::Bind { name, .. } = &command.action else { return Ok(AdmissionReport::default()) };
     let mut draft = Draft::new(scope.store);
     apply::run(scope.context, &mut draft, command.clone())?;
-    // No rule may keep an operator from disarming it.
+
+    // An operator must always be able to turn a broken rule into a warning, so that change gets no
+    // dry run.
     let only_warns = |new: &Binding| {
         let is_same = |old: Binding| old.rule == new.rule && old.settings == new.settings;
         new.warns && BINDINGS.get(scope.store, name).is_some_and(is_same)
@@ -55,6 +64,7 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
     let Some(binding) = BINDINGS.get(&draft, name).filter(|new| !only_warns(new)) else {
         return Ok(AdmissionReport::default());
     };
+
     let heading = format!("Commit rule '{name}' cannot use {}", binding.rule);
     let settings = Vec::from_iter(binding.settings.clone());
     let on_settings = rules::judge(scope.store, &binding.rule, SETTINGS_CALL, &settings);
@@ -64,6 +74,7 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
         let why = plain(why.trim());
         return Err(refusal::invalid(format!("{heading} with these PROPERTIES: {why}")));
     }
+
     let parts = sample::run(&scope.access(), &binding);
     let failed = parts.iter().find_map(|part| Some((part, part.failed.first.as_ref()?)));
     if let Some((part, (object, why))) = failed.filter(|_| !binding.warns) {
@@ -77,13 +88,15 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
         );
         return Err(Failure::of(errors::OTHER, message));
     }
+
     Ok(AdmissionReport {
         warnings: parts.iter().flat_map(|part| warnings(name, part)).collect(),
         parts,
     })
 }
 
-/// Returns the name of the cases of a kind, and the words before the object of one.
+/// Returns two phrases for messages: the name of a kind of cases, and the words before the name of
+/// the table in one case.
 fn words(subject: SampleSubject) -> (&'static str, &'static str) {
     match subject {
         SampleSubject::Tables => ("tables and views", ""),
@@ -93,6 +106,7 @@ fn words(subject: SampleSubject) -> (&'static str, &'static str) {
     }
 }
 
+/// Returns one warning for each kind of verdict, other than acceptance, in a part of the dry run.
 fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
     let (tried, cases) = (part.tried, words(part.subject).0);
     let sample = if part.is_cut { " in a sample" } else { "" };
@@ -102,7 +116,9 @@ fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
         }
         SampleSubject::Appends | SampleSubject::Example => String::new(),
     };
-    // Many good rules refuse the example, which has nothing but a column.
+
+    // Many good rules refuse the imagined table, which has nothing but a column. So that is not
+    // reported.
     let refused = (part.subject != SampleSubject::Example).then_some((&part.refused, "objects to"));
     let others =
         [(&part.failed, "fails on"), (&part.unknown, "gives no result on partial facts of")];

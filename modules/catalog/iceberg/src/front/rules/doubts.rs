@@ -1,5 +1,12 @@
-//! Warnings for a statement after which a rule does less than it seems to. They come from the
-//! evaluation, which looks at the tables below the rule.
+//! Warns the author of a statement after which a commit rule does less than it seems to.
+//!
+//! The router calls [`of_action`] and [`of_grant`] while it evaluates the statement. They look at a
+//! limited number of the tables below the rule, and refuse nothing. There are four cases:
+//!
+//! - A *term*, one part of the condition of a row check, fits no table, as with a misspelt column.
+//! - A database or table below has a weaker value of the same rule, which counts instead.
+//! - An expression uses `new_rows`, but no table gives the statistics for it.
+//! - A `GRANT` of `ALTER` lets the grantee end a rule.
 
 use quorate_guest::ReadStore;
 use quorate_sql::RuleUse;
@@ -34,14 +41,16 @@ struct Seen {
     definition: Definition,
 }
 
-/// The first databases, tables and views in a catalog or database.
+/// The databases, tables and views in a catalog or database, as far as the limits allow.
 #[derive(Default)]
 struct Content {
     all: Vec<Seen>,
+    /// True if some were left out, because of a limit or because the caller does not see them.
     is_cut: bool,
 }
 
 impl Content {
+    /// Collects everything below `top`, which is the id of the catalog or of a database.
     fn of(access: &Access<'_>, warehouse: u64, top: u64) -> Self {
         let (store, mut content, mut places) = (access.store, Self::default(), vec![top]);
         let (mut count, mut bytes) = (0, 0);
@@ -52,6 +61,7 @@ impl Content {
             });
             let nested = NAMESPACE_NAMES.scan_prefix(store, &(warehouse, place));
             let nested = nested.map(|(key, id)| (id, Securable::database(warehouse, id), key.2));
+
             for (id, on, name) in objects.chain(nested) {
                 count += 1;
                 if count > VISITED_MAX || bytes > VISITED_BYTES_MAX {
@@ -60,6 +70,7 @@ impl Content {
                     content.is_cut = true;
                     continue;
                 }
+
                 places.extend((on.object_type == ObjectType::Database).then_some(id));
                 let seen = Seen::of(store, (id, on), dotted(&levels, Some(&name)));
                 let Definition { columns, properties, .. } = &seen.definition;
@@ -74,6 +85,9 @@ impl Content {
     /// Returns the warnings for the terms of a condition that fit no table.
     fn misfits(&self, store: &dyn ReadStore, key: &str, condition: &str) -> Vec<String> {
         let terms = parse(condition.strip_prefix("warn:").unwrap_or(condition)).unwrap_or_default();
+
+        // The terms that no table has fitted so far, each with the reason if a table had the column
+        // in a form that the term cannot test.
         let mut open: Vec<(Term, Option<String>)> =
             terms.into_iter().map(|it| (it, None)).collect();
         let mut tables = self.all.iter().filter(|it| it.on.object_type == Kind::Table.into());
@@ -81,11 +95,14 @@ impl Content {
             let schema = STRUCTURES.get(store, &table.id).and_then(|it| it.schema);
             let schema = schema.and_then(|text| Schema::parse(&text).ok());
             open.retain_mut(|(term, misfit)| match schema.as_ref().map(|it| term.field(it)) {
+                // The state lacks the schema, so only the names of the columns can be compared.
                 None => table.definition.columns.iter().all(|it| !term.begins_with(&it.name)),
+                // The table has no such column.
                 Some(None) => true,
                 Some(Some(field)) => term.test(field).map_err(|why| *misfit = Some(why)).is_err(),
             });
         }
+
         let among = if self.is_cut { " among those that were examined" } else { "" };
         let texts = open.into_iter().map(|(term, misfit)| match misfit {
             Some(why) => format!("A term of {key} fits no table{among}: {why}"),
@@ -101,7 +118,7 @@ impl Content {
         texts
     }
 
-    /// Returns the warning if something below keeps an exception from a new value of a rule.
+    /// Returns the warning if a database or table below has a weaker value of `rule` than `value`.
     fn exception(&self, rule: &str, value: &str) -> Option<String> {
         let is_weaker = |it: &&Seen| {
             let own = it.definition.properties.get(rule);
@@ -122,12 +139,12 @@ impl Seen {
         Self { id, on, name, definition: DEFINITIONS.get(store, &id).unwrap_or_else(of_database) }
     }
 
-    /// Returns the switches around it.
+    /// Returns the settings of built-in rules on the databases and the catalog around this object.
     fn switches<'w>(&self, store: &dyn ReadStore, warehouse: &'w Warehouse) -> Switches<'w> {
         Switches::above(store, warehouse, self.on)
     }
 
-    /// Returns a rule that holds only because of its own properties or bindings.
+    /// Returns a rule that applies only because of this object's own properties or bindings.
     fn own_rule(&self, store: &dyn ReadStore, warehouse: &Warehouse) -> Option<String> {
         let own = &self.definition.properties;
         let mut set = rules::properties().filter_map(|rule| Some((rule, own.get(rule)?)));
@@ -157,11 +174,13 @@ pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
         Action::Bind { name, edit } => return Vec::from_iter(of_binding(access, name, edit)),
         _ => return Vec::new(),
     };
+
     let name = |key: &'_ String| for_tables(key).unwrap_or(key).to_owned();
     let set = Vec::from_iter(set.iter().filter(|(key, _)| name(key).starts_with(rules::PREFIX)));
     let place = place.filter(|_| !set.is_empty());
     let content =
         place.map(|(warehouse, top)| Content::of(access, warehouse, top)).unwrap_or_default();
+
     let mut warnings = Vec::new();
     for (key, value) in set {
         if name(key) == ROWS.property {
@@ -184,9 +203,11 @@ fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String>
         }
         _ => return None,
     };
+
     settings
         .get(RuleUse::CHECK)
         .filter(|text| rule == expression::RULE && text.contains("new_rows"))?;
+
     let (at, warehouse) =
         (bindings::locate(store, warehouse, id)?, WAREHOUSES.get(store, &warehouse)?);
     let place = Seen::of(store, (id, at.on), String::new());
@@ -213,6 +234,7 @@ pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
         ObjectType::Database => on.database,
         _ => on.object,
     };
+
     let all = match (id, on.database) {
         (ALL, ALL) => Content::of(access, warehouse.id, warehouse.id).all,
         (ALL, database) => Content::of(access, warehouse.id, database).all,
@@ -221,6 +243,7 @@ pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
             vec![Seen::of(store, (id, on), dotted(&at.levels, at.name.as_deref()))]
         }
     };
+
     all.iter().filter(|it| it.on.sets().contains(&on)).find_map(|it| {
         let (rule, name) = (it.own_rule(store, &warehouse)?, &it.name);
         Some(format!(

@@ -1,4 +1,7 @@
 //! The relation `quorate.rule_refusals`: the latest changes that commit rules have refused.
+//!
+//! The state keeps refusals (`Kept`) with the same rule, table and user as one row with a count.
+//! The router calls [`scan`] for each page of a `SELECT`.
 
 use quorate_guest::{Relation, RelationName, RelationPage, Value};
 use quorate_sql::ObjectPrivilege;
@@ -33,12 +36,16 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     RelationPage { rows: rows.collect(), next: page.next }
 }
 
+/// Returns the row of a refusal, if the caller sees its table or view. The reason is `NULL` for a
+/// caller without `SELECT`.
 fn row(access: &Access<'_>, Kept { refused, count, time_us }: Kept) -> Option<Row> {
     let Refused { by, on, object, user, reason } = refused;
     let catalog = WAREHOUSES.get(access.store, &on.catalog)?.name;
-    // The privileges on a table move with the table.
+
+    // The table may be in another database by now, and its privileges have moved with it.
     let on = bindings::locate(access.store, on.catalog, on.object).map_or(on, |found| found.on);
     let reason = access.may(ObjectPrivilege::Select, on).then_some(reason);
+
     let texts = [timestamp_text(time_us), user, catalog, object, by.rule].map(Value::from);
     let rest = [Value::Int(count.cast_signed()), reason.into()];
     access.sees(on).then(|| texts.into_iter().chain(rest).collect())

@@ -1,4 +1,8 @@
-//! The relation `quorate.commit_rules`, which has the rows of `SHOW COMMIT RULES`.
+//! Lists the commit rules, for the system table `quorate.commit_rules` and for `SHOW COMMIT RULES`.
+//!
+//! Each row is a *binding*: a rule that `CREATE COMMIT RULE` has attached to a catalog, database or
+//! table (its *place*), with the counts of its refusals and warnings. The host reads the rows page
+//! by page: a `SELECT` through `filtered`, and `SHOW` through [`scan`].
 
 use quorate_guest::{Constraint, Failure, Relation, RelationName, RelationPage, Value};
 
@@ -57,12 +61,14 @@ pub fn filtered(
     )
 }
 
+/// Returns the row of a binding, if it is in the wanted `catalog` and the caller sees its place.
 fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Binding) -> Option<Row> {
     let Binding { rule, warehouse, place, settings, warns, user, changed } = binding;
     let found = bindings::locate(access.store, warehouse, place)?;
     if catalog.is_some_and(|wanted| wanted != found.catalog) || !access.sees(found.on) {
         return None;
     }
+
     let mut properties = Output::default();
     properties.map(&settings);
     let counts = OBJECTIONS.get(access.store, &name).unwrap_or_default();

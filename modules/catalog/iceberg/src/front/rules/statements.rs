@@ -1,4 +1,9 @@
-//! Evaluates the statements about commit rules.
+//! Evaluates `CREATE`, `ALTER`, `DROP` and `CHECK COMMIT RULE`, and `SHOW COMMIT RULES`.
+//!
+//! The router parses the statement, and calls [`evaluate`]. The first three change a *binding*,
+//! which attaches a rule to a *place*: a catalog, database or table. They become a command. The
+//! other two become a *listing*: the evaluation only names a list by the text of the statement, and
+//! the host then reads its pages with [`scan`].
 
 use quorate_guest::{Evaluation, Failure, Listing, RelationName, RelationPage, errors};
 use quorate_sql::{DatabaseName, ObjectName, Property, RuleStatement, RuleTarget, RuleUse};
@@ -53,6 +58,7 @@ pub fn evaluate(
             if let (Some(new), Some(old)) = (&rule, BINDINGS.get(scope.store, &name))
                 && (new == expression::RULE) != (old.rule == expression::RULE)
             {
+                // An empty value removes a setting.
                 old.settings.into_keys().for_each(|name| _ = settings.entry(name).or_default());
             }
             (name, Edit::Alter { rule, settings, warns })
@@ -65,11 +71,14 @@ pub fn evaluate(
             (name, Edit::Drop)
         }
         RuleStatement::Show { ref catalog } => {
+            // An unknown or hidden catalog is an error, and no empty list.
             catalog.clone().map(|name| find(&access, &RuleTarget::Catalog(name))).transpose()?;
             let relation = RelationName::new(SHOW, &statement.to_string());
             return Ok(Evaluation::Listing(Listing::new(relation, relation::columns().0)));
         }
         RuleStatement::Check { name, on } => {
+            // The text of the statement names the list, so its names must not depend on the
+            // session.
             let on = on.map(|on| qualified(scope, on)).transpose()?;
             return list_trial(&access, &RuleStatement::Check { name, on });
         }
@@ -81,6 +90,7 @@ pub fn evaluate(
             return list_trial(&access, &RuleStatement::Try(RuleUse { on, ..using }));
         }
     };
+
     let action = Action::Bind { name, edit: Box::new(edit) };
     Ok(prepare::Scope::of(scope).log_action(Client::Sql, action, Vec::new())?)
 }
@@ -100,6 +110,7 @@ pub fn scan(
     }
 }
 
+/// Names the list of a `CHECK COMMIT RULE`. Fails at once if its rule or place is unknown.
 fn list_trial(
     access: &Access<'_>,
     statement: &RuleStatement,
@@ -109,7 +120,7 @@ fn list_trial(
     Ok(Evaluation::Listing(Listing::new(relation, trial::columns().0)))
 }
 
-/// Returns the key of the binding with this name.
+/// Checks the name of a binding, and returns it in lower case, as the state has it.
 pub(super) fn key(name: &str) -> Result<String, Failure> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
     if (1..=NAME_BYTES_MAX).contains(&name.len()) && name.chars().all(is_plain) {
@@ -124,7 +135,7 @@ pub(super) fn key(name: &str) -> Result<String, Failure> {
     }))
 }
 
-/// Checks the form of the name of a rule.
+/// Checks that a rule is named as `name@version`, unless it is an expression.
 pub(super) fn check_rule(rule: &str) -> Result<(), Failure> {
     let parts = rule.split_once('@').filter(|(name, version)| {
         !name.is_empty() && !version.is_empty() && rule.len() <= RULE_BYTES_MAX
@@ -164,7 +175,8 @@ pub(crate) fn qualified(scope: &Scope<'_>, target: RuleTarget) -> Result<RuleTar
     })
 }
 
-/// Returns the ids of the warehouse and of a place with a complete name, which the caller sees.
+/// Returns the id of the catalog and that of the place, for a complete name. Fails if the place is
+/// unknown, if the caller does not see it, or if it is not in a main Iceberg catalog.
 pub(crate) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64), Failure> {
     let (catalog, database, table) = match target {
         RuleTarget::Catalog(name) => (Some(name), None, None),
@@ -179,9 +191,11 @@ pub(crate) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64
     if branches::named(store, catalog).is_some() {
         return Err(branches::only_in_lake(catalog).into());
     }
+
     let warehouse = keys::warehouse_id(store, catalog);
     let warehouse = warehouse.ok_or_else(|| refusal::unknown_catalog(catalog))?;
     access.check_seen(Securable::catalog(warehouse), catalog)?;
+
     let Some(database) = database else { return Ok((warehouse, warehouse)) };
     let namespace = names::namespace(store, warehouse, database)
         .ok_or_else(|| refusal::unknown_database(&format!("{catalog}.{database}")))?;
@@ -189,6 +203,7 @@ pub(crate) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64
         access.check_seen(Securable::database(warehouse, namespace.id), database)?;
         return Ok((warehouse, namespace.id));
     };
+
     let object = keys::object(store, namespace.id, table)
         .ok_or_else(|| refusal::no_table(&format!("{catalog}.{database}.{table}")))?;
     access.check_seen(object.securable(warehouse), table)?;

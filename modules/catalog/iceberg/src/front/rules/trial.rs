@@ -1,5 +1,11 @@
-//! `CHECK COMMIT RULE`: the tables that break a rule now, and then the recent changes that it would
-//! have refused.
+//! The dry run (*trial*) of a commit rule, which changes nothing.
+//!
+//! `CHECK COMMIT RULE` lists the tables and views that break a rule now, and then the recent
+//! changes that the rule would have refused. `statements.rs` calls `Trial::page` for each page of
+//! that list. `sample.rs` uses the same code to try a new rule before it is attached.
+//!
+//! A *case* is the input of a rule: one change of one table or view. A *verdict* accepts or refuses
+//! the case, or says that the rule has failed. A *place* is a catalog, database or table.
 
 use quorate_guest::rules::Verdict;
 use quorate_guest::store::prefix_end;
@@ -59,7 +65,7 @@ pub(super) struct Trial<'a> {
     places: Vec<(u64, u64)>,
 }
 
-/// The progress after a page.
+/// The cursor between two pages.
 #[derive(Default)]
 struct TrialProgress {
     /// The key of the next table, or the key after the next change. Empty at the beginning.
@@ -79,7 +85,7 @@ struct Sheet {
     has_failed: bool,
 }
 
-/// The matter on which a rule is asked.
+/// The kind of case that a rule is asked about.
 #[derive(Clone, Copy)]
 enum Matter<'c> {
     /// A table or view as it is.
@@ -110,6 +116,8 @@ impl<'a> Trial<'a> {
     pub fn of(access: &'a Access<'a>, statement: &RuleStatement) -> Result<Self, Failure> {
         let mut places = Vec::new();
         let tried = match statement {
+            // The statement names a built-in rule by its property, or a rule of
+            // `CREATE COMMIT RULE`.
             RuleStatement::Check { name, on } => {
                 places.extend(on.as_ref().map(|on| find(access, on)).transpose()?);
                 match name.to_ascii_lowercase() {
@@ -125,6 +133,7 @@ impl<'a> Trial<'a> {
                     }
                 }
             }
+            // The statement has `USING`, for a rule that is not attached yet.
             RuleStatement::Try(RuleUse { rule, on, properties }) => {
                 places.push(find(access, on)?);
                 match rule.split_once('=').filter(|_| rule.starts_with(PREFIX)) {
@@ -154,12 +163,16 @@ impl<'a> Trial<'a> {
         let progress = cursor.map_or(Ok(TrialProgress::default()), TrialProgress::unpack);
         let progress = progress.map_err(|why| Failure::of(errors::OTHER, format!("cursor: {why}")));
         let mut sheet = Sheet { progress: progress?, ..Sheet::default() };
+
+        // The first byte of the key tells the stage. After the last table, the changes follow from
+        // their end, the newest first.
         let next = match sheet.progress.next.first() {
             None | Some(&tag::LAKE_OBJECTS) => {
                 Some(self.tables(&mut sheet)?.unwrap_or_else(|| prefix_end(&[tag::CHANGES])))
             }
             Some(_) => self.changes(&mut sheet)?,
         };
+
         let next = next.map(|next| TrialProgress { next, ..sheet.progress }.pack());
         Ok(RelationPage { rows: sheet.rows, next })
     }
@@ -220,6 +233,7 @@ impl<'a> Trial<'a> {
             return Ok(());
         };
         sheet.progress.changes += u64::from(change.is_some());
+
         let reason = match verdict {
             Verdict::Accepted => return Ok(()),
             Verdict::Refused(reason) => reason,
@@ -233,7 +247,9 @@ impl<'a> Trial<'a> {
                 reason
             }
         };
+
         sheet.rows.push(match change {
+            // A present table has no `Lsn`, `Time`, `User` and `Action`.
             None => [object.kind.name().into(), name.into(), reason.into()]
                 .into_iter()
                 .chain(vec![Value::Null; 4])
@@ -259,14 +275,17 @@ impl<'a> Trial<'a> {
         let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
         let levels = namespace.levels.clone();
         let switches = Switches::of(store, &warehouse, Some(namespace));
+
         let is_in = |(_, id): &(u64, u64)| *id == object.id || switches.ids().any(|it| it == *id);
         if !self.places.iter().all(is_in) || !self.access.sees(object.securable(warehouse.id)) {
             return None;
         }
+
         let definition = DEFINITIONS.get(store, &object.id)?;
         let properties = definition.properties.iter().map(|(name, value)| name.len() + value.len());
         judge.bytes +=
             (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
+
         let side = Side::of(&levels, object, &definition);
         let case = |operation| FullCase::of(store, operation, (&warehouse, object), side);
         Some(match matter {
@@ -304,6 +323,7 @@ impl<'a> Trial<'a> {
                 return Heard { name, verdict, lacks_members: false };
             }
         };
+
         let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
         let time_us = change.map_or(self.access.context.time_us, |change| change.at.time_us);
         let input = json::change(case, &json::Author { user, via: "", roles: &[], time_us });
@@ -312,6 +332,7 @@ impl<'a> Trial<'a> {
             Verdict::Refused(reason) => Verdict::Refused(plain(&reason)),
             Verdict::Failed(why) => Verdict::Failed(format!("{rule} failed: {}", plain(&why))),
         };
+
         // The record of a change has only a few of the numbers of its snapshots and branches.
         let is_estimate = change.and(case.summary).is_some_and(|summary| {
             !summary.added.is_empty() || summary.current != case.object.current

@@ -1,4 +1,10 @@
 //! Turns the actions of `ALTER TABLE` into the updates that clients of Iceberg send.
+//!
+//! `write.rs` calls [`request`] with the table's metadata (*document*), and commits the result as
+//! it would a client's request. For example, `ADD COLUMN note STRING` becomes the updates
+//! `add-schema` and `set-current-schema`. The actions first change a copy of schema and properties,
+//! and the updates are the difference. `duties.rs` checks a new schema against the rest of the
+//! table, and `warnings.rs` knows which engines fail after a change.
 
 use quorate_guest::Failure;
 use quorate_sql::{
@@ -26,17 +32,21 @@ struct Changes<'t> {
     document: &'t Table<'t>,
     /// The schema after the actions so far.
     schema: Schema,
+    /// Gives ids to new fields.
     fields: Fields,
-    /// All properties. They fit the schema `settled`.
+    /// All properties. They name columns as the schema `settled` does.
     properties: Properties,
+    /// The schema at the last call of `settle`.
     settled: Schema,
+    /// The new location, if an action sets one.
     location: Option<String>,
 }
 
-/// Returns the body of a `CommitTableRequest` with the updates that the actions stand for. It needs
-/// no requirements: the command names the version of `document`, and if an engine was faster, the
-/// statement is evaluated again. The body has that `version` too, because the same statement
-/// on a later one is no repeated request. The warnings for the user come with it.
+/// Returns the body of a `CommitTableRequest` for the actions, and the warnings for the user.
+///
+/// The body needs no requirements: the command names the `version` of `document`, and if an engine
+/// was faster, the statement is evaluated again. The body has that version too, so that the same
+/// statement on a later version does not count as a repeated request.
 ///
 /// # Errors
 /// Fails if an action does not fit the table, or is not supported for Iceberg tables, or if engines
@@ -50,6 +60,7 @@ pub fn request(
     let ids = paths::all(&schema.fields).into_iter().map(|path| path.id);
     let last = ids.fold(document.last_column_id, i32::max);
     let format_version = stated_version(actions)?.unwrap_or(document.format_version);
+
     let mut changes = Changes {
         table,
         document,
@@ -61,6 +72,7 @@ pub fn request(
     };
     actions.iter().try_for_each(|action| changes.apply(action))?;
     changes.settle()?;
+
     let mut warnings = warnings::of(document, &schema, &changes.schema, format_version);
     warnings.extend(warnings::of_names(document, &schema, &changes.schema)?);
 
@@ -73,14 +85,18 @@ pub fn request(
     }
     if changes.schema != schema {
         update("add-schema", "schema", changes.schema.to_json());
+        // The id -1 means the schema that this commit has added.
         update("set-current-schema", "schema-id", "-1".to_owned());
     }
+
     let (old, mut new) = (&document.properties, changes.properties);
     let removed: Vec<_> = old.keys().filter(|name| !new.contains_key(*name)).collect();
     if !removed.is_empty() {
         update("remove-properties", "removals", json_text(&removed));
     }
-    // A stored switch of maintenance may only count once it is set again.
+
+    // Unchanged properties are left out, except for the one that turns maintenance on: its stored
+    // value may only count once it is set again.
     let switches = actions.iter().any(|action| {
         matches!(action, AlterAction::SetProperties(set) if set.iter().any(|one| one.key == SWITCH))
     });
@@ -88,9 +104,11 @@ pub fn request(
     if !new.is_empty() {
         update("set-properties", "updates", json_text(&new));
     }
+
     if let Some(location) = &changes.location {
         update("set-location", LOCATION, json_text(location));
     }
+
     let updates = updates.join(",");
     Ok((format!(r#"{{"version":{version},"requirements":[],"updates":[{updates}]}}"#), warnings))
 }
@@ -111,6 +129,7 @@ pub(super) fn removal(
             )));
         }
     }
+
     let update = format!(r#"{{"action":"remove-properties","removals":{}}}"#, json_text(&names));
     Ok(format!(r#"{{"version":{version},"requirements":[],"updates":[{update}]}}"#))
 }
@@ -184,6 +203,7 @@ impl Changes<'_> {
         self.settle()?;
         let mut set = properties::stated(stated);
         check_columns(&set, &self.schema, self.fields.last).map_err(broken)?;
+
         let is_changed =
             |(name, value): &(&String, &String)| self.properties.get(*name) != Some(value);
         if let Some((name, _)) =
@@ -191,6 +211,7 @@ impl Changes<'_> {
         {
             return Err(unsupported_but(&format!("a change of '{name}'"), "files keep their keys"));
         }
+
         self.location = set.remove(LOCATION).or(self.location.take());
         if set.remove(FORMAT_VERSION).is_some() {
             // A stored property with this name would contradict the table.
@@ -250,8 +271,11 @@ impl Changes<'_> {
         let (at, name) = (self.position(&column.name)?, &column.name);
         let refuse =
             |what: &str| Err(refusal::invalid(format!("Can not change column[{name}] {what}")));
-        // The nested fields keep their numbers, so these are not used up.
+
+        // This type is only compared with the old one. Nested fields keep their ids, so a copy of
+        // the counter serves, and no id is used up.
         let kind = Fields { last: 0, ..self.fields }.kind(&column.data_type)?;
+
         let own = paths::all(&self.schema.fields[at..=at]);
         let is_key = own.iter().any(|path| self.schema.identifier_field_ids.contains(&path.id));
         let old = &mut self.schema.fields[at];
@@ -260,6 +284,7 @@ impl Changes<'_> {
             Some(true) if is_key => return refuse("to nullable: it belongs to the primary key"),
             nullable => old.required &= nullable == Some(false) || is_key,
         }
+
         if !types::is_named(&old.kind, &kind) {
             if !types::may_become(&old.kind, &kind) {
                 let (from, to) = (definition::type_text(&old.kind), definition::type_text(&kind));
@@ -267,6 +292,7 @@ impl Changes<'_> {
             }
             old.kind = kind;
         }
+
         if let Some(default) = &column.default {
             let (write, initial) = defaults::stated(default, self.fields.format_version)?;
             let mut stated = old.clone();
@@ -277,6 +303,7 @@ impl Changes<'_> {
             }
             defaults::set(old, WRITE, write)?;
         }
+
         if let Some(comment) = &column.comment {
             old.doc = Some(comment.clone()).filter(|text| !text.is_empty());
         }

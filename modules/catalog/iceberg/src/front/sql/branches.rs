@@ -1,4 +1,9 @@
-//! The catalog `lake@branch`.
+//! Runs SQL on a branch, which statements name as the catalog `lake@dev`.
+//!
+//! The ordinary code of `Lake` does the work, with the store of the branch. Changes and reads come
+//! by two routes, because a change on a branch needs another type of command. The router offers
+//! each statement to [`evaluate`] first, which takes the changes. `SHOW`, `DESC` and `USE` come
+//! later, through [`LakeOn`].
 
 use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{CatalogStatement, ObjectName, Show, catalog_statement_in, unset_properties};
@@ -20,15 +25,19 @@ pub fn evaluate(
     blanked: &str,
 ) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
     let current = scope.current().catalog_name();
+    // This runs for every statement, and spares most of them a second parse.
     if !text.contains('@') && !current.contains('@') {
         return Ok(None);
     }
+
     if let Some((table, id)) = rollback::parse(blanked)? {
         return change(scope, table.catalog.as_deref(), |lake| lake.roll_back(&table, id));
     }
     if let Ok(Some(unset)) = unset_properties(text) {
         return change(scope, unset.table.catalog.as_deref(), |lake| lake.unset_properties(&unset));
     }
+
+    // The ordinary route reports a syntax error.
     let Ok(statement) = catalog_statement_in(current, text) else { return Ok(None) };
     let catalog = match &statement {
         CatalogStatement::CreateDatabase(create) => &create.name.catalog,
@@ -48,6 +57,8 @@ pub fn evaluate(
     change(scope, catalog.clone().as_deref(), |lake| lake.command(statement))
 }
 
+/// Runs `change` on the branch that `catalog`, or else the session, names. Returns `None` if that
+/// is no branch.
 fn change(
     scope: &Scope<'_>,
     catalog: Option<&str>,
@@ -59,7 +70,8 @@ fn change(
     Ok(Some(confined(&lake.branched, lake.with(change)?, None)?))
 }
 
-/// An external catalog on a branch. [`evaluate`] has taken all changes that a branch allows.
+/// An Iceberg catalog on a branch, for reads. It refuses all changes, because [`evaluate`] has
+/// already taken those that a branch allows.
 pub struct LakeOn<'a> {
     scope: &'a Scope<'a>,
     branched: Branched<'a>,
@@ -72,6 +84,7 @@ impl<'a> LakeOn<'a> {
         Ok(branched.map(|branched| Self { scope, branched }))
     }
 
+    /// Runs `work` with a `Lake` that reads the store of the branch.
     fn with<T>(&self, work: impl FnOnce(&Lake<'_>) -> T) -> T {
         let scope = Scope { store: &self.branched, ..*self.scope };
         work(&Lake { scope: &scope, warehouse: self.branched.warehouse.clone(), moment: None })

@@ -1,4 +1,9 @@
-//! Statements about whole catalogs.
+//! Statements about a whole Iceberg catalog: `CREATE EXTERNAL CATALOG`, `ALTER CATALOG`,
+//! `DROP CATALOG` and `SHOW CREATE CATALOG`.
+//!
+//! The router calls [`create`]; the others are methods of the `Lake` that the statement names. The
+//! state calls a catalog a *warehouse*. Most of this file checks properties, because they are
+//! replicated, shown to users and passed on to engines: none may be a secret.
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{
@@ -59,6 +64,7 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         let failure = Failure::of(errors::ALREADY_EXISTS, message);
         return noted_if(if_not_exists, failure).map(Evaluation::Reply);
     }
+
     check_name(&name)?;
     let mut properties: Properties = properties.into_iter().map(|p| (p.key, p.value)).collect();
     match properties.remove(TYPE) {
@@ -70,6 +76,7 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         None => return Err(refusal::invalid("'type' = 'iceberg' is missing in PROPERTIES")),
     }
     check_properties(&properties)?;
+
     let location = properties.remove(WAREHOUSE).ok_or_else(|| {
         let example = "'s3://bucket/folder' or 'file:///folder'";
         refusal::invalid(format!("'{WAREHOUSE}' is missing in PROPERTIES, for example {example}"))
@@ -80,9 +87,12 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         }
         why
     })?;
+
+    // The state has the normal form of the URL. A property keeps the user's spelling if it differs.
     let (spelling, location) = (folders::Spelling::of(&location), normal);
     let spelled = Some(spelling.write(&location)).filter(|spelled| *spelled != location);
     properties.extend(spelled.map(|spelled| (WAREHOUSE.to_owned(), spelled)));
+
     check_given(&location, &properties)?;
     properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
     properties.entry(creators::PROPERTY.to_owned()).or_insert_with(|| "true".to_owned());
@@ -101,6 +111,7 @@ fn check_name(name: &str) -> Result<(), Failure> {
     }
 }
 
+/// Refuses invalid flags, the properties of another catalog service, and secrets.
 fn check_properties(properties: &Properties) -> Result<(), Failure> {
     let is_flag =
         |value: &&String| ["true", "false"].iter().any(|flag| value.eq_ignore_ascii_case(flag));
@@ -109,6 +120,7 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
             return Err(refusal::invalid(format!("'{key}' = '{value}' is neither true nor false")));
         }
     }
+
     let is_elsewhere =
         |key: &&String| ELSEWHERE.iter().any(|other| other.eq_ignore_ascii_case(key));
     if let Some(key) = properties.keys().find(is_elsewhere) {
@@ -118,6 +130,7 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
         );
         return Err(Failure::of(errors::UNSUPPORTED, message));
     }
+
     if let Some(key) = properties.keys().find(|key| is_secret(key)) {
         let message = format!(
             "'{key}' is the name of a secret. Properties are replicated and shown, so set keys of \
@@ -128,6 +141,7 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Returns whether a property configures a store or another service, as `s3.*` does.
 fn is_of_service(key: &str) -> bool {
     let first = for_tables(key).unwrap_or(key).split('.').next();
     first.is_some_and(|first| SERVICES.split(' ').any(|one| one.eq_ignore_ascii_case(first)))
@@ -152,6 +166,7 @@ fn is_hidden(key: &str) -> bool {
 
 /// Returns whether the name of a property says that it is a secret. It is refused.
 fn is_secret(key: &str) -> bool {
+    // The word `key` alone proves nothing, as in `sort_key`.
     let rest = key.to_ascii_lowercase().replace("key", " ");
     let says_so = is_secret_property(&rest) || SECRET_KEYS.split(' ').any(|one| rest.contains(one));
     is_hidden(key) && is_secret_property(key) && (says_so || is_of_service(key))
@@ -171,6 +186,7 @@ impl Lake<'_> {
         let comment = properties.get(COMMENT);
         let comment =
             comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
+
         let location = &self.warehouse.spelling().write(location);
         let mut all = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
         let mut gaps = Gaps::default();
@@ -182,6 +198,7 @@ impl Lake<'_> {
                 true => gaps.add(format!("'{key}' is left out: it may be a key of the storage")),
             }
         }
+
         let properties = show::properties_text(&all);
         let text = format!("CREATE EXTERNAL CATALOG {}{comment}{properties}", quote_ident(name));
         show::catalog(name, text, gaps)
@@ -194,10 +211,12 @@ impl Lake<'_> {
             return Err(refusal::invalid(message));
         }
         self.check_client_settings(&set)?;
+
         let (remove, set): (Properties, Properties) =
             set.into_iter().partition(|(_, value)| value.is_empty());
         check_properties(&set)?;
         check_given(&self.warehouse.location, &set)?;
+
         let (warehouse, remove) = (self.reference(), remove.into_keys().collect::<Vec<_>>());
         let action = match remove.is_empty() {
             true => Action::AlterWarehouse { warehouse, set },

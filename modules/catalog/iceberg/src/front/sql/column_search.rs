@@ -1,8 +1,10 @@
-//! Finds the columns with one name in a whole, large catalog.
+//! Finds the columns with one name in a large catalog, for `SELECT .. FROM
+//! information_schema.columns WHERE column_name = 'email'`.
 //!
-//! A walk looks up the definition of each table. Each lookup gets dearer once the definitions no
-//! longer fit into the host's cache of rows, and displaces a row that commits need. This search
-//! reads them as one range, and looks up only the tables that have the column.
+//! `select.rs` normally uses a *walk* (`walk.rs`), which visits the tables by name and looks up the
+//! definition of each. Those look-ups get slow once the definitions no longer fit into the host's
+//! cache of rows, and they displace rows that commits need. This search reads all definitions as
+//! one range, and looks up only the tables that have the column.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -27,9 +29,12 @@ const MARK: &str = "*";
 
 /// Returns whether this search takes the place of a walk.
 pub(super) fn replaces(walk: &Walk<'_>, start: &Position) -> bool {
+    // A later page continues in the way that the first page has chosen.
     if !start.part.is_empty() {
         return start.database == MARK;
     }
+
+    // The catalog is large if a listing of its tables uses up this budget.
     let (wanted, budget) = (&Wanted::default(), &Budget::new(WALKED_MAX));
     walk.column != Name::Any
         && (&walk.schema, &walk.table) == (&Name::Any, &Name::Any)
@@ -41,8 +46,10 @@ pub(super) fn replaces(walk: &Walk<'_>, start: &Position) -> bool {
 pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
     let Walk { access, warehouse, column, .. } = walk;
     if page.start.part.is_empty() {
+        // The first page begins with the columns of `information_schema` itself.
         walk.system(page)?;
     }
+
     let (from, mut databases) = (u64::unpack(&page.start.part).unwrap_or(0), BTreeMap::new());
     for (id, definition) in DEFINITIONS.scan_from(access.store, &from, &[tag::DEFINITIONS]) {
         let here = || Position { part: id.pack(), ..Position::new(MARK, "") };
@@ -51,6 +58,8 @@ pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
         if !definition.columns.iter().any(|one| column.admits(&one.name)) {
             continue;
         }
+
+        // Dropped tables have definitions too, and so have the tables of other catalogs.
         let Some(object) = OBJECTS.get(access.store, &id) else { continue };
         let database = databases.entry(object.namespace).or_insert_with(|| {
             let found = live_namespace(access.store, object.namespace)?;

@@ -1,4 +1,9 @@
-//! The columns and comments of tables and views, for `DESC` and information_schema.
+//! Describes the columns and comments of a table or view, for `DESC` and `information_schema`.
+//!
+//! The state has a *definition* of each object: a summary that may lack columns or the ends of long
+//! texts. Its `Extent` tells how complete it is. `information_schema` always uses the definition.
+//! `DESC` reads the metadata file (*document*) if the definition is incomplete. A *gap* is the
+//! warning that tells the user what is missing.
 
 use quorate_guest::Failure;
 use quorate_sql::KeyKind;
@@ -9,8 +14,8 @@ use crate::format::metadata::{Column, Extent, Table, View, columns};
 use crate::shared::sql::columns::{Described, Line, Type};
 use crate::state::model::{Definition, Kind};
 
-/// The number of characters that the state has of a property, and in the catalog 1.0.0 of the
-/// comment of a column.
+/// The number of characters that the state keeps of a property. Version 1.0.0 of the catalog cut
+/// the comments of columns at the same length.
 const STORED_CHARS: usize = 256;
 /// The number of columns above which the catalog 1.0.0 may have stored none of their comments.
 const COMMENTED_COLUMNS: usize = 512;
@@ -21,6 +26,7 @@ impl Lake<'_> {
         if definition.extent == Extent::Whole {
             return Ok(stored(definition));
         }
+
         let content = match self.content(&object) {
             Some(Ok(content)) => content,
             Some(Err(why)) => {
@@ -28,11 +34,13 @@ impl Lake<'_> {
                     Some(format!("{why}. Columns, comments, keys or defaults may be missing"));
                 return Ok(Described { gap, ..stored(definition) });
             }
+            // The host reads the file, and evaluates the statement again.
             None => {
                 let unread = Some(self.source(&object).location);
                 return Ok(Described { unread, ..Described::default() });
             }
         };
+
         let schema = match object.kind {
             Kind::Table => Table::parse(&content).and_then(|table| table.schema()),
             Kind::View => View::parse(&content).and_then(|view| view.schema()),
@@ -46,6 +54,7 @@ pub fn stored(Definition { mut columns, extent, .. }: Definition) -> Described {
     if extent == Extent::Unknown {
         columns.iter_mut().filter_map(|column| column.comment.as_mut()).for_each(mark);
     }
+
     let lacks_comments = || columns.iter().all(|column| column.comment.is_none());
     let gap = match extent {
         Extent::Unknown if columns.len() > COMMENTED_COLUMNS && lacks_comments() => {
@@ -55,6 +64,7 @@ pub fn stored(Definition { mut columns, extent, .. }: Definition) -> Described {
         Extent::Shortened => Some("comments and defaults are cut".to_owned()),
         Extent::Beginning(all) => Some(format!("only {} of {all} columns", columns.len())),
     };
+
     let extra = gap.map_or(String::new(), |gap| format!("incomplete: {gap}; see SHOW COLUMNS"));
     Described::of(columns.into_iter().map(|column| Line { extra: extra.clone(), ..line(column) }))
 }
@@ -66,6 +76,7 @@ pub fn comment(mut definition: Definition) -> String {
     comment
 }
 
+/// Returns the line of `DESC` for a column.
 fn line(column: Column) -> Line {
     Line {
         nullable: !column.required,

@@ -1,4 +1,7 @@
 //! Turns `CREATE TABLE` into the request that clients of Iceberg send for a new table.
+//!
+//! `write.rs` calls [`new_table`], and passes the result to `prepare`, as for a REST request. So
+//! both ways of creating a table get the same checks there. `definition.rs` is the reverse.
 
 use quorate_guest::Failure;
 use quorate_sql::{CreateTable, IcebergTable, KeyKind, Property, TableKey};
@@ -28,6 +31,7 @@ pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<New
     let location = properties.remove(LOCATION);
     properties.extend(table.comment.clone().map(|comment| (COMMENT.to_owned(), comment)));
 
+    // The format version decides whether columns may have defaults, and the catalog may set it.
     let version = format_version(&with_given(given, properties.clone())).map_err(broken)?;
     let mut fields = Fields { last: 0, format_version: version.unwrap_or(FORMAT_VERSION_DEFAULT) };
     let columns = table.columns.iter().map(|column| fields.column(column));
@@ -38,6 +42,7 @@ pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<New
 
     let paths = paths::all(&schema.fields);
     check_columns(&properties, &schema, fields.last).map_err(broken)?;
+
     let partition = statement.partition.iter().map(|own| layout::partition_field(own, &paths));
     let partition_spec = PartitionSpec { id: 0, fields: partition.collect::<Result<_, _>>()? };
     let order = statement.order_by.iter().map(|own| layout::sort_field(own, &paths));
@@ -45,6 +50,7 @@ pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<New
     if let Some(key) = &table.key {
         schema.identifier_field_ids = identifier(key, &paths)?;
     }
+
     let name = table.name.name.clone();
     Ok(NewTable {
         name,
@@ -57,6 +63,7 @@ pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<New
     })
 }
 
+/// Refuses the clauses that only the tables of the internal catalog have.
 fn check_clauses(table: &CreateTable) -> Result<(), Failure> {
     let engine = table.engine.as_deref().unwrap_or("iceberg");
     let refused = [

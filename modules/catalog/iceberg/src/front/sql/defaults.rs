@@ -1,5 +1,10 @@
 //! Converts the defaults of columns between constants of SQL and the JSON of Iceberg, appendix D of
 //! the table specification. Engines cannot load a table with a default in another form.
+//!
+//! `CREATE TABLE` and `ALTER TABLE` write defaults with `set`, and `SHOW CREATE TABLE` reads them
+//! with `get`. For example, `DEFAULT '2026-1-2'` of a `DATETIME` column becomes
+//! `"2026-01-02T00:00:00"`. Iceberg has two defaults for each field, and a plain `DEFAULT` stands
+//! for both.
 
 use quorate_guest::Failure;
 use quorate_sql::{DefaultValue, Literal};
@@ -25,6 +30,7 @@ pub fn stated(default: &DefaultValue, format_version: u8) -> Result<(&Literal, &
         DefaultValue::WithInitial(write, initial) => (write, initial),
         _ => return Err(unsupported("a DEFAULT that is no constant")),
     };
+
     match format_version < 3 && *initial != Literal::Null {
         true => {
             Err(unsupported_but("DEFAULT before format version 3", "set 'format-version' = '3'"))
@@ -40,6 +46,7 @@ pub fn stated(default: &DefaultValue, format_version: u8) -> Result<(&Literal, &
 pub fn set(field: &mut Field, attribute: &str, value: &Literal) -> Result<(), Failure> {
     field.others.retain(|(name, _)| name != attribute);
     let Some(text) = value.text() else { return Ok(()) };
+
     let json = match &field.kind {
         Type::Primitive(kind) => to_json(text, kind),
         _ => None,
@@ -63,7 +70,10 @@ pub fn get(field: &Field, attribute: &str) -> Option<Literal> {
     }
 }
 
+/// Returns the JSON for the constant `text` as a value of type `kind`, or `None` if it is no such
+/// value.
 fn to_json(text: &str, kind: &Primitive) -> Option<String> {
+    // Booleans and numbers return early. The values of all other types are JSON strings.
     let string = match kind {
         Primitive::Boolean => {
             return match text.to_ascii_lowercase().as_str() {
@@ -109,11 +119,12 @@ fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Returns a number with exactly `scale` decimal places.
+/// Returns a number with exactly `scale` decimal places, or `None` if it does not fit the type.
 fn decimal(text: &str, precision: usize, scale: usize) -> Option<String> {
     let (sign, number) = text.strip_prefix('-').map_or(("", text), |number| ("-", number));
     let (whole, places) = number.split_once('.').unwrap_or((number, ""));
     let is_number = is_digits(whole) && is_digits(places) && whole.len() + places.len() > 0;
+
     let (whole, places) = (whole.trim_start_matches('0'), places.trim_end_matches('0'));
     let point = if scale > 0 { "." } else { "" };
     let fits = is_number && whole.len() + scale <= precision && places.len() <= scale;
@@ -124,16 +135,19 @@ fn decimal(text: &str, precision: usize, scale: usize) -> Option<String> {
 fn time(text: &str, places_max: usize) -> Option<&str> {
     let (clock, places) = text.split_once('.').unwrap_or((text, "0"));
     let parts: Vec<_> = clock.split(':').collect();
+    // Texts of two digits compare as their numbers do.
     let fits = |(part, end): (&&str, &str)| part.len() == 2 && is_digits(part) && **part < *end;
     let is_clock = parts.len() == 3 && parts.iter().zip(["24", "60", "60"]).all(fits);
     (is_clock && is_digits(places) && (1..=places_max).contains(&places.len())).then_some(text)
 }
 
+/// Returns `date` or `date time` in the form `2026-01-02T03:04:05`.
 fn timestamp(text: &str, places_max: usize) -> Option<String> {
     let (date, clock) = text.split_once([' ', 'T']).unwrap_or((text, "00:00:00"));
     Some(format!("{}T{}", Date::parse(date)?, time(clock, places_max)?))
 }
 
+/// Returns a timestamp with the offset `+00:00`. Accepts no other time zone.
 fn in_utc(text: &str, places_max: usize) -> Option<String> {
     let local = text.strip_suffix("+00:00").or_else(|| text.strip_suffix('Z')).unwrap_or(text);
     Some(timestamp(local, places_max)? + "+00:00")

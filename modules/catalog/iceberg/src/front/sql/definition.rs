@@ -1,6 +1,10 @@
 //! Turns the metadata document of a table into the statement that creates such a table. It is the
 //! reverse of [`create`]. Texts of the document only become names and constants of a syntax tree,
 //! which are quoted when the tree is printed.
+//!
+//! `show.rs` calls this file for `SHOW CREATE TABLE`. Engines can create tables that SQL cannot
+//! express. Each part that the statement must leave out is added to the *gaps*, which the user gets
+//! as warnings.
 
 use std::collections::BTreeMap;
 
@@ -45,12 +49,14 @@ pub fn statement(
     let key = TableKey { kind: KeyKind::Primary, columns: key.collect() };
     statement.table.key = Some(key).filter(|key| !key.columns.is_empty());
     statement.table.comment = table.properties.get(COMMENT).cloned();
+
     let (spec, order) = table.layout().map_err(broken)?;
     for json in [spec, order] {
         for ids in sources(json).map_err(broken)?.iter().filter(|ids| ids.len() > 1) {
             gaps.add(format!("A transform of the fields {ids:?} lacks all but the first"));
         }
     }
+
     let mut value = |id: i32, transform: &Transform| -> Option<Transformed> {
         let value = names.get(&id).and_then(|name| layout::transformed(name, transform));
         if value.is_none() {
@@ -64,11 +70,13 @@ pub fn statement(
         let name = Some(field.name).filter(|name| *name != usual);
         statement.partition.push(PartitionColumn { value, name });
     }
+
     for field in SortOrder::parse(order).map_err(broken)?.fields {
         let Some(value) = value(field.source_id, &field.transform) else { continue };
         let (descending, nulls_first) = (field.descending, field.nulls_first);
         statement.order_by.push(SortColumn { value, descending, nulls_first });
     }
+
     let mut properties = settable(&table.properties, &schema, gaps);
     properties.insert(LOCATION.to_owned(), location.to_owned());
     properties.insert(FORMAT_VERSION.to_owned(), table.format_version.to_string());
@@ -105,7 +113,7 @@ pub fn listed(properties: Properties) -> Vec<Property> {
     properties.into_iter().map(|(key, value)| Property { key, value }).collect()
 }
 
-/// Returns the reason if `CREATE TABLE` refuses the text. Engines can make tables that it does not.
+/// Tries the statement without creating anything. Returns the reason if `CREATE TABLE` refuses it.
 fn rehearse(text: &str, location: &str) -> Result<(), String> {
     let parsed = catalog_statement_in("external", text).map_err(|error| error.reason)?;
     let CatalogStatement::CreateIcebergTable(statement) = parsed else { return Ok(()) };
@@ -114,6 +122,7 @@ fn rehearse(text: &str, location: &str) -> Result<(), String> {
     request.build(location, "", 0).map(|_| ()).map_err(|why| why.to_string())
 }
 
+/// Returns a `CREATE TABLE` that has only a name and columns.
 fn outline(name: &str, columns: Vec<ColumnDef>) -> IcebergTable {
     let name = ObjectName { catalog: None, database: None, name: name.to_owned() };
     let table =
@@ -149,6 +158,7 @@ fn settable(stored: &Properties, schema: &Schema, gaps: &mut Gaps) -> Properties
         }
         !is_other
     });
+
     if let Some(text) = own.get_mut(MAPPING)
         && let Ok(old) = Mapping::parse(text)
     {
@@ -164,6 +174,7 @@ fn settable(stored: &Properties, schema: &Schema, gaps: &mut Gaps) -> Properties
     own
 }
 
+/// Returns the `DEFAULT` clause of a field. All its other attributes become gaps.
 fn default(field: &Field, gaps: &mut Gaps) -> Option<DefaultValue> {
     let mut leave_out = |attribute: &str| {
         gaps.add(format!("'{attribute}' of '{}' is left out: SQL has no form for it", field.name));
@@ -174,6 +185,7 @@ fn default(field: &Field, gaps: &mut Gaps) -> Option<DefaultValue> {
     for (name, _) in field.others.iter().filter(|(name, _)| name != WRITE && name != INITIAL) {
         leave_out(name);
     }
+
     match (write, initial) {
         (Literal::Null, Literal::Null) => None,
         (write, initial) if write == initial => Some(DefaultValue::Literal(write)),
@@ -181,8 +193,10 @@ fn default(field: &Field, gaps: &mut Gaps) -> Option<DefaultValue> {
     }
 }
 
-/// The parser of JSON limits the depth of this recursion.
+/// Returns the SQL type for a type of Iceberg. The parser of JSON limits the depth of this
+/// recursion.
 fn data_type(kind: &Type, gaps: &mut Gaps) -> DataType {
+    // An inner type needs the wrapper `Nested` only if it has attributes.
     let nested =
         |data_type, required: bool, default: Option<DefaultValue>, comment: Option<String>| {
             match required || default.is_some() || comment.is_some() {
@@ -192,6 +206,7 @@ fn data_type(kind: &Type, gaps: &mut Gaps) -> DataType {
                 false => data_type,
             }
         };
+
     match kind {
         Type::Primitive(kind) => primitive(kind),
         Type::List(item) => DataType::Array(Box::new(nested(

@@ -1,5 +1,11 @@
-//! The metadata tables `orders$snapshots`, `orders$history` and `orders$refs`. They read no
-//! document. Their first columns are those of StarRocks and Spark.
+//! The metadata tables `orders$snapshots`, `orders$history` and `orders$refs`, which each Iceberg
+//! table has. Their first columns are those of StarRocks and Spark.
+//!
+//! `select.rs` finds one by its suffix, and calls its `page` for each page of a `SELECT`. No
+//! metadata file (*document*) is read. The rows come from the table's *history* in the state, which
+//! numbers the snapshots in the order of their commits. `Object::history` is the id of that history
+//! and the number of its snapshots. A *note* has further facts about a snapshot that is no plain
+//! append. A *moment* is a point in time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,7 +103,8 @@ pub struct HistoryScan<'a> {
     pub inherited: Option<(u64, BTreeSet<i64>)>,
 }
 
-/// A snapshot with its number in the history.
+/// A snapshot with its number in the history, and whether it is the current snapshot or one of its
+/// ancestors.
 struct Traced {
     number: u64,
     commit: Commit,
@@ -105,7 +112,8 @@ struct Traced {
 }
 
 impl<'a> HistoryScan<'a> {
-    /// Returns the subject for a table on a branch, which inherits only the heads of its moment.
+    /// Adapts the scan to a table on a branch. Of the main catalog's snapshots, that table has only
+    /// those that were heads of its Iceberg branches and tags when the branch began.
     pub fn on_branch(self, branched: &'a Branched<'a>) -> Self {
         let Some(origin) = &branched.origin(self.table.id) else { return self };
         let past = Some(&branched.past);
@@ -118,10 +126,13 @@ impl<'a> HistoryScan<'a> {
         };
         let heads = then.refs().unwrap_or_default().with_main(origin.current);
         let heads = heads.into_values().map(|head| head.snapshot).collect();
+
+        // Until the branch writes the table, its refs are those of that point in time.
         let past = past.filter(|_| !branched.branch.has_written(self.table));
         Self { past, inherited: Some((origin.history.1, heads)), ..self }
     }
 
+    /// Returns whether the table has a snapshot of its history. Only on a branch does it lack some.
     fn has(&self, number: u64, commit: &Commit) -> bool {
         let inherited = self.inherited.as_ref().filter(|(end, _)| number < *end);
         inherited.is_none_or(|(_, heads)| heads.contains(&commit.snapshot.id))
@@ -139,8 +150,7 @@ impl<'a> HistoryScan<'a> {
         list.or((snapshots == 0).then(RefList::default))
     }
 
-    /// Returns the last snapshots, the newest first. A registered document may list a parent after
-    /// its child.
+    /// Returns the last snapshots, the newest first, and marks the ancestors of the current one.
     fn traced(&self) -> Vec<Traced> {
         let (low, mut all) = (HISTORY.prefix(&self.table.history.0), Vec::new());
         let mut next = Some(HISTORY.stored_key(&self.table.history));
@@ -154,6 +164,8 @@ impl<'a> HistoryScan<'a> {
             next = page.next;
         }
         all.retain(|one| self.has(one.number, &one.commit));
+
+        // A registered metadata file may list a parent after its child, so parents are found by id.
         let mut unseen: BTreeMap<_, _> =
             all.iter_mut().map(|one| (one.commit.snapshot.id, one)).collect();
         let mut id = self.table.current;
@@ -164,8 +176,10 @@ impl<'a> HistoryScan<'a> {
     }
 }
 
-/// The cursor of `$snapshots`, with the facts that the first page has found.
+/// The cursor of `$snapshots`. It carries the facts that the first page has found, so that later
+/// pages need not trace the ancestors again.
 struct Survey {
+    /// The number of the first snapshot of the next page.
     next: u64,
     /// The number of snapshots that only the document has. The catalog 1.0.0 did not count them.
     unlisted: Option<u64>,
@@ -180,6 +194,7 @@ impl Survey {
     fn of(subject @ &HistoryScan { store, table, .. }: &HistoryScan<'_>) -> Self {
         let listed = || SNAPSHOTS.scan_prefix(store, &table.history.0).count() as u64;
         let unlisted = RECENT.get(store, &table.id).map(|it| it.snapshots.saturating_sub(listed()));
+
         let (mut traced_from, mut aside) = (0, Vec::new());
         for Traced { number, is_ancestor, .. } in subject.traced() {
             traced_from = number;
@@ -201,6 +216,7 @@ fn snapshots(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     for (name, found) in subject.refs().unwrap_or_default().with_main(table.current) {
         heads.entry(found.snapshot).or_default().push(name);
     }
+
     let ((history, end), mut page) = (table.history, RelationPage::default());
     let noted_from = if table.format == 1 { 0 } else { noted_from(store, table) };
     let all = HISTORY.scan_from(store, &(history, survey.next), &HISTORY.prefix(&history));
@@ -211,7 +227,10 @@ fn snapshots(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
             page.next = Some(Survey { next: ordinal, ..survey }.pack());
             break;
         }
+
         let note = NOTES.get(store, &(history, snapshot.id));
+        // From `noted_from` on, a snapshot without a note is known to be plain. For an earlier one,
+        // the deletes are unknown.
         let is_known = note.is_some() || ordinal >= noted_from;
         let deleted = note.unwrap_or_default().deleted;
         let is_ancestor = survey.aside.binary_search(&ordinal).is_err();
@@ -243,8 +262,9 @@ fn snapshots(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     Ok(page)
 }
 
-/// Returns the moves of `main`, the oldest first. Earlier releases did not record moves, so the
-/// ancestors of the current snapshot stand for theirs.
+/// Returns a page of `$history`: each time that a snapshot became current, the oldest first.
+/// Earlier releases did not record these times, so for their commits the ancestors of the current
+/// snapshot are listed.
 fn moves(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     let HistoryScan { store, table, .. } = *subject;
     let (traced, noted_from, mut moves) = (subject.traced(), noted_from(store, table), Vec::new());
@@ -252,10 +272,13 @@ fn moves(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
         let note = NOTES.get(store, &(table.history.0, snapshot.id)).unwrap_or_default();
         let was_current = !note.is_staged && (one.is_ancestor || one.number >= noted_from);
         let times = was_current.then_some((at.lsn, snapshot.timestamp_ms)).into_iter();
+        // The note has the other times at which the snapshot became current, as by a rollback. A
+        // point in time has none of the later ones.
         let times = times.chain(note.times).filter(|(lsn, _)| *lsn <= table.changed.lsn);
         moves.extend(times.map(|at| (at, one)));
     }
     moves.sort_by_key(|(at, _)| *at);
+
     let page: u64 = subject.cursor()?.unwrap_or(0);
     let mut pages = moves.chunks(PAGE_MOVES).skip(page as usize);
     let rows = pages.next().unwrap_or_default().iter().map(|&((lsn, time_ms), one)| {
@@ -273,6 +296,7 @@ fn refs(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
         let message = format!("The catalog has no list of the branches and tags of {name}: {why}");
         Failure::of(errors::UNSUPPORTED, message)
     };
+
     let early = "an earlier release made the last commit. The next commit records the list, for \
                  example one that sets a property";
     let list = subject.refs().ok_or_else(|| unlisted(early))?;
@@ -280,6 +304,7 @@ fn refs(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
         let why = format!("the list has over {REFS_BYTES_MAX} bytes. Read it in a query engine");
         return Err(unlisted(&why));
     }
+
     let rows = list.with_main(*current).into_iter().map(|(name, found)| {
         let names = [name.into(), if found.is_tag { "TAG" } else { "BRANCH" }.into()];
         let numbers = [Some(found.snapshot), found.ref_age_ms, found.keep, found.snapshot_age_ms];

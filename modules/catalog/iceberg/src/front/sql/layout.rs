@@ -1,4 +1,9 @@
-//! Partition specs and sort orders as statements write them.
+//! Converts between the clauses `PARTITION BY` and `ORDER BY` and the partition specs and sort
+//! orders of Iceberg, which together are a table's *layout*.
+//!
+//! For example, `PARTITION BY day(ts)` is the partition field `ts_day`, with the *transform* `day`
+//! of the column `ts`. `create.rs` converts from SQL, and `definition.rs` back to SQL. `paths` are
+//! all fields of the schema, also nested ones.
 
 use quorate_guest::Failure;
 use quorate_sql::{PartitionColumn, SortColumn, Transformed};
@@ -20,6 +25,7 @@ pub fn partition_field(
     let source = paths::find(paths, &column.value.column, "partition clause")?;
     let name = column.name.clone().unwrap_or_else(|| usual_name(&source.full, &transform));
     let field = PartitionField { source_id: source.id, field_id: None, name, transform };
+
     let mut namesakes = paths.iter().filter(|path| paths::is_alike(&path.full, &field.name));
     namesakes.try_for_each(|path| check_namesake(&field, path)).map(|()| field)
 }
@@ -49,6 +55,7 @@ pub fn sort_field(column: &SortColumn, paths: &[FieldPath<'_>]) -> Result<SortFi
     Ok(SortField { source_id, transform, descending, nulls_first: column.nulls_first })
 }
 
+/// Returns the transform of an expression. SQL's `bucket(id, 16)` is Iceberg's `bucket[16]`.
 fn transform(value: &Transformed) -> Result<Transform, Failure> {
     let Some(function) = &value.function else { return Ok(Transform::Identity) };
     let width = value.width.map_or(String::new(), |width| format!("[{width}]"));

@@ -1,4 +1,10 @@
-//! Statements about tags and erasure, and the catalog `lake@moment`.
+//! SQL for points in time (*moments*): `CREATE TAG`, `DROP TAG`, `SHOW TAGS` and `ERASE TABLE`, and
+//! reads of a catalog such as `lake@month_end`.
+//!
+//! A *tag* gives a name to a point in time of a whole catalog, and keeps it. `ERASE TABLE` removes
+//! a table also from all kept points in time. `Lake` evaluates these statements. For a catalog name
+//! with a point in time, the router opens a [`LakeAt`] instead, which reads the past and refuses
+//! changes.
 
 use std::collections::BTreeSet;
 
@@ -32,11 +38,13 @@ impl Lake<'_> {
         statement: MomentStatement,
     ) -> Result<Evaluation<Command>, Failure> {
         let (store, warehouse) = (self.store(), self.warehouse.id);
+        // Each branch has a tag with its name, which these statements do not count as a tag.
         let exists = |name: &str| {
             is_possible(&[], name)
                 && TAGS.contains(store, &(warehouse, name.into()))
                 && branches::find(store, warehouse, name).is_none()
         };
+
         match statement {
             MomentStatement::CreateTag { name, if_not_exists: true, .. } if exists(&name) => {
                 let note =
@@ -65,9 +73,11 @@ impl Lake<'_> {
         let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime", "TimeMicros"]);
         let mut answer =
             Answer::from(columns.timestamps(&["Time", "CreateTime"]).integers(&["TimeMicros"]));
+
         let branches =
             BTreeSet::from_iter(branches::all(store, self.warehouse.id).map(|it| it.name));
         for ((warehouse, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &self.warehouse.id) {
+            // The index also has the points in time that only backups keep.
             let Some(tag) = TAGS.get(store, &(warehouse, name.clone())) else { continue };
             if branches.contains(&name) {
                 continue;
@@ -88,6 +98,7 @@ impl Lake<'_> {
         let database = self.scope.database_name(wanted.database.as_deref())?;
         let namespace = names::namespace(store, warehouse, &database);
         let levels = namespace.as_ref().map_or(names::levels(&database), |one| one.levels.clone());
+
         let mut tables = BTreeSet::new();
         if is_possible(&levels, &name) {
             let live = namespace.as_ref().and_then(|one| keys::entry(store, one.id, &name));
@@ -102,15 +113,20 @@ impl Lake<'_> {
             if let Some(namespace) = namespace.filter(|_| tables.is_empty()) {
                 tables = earlier_tables(store, namespace.id, &name);
             }
+
             if keys::is_in_dropped(store, warehouse, &levels, &name) {
                 let message = "The database of the table is still being dropped. Try again soon";
                 return Err(Failure::of(errors::BUSY, message));
             }
         }
-        // Others must not learn which names exist. The command refuses them.
+
+        // Only a caller with all privileges may learn which names exist. The command refuses the
+        // others.
         if tables.is_empty() && self.scope.access().is_full() {
             return Err(refusal::no_table(&self.full_name(wanted)));
         }
+
+        // The host repeats the statement for the remaining tables.
         if tables.len() > ERASED_MAX {
             requests::continue_with(store, &self.erasure(&database, &name));
         }
@@ -144,6 +160,8 @@ fn forgotten_tables(
 fn earlier_tables(store: &dyn ReadStore, namespace: u64, name: &str) -> BTreeSet<u64> {
     let warehouse = keys::NAMESPACES.get(store, &namespace).map_or(0, |one| one.warehouse);
     let key = Tail(OBJECT_NAMES.stored_key(&name_key(namespace, name)));
+    // An undo row has the entry that the name had before a change. Its key ends with the LSN of
+    // that change.
     let rows = UNDO.scan_prefix(store, &key).filter_map(|(Tail(key), undo)| {
         let (entry, lsn) =
             (Entry::unpack(&undo.value?).ok()?, u64::from_be_bytes(*key.last_chunk()?));
@@ -168,6 +186,7 @@ impl<'a> LakeAt<'a> {
         Ok(Shown::open(scope.context, scope.store, name)?.map(|shown| Self { scope, shown }))
     }
 
+    /// Runs `read` with a `Lake` that reads the point in time.
     fn read<T>(&self, read: impl FnOnce(&Lake<'_>) -> T) -> T {
         let scope = Scope { store: &self.shown, ..*self.scope };
         let (warehouse, moment) = (self.shown.warehouse.clone(), Some(&self.shown));

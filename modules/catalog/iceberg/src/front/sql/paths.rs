@@ -1,4 +1,8 @@
 //! Finds the fields of a schema, also nested ones, by the names that statements and properties use.
+//!
+//! A *path* is the name of a field with the names of the fields around it, such as `address.city`.
+//! `CREATE TABLE` and `ALTER TABLE` list the paths of a schema with `all`, and look up a user's
+//! name with `find`.
 
 use quorate_guest::Failure;
 
@@ -27,7 +31,8 @@ pub fn all(columns: &[Field]) -> Vec<FieldPath<'_>> {
     paths
 }
 
-/// Adds a field and those in it. `skipped_to` replaces its short name in theirs. The parsers of SQL
+/// Adds a field and the fields in it. With `skipped_to`, their short names begin with that text
+/// instead of the field's own short name: so `points.element.x` is `points.x`. The parsers of SQL
 /// and JSON limit the depth of this recursion.
 fn add<'s>(
     path: FieldPath<'s>,
@@ -38,9 +43,11 @@ fn add<'s>(
     if let Type::Primitive(_) = kind {
         return paths.push(path);
     }
+
     let (full, column) = (path.full.clone(), path.column);
     let short = skipped_to.unwrap_or(&path.short).to_owned();
     paths.push(path);
+
     let inner = |id, name: &str| FieldPath {
         id,
         full: format!("{full}.{name}"),
@@ -48,6 +55,7 @@ fn add<'s>(
         column,
     };
     let skipped = |part: &Part| matches!(part.kind, Type::Struct(_)).then_some(short.as_str());
+
     match kind {
         Type::Primitive(_) => {}
         Type::Struct(fields) => {
@@ -82,6 +90,7 @@ pub fn position<'n>(
     if let Some(exact) = names.clone().position(|known| known == name) {
         return Ok(exact);
     }
+
     let mut alike = names.enumerate().filter(|(_, known)| is_alike(known, name));
     match (alike.next(), alike.next()) {
         (None, _) => Err(refusal::unknown_column(name, place)),

@@ -1,4 +1,8 @@
-//! The properties that have another name or meaning in statements than in Iceberg.
+//! Translates the names of table properties from SQL statements to Iceberg.
+//!
+//! `CREATE TABLE` and `ALTER TABLE` accept two names of StarRocks: `file_format`, for example, is
+//! stored as `write.format.default`. `location` looks like a property in a statement, but is a
+//! field of its own in Iceberg.
 
 use quorate_sql::Property;
 

@@ -1,4 +1,7 @@
 //! Rows of `SHOW CATALOG RECYCLE BIN`: dropped tables and views that can still be recovered.
+//!
+//! The router (`route/recycled.rs`) calls [`scan`] for the part of the list that Iceberg catalogs
+//! have. An unregistered table is stored as a dropped one, but is not listed.
 
 use quorate_guest::{Evaluation, Failure, RelationPage, Value};
 use quorate_sql::ShowFilter;
@@ -30,10 +33,13 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
         if !access.sees(dropped.object.securable(warehouse)) || UNREGISTERED.contains(store, &id) {
             return None;
         }
+
         let kind = match dropped.object.kind {
             Kind::Table => "Table",
             Kind::View => "View",
         };
+        // A point in time that has the object keeps it beyond the usual time. While a tag does,
+        // there is no end.
         let until = held_until(store, warehouse, &dropped)
             .map(|time_us| timestamp_text(time_us.max(dropped.at.time_us + RECOVERABLE_US)));
         Some(vec![

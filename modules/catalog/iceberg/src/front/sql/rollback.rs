@@ -1,5 +1,9 @@
-//! `ALTER TABLE .. EXECUTE rollback_to_snapshot(id)`. The statement becomes the commit that an
-//! engine would send, so the same privileges, rules and turns hold.
+//! `ALTER TABLE orders EXECUTE rollback_to_snapshot(4711)`, which makes an earlier snapshot the
+//! current one.
+//!
+//! The router calls [`evaluate`], and `branches.rs` serves the statement on a branch. The statement
+//! becomes the commit that an engine would send, so the same privileges, commit rules and advisory
+//! locks apply.
 
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
 use quorate_sql::{ObjectName, ObjectPrivilege};
@@ -34,6 +38,7 @@ pub(super) fn parse(text: &str) -> Result<Option<(ObjectName, i64)>, Failure> {
     let tokens = &mut Tokens::new(text);
     let Some(name) = table_name(tokens) else { return Ok(None) };
     tokens.expect("(")?;
+    // The name of the argument is optional.
     let _is_named = tokens.accept("snapshot_id =>") || tokens.accept("snapshot_id =");
     let id = tokens.number()?;
     tokens.expect(")")?;
@@ -53,6 +58,8 @@ fn table_name(tokens: &mut Tokens<'_>) -> Option<ObjectName> {
 }
 
 impl Lake<'_> {
+    /// Evaluates the rollback of a table to the snapshot `id`. Asks the host for the metadata file
+    /// and the snapshot's manifest list first.
     pub(super) fn roll_back(
         &self,
         name: &ObjectName,
@@ -68,6 +75,7 @@ impl Lake<'_> {
         if object.current == Some(id) {
             return Ok(Evaluation::Reply(Reply::done()));
         }
+
         let impossible = |why: &str| {
             let table = &object.name;
             let message = format!(
@@ -76,7 +84,9 @@ impl Lake<'_> {
             );
             Failure::of(errors::NOT_FOUND, message)
         };
-        // The document decides: the history lacks very old snapshots, and loses expired ones later.
+
+        // Only the metadata file tells whether the snapshot exists. The history in the state lacks
+        // very old snapshots, and loses expired ones only later.
         let list = match prepare.shown_metadata(&self.warehouse, &object)? {
             None => return Ok(Evaluation::Read(vec![prepare.to_read(&object)])),
             Some(json) => {
@@ -87,7 +97,8 @@ impl Lake<'_> {
                 table.list_of(id)
             }
         };
-        // A registered document can name a snapshot whose files an expiry has deleted since.
+
+        // A registered metadata file can name a snapshot whose files an expiry has deleted since.
         let company = &Company::of(1);
         if let Some(list) = list {
             match Appends::of(&prepare, (&self.warehouse, &object), company).check_list(&list) {
@@ -98,6 +109,7 @@ impl Lake<'_> {
                 }
             }
         }
+
         let body = json!({
             "requirements": [
                 { "type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": object.current },

@@ -1,5 +1,10 @@
-//! The relations of external catalogs for `SELECT`: information_schema, and the history of each
-//! table as `orders$snapshots`.
+//! The system tables (*relations*) inside an Iceberg catalog: `information_schema`, and the
+//! metadata tables such as `orders$snapshots`.
+//!
+//! For `SELECT .. FROM lake.information_schema.tables`, the host first gets the columns from
+//! [`relation`], and then reads the pages with [`scan`]. The catalog may also be a branch or a
+//! point in time (*moment*). The rows of the Iceberg tables themselves are in files, so a `SELECT`
+//! from one gets an error that says how to read them.
 
 use quorate_guest::{
     ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, errors,
@@ -50,6 +55,9 @@ const VERSION_COLUMNS: [(&str, ColumnType); 9] = [
 /// of the catalog, which have no rows here.
 pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relation>, Failure> {
     let Some(catalog) = &name.catalog else { return Ok(None) };
+
+    // The name may be that of a branch or a point in time, whose store then replaces the present
+    // one.
     let branched = Branched::open(access.context, access.store, catalog)?;
     let access = &access_of(access.context, branched.as_ref().map_or(access.store, |it| it));
     let shown = Shown::for_relation(access, catalog)?;
@@ -57,6 +65,7 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
     let access = &access_of(access.context, store);
     let Some(warehouse) = keys::warehouse(store, catalog) else { return Ok(None) };
     access.check_seen(Securable::catalog(warehouse.id), &warehouse.name)?;
+
     let unknown = || Failure::of(errors::UNKNOWN_TABLE, format!("Unknown table '{name}'"));
     if is_information_schema(&name.schema) {
         if name.name.eq_ignore_ascii_case(VERSIONS) {
@@ -70,6 +79,7 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
         relation.name.catalog = Some(warehouse.name);
         return Ok(Some(relation));
     }
+
     let namespace = names::namespace(store, warehouse.id, &name.schema).ok_or_else(unknown)?;
     if let Some(object) = keys::object(store, namespace.id, &name.name) {
         access.check(ObjectPrivilege::Select, object.securable(warehouse.id), &object.name)?;
@@ -78,6 +88,7 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
             Kind::View => refusal::no_rows(name),
         });
     }
+
     if let Some(table) = IN_FILES.iter().find_map(|end| name.name.strip_suffix(end)) {
         let message = format!(
             "'{name}' is not supported: its rows come from files in the warehouse. Read it in a \
@@ -86,6 +97,7 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
         );
         return Err(Failure::of(errors::UNSUPPORTED, message));
     }
+
     let (found, table) = MetadataTable::named(&name.name).ok_or_else(unknown)?;
     let object = keys::object(store, namespace.id, table).ok_or_else(unknown)?;
     access.check(ObjectPrivilege::Select, object.securable(warehouse.id), table)?;
@@ -120,11 +132,13 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let catalog = name.catalog.as_deref().unwrap_or_default();
+    // The store is chosen as in `relation`.
     let branched = Branched::open(access.context, access.store, catalog)?;
     let access = &access_of(access.context, branched.as_ref().map_or(access.store, |it| it));
     let shown = Shown::for_relation(access, catalog)?;
     let access = &access_of(access.context, shown.as_ref().map_or(access.store, |shown| shown));
     let warehouse = warehouse(access.store, catalog)?;
+
     match name.schema.as_str() {
         SHOW => super::list::scan(access, &warehouse, &name.name, cursor),
         INFORMATION_SCHEMA => system(access, &warehouse, &name.name, constraints, cursor),
@@ -142,6 +156,7 @@ pub fn scan(
     }
 }
 
+/// Returns one page of a table of `information_schema`.
 fn system(
     access: &Access<'_>,
     warehouse: &Warehouse,
@@ -158,10 +173,13 @@ fn system(
         // StarRocks' own tables have keys, indexes and partitions that the catalog knows.
         _ => return Ok(RelationPage::default()),
     };
+
     let (schema, table, column) = match relations::find(name) {
         Some(relation) => relation.wanted(constraints),
+        // `iceberg_tables` has the database in its first column, and the table in its second.
         None => [Some(0), Some(1), None].map(|at| filter::name(constraints, at)).into(),
     };
+
     let walk = Walk { access, warehouse, rows, namespace: None, schema, table, column };
     Page::build(cursor, &|_| true, |page| match column_search::replaces(&walk, &page.start) {
         true => column_search::fill(&walk, page),
@@ -207,6 +225,7 @@ fn views(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     }
 }
 
+/// Makes the row of `iceberg_tables` for a table or view.
 fn versions(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     let Some(object) = visited.object() else { return };
     let totals = TableTotals::of(visited.store, &object);

@@ -1,4 +1,8 @@
-//! `SHOW CREATE`.
+//! `SHOW CREATE` for an Iceberg catalog, database, table or view. `Lake::show` calls this file.
+//!
+//! The statement for a table or view is made from its metadata file (*document*), so the first
+//! evaluation asks the host to read that file. *Gaps* are the parts that the statement cannot
+//! express; the user gets them as warnings.
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{CreateOf, CreateView, ObjectName, ObjectPrivilege, ViewColumn};
@@ -31,6 +35,7 @@ impl Lake<'_> {
         if let Some(relation) = self.system_relation(name)? {
             return show::relation(of, relation).map(Evaluation::Reply);
         }
+
         let found = self.find(name)?;
         let Object { kind, .. } = &found.object;
         match kind {
@@ -44,6 +49,7 @@ impl Lake<'_> {
                 self.scope.access().check(ObjectPrivilege::Select, on, &name.name)?;
             }
         }
+
         let Some(content) = self.content(&found.object) else {
             return Ok(Evaluation::Read(vec![self.source(&found.object).location]));
         };
@@ -61,10 +67,12 @@ impl Lake<'_> {
         if is_information_schema(name) {
             return show::database(of, name, &[], gaps);
         }
+
         self.check_seen()?;
         let mut namespace = self.namespace(Some(name))?;
         let on = Securable::database(self.warehouse.id, namespace.id);
         self.scope.access().check_seen(on, name)?;
+
         if names::levels(name) != namespace.levels {
             gaps.add(
                 "A level of the namespace has a dot in its name. The statement splits it there"
@@ -83,7 +91,7 @@ fn show_table(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
     show::table(&object.name, text, gaps)
 }
 
-/// Shows a table whose document cannot be read.
+/// Shows a table whose metadata file cannot be read, from the columns that the state has.
 fn show_columns(Found { object, definition }: &Found, why: &str) -> Result<Reply, Failure> {
     let mut gaps = Gaps::default();
     gaps.add(format!(
@@ -97,6 +105,7 @@ fn show_view(of: &CreateOf, object: &Object, document: &[u8]) -> Result<Reply, F
     let queries = view.current_version().map_err(broken)?.queries;
     let shown = queries.get_key_value(DIALECT).or_else(|| queries.iter().next());
     let (dialect, query) = shown.map_or(("", ""), |(dialect, query)| (&**dialect, &**query));
+
     let columns = view.schema().map_err(broken)?.fields.into_iter();
     let mut gaps = Gaps::default();
     let statement = CreateView {
@@ -107,6 +116,7 @@ fn show_view(of: &CreateOf, object: &Object, document: &[u8]) -> Result<Reply, F
         comment: view.properties.get(COMMENT).cloned(),
         query: gaps.embed("The query", query),
     };
+
     let note = format!(
         "The query is in the dialect '{dialect}'. The statement lacks other dialects, the types of \
          the columns, the default namespace and properties: only engines create such views"

@@ -1,5 +1,8 @@
 //! `quorate.table_names`: the tables and views of all Iceberg catalogs. It reads only the indexes
 //! of names, while `information_schema.tables` reads up to four more rows for each table.
+//!
+//! The router calls [`scan`] for each page of a `SELECT`. The catalogs come in the order of their
+//! names, and a `Walk` visits the databases, tables and views of each.
 
 use std::ops::ControlFlow;
 
@@ -38,18 +41,22 @@ pub fn scan(
     let (from, inner) = cursor.map_err(|error| invalid(format!("cursor: {error}")))?;
     let Wanted { catalog, database: schema, table } =
         Wanted::of(&describe(), constraints).unwrap_or_default();
+
     let prefix = catalog.narrow(vec![tag::WAREHOUSE_NAMES]);
     let mut catalogs = WAREHOUSE_NAMES.scan_from(access.store, &(fold(&from), from), &prefix);
     let Some(warehouse) = &catalogs.next().and_then(|(_, id)| WAREHOUSES.get(access.store, &id))
     else {
         return Ok(RelationPage::default());
     };
+
     let (rows, column) = (Rows::Objects(row), Name::Any);
     let walk = Walk { access, warehouse, rows, namespace: None, schema, table, column };
     let is_seen = access.sees(Securable::catalog(warehouse.id));
     let RelationPage { rows, next } = Page::build(inner.as_deref(), &|_| true, |page| {
         if is_seen { walk.fill(page) } else { ControlFlow::Continue(()) }
     })?;
+
+    // The next page continues in this catalog, or else begins the next one.
     let next = match next {
         Some(_) => Some((warehouse.name.clone(), next)),
         None => catalogs.next().map(|((_, name), _)| (name, None)),

@@ -1,4 +1,9 @@
 //! Converts the columns of statements to fields of Iceberg.
+//!
+//! `CREATE TABLE` and `ALTER TABLE` call this file for each column. For example,
+//! `tags ARRAY<VARCHAR(20)>` becomes a list of strings, with one id for the column and one for the
+//! element. The *number* of a field is its Iceberg field id. This file also decides which changes
+//! of a type `MODIFY COLUMN` accepts.
 
 use std::collections::BTreeSet;
 
@@ -23,6 +28,7 @@ pub struct Fields {
 }
 
 impl Fields {
+    /// Returns the next unused field id.
     fn next(&mut self) -> Result<i32, Failure> {
         let next = self.last.checked_add(1);
         self.last = next.ok_or_else(|| refusal::invalid("the table has used all field ids"))?;
@@ -52,6 +58,7 @@ impl Fields {
         if required && field.kind == Type::Primitive(Primitive::Unknown) {
             return Err(refusal::invalid(format!("'{name}' of type UNKNOWN cannot be NOT NULL")));
         }
+
         field.doc = comment.clone().filter(|comment| !comment.is_empty());
         if let Some(default) = default {
             let (write, initial) = defaults::stated(default, self.format_version)?;
@@ -102,6 +109,7 @@ impl Fields {
         Ok(Type::Primitive(primitive))
     }
 
+    /// Returns a field of a struct. `DataType::Nested` wraps a type that has attributes.
     fn nested(&mut self, StructField { name, data_type }: &StructField) -> Result<Field, Failure> {
         let DataType::Nested(nested) = data_type else {
             return self.field(name, data_type, false, None, &None);
@@ -110,6 +118,7 @@ impl Fields {
         self.field(name, data_type, *required, default.as_ref(), comment)
     }
 
+    /// Returns the element of a list, or the key or the value of a map. A key is never null.
     fn part(&mut self, data_type: &DataType, is_key: bool) -> Result<Box<Part>, Failure> {
         let required = is_key || matches!(data_type, DataType::Nested(nested) if nested.required);
         Ok(Box::new(Part { id: self.next()?, required, kind: self.kind(data_type)? }))
@@ -177,8 +186,9 @@ pub fn check_depth(schema: &Schema) -> Result<(), Failure> {
     json::request(format!("[{}]", schema.to_json()).as_bytes()).map(|_| ()).map_err(broken)
 }
 
-/// Returns whether the type in a statement names the one that a column has. `DESC` shows several
-/// types of Iceberg as one of StarRocks, and leaves out the attributes of nested fields.
+/// Returns whether the type in a statement means the type that a column already has. A user may
+/// copy the type from `DESC`, which shows several types of Iceberg as one of StarRocks, and leaves
+/// out the attributes of nested fields.
 pub fn is_named(old: &Type, stated: &Type) -> bool {
     use Primitive::{Binary, Fixed, Timestamp, TimestampNs, Timestamptz, TimestamptzNs, Uuid};
     let part = |old: &Part, stated: &Part| {
@@ -191,6 +201,7 @@ pub fn is_named(old: &Type, stated: &Type) -> bool {
             && stated.others.iter().all(|attribute| old.others.contains(attribute))
             && is_named(&old.kind, &stated.kind)
     };
+
     match (old, stated) {
         (Type::Primitive(old), Type::Primitive(stated)) => match (old, stated) {
             (Timestamptz | TimestampNs | TimestamptzNs, Timestamp) | (Uuid | Fixed(_), Binary) => {

@@ -1,4 +1,9 @@
-//! Answers `READ WEBHOOK` with CloudEvents 1.0 in JSON.
+//! Answers `READ WEBHOOK`, by which a worker gets the next events of a webhook as `CloudEvents` 1.0
+//! in JSON. `statements.rs` parses the statement and checks the worker's lease.
+//!
+//! The *backlog* has the changes after the webhook's cursor that its owner may see. A *gap* is an
+//! event which tells the receiver that changes are missing, because they have expired or the
+//! cluster was restored. The *generation* is the epoch of the cluster.
 
 use quorate_guest::requests::generation;
 use quorate_guest::roles::PUBLIC;
@@ -24,6 +29,7 @@ pub fn read(
     (name, webhook): (&str, &Webhook),
     roles: &[String],
 ) -> Result<Reply, Failure> {
+    // The backlog is read with the owner's privileges, and not with the worker's.
     let id = webhook.subscription.owner;
     let owner = scope.context.name_of(id).ok_or_else(|| invalid(super::relation::ORPHANED))?;
     let roles = roles.iter().filter_map(|role| scope.context.find_role(role)).chain([PUBLIC]);
@@ -36,11 +42,13 @@ pub fn read(
         let gap = gap(Stamp::of(&context), webhook, &backlog);
         rows.push(row(source, webhook.cursor + backlog.lost, true, &gap));
     }
+
     rows.extend(backlog.changes.iter().map(|(number, it)| row(source, number + 1, false, it)));
     rows.push(vec![backlog.end.cast_signed().into(), Value::Int(0), Value::Null, Value::Null]);
     Ok(Reply::rows(Columns::new(["At", "Gap", "Id", "Event"]).integers(&["At", "Gap"]).0, rows))
 }
 
+/// Returns the made-up change from which the event of a gap is written.
 fn gap(at: Stamp, webhook: &Webhook, backlog: &Backlog) -> Change {
     let reason = if backlog.is_restored { "cluster-restored" } else { "changes-expired" };
     Change {
@@ -53,12 +61,15 @@ fn gap(at: Stamp, webhook: &Webhook, backlog: &Backlog) -> Change {
     }
 }
 
+/// Returns the row of one event. `cursor` is the value that the worker stores once the receiver has
+/// accepted the event.
 fn row((name, generation): (&str, u64), cursor: u64, is_gap: bool, change: &Change) -> Row {
     // A gap sorts between two changes.
     let (place, Stamp { lsn, time_us }) = (2 * cursor + u64::from(is_gap), change.at);
     // A restored cluster gives the same numbers to other changes, but not the same times.
     let id = format!("{name}-{place}-{time_us}");
     let second = timestamp_text(time_us).replace(' ', "T");
+
     let mut out = Output::default();
     out.open('{');
     out.field("specversion").string("1.0");
@@ -72,5 +83,6 @@ fn row((name, generation): (&str, u64), cursor: u64, is_gap: bool, change: &Chan
     out.field("datacontenttype").string("application/json");
     out.field("data").raw(&change.details);
     out.close('}');
+
     vec![cursor.cast_signed().into(), i64::from(is_gap).into(), id.into(), out.finish().into()]
 }

@@ -1,4 +1,10 @@
-//! The relation `quorate.webhooks`, which has the rows of `SHOW WEBHOOKS`.
+//! Lists the webhooks, for the system table `quorate.webhooks` and for `SHOW WEBHOOKS`. The router
+//! calls [`scan`] for each page.
+//!
+//! Users read here whether events are delivered. Workers, which send the events, poll the same
+//! rows: `NextMs` is the time from which a webhook should be claimed, and `Version` goes into
+//! `CLAIM WEBHOOK`. The *backlog* has the changes that wait for a webhook, and a *gap* means that
+//! some are lost.
 
 use quorate_guest::{Relation, RelationColumn, RelationName, RelationPage, Value};
 
@@ -16,6 +22,8 @@ use crate::state::webhooks::{Subscription, WEBHOOKS, Webhook, next_change};
 pub const NAME: &str = "webhooks";
 /// The number of webhooks that are visited for one page.
 const PAGE_ROWS: u32 = 4;
+
+// The texts of the column `Message`.
 pub(super) const UNCLAIMED: &str =
     "No frontend sends to the receiver yet, so events wait. Add its section to lake_webhooks_file";
 pub(super) const ORPHANED: &str = "The owner was dropped. Drop the webhook";
@@ -47,9 +55,11 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
     let (store, backlog) = (access.store, Backlog::of(access, webhook));
     let Subscription { receiver, owner, filter } = &webhook.subscription;
     let (owner, is_new) = (access.context.name_of(*owner), webhook.worker.is_empty());
+    // A new webhook is due even without events, so that a worker confirms its receiver.
     let since_us = is_new.then_some(webhook.created_us).or(backlog.since_us());
     let is_due =
         since_us.is_some() || backlog.has_gap() || webhook.is_claimed || webhook.failures > 0;
+
     let (state, message) = match &owner {
         None => ("OWNER DROPPED", ORPHANED),
         _ if webhook.is_claimed => ("SENDING", &*webhook.message),
@@ -58,10 +68,13 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
         _ if is_new => ("NEW", UNCLAIMED),
         _ => (if is_due { "DUE" } else { "IDLE" }, ""),
     };
-    // A copy of a cluster must not send, so a worker first asks who owns the warehouse.
+
+    // A restored cluster may be only a copy, which must not send. So the row names the warehouse,
+    // and a worker first asks which cluster owns it.
     let warehouse = keys::warehouse_id(store, &filter.catalog).filter(|_| backlog.is_restored);
     let warehouse = warehouse.and_then(|id| WAREHOUSES.get(store, &id));
     let can_send = owner.is_some() && (!backlog.is_restored || warehouse.is_some());
+
     let number = |number: u64| Value::Int(number.cast_signed());
     vec![
         name.into(),

@@ -1,4 +1,12 @@
-//! Evaluates the statements about webhooks, those of users and those of workers.
+//! Parses and evaluates the statements about webhooks. The router calls [`evaluate`] by their
+//! keywords.
+//!
+//! Users send `CREATE WEBHOOK w ON TABLE lake.shop.orders TO receiver`, `DROP WEBHOOK` and `SHOW
+//! WEBHOOKS`. The *receiver* is the name of a section in the frontends' `lake_webhooks_file`.
+//!
+//! A *worker* on a frontend delivers events in three steps: `CLAIM WEBHOOK` gives it a lease,
+//! `READ WEBHOOK` returns the next events, and `FINISH WEBHOOK` stores how far it got. Changes
+//! become a `WebhookCommand`, which `apply::webhooks` runs.
 
 use quorate_guest::requests::{continue_with, generation};
 use quorate_guest::{Evaluation, Failure, Listing, Reply, StatementKind, Tokens, errors};
@@ -65,6 +73,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
             items(tokens, ITEMS_MAX, |it| Ok((action(it)?, ())))?.into_keys().collect();
         tokens.expect(")")?;
     }
+
     let mut owner = scope.context.caller.id;
     if tokens.accept("FOR USER") {
         let user = tokens.text()?;
@@ -72,6 +81,8 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
         // The command refuses a number that no user has, after it has checked the privilege.
         owner = scope.context.find_user(&user, &host).unwrap_or(u64::MAX);
     }
+
+    // `IF NOT EXISTS` excuses only an existing webhook that is like the wanted one.
     let subscription = Subscription { receiver, owner, filter };
     let may_exist = may_exist
         && WEBHOOKS
@@ -90,6 +101,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
 
 /// Parses the object after `ON`, which the caller must see.
 fn place(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Filter, Failure> {
+    // Each keyword comes with the number of parts that its name can have.
     let kinds = [("CATALOG", 1), ("DATABASE", 2), ("TABLE", 3), ("VIEW", 3)];
     let kind = kinds.into_iter().find(|(word, _)| tokens.accept(word));
     let (_, levels) = kind.ok_or_else(|| tokens.unexpected())?;
@@ -97,6 +109,7 @@ fn place(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Filter, Failure> 
     while above.len() + 1 < levels && tokens.accept(".") {
         above.push(std::mem::replace(&mut name, tokens.name()?));
     }
+
     let target = match levels {
         1 => RuleTarget::Catalog(name),
         2 => RuleTarget::Database(DatabaseName { name, catalog: above.pop() }),
@@ -109,12 +122,15 @@ fn place(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Filter, Failure> 
                 false => why,
             },
         )?;
+
     let found =
         locate(scope.store, warehouse, place).ok_or_else(|| invalid("The object is gone"))?;
     let (object, is_table) = (found.full_name(), found.name.is_some());
     Ok(Filter { catalog: found.catalog, object, is_table, actions: Vec::new() })
 }
 
+/// Reads the name of an event, such as `quorate.create_table`, and returns the action that
+/// `quorate.changes` has for it.
 fn action(tokens: &mut Tokens<'_>) -> Result<String, Failure> {
     let text = cut(&tokens.text()?);
     let action = text.to_ascii_lowercase().trim_start_matches("quorate.").replace('_', " ");
@@ -135,12 +151,14 @@ fn show(_: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     Ok(Evaluation::Listing(Listing::new(relation::describe().name, relation::columns().0)))
 }
 
-/// Ends `CREATE WEBHOOK` with a warning if no worker can use the receiver.
+/// Evaluates `AWAIT WEBHOOK`, the follow-up of `CREATE WEBHOOK`. It repeats itself until a worker
+/// has tried the receiver or `PATIENCE_US` is over, and warns if no worker can use the receiver.
 fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let name = webhook_name(tokens)?;
     tokens.end()?;
     let found = WEBHOOKS.get(scope.store, &name).filter(|it| manages(&scope.access(), it));
     let webhook = found.ok_or_else(|| unknown(&name))?;
+
     let is_new = webhook.worker.is_empty();
     let warning = if is_new { relation::UNCLAIMED } else { &webhook.message };
     let mut reply = Reply::done();
@@ -197,6 +215,7 @@ fn webhook_name(tokens: &mut Tokens<'_>) -> Result<String, Failure> {
     plain_name(tokens, "Incorrect name of a webhook")
 }
 
+/// Reads the name of a webhook or receiver, in lower case. `complaint` begins the error message.
 fn plain_name(tokens: &mut Tokens<'_>, complaint: &str) -> Result<String, Failure> {
     let (name, is_plain) =
         (tokens.text()?, |c: char| c.is_ascii_alphanumeric() || "_-".contains(c));
@@ -206,6 +225,7 @@ fn plain_name(tokens: &mut Tokens<'_>, complaint: &str) -> Result<String, Failur
     Err(invalid(format!("{complaint}: use up to {NAME_BYTES_MAX} letters, digits, _ and -")))
 }
 
+/// Reads a keyword and the number after it, such as `LEASE 3`.
 fn number(tokens: &mut Tokens<'_>, word: &'static str) -> Result<u64, Failure> {
     tokens.expect(word)?;
     tokens.number()

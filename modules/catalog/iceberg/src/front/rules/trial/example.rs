@@ -1,4 +1,9 @@
-//! Imagines changes for a trial: an append to any table, and a table for a place without any.
+//! Makes up changes for the dry run (*trial*) of a commit rule, so that a rule can be tried before
+//! any real commit has met it.
+//!
+//! `append` imagines a commit that adds one row to a real table; the check before an upgrade uses
+//! it too. `hear` imagines a whole table with one column. `sample.rs` needs that table if the
+//! rule's catalog or database has no real one that gets a verdict.
 
 use quorate_guest::ReadStore;
 
@@ -40,6 +45,8 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
         total_bytes: sum(parent.total_bytes, FILE_BYTES),
         ..SnapshotSummary::default()
     };
+
+    // The entries of the snapshot's summary that `SnapshotSummary` has no field for.
     let further = [
         ("operation", "append"),
         ("added-files-size", &FILE_BYTES.to_string()),
@@ -48,6 +55,7 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
         ("total-equality-deletes", "0"),
     ]
     .map(|(key, value)| (key.to_owned(), value.to_owned()));
+
     let mut summary = Summary {
         current: Some(SNAPSHOT),
         added: vec![snapshot],
@@ -69,10 +77,12 @@ pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -
     let levels = bindings::locate(store, warehouse, place)?.levels;
     let levels = if levels.is_empty() { vec![NAME.to_owned()] } else { levels };
     let warehouse = WAREHOUSES.get(store, &warehouse)?;
+
     let location = format!("{}/{NAME}", warehouse.location);
     let table = NewTable::parse(REQUEST.as_bytes()).ok()?.build(&location, UUID, 0).ok()?;
     let columns = Summary::of_table(None, &table).ok()?.columns?;
     let definition = Definition { columns, extent: Extent::Whole, ..Definition::default() };
+
     let now = Stamp::of(trial.access.context);
     let object = Object {
         id: ID,
@@ -90,10 +100,14 @@ pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -
         created: now,
         changed: now,
     };
+
+    // Rules read the schema from the state, so the imagined table gets its own on a draft.
     let mut draft = Draft::new(store);
     STRUCTURES.put(&mut draft, &ID, &BorrowedStructure::of_table(&table).structure());
+
     let side = Side::of(&levels, &object, &definition);
     let summary = (operation == Operation::Commit).then(|| append(store, &object));
+    // Only a commit has a table before it, and a summary.
     let case = FullCase::of(&draft, operation, (&warehouse, &object), side);
     let case =
         FullCase { before: summary.as_ref().map(|_| side), summary: summary.as_ref(), ..case };

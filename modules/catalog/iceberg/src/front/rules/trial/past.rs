@@ -1,4 +1,9 @@
-//! Makes a change for a rule from a row of `quorate.changes`, which has only a part of it.
+//! Rebuilds an earlier change from its row of `quorate.changes`, so that the dry run of a commit
+//! rule (`trial.rs`) can ask whether the rule would have refused it.
+//!
+//! A rule expects the full facts of a commit. The row has only an action, such as `append` or
+//! `drop table`, and some details as JSON. So the result is an estimate: unknown snapshots get
+//! stand-in ids, changed properties have no values, and the table has its present definition.
 
 use quorate_guest::ReadStore;
 
@@ -9,7 +14,7 @@ use crate::state::history;
 use crate::state::model::{Kind, Object, Warehouse};
 use crate::state::rules::{FullCase, Operation, Side};
 
-/// The members of a row that tell of another schema.
+/// The members of a row's details that show a change of the schema.
 const COLUMNS: [&str; 4] =
     ["added-columns", "changed-columns", "dropped-columns", "renamed-columns"];
 /// The number of snapshots of one commit that are followed.
@@ -41,7 +46,9 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         added_files: count("added-files"),
         ..SnapshotSummary::default()
     });
+
     let action = change.action.as_str();
+    // The action of a commit with a snapshot is that snapshot's operation, such as `append`.
     let is_named = snapshot.as_ref().is_some_and(|snapshot| snapshot.operation == action);
     let (operation, has_summary) = match action {
         "create table" | "create view" => (Operation::Create, true),
@@ -53,9 +60,11 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         _ if is_named => (Operation::Commit, true),
         _ => return None,
     };
+
     let needs = if action == "rollback" { vec![Need::Update] } else { Vec::new() };
     let id = |name| details.get::<i64>(name).ok().flatten();
     let current = id("current-id");
+    // The snapshot that was current before the change.
     let previous = match &snapshot {
         _ if !has_summary => object.current,
         _ if operation == Operation::Create => None,
@@ -63,6 +72,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         Some(snapshot) if current == Some(snapshot.id) => snapshot.parent_id,
         _ => current,
     };
+
     let summary = has_summary.then(|| {
         let unvalued = |name| PropertyChange { name, value: None };
         let mut summary = Summary {
@@ -80,19 +90,23 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         summary.carry(&Evidence { moves, ..Evidence::default() });
         summary
     });
-    // A registration over a table has the same action as a merge of its files.
+
+    // The action `replace` stands both for a compaction and for a registration over a table. Only
+    // the compaction has a snapshot with that operation.
     let is_replaced = action == "replace" && !is_named && object.kind == Kind::Table;
     let operation = if is_replaced { Operation::Register } else { operation };
     let object = Object { current: previous, ..object.clone() };
     Some(PastChange { operation, summary, is_replaced, object })
 }
 
+/// Returns the names in a list of the details, or none if the list is missing.
 fn names(details: &json::Object<'_>, member: &str) -> impl Iterator<Item = String> + use<> {
     details.get::<Vec<String>>(member).ok().flatten().into_iter().flatten()
 }
 
-/// Returns the snapshot on which a commit was based. A row tells of one append, or of an overwrite
-/// that may have several snapshots.
+/// Returns the snapshot on which the commit with snapshot `id` was based. A row tells of one
+/// append, or of an overwrite that may have several snapshots. So this follows the parents that the
+/// same log entry has added.
 fn first_parent(store: &dyn ReadStore, table: &Object, id: i64) -> Option<i64> {
     let find = |id| history::find(store, table.history.0, id);
     let same_commit = std::iter::successors(find(id), |child| {
@@ -104,6 +118,7 @@ fn first_parent(store: &dyn ReadStore, table: &Object, id: i64) -> Option<i64> {
 
 /// Returns the other branches and tags that have changed. A row has only their names.
 fn other_moves(details: &json::Object<'_>) -> impl Iterator<Item = Move> {
+    // The member of the details, whether it lists tags, and the snapshots before and after.
     let lists = [
         ("created-tags", true, None, NEW),
         ("created-branches", false, None, NEW),

@@ -1,4 +1,9 @@
-//! Tries a binding on a sample of its tables and recent changes, small enough for one evaluation.
+//! The dry run of a commit rule that is being created or changed. `admission.rs` calls [`run`], and
+//! decides by the result.
+//!
+//! The *binding* is the rule with its settings and its *place*: a catalog, database or table. The
+//! dry run must fit into one evaluation, so it takes only a sample of the tables and of the recent
+//! changes. It has one *part* for each kind of case (`SampleSubject`), which counts the verdicts.
 
 use quorate_guest::rules::Verdict;
 use quorate_guest::store::{PAGE_ROWS_MAX, prefix_end};
@@ -59,6 +64,7 @@ pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
     let (store, place) = (access.store, (binding.warehouse, binding.place));
     let tried = TriedRule::Installed(binding.rule.clone(), binding.settings.clone());
     let trial = Trial { access, tried, places: vec![place] };
+
     let (objects, is_cut) = objects(store, place);
     let tables = objects.iter().filter(|object| object.kind == Kind::Table);
     let mut parts = vec![
@@ -69,12 +75,16 @@ pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
             trial.hear(judge, table, Matter::Append)
         }),
     ];
+
+    // Without a verdict on a real table, a rule that always fails would go unnoticed.
     let lacks_verdicts = |part: &SamplePart| part.tried > 0 && part.tried == part.unknown.count;
     let needs_example = parts[0].tried == 0 || parts.iter().any(lacks_verdicts);
+
     let (changes, is_cut) = changes(store);
     parts.push(SamplePart::of(SampleSubject::Changes, is_cut, changes, |judge, change| {
         trial.hear(judge, &trial.subject(&change)?, Matter::Past(&change))
     }));
+
     if needs_example {
         let operations = [Operation::Create, Operation::Commit];
         parts.push(SamplePart::of(
@@ -88,6 +98,8 @@ pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
 }
 
 impl SamplePart {
+    /// Asks the rule about each of `cases` with `hear`, up to a limit or to the rule's first
+    /// failure.
     fn of<T>(
         subject: SampleSubject,
         is_cut: bool,
@@ -97,6 +109,7 @@ impl SamplePart {
         let (refused, failed, unknown) = Default::default();
         let mut part = Self { subject, tried: 0, refused, failed, unknown, is_cut };
         let mut judge = Judge::default();
+
         for case in cases {
             let has_enough = subject == SampleSubject::Changes && part.tried == CHANGES_MAX;
             if has_enough || part.failed.count > 0 || judge.bytes >= PART_BYTES_MAX {
@@ -106,10 +119,12 @@ impl SamplePart {
             let Some(Heard { name, verdict, lacks_members }) = hear(&mut judge, case) else {
                 continue;
             };
+
             part.tried += 1;
             let (tally, reason) = match verdict {
                 Verdict::Accepted => continue,
                 Verdict::Refused(reason) => (&mut part.refused, reason),
+                // The rule may have failed only because the dry run gave it too few facts.
                 Verdict::Failed(reason) if lacks_members => (&mut part.unknown, reason),
                 Verdict::Failed(reason) => (&mut part.failed, reason),
             };
@@ -126,12 +141,15 @@ fn objects(store: &dyn ReadStore, (warehouse, place): (u64, u64)) -> (Vec<Object
     if let Some(object) = OBJECTS.get(store, &place) {
         return (vec![object], false);
     }
+
+    // The place, and the databases below it, breadth first.
     let (mut places, mut visited) = (vec![place], 0);
     while let Some(&parent) = places.get(visited).filter(|_| places.len() < TABLES_MAX) {
         let children = NAMESPACE_NAMES.scan_prefix(store, &(warehouse, parent));
         places.extend(children.map(|(_, id)| id).take(TABLES_MAX - places.len()));
         visited += 1;
     }
+
     let share = TABLES_MAX / places.len();
     let ids_in = |place| OBJECT_NAMES.scan_prefix(store, place).map(|(_, entry)| entry.id);
     let shares = places.iter().flat_map(|place| ids_in(place).take(share));

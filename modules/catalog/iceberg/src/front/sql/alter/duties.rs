@@ -1,5 +1,9 @@
 //! The work that an engine does before it commits a new schema. The REST protocol leaves it to the
 //! client: other parts of the table refer to columns, and must follow them or forbid the change.
+//!
+//! In `ALTER TABLE`, the catalog is that client, so `alter.rs` calls [`fulfil`] after changes of
+//! columns. For example, a column that the partition spec uses cannot be dropped, and
+//! `write.metadata.metrics.column.a` gets a new name when the column `a` does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,6 +37,8 @@ pub fn fulfil(
     let named: Vec<_> =
         after.iter().filter(|path| names.get(&path.id) != Some(&&path.full)).collect();
     check_named(table, &named)?;
+
+    // The name mapping finds the columns in files without field ids, so it must know the new names.
     let named = named.iter().filter(|path| path.id == path.column.id);
     let named: Vec<_> = named.map(|path| path.column).collect();
     if let Some(text) = properties.get_mut(MAPPING).filter(|_| !named.is_empty()) {
@@ -40,6 +46,7 @@ pub fn fulfil(
         mapping.extend(&named, !table.snapshots.is_empty()).map_err(broken)?;
         *text = mapping.to_json();
     }
+
     follow(properties, &before, &columns);
     Ok(())
 }
@@ -58,6 +65,7 @@ fn check_dropped(
         None => Ok(()),
     };
     let sources = |json: &str| metadata::sources(json).map(|ids| ids.concat()).map_err(broken);
+
     let (spec, order) = table.layout().map_err(broken)?;
     refuse(&schema.identifier_field_ids, "it belongs to the primary key")?;
     refuse(&sources(spec)?, "the partition spec uses it")?;
@@ -70,6 +78,8 @@ fn check_dropped(
         )?;
     }
     refuse(&sources(order)?, "the sort order uses it. Let an engine change the order first")?;
+
+    // Any column may be compared, so the message names the first dropped one.
     match has_equality_deletes(table)? {
         true => refuse(
             &[*first],
@@ -108,17 +118,21 @@ fn check_named(table: &Table<'_>, named: &[&FieldPath<'_>]) -> Result<(), Failur
     Ok(())
 }
 
-/// Renames and removes the columns that properties name. `columns` has the new ones by number.
+/// Lets the properties that name columns follow a rename or a drop. `before` has the old fields,
+/// and `columns` the new columns by id.
 fn follow(properties: &mut Properties, before: &[FieldPath<'_>], columns: &BTreeMap<i32, &Field>) {
     let names =
         before.iter().flat_map(|path| [(&*path.short, path.column), (&*path.full, path.column)]);
     let names: BTreeMap<&str, &Field> = names.collect();
+
     // Returns `None` for a dropped column. Some writers have their own names for nested fields.
     let new_name = |name: &str| {
         let outer = || names.get(name.split('.').next()?);
         let Some(old) = names.get(name).or_else(outer) else { return Some(name.to_owned()) };
         Some(format!("{}{}", columns.get(&old.id)?.name, name.strip_prefix(&old.name)?))
     };
+
+    // Some properties have the column in their key.
     let mut moved = Properties::new();
     properties.retain(|key, value| {
         let mut prefixes = OF_COLUMN.iter();
@@ -134,6 +148,8 @@ fn follow(properties: &mut Properties, before: &[FieldPath<'_>], columns: &BTree
         stays
     });
     properties.extend(moved);
+
+    // Others have a list of columns as their value.
     for key in COLUMN_LISTS {
         let Some(list) = properties.remove(key) else { continue };
         let new: Vec<_> = list.split(',').filter_map(|name| new_name(name.trim())).collect();

@@ -1,4 +1,9 @@
-//! Changes that Iceberg allows, and after which one engine fails until the table is written again.
+//! Warnings for an `ALTER TABLE` that Iceberg allows, but after which a known engine fails or loses
+//! rows until the table is written again.
+//!
+//! An example is a change from `FLOAT` to `DOUBLE`, after which Trino cannot filter older files.
+//! `alter.rs` adds the warnings to the answer, and the change still happens. A table without
+//! snapshots has no older files, and gets no warning.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +21,7 @@ pub fn of(table: &Table<'_>, old: &Schema, new: &Schema, format_version: u8) -> 
     if table.snapshots.is_empty() {
         return warnings;
     }
+
     let kinds: BTreeMap<_, _> = old.fields.iter().map(|field| (field.id, &field.kind)).collect();
     let is_stored_otherwise = |field: &&Field| match (kinds.get(&field.id), &field.kind) {
         (Some(Type::Primitive(Primitive::Float)), Type::Primitive(Primitive::Double)) => true,
@@ -34,6 +40,7 @@ pub fn of(table: &Table<'_>, old: &Schema, new: &Schema, format_version: u8) -> 
             names.join(", ")
         ));
     }
+
     if table.format_version == 1 && format_version > 1 {
         warnings.push(format!(
             "DuckDB cannot read the table until it has a snapshot of format version \
@@ -55,6 +62,8 @@ pub fn of_names(table: &Table<'_>, old: &Schema, new: &Schema) -> Result<Option<
     if named.is_empty() || table.snapshots.is_empty() {
         return Ok(None);
     }
+
+    // The search is for a column that still exists, and once had one of the new names.
     let columns: BTreeMap<_, _> = new.fields.iter().map(|field| (field.id, field)).collect();
     for schema in &table.schemas {
         for former in Schema::parse(&schema.json).map_err(broken)?.fields {
