@@ -30,9 +30,11 @@ pub fn confined(
     let wrap = |command: Command| {
         admit(branched, &command.action)?;
         let command = Box::new(command);
-        Ok::<_, Refusal>(match asked.filter(|ways| ways.signatures) {
-            Some(asked) => BranchCommand::RunSigned { id, number, command, asked },
-            None => BranchCommand::Run { id, number, command },
+        Ok::<_, Refusal>(match asked {
+            Some(asked) if asked.signatures => {
+                BranchCommand::RunSigned { id, number, command, asked }
+            }
+            _ => BranchCommand::Run { id, number, command },
         })
     };
 

@@ -147,10 +147,11 @@ impl<'a> Check<'a> {
         let name = dotted(&namespace.levels, None);
         ensure(namespace.id == id, || format!("namespace '{name}' is stored under id {id}"))?;
 
-        let above = self.levels(namespace.parent, namespace.warehouse)?.ok_or_else(|| {
-            format!("namespace '{name}' belongs to no catalog and no other namespace")
-        })?;
-        let matches = namespace.levels.split_last().is_some_and(|(_, own)| own == above);
+        let parent_levels =
+            self.levels(namespace.parent, namespace.warehouse)?.ok_or_else(|| {
+                format!("namespace '{name}' belongs to no catalog and no other namespace")
+            })?;
+        let matches = namespace.levels.split_last().is_some_and(|(_, own)| own == parent_levels);
         ensure(matches, || format!("namespace '{name}' has other levels than its parent"))?;
 
         let named = self.audit.read(&NAMESPACE_NAMES.stored_key(&namespace_key(namespace)))?;
@@ -241,9 +242,10 @@ impl<'a> Check<'a> {
             true => {
                 self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&place))?.map(|_| Vec::new())
             }
-            false => {
-                self.audit.read::<Namespace>(&NAMESPACES.stored_key(&place))?.map(|one| one.levels)
-            }
+            false => self
+                .audit
+                .read::<Namespace>(&NAMESPACES.stored_key(&place))?
+                .map(|namespace| namespace.levels),
         };
         if found.is_some() {
             return Ok(found);

@@ -150,20 +150,23 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
 /// Returns the row of `warehouse_folders` for the folder of all branches of a catalog. The row is
 /// that of a staged table, so a clean that knows no branches deletes nothing there.
 pub(crate) fn folder_of_branches(store: &dyn ReadStore, of: &Warehouse) -> Option<Vec<Value>> {
-    incarnations::exist(store, of.id).then(|| {
-        let names = [&*of.name, &of.name, "TABLE", "STAGED", "BRANCHES", &root(&of.location)];
-        let rest = [Value::Null, Value::Int(cleans_catalog(store, of).into()), "OWN".into()];
-        names.into_iter().map(Value::from).chain(rest).collect()
-    })
+    if !incarnations::exist(store, of.id) {
+        return None;
+    }
+    let names = [&*of.name, &of.name, "TABLE", "STAGED", "BRANCHES", &root(&of.location)];
+    let rest = [Value::Null, Value::Int(cleans_catalog(store, of).into()), "OWN".into()];
+    Some(names.into_iter().map(Value::from).chain(rest).collect())
 }
 
 /// Returns the rows of `warehouse_folders` for one owner.
 pub(crate) fn folders_of(store: &dyn ReadStore, id: u64, owner: &Owner) -> Vec<Vec<Value>> {
     let mut rows = Vec::new();
     let Some(warehouse) = WAREHOUSES.get(store, &owner.warehouse) else { return rows };
-    let (is_cleaned, catalog) = (cleaned(store, &warehouse, (id, owner)), warehouse.name);
+    let is_cleaned = cleaned(store, &warehouse, (id, owner));
+    let catalog = warehouse.name;
     let Some((name, kind, state)) = describe_owner(store, id, owner) else { return rows };
-    let (name, kind) = (format!("{catalog}.{name}"), kind.to_uppercase());
+    let name = format!("{catalog}.{name}");
+    let kind = kind.to_uppercase();
 
     for (folder @ Folder { url, role, chosen_us, .. }, sharing) in sharing::of(store, id, owner) {
         let role = match role {
@@ -299,9 +302,10 @@ fn dropped_row(store: &dyn ReadStore, (key, dropped): (DroppedKey, Dropped)) -> 
 fn held_row(store: &dyn ReadStore, Held { warehouse, levels, object }: Held) -> Option<Vec<Value>> {
     // `dropped_row` lists the same record already.
     let is_listed = DEFINITIONS.contains(store, &object.id)
-        && removal::dropped(store, object.id).is_some_and(|(_, it)| it.object == object);
+        && removal::dropped(store, object.id).is_some_and(|(_, dropped)| dropped.object == object);
     let name = dotted(&levels, Some(&object.name));
-    row(store, warehouse, &name, "DROPPED", object).filter(|_| !is_listed)
+    let cells = row(store, warehouse, &name, "DROPPED", object)?;
+    if is_listed { None } else { Some(cells) }
 }
 
 /// Returns the warehouse and the levels of a namespace, and the state of the tables in it. Those of
@@ -333,7 +337,8 @@ fn row(
 ) -> Option<Vec<Value>> {
     let catalog = WAREHOUSES.get(store, &warehouse)?.name;
     let name = format!("{catalog}.{name}");
-    let (kind, location) = (object.kind.name().to_uppercase(), object.location);
+    let kind = object.kind.name().to_uppercase();
+    let location = object.location;
     let metadata = object.metadata.normal();
     Some(vec![
         catalog.into(),

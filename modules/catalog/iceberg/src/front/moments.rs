@@ -65,14 +65,18 @@ fn row(access: &Access<'_>, id: u64, journal: &Journal) -> Option<Row> {
     let store = access.store;
     let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
     // The index also has the points in time that only backups keep.
-    let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|(key, _)| is_tagged(&key.2));
+    let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|((_, _, name), _)| is_tagged(name));
     let is_shown =
         (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
     let age_us = clock::age_us(access.store, access.context.time_us);
     let since = (journal.retention_us > 0).then(|| journal.earliest_us(age_us));
 
+    let catalog = WAREHOUSES.get(store, &id)?;
+    if !is_shown {
+        return None;
+    }
     Some(vec![
-        WAREHOUSES.get(store, &id).filter(|_| is_shown)?.name.into(),
+        catalog.name.into(),
         duration::text(journal.retention_us).into(),
         time(since),
         Value::UInt(journal.tags),

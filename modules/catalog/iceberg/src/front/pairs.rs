@@ -58,7 +58,7 @@ struct Flags {
 impl Flags {
     fn cells(self) -> [Value; 3] {
         [self.is_changed_in_main, self.is_only_compacted, self.is_hidden]
-            .map(|it| Value::Int(it.into()))
+            .map(|flag| Value::Int(flag.into()))
     }
 }
 
@@ -75,17 +75,19 @@ struct Comparison<'a> {
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
     let tokens = &mut Tokens::new(text);
     tokens.expect(KEYWORDS)?;
-    let from = tokens.expect("FROM").and_then(|()| tokens.text())?;
-    let to = tokens.expect("TO").and_then(|()| tokens.text())?;
+    tokens.expect("FROM")?;
+    let from = tokens.text()?;
+    tokens.expect("TO")?;
+    let to = tokens.text()?;
     let resumed: Option<Cursor> = parts::resumed(tokens)?;
     tokens.end()?;
 
-    let both = Comparison {
+    let comparison = Comparison {
         scope,
         before: ComparedCatalog::open(scope, &from)?,
         after: ComparedCatalog::open(scope, &to)?,
     };
-    if both.before.warehouse != both.after.warehouse {
+    if comparison.before.warehouse != comparison.after.warehouse {
         return Err(invalid(format!("{from} and {to} are not two states of one catalog")));
     }
 
@@ -94,11 +96,11 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
     let mut rows = Vec::new();
     let mut cursor = resumed.unwrap_or_default();
     for _ in 0..VISITED_MAX {
-        cursor.after = both.next_id(cursor);
+        cursor.after = comparison.next_id(cursor);
         match (cursor.pass, cursor.after) {
-            (RestorePass::Survey, Some(id)) => rows.extend(both.object(id)),
+            (RestorePass::Survey, Some(id)) => rows.extend(comparison.object(id)),
             (RestorePass::Survey, None) => cursor.pass = RestorePass::Databases,
-            (RestorePass::Databases, Some(id)) => rows.extend(both.database(id)),
+            (RestorePass::Databases, Some(id)) => rows.extend(comparison.database(id)),
             _ => {
                 cursor.pass = RestorePass::End;
                 break;
@@ -134,9 +136,12 @@ impl Comparison<'_> {
     /// Returns the lowest id after the cursor that may differ: one that a branch has written, or
     /// that the main catalog may have changed between the two sides.
     fn next_id(&self, cursor: Cursor) -> Option<u64> {
-        let in_lake =
-            (self.before.base() != self.after.base()).then(|| cursor.next_id(self.scope.store));
-        [in_lake.flatten(), self.before.next_id(cursor), self.after.next_id(cursor)]
+        let in_lake = if self.before.base() == self.after.base() {
+            None
+        } else {
+            cursor.next_id(self.scope.store)
+        };
+        [in_lake, self.before.next_id(cursor), self.after.next_id(cursor)]
             .into_iter()
             .flatten()
             .min()
@@ -149,10 +154,10 @@ impl Comparison<'_> {
         let Self { before, after, .. } = self;
         let was = before.find(id);
         let new = after.find(id);
-        let holder =
-            new.as_ref().and_then(|at| before.namesake(at)).filter(|it| it.object.id != id);
+        let replaced =
+            new.as_ref().and_then(|at| before.namesake(at)).filter(|placed| placed.object.id != id);
         let change = match (&was, &new) {
-            _ if holder.is_some() => "replaced",
+            _ if replaced.is_some() => "replaced",
             (None, None) => return None,
             (None, Some(_)) => "created",
             (Some(was), None) => match after.namesake(was) {
@@ -164,31 +169,32 @@ impl Comparison<'_> {
             (Some(was), Some(new)) if was.is_at(new) => "changed",
             (Some(_), Some(_)) => "renamed",
         };
-        let old = holder.as_ref().or(was.as_ref());
+        let old = replaced.as_ref().or(was.as_ref());
 
         // The row names only the sides that the caller may see.
-        let seen = [new.as_ref().filter(|it| after.shows(it)), old.filter(|it| before.shows(it))];
-        let Some(known) = seen[0].or(seen[1]) else { return Some(nameless()) };
-        let is_hidden = seen.map(|it| it.is_some()) != [new.is_some(), old.is_some()];
+        let seen_new = new.as_ref().filter(|placed| after.shows(placed));
+        let seen_old = old.filter(|placed| before.shows(placed));
+        let Some(known) = seen_new.or(seen_old) else { return Some(nameless()) };
+        let is_hidden = seen_new.is_some() != new.is_some() || seen_old.is_some() != old.is_some();
 
         let source = was.as_ref().filter(|was| before.shows(was));
-        let renamed = source.filter(|was| seen[0].is_some_and(|new| !was.is_at(new)));
+        let renamed = source.filter(|was| seen_new.is_some_and(|new| !was.is_at(new)));
         let is_changed_in_main = after.is_branch()
-            && seen[1].into_iter().chain(source).any(|then| {
+            && seen_old.into_iter().chain(source).any(|then| {
                 let now = Placed::live(self.scope.store, before.warehouse, then.object.id);
                 now.is_none_or(|now| !is_same(then, &now))
             });
 
         let mut row: Row = vec![known.object.kind.name().into(), change.into()];
-        for side in seen {
+        for side in [seen_new, seen_old] {
             row.extend([
-                namespace(side.map(|it| &it.levels)),
-                side.map(|it| it.object.name.clone()).into(),
+                namespace(side.map(|placed| &placed.levels)),
+                side.map(|placed| placed.object.name.clone()).into(),
             ]);
         }
-        row.push(renamed.map(|it| dotted(&it.levels, Some(&it.object.name))).into());
+        row.push(renamed.map(|placed| dotted(&placed.levels, Some(&placed.object.name))).into());
         let is_only_compacted =
-            seen[0].zip(seen[1]).is_some_and(|(new, old)| self.is_compacted(old, new));
+            seen_new.zip(seen_old).is_some_and(|(new, old)| self.is_compacted(old, new));
         row.extend(Flags { is_changed_in_main, is_only_compacted, is_hidden }.cells());
         Some(row)
     }
@@ -214,11 +220,14 @@ impl Comparison<'_> {
         let found = sides.map(|side| keys::namespace(side.whole(), side.warehouse, &record.levels));
 
         // Two ids may have had the name. Only the newer one gets the row.
-        found.iter().flatten().next().filter(|newest| newest.id == id)?;
+        let newest = found.iter().flatten().next()?;
+        if newest.id != id {
+            return None;
+        }
 
         // A branch shows locations of its own, which are no change.
-        let compared = |it: &Namespace| -> Properties {
-            it.properties.clone().into_iter().filter(|(name, _)| name != LOCATION).collect()
+        let compared = |database: &Namespace| -> Properties {
+            database.properties.clone().into_iter().filter(|(name, _)| name != LOCATION).collect()
         };
         let change = match &found {
             [Some(new), Some(old)] if compared(new) == compared(old) => return None,
@@ -228,11 +237,16 @@ impl Comparison<'_> {
         };
 
         let mut row: Row = vec!["database".into(), change.into()];
-        for (side, one) in sides.into_iter().zip(&found) {
-            if one.as_ref().is_some_and(|it| !side.sees(Securable::database(it.warehouse, it.id))) {
+        for (side, database) in sides.into_iter().zip(&found) {
+            if let Some(database) = database
+                && !side.sees(Securable::database(database.warehouse, database.id))
+            {
                 return Some(nameless());
             }
-            row.extend([namespace(one.as_ref().map(|it| &it.levels)), Value::Null]);
+            row.extend([
+                namespace(database.as_ref().map(|database| &database.levels)),
+                Value::Null,
+            ]);
         }
         row.push(Value::Null);
         row.extend(Flags::default().cells());

@@ -16,7 +16,8 @@ pub fn resumed<P: Codec>(tokens: &mut Tokens<'_>) -> Result<Option<P>, Failure> 
         return Ok(None);
     }
 
-    let bytes: Option<Vec<u8>> = tokens.string()?.split('-').map(|it| it.parse().ok()).collect();
+    let bytes: Option<Vec<u8>> =
+        tokens.string()?.split('-').map(|byte| byte.parse().ok()).collect();
     let progress = bytes.and_then(|bytes| P::unpack(&bytes).ok());
     progress.map(Some).ok_or_else(|| invalid("Unknown step. Run the statement without RESUME"))
 }

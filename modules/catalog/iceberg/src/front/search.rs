@@ -70,7 +70,8 @@ impl Search<'_> {
         for (_, database) in self.databases(catalog)? {
             let prefix = self.wanted.table.narrow(OBJECT_NAMES.prefix(&database));
             let named = OBJECT_NAMES.scan_from(self.store, &keys::name_key(database, ""), &prefix);
-            let objects = named.map(|(_, it)| Securable::object(catalog, database, it.kind, it.id));
+            let objects =
+                named.map(|(_, entry)| Securable::object(catalog, database, entry.kind, entry.id));
             found.extend(self.budget.all(objects)?);
         }
         Some(found)
@@ -101,7 +102,9 @@ impl Search<'_> {
             let ranges = match &self.wanted.table {
                 Name::Folded(name) => {
                     let names = self.spellings(&DROPPED.prefix(&place), name)?.into_iter();
-                    names.map(|it| DROPPED.scan_prefix(self.store, &(place.clone(), it))).collect()
+                    names
+                        .map(|name| DROPPED.scan_prefix(self.store, &(place.clone(), name)))
+                        .collect()
                 }
                 _ => vec![DROPPED.scan_prefix(self.store, &place)],
             };
@@ -128,7 +131,8 @@ impl Search<'_> {
         let first = |from: Option<&[u8]>| {
             DROPPED.page_prefix(self.store, &catalog, from, 1).entries.pop().map(|(key, _)| key.1)
         };
-        let next = |it: &Levels| first(Some(&prefix_end(&DROPPED.prefix(&(catalog, it.clone())))));
+        let next =
+            |levels: &Levels| first(Some(&prefix_end(&DROPPED.prefix(&(catalog, levels.clone())))));
         self.budget.all(std::iter::successors(first(None), next).map(|levels| levels.0))
     }
 
@@ -140,7 +144,8 @@ impl Search<'_> {
         below: impl Fn(&[String]) -> Option<Vec<u8>>,
     ) -> Option<Vec<Vec<String>>> {
         // Each open item has the levels that were found so far, and the rest of the name.
-        let (mut found, mut open) = (Vec::new(), vec![(Vec::new(), name)]);
+        let mut open = vec![(Vec::new(), name)];
+        let mut found = Vec::new();
         while let Some((outer, rest)) = open.pop() {
             let Some(prefix) = below(&outer) else { continue };
             // A level may itself contain dots, so each dot may or may not end the level.
@@ -165,7 +170,7 @@ impl Search<'_> {
         let high = [prefix, name.as_bytes(), &[1]].concat();
         // Upper case sorts before lower case, so this is the lowest spelling.
         let first = [prefix, name.to_ascii_uppercase().as_bytes()].concat();
-        let mut from = Some(first).filter(|_| !name.contains('\0'));
+        let mut from = if name.contains('\0') { None } else { Some(first) };
 
         while let Some(low) = from {
             self.budget.spend()?;
@@ -177,7 +182,9 @@ impl Search<'_> {
             let stored = String::decode_key(&mut &key[prefix.len()..]).expect("stored keys decode");
             let next = spelling_after(name.as_bytes(), stored.as_bytes());
             from = next.map(|next| [prefix, &next].concat());
-            found.extend(Some(stored).filter(|stored| stored.eq_ignore_ascii_case(name)));
+            if stored.eq_ignore_ascii_case(name) {
+                found.push(stored);
+            }
         }
         Some(found)
     }

@@ -172,7 +172,8 @@ impl<'a> Lake<'a> {
     /// shows it. Returns `None` if the host has not read the file yet, and an error with the
     /// message if the file is gone or damaged.
     fn content(&self, object: &Object) -> Option<Result<Cow<'a, [u8]>, String>> {
-        let (kind, pointer) = (object.kind.name(), self.source(object));
+        let kind = object.kind.name();
+        let pointer = self.source(object);
         let content = match self.document(&pointer.location)?.content.as_deref() {
             None => Err("gone"),
             Some(content) if !has_digest(content, &pointer.digest) => Err("damaged"),
@@ -209,7 +210,10 @@ impl<'a> Lake<'a> {
     /// Returns the relation with this name, or `None` if the name is not in information_schema.
     fn system_relation(&self, name: &ObjectName) -> Result<Option<&'static Relation>, Failure> {
         let is_system = is_information_schema(&self.scope.database_name(name.database.as_deref())?);
-        is_system.then(|| relations::existing(INFORMATION_SCHEMA, &name.name)).transpose()
+        if !is_system {
+            return Ok(None);
+        }
+        relations::existing(INFORMATION_SCHEMA, &name.name).map(Some)
     }
 
     /// Returns a table or view with its definition.

@@ -42,7 +42,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let mut rows = Vec::new();
     let mut bytes = 0;
 
-    for (id, table) in objects.entries.iter().filter(|(_, it)| it.kind == Kind::Table) {
+    for (id, table) in objects.entries.iter().filter(|(_, object)| object.kind == Kind::Table) {
         if bytes >= PAGE_BYTES_MAX {
             return RelationPage { rows, next: Some(OBJECTS.stored_key(id)) };
         }
@@ -59,8 +59,10 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
     let store = access.store;
     let namespace = live_namespace(store, table.namespace)?;
     let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
-    let mut definition =
-        DEFINITIONS.get(store, &table.id).filter(|_| access.sees(table.securable(warehouse.id)))?;
+    let mut definition = DEFINITIONS.get(store, &table.id)?;
+    if !access.sees(table.securable(warehouse.id)) {
+        return None;
+    }
 
     let levels = namespace.levels.clone();
     let name = format!("{}.{}", warehouse.name, dotted(&levels, Some(&table.name)));
@@ -98,7 +100,9 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
 
     for objection in objections {
         // A rule that has failed may have used much time, so the page ends after this table.
-        bytes += if objection.has_failed { PAGE_BYTES_MAX } else { 0 };
+        if objection.has_failed {
+            bytes += PAGE_BYTES_MAX;
+        }
         if !objection.warns && !reads_rows {
             let verb = if objection.has_failed { "cannot evaluate" } else { "forbids" };
             let reason = format!(

@@ -22,8 +22,11 @@ pub struct WantedBranch {
 impl WantedBranch {
     /// Reads `[IF VERSION 'version']` for the branch with this name.
     pub fn parse(name: String, tokens: &mut Tokens<'_>) -> Result<Self, Failure> {
-        let text = tokens.accept("IF VERSION").then(|| tokens.string()).transpose()?;
-        Ok(Self { name, version: text.as_deref().map(BranchVersion::parse).transpose()? })
+        if !tokens.accept("IF VERSION") {
+            return Ok(Self { name, version: None });
+        }
+        let version = BranchVersion::parse(&tokens.string()?)?;
+        Ok(Self { name, version: Some(version) })
     }
 
     /// Returns the branch that has the name now, whatever its id and version.
@@ -35,10 +38,11 @@ impl WantedBranch {
     /// Fails with a conflict unless the branch has the wanted id and version.
     pub fn check(&self, found: BranchVersion) -> Result<(), Refusal> {
         let BranchName { name, id } = BranchName::of(&self.name);
-        let mut ids = id.into_iter().chain(self.version.map(|version| version.id));
+        let is_replaced = id.is_some_and(|id| id != found.id)
+            || self.version.is_some_and(|version| version.id != found.id);
 
         let why = match self.version {
-            _ if ids.any(|id| id != found.id) => {
+            _ if is_replaced => {
                 "was replaced, perhaps by another run of the job. Leave the branch to that run"
                     .to_owned()
             }

@@ -52,20 +52,22 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let store = access.store;
-    let seen = |branch: &Branch| {
-        let is_seen = access.sees(Securable::catalog(branch.warehouse));
-        is_seen.then(|| [vec![branch.lake(store).name.into()], row(store, branch)].concat())
+    let visible_row = |branch: &Branch| {
+        if !access.sees(Securable::catalog(branch.warehouse)) {
+            return None;
+        }
+        Some([vec![branch.lake(store).name.into()], row(store, branch)].concat())
     };
 
     narrowed(
         (Wanted::of(&describe(), constraints), cursor),
         // With a filter: the ids of the wanted catalogs, and then the rows of each.
         |wanted, budget| Search { store, wanted, budget }.catalogs(),
-        |id| Vec::from_iter(branches::all(store, *id).filter_map(|branch| seen(&branch))),
+        |id| Vec::from_iter(branches::all(store, *id).filter_map(|branch| visible_row(&branch))),
         // Without a filter: one page of all branches.
         |cursor| {
             let page = BRANCHES.page(store, cursor, PAGE_ROWS);
-            let rows = page.entries.iter().filter_map(|(_, branch)| seen(branch));
+            let rows = page.entries.iter().filter_map(|(_, branch)| visible_row(branch));
             Ok(RelationPage { rows: rows.collect(), next: page.next })
         },
     )

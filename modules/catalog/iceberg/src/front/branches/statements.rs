@@ -41,8 +41,10 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<BranchEvaluation> {
         Some(alter(scope, tokens))
     } else if tokens.accept("DROP BRANCH") {
         Some(drop(scope, tokens))
+    } else if tokens.accept("SHOW BRANCHES") {
+        Some(show(scope, tokens))
     } else {
-        tokens.accept("SHOW BRANCHES").then(|| show(scope, tokens))
+        None
     }
 }
 
@@ -50,10 +52,10 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<BranchEvaluation> {
 fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> BranchEvaluation {
     let may_exist = !replaces && tokens.accept("IF NOT EXISTS");
     let (name, lake) = names(scope, tokens)?;
-    let as_of = tokens.accept("AS OF").then(|| tokens.string()).transpose()?;
+    let as_of = if tokens.accept("AS OF") { Some(tokens.string()?) } else { None };
     let expiry_us =
         if tokens.accept("PROPERTIES") { expiry(tokens)? } else { Some(DEFAULT_EXPIRY_US) };
-    let returns = !may_exist && tokens.accept("RETURNING VERSION");
+    let returns_version = !may_exist && tokens.accept("RETURNING VERSION");
     tokens.end()?;
 
     if may_exist && branches::find(scope.store, lake.id, &name).is_some() {
@@ -67,7 +69,10 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> BranchE
         true => BranchCommand::Replace { warehouse, name, at, expiry_us },
         false => BranchCommand::Create { warehouse, name, at, expiry_us },
     };
-    propose(scope, if returns { BranchCommand::Returning(Box::new(command)) } else { command })
+    propose(
+        scope,
+        if returns_version { BranchCommand::Returning(Box::new(command)) } else { command },
+    )
 }
 
 fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
@@ -93,13 +98,16 @@ fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
 
     let branch = wanted.existing(scope.store, &lake)?;
     wanted.check(branch.state())?;
-    let always = BranchCommand::Drop { id: branch.id };
-    propose(scope, wanted.version.map_or(always, BranchCommand::DropAt))
+    let command = match wanted.version {
+        Some(version) => BranchCommand::DropAt(version),
+        None => BranchCommand::Drop { id: branch.id },
+    };
+    propose(scope, command)
 }
 
 fn show(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     let named =
-        (tokens.accept("FROM") || tokens.accept("IN")).then(|| tokens.name()).transpose()?;
+        if tokens.accept("FROM") || tokens.accept("IN") { Some(tokens.name()?) } else { None };
     tokens.end()?;
 
     // A session on a branch or at a point in time, such as `lake@dev`, lists the branches of

@@ -34,7 +34,8 @@ impl Check<'_> {
                 ensure(is_possible, || format!("layer {number} has a row that none can have"))?;
 
                 let value: Option<Vec<u8>> = decoded(value)?;
-                value.map_or(Ok(()), |value| self.row_of_layer(number, &key, &value))
+                let Some(value) = value else { return Ok(()) };
+                self.row_of_layer(number, &key, &value)
             }
         }
     }
@@ -63,12 +64,14 @@ impl Check<'_> {
             tag::LAKE_OBJECTS => decoded::<Object>(value)?.id == decoded_key::<u64>(key)?,
             tag::NAMESPACE_NAMES => {
                 let (name, record) = (decoded_key(key)?, NAMESPACES.stored_key(&decoded(value)?));
-                self.agrees(number, record, |one: Namespace| namespace_key(&one) == name)?
+                self.agrees(number, record, |namespace: Namespace| {
+                    namespace_key(&namespace) == name
+                })?
             }
             tag::LAKE_OBJECT_NAMES => {
                 let (name, Entry { id, kind }) = (decoded_key(key)?, decoded(value)?);
-                self.agrees(number, OBJECTS.stored_key(&id), |one: Object| {
-                    one.kind == kind && name_key(one.namespace, &one.name) == name
+                self.agrees(number, OBJECTS.stored_key(&id), |object: Object| {
+                    object.kind == kind && name_key(object.namespace, &object.name) == name
                 })?
             }
             tag::DEFINITIONS => return decoded::<Definition>(value).map(drop),
@@ -88,7 +91,8 @@ impl Check<'_> {
     ) -> Result<bool, String> {
         match self.audit.read::<Option<Vec<u8>>>(&LAYERS.stored_key(&(number, Tail(key))))? {
             Some(Some(record)) => decoded(&record).map(fits),
-            row => Ok(row.is_none()),
+            Some(None) => Ok(false),
+            None => Ok(true),
         }
     }
 }

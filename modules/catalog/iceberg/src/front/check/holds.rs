@@ -31,7 +31,9 @@ impl Check<'_> {
         let exists = match tag {
             // A backup refers to no other row.
             tag::BACKUPS => {
-                decoded_key::<u64>(key).and(decoded::<BackupHold>(value)).map(|_| true)?
+                decoded_key::<u64>(key)?;
+                decoded::<BackupHold>(value)?;
+                true
             }
             tag::WAREHOUSE_HOLDS => {
                 decoded::<WarehouseHolds>(value)?;
@@ -39,13 +41,15 @@ impl Check<'_> {
             }
             // Jobs remove the incarnations of a dropped warehouse.
             tag::ENDED_INCARNATIONS => {
-                decoded_key::<(u64, u64)>(key).and(decoded::<Ended>(value)).map(|_| true)?
+                decoded_key::<(u64, u64)>(key)?;
+                decoded::<Ended>(value)?;
+                true
             }
             // A backup has this incarnation. Its point in time must be kept, unless the catalog is
             // gone.
             tag::SAVED_INCARNATIONS => {
-                let ((id, number), saved): ((u64, u64), Saved) =
-                    (decoded_key(key)?, decoded(value)?);
+                let (id, number): (u64, u64) = decoded_key(key)?;
+                let saved: Saved = decoded(value)?;
                 let moment =
                     TAG_ORDER.stored_key(&(id, saved.moment, incarnations::moment(number)));
                 self.audit.read::<u64>(&moment)?.is_some()

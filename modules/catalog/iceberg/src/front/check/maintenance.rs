@@ -71,7 +71,7 @@ impl Check<'_> {
         }
 
         let frontier: Option<u64> = self.audit.read(&REACH.stored_key(&FRONTIER))?;
-        let fits = part == UNCONFINED && Some(id) < frontier;
+        let fits = part == UNCONFINED && frontier.is_some_and(|frontier| id < frontier);
         ensure(fits, || format!("{id} is listed as unconfined beyond the frontier"))
     }
 
@@ -89,7 +89,8 @@ impl Check<'_> {
         ensure(exists, || format!("maintenance is planned for {slot:?}, which does not exist"))?;
 
         let Some(number) = plan.task else { return Ok(()) };
-        let fits = self.find_task(number)?.is_some_and(|one| one.is_open() && one.slot() == slot);
+        let fits =
+            self.find_task(number)?.is_some_and(|task| task.is_open() && task.slot() == slot);
         ensure(fits, || format!("a plan has task {number}, which is not its open one"))
     }
 
@@ -109,7 +110,7 @@ impl Check<'_> {
         if (task.work, task.state) == (Work::Clean, State::Running) {
             let key = TALLIES.stored_key(&(task.warehouse, task.work as u8));
             let is_alone =
-                self.audit.read::<Tally>(&key)?.is_none_or(|one| one.cleaning == Some(number));
+                self.audit.read::<Tally>(&key)?.is_none_or(|tally| tally.cleaning == Some(number));
             ensure(is_alone, || format!("task {number} cleans beside another one"))?;
         }
 

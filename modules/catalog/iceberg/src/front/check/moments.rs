@@ -29,7 +29,7 @@ impl Check<'_> {
                 // next character, so the range has exactly these names.
                 let is_saved = |lsn| {
                     let [low, high] =
-                        ["@", "A"].map(|it| TAG_ORDER.stored_key(&(id, lsn, it.to_owned())));
+                        ["@", "A"].map(|name| TAG_ORDER.stored_key(&(id, lsn, name.to_owned())));
                     self.audit.has_row(&low, &high)
                 };
                 let has_moments = journal.tags > 0 || journal.last_tag.is_some_and(is_saved);
@@ -45,7 +45,7 @@ impl Check<'_> {
                 let ((id, name), tag): ((u64, String), Tag) = (decoded_key(key)?, decoded(value)?);
                 let indexed = TAG_ORDER.stored_key(&(id, tag.at.lsn, name.clone()));
                 let is_known = self.audit.read(&indexed)? == Some(tag.at.time_us)
-                    && self.journal(id)?.last_tag >= Some(tag.at.lsn);
+                    && self.keeps_up_to(id, tag.at.lsn)?;
                 ensure(is_known, || format!("the history lacks tag '{name}'"))
             }
             tag::TAG_ORDER => {
@@ -54,12 +54,12 @@ impl Check<'_> {
                 // An entry belongs to a backup, to a branch that a backup has saved, or to a tag.
                 if name == BACKUP_MOMENT {
                     let backup: Option<BackupHold> = self.audit.read(&BACKUPS.stored_key(&lsn))?;
-                    let is_known = backup.is_some() && self.journal(id)?.last_tag >= Some(lsn);
+                    let is_known = backup.is_some() && self.keeps_up_to(id, lsn)?;
                     return ensure(is_known, || format!("no backup pins the point in time {lsn}"));
                 } else if let Some(number) = incarnations::of_moment(&name) {
                     let saved: Option<Saved> = self.audit.read(&SAVED.stored_key(&(id, number)))?;
                     let is_known = saved.is_some_and(|saved| saved.moment == lsn)
-                        && self.journal(id)?.last_tag >= Some(lsn);
+                        && self.keeps_up_to(id, lsn)?;
                     return ensure(is_known, || {
                         format!("no saved branch pins the point in time {lsn}")
                     });
@@ -79,7 +79,8 @@ impl Check<'_> {
             }
             tag::UNDO => {
                 let (changed, _) = undo::split(stored).ok_or("an undo row without an LSN")?;
-                decoded::<Undo>(value)?.value.map_or(Ok(()), |value| earlier(changed, &value))
+                let Some(value) = decoded::<Undo>(value)?.value else { return Ok(()) };
+                earlier_value(changed, &value)
             }
             tag::UNDO_ORDER => {
                 let (id, lsn, Tail(changed)): (u64, u64, Tail) = decoded_key(key)?;
@@ -105,6 +106,11 @@ impl Check<'_> {
         }
     }
 
+    /// Returns whether the newest tag in a catalog's journal is at `lsn` or later.
+    fn keeps_up_to(&self, warehouse: u64, lsn: u64) -> Result<bool, String> {
+        Ok(self.journal(warehouse)?.last_tag.is_some_and(|last| last >= lsn))
+    }
+
     /// Returns the journal of a catalog. Fails if there is none.
     fn journal(&self, warehouse: u64) -> Result<Journal, String> {
         let journal = self.audit.read(&JOURNALS.stored_key(&warehouse))?;
@@ -115,7 +121,7 @@ impl Check<'_> {
 }
 
 /// Checks that the value in an undo row decodes as the type that the `changed` key has.
-fn earlier(changed: &[u8], value: &[u8]) -> Verdict {
+fn earlier_value(changed: &[u8], value: &[u8]) -> Verdict {
     match changed {
         [tag::NAMESPACES, ..] => decoded::<Namespace>(value).map(drop),
         [tag::NAMESPACE_NAMES, ..] => decoded::<u64>(value).map(drop),

@@ -24,9 +24,10 @@ impl Check<'_> {
             tag::OWNERS => self.owner(decoded_key(key)?, &decoded(value)?),
             tag::FOLDER_OWNERS => {
                 let (key, id): (Tail, u64) = (decoded_key(key)?, decoded(value)?);
-                let has = |owner: Owner| owner.folders.iter().any(|one| owner.key(id, one) == key);
+                let has_location =
+                    |owner: Owner| owner.folders.iter().any(|folder| owner.key(id, folder) == key);
                 let name = String::from_utf8_lossy(&key.0);
-                ensure(self.find(id)?.is_some_and(has), || {
+                ensure(self.find(id)?.is_some_and(has_location), || {
                     format!("location {name:?} has no owner")
                 })
             }
@@ -40,8 +41,11 @@ impl Check<'_> {
             }
             // A row of schema 1 may remain only until the migration has made its owner.
             tag::FOLDERS => {
-                let is_due = !self.is_migrated()? && self.find(decoded(value)?)?.is_none();
-                ensure(is_due, || "the migration has left a location of schema 1".to_owned())
+                let awaits_migration =
+                    !self.is_migrated()? && self.find(decoded(value)?)?.is_none();
+                ensure(awaits_migration, || {
+                    "the migration has left a location of schema 1".to_owned()
+                })
             }
             _ => decoded::<Progress>(value).map(drop),
         }
@@ -49,8 +53,8 @@ impl Check<'_> {
 
     /// Checks that a database, table or view has folders, unless the migration still runs.
     pub(super) fn owned(&self, id: u64, name: &str) -> Verdict {
-        let has = self.find(id)?.is_some() || !self.is_migrated()?;
-        ensure(has, || format!("the index of locations lacks '{name}'"))
+        let is_fine = self.find(id)?.is_some() || !self.is_migrated()?;
+        ensure(is_fine, || format!("the index of locations lacks '{name}'"))
     }
 
     fn find(&self, id: u64) -> Result<Option<Owner>, String> {
@@ -67,8 +71,8 @@ impl Check<'_> {
         self.audit.id(id)?;
         let location = owner.location();
         let fits = |object: Object| {
-            let earlier = owner.folders.iter().filter(|one| one.role == Role::Earlier);
-            object.location == location && earlier.map(|one| &one.url).eq(&object.left)
+            let earlier = owner.folders.iter().filter(|folder| folder.role == Role::Earlier);
+            object.location == location && earlier.map(|folder| &folder.url).eq(&object.left)
         };
 
         let exists = match owner.holder.clone() {

@@ -35,8 +35,8 @@ impl Check<'_> {
                 .and(self.publication(decoded_key(key)?))
                 .map(drop),
             tag::BATCHES => {
-                let ((number, index), _): ((u64, u64), PublicationBatch) =
-                    (decoded_key(key)?, decoded(value)?);
+                let (number, index): (u64, u64) = decoded_key(key)?;
+                decoded::<PublicationBatch>(value)?;
                 let Publication { settled, tried, .. } = self.publication(number)?;
                 let is_open = (settled..tried).contains(&index);
                 ensure(is_open, || format!("publication {number} does not know batch {index}"))
@@ -54,10 +54,13 @@ impl Check<'_> {
     /// state itself may lack the name of such an object.
     pub(super) fn is_being_settled(&self, id: u64) -> Result<bool, String> {
         let locks: Vec<Lock> = self.audit.read(&LOCKS.stored_key(&0))?.unwrap_or_default();
-        locks.iter().filter(|lock| lock.visible.is_some()).try_fold(false, |found, lock| {
+        for lock in locks.iter().filter(|lock| lock.visible.is_some()) {
             let key = LAYERS.stored_key(&(lock.number, Tail(OBJECTS.stored_key(&id))));
-            Ok(found || self.audit.read::<Option<Vec<u8>>>(&key)?.flatten().is_some())
-        })
+            if self.audit.read::<Option<Vec<u8>>>(&key)?.flatten().is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Checks that the publication of a lock has its catalog tag and its next batch.

@@ -53,7 +53,7 @@ impl Check<'_> {
             // `tag::GUARDS`: the objects that a rule keeps. Their properties must still say so.
             _ => {
                 let (_, _, id): (u64, Levels, u64) = decoded_key(&stored[1..])?;
-                let is_guarded = self.properties(id)?.is_some_and(|all| guards::is_guarded(&all));
+                let is_guarded = self.properties(id)?.is_some_and(|own| guards::is_guarded(&own));
                 ensure(is_guarded, || format!("id {id} is listed as kept by a rule, but is not"))
             }
         }
@@ -85,17 +85,16 @@ impl Check<'_> {
             return Ok(());
         }
         let object: Option<Object> = self.audit.read(&OBJECTS.stored_key(&id))?;
-        object
-            .map_or(Ok(()), |it| switches(properties, &format!("{} '{}'", it.kind.name(), it.name)))
+        let Some(object) = object else { return Ok(()) };
+        switches(properties, &format!("{} '{}'", object.kind.name(), object.name))
     }
 }
 
 /// Checks that this catalog has the rules that the properties of an object switch on.
 pub(super) fn switches(properties: &Properties, object: &str) -> Verdict {
-    rules::unknown(properties).next().map_or(Ok(()), |(name, value)| {
-        Err(format!(
-            "{object} has '{name}' = '{value}', but this catalog lacks that commit rule; set the \
-             property to off, or use a catalog that has the rule"
-        ))
-    })
+    let Some((name, value)) = rules::unknown(properties).next() else { return Ok(()) };
+    Err(format!(
+        "{object} has '{name}' = '{value}', but this catalog lacks that commit rule; set the \
+         property to off, or use a catalog that has the rule"
+    ))
 }

@@ -81,7 +81,8 @@ pub fn scan(
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
-    let (mut store, mut first) = (Draft::new(access.store), 0);
+    let mut store = Draft::new(access.store);
+    let mut first = 0;
     if name == FOR_CLEAN {
         check_worker(access)?;
         migration::finish(&mut store)?;
@@ -93,11 +94,17 @@ pub fn scan(
     let (from, sent) = cursor.map_err(|error| invalid(format!("cursor: {error}")))?;
 
     // One more id than the page visits tells where the next page begins.
-    let (ids, mut rows) = (list::ids(&store, from, PAGE_IDS + 1), Vec::new());
+    let ids = list::ids(&store, from, PAGE_IDS + 1);
+    let mut rows = Vec::new();
     for id in ids.iter().copied().take(PAGE_IDS) {
         let Some(holding) = list::of(&store, access.time_us(), id) else { continue };
-        let all = if name == FOR_CLEAN { for_clean(id, holding) } else { shown(access, holding) };
-        for (number, row) in (0_u64..).zip(all).filter(|(number, _)| (id, *number) >= (from, sent))
+        let rows_of_id = if name == FOR_CLEAN {
+            for_clean(id, holding)
+        } else {
+            rows_for_people(access, holding)
+        };
+        for (number, row) in
+            (0_u64..).zip(rows_of_id).filter(|(number, _)| (id, *number) >= (from, sent))
         {
             if rows.len() == PAGE_ROWS {
                 return Ok(RelationPage { rows, next: Some((id, number).pack()) });
@@ -124,7 +131,7 @@ pub fn filtered(
         |wanted, budget| {
             let search = Search { store, wanted, budget };
             search.in_catalogs(|catalog| {
-                let own = Vec::from_iter(wanted.is_whole_catalog().then_some(catalog));
+                let own = if wanted.is_whole_catalog() { vec![catalog] } else { Vec::new() };
                 if !wants_tables {
                     return Some(own);
                 }
@@ -136,7 +143,10 @@ pub fn filtered(
                 Some([own, search.live(catalog)?, search.dropped(catalog)?].concat())
             })
         },
-        |id| list::of(store, access.time_us(), *id).map_or(Vec::new(), |it| shown(access, it)),
+        |id| {
+            list::of(store, access.time_us(), *id)
+                .map_or(Vec::new(), |holding| rows_for_people(access, holding))
+        },
         |cursor| scan(access, FOR_PEOPLE, &[], cursor),
     )
 }
@@ -148,7 +158,8 @@ pub fn named(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     check_worker(access)?;
-    let (store, name) = (access.store, filter::text(constraints, Some(NAME_AT)));
+    let store = access.store;
+    let name = filter::text(constraints, Some(NAME_AT));
     let is_narrowed = name != Name::Any && access.context.schema >= OWNERS_SCHEMA;
 
     narrowed(
@@ -161,7 +172,10 @@ pub fn named(
             let owners = search.in_catalogs(|catalog| owners(&search, catalog, &name))?;
             Some([search.catalogs()?, held, owners].concat())
         },
-        |&id| list::of(store, access.time_us(), id).map_or(Vec::new(), |it| for_clean(id, it)),
+        |&id| {
+            list::of(store, access.time_us(), id)
+                .map_or(Vec::new(), |holding| for_clean(id, holding))
+        },
         |cursor| scan(access, FOR_CLEAN, constraints, cursor),
     )
 }
@@ -170,10 +184,10 @@ pub fn named(
 /// need no row: their snapshots are in the metadata files of `quorate.warehouse_tables`.
 pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
     let (name, location, uuid) = match object {
-        Some((levels, it)) => (
-            format!("{}.{}", warehouse.name, dotted(&levels, Some(&it.name))),
-            it.location,
-            it.uuid,
+        Some((levels, object)) => (
+            format!("{}.{}", warehouse.name, dotted(&levels, Some(&object.name))),
+            object.location,
+            object.uuid,
         ),
         None => (warehouse.name, warehouse.location, String::new()),
     };
@@ -190,7 +204,8 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
 /// `location` and `uuid` are those of the pinned catalog, table or view.
 fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
     let ms = |time_us: u64| time_us.div_ceil(1000).cast_signed();
-    let (root, location) = (|| root(location), location.to_owned());
+    let root = || root(location);
+    let location = location.to_owned();
     Some(match hold {
         Hold::TakeOver { time_us } => Kept::TakeOver { warehouse: location, time_ms: ms(time_us) },
         Hold::Pause { since_us } => Kept::Pause { location, since_ms: ms(since_us) },
@@ -231,7 +246,10 @@ fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
 }
 
 /// Returns the rows of `quorate.holds` for one catalog, table or view, if the caller may see them.
-fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> Vec<Vec<Value>> {
+fn rows_for_people(
+    access: &Access<'_>,
+    Holding { warehouse, object, holds }: Holding,
+) -> Vec<Vec<Value>> {
     // The names of folders and writers are a part of a table's metadata.
     let is_seen = match &object {
         Some((_, object)) => access.may(ObjectPrivilege::Select, object.securable(warehouse.id)),
@@ -241,19 +259,20 @@ fn shown(access: &Access<'_>, Holding { warehouse, object, holds }: Holding) -> 
         return Vec::new();
     }
 
-    let (database, table) = object.map(|(levels, it)| (dotted(&levels, None), it.name)).unzip();
-    let row = |Told { kind, name, times, reason }| {
+    let (database, table) =
+        object.map(|(levels, object)| (dotted(&levels, None), object.name)).unzip();
+    let row = |HoldText { kind, name, times, reason }| {
         let names = [Some(warehouse.name.clone()), database.clone(), table.clone()];
         let times = times.map(|us| us.filter(|us| *us < LAST_SHOWN_US).map(timestamp_text));
         let cells = names.into_iter().chain([Some(kind.to_owned()), name]).chain(times);
         let scope = if table.is_some() { OF_TABLE } else { OF_CATALOG };
         cells.map(Value::from).chain([reason.into(), scope.into()]).collect()
     };
-    holds.into_iter().filter_map(|hold| told(hold, access.time_us())).map(row).collect()
+    holds.into_iter().filter_map(|hold| text_of(hold, access.time_us())).map(row).collect()
 }
 
 /// A pin in words, as `quorate.holds` shows it.
-struct Told {
+struct HoldText {
     kind: &'static str,
     name: Option<String>,
     /// The beginning and the end.
@@ -289,7 +308,7 @@ const UNREGISTERED: &str = "Another catalog may have the table, so all files in 
 const GC: &str = "gc.enabled is off, so all snapshots and files stay.";
 
 /// Describes a pin for people. Returns `None` for a pin that `quorate.holds` leaves out.
-fn told(hold: Hold, now_us: u64) -> Option<Told> {
+fn text_of(hold: Hold, now_us: u64) -> Option<HoldText> {
     let (kind, name, times, reason) = match hold {
         Hold::Tag { name, time_us } => ("TAG", Some(name), [Some(time_us), None], TAG),
         Hold::Branch { name, time_us, until_us, is_open } => {
@@ -321,5 +340,5 @@ fn told(hold: Hold, now_us: u64) -> Option<Told> {
         Hold::Incarnation(_) | Hold::Ended { .. } | Hold::LaterIncarnations { .. } => return None,
         Hold::Registered(_) | Hold::Retired { .. } | Hold::Folder { .. } => return None,
     };
-    Some(Told { kind, name, times, reason })
+    Some(HoldText { kind, name, times, reason })
 }

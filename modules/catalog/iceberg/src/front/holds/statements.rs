@@ -59,8 +59,9 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
 
     // A run on a draft finds refusals, and keeps a command without effect out of the log. The real
     // command gets a later LSN than that of the state.
-    let (mut context, mut draft) = (scope.context.clone(), Draft::new(scope.store));
+    let mut context = scope.context.clone();
     context.lsn += 1;
+    let mut draft = Draft::new(scope.store);
     let reply = apply(&context, &mut draft, pin_command.clone())?;
     Ok(Some(if draft.is_unchanged() {
         Evaluation::Reply(reply)
@@ -82,8 +83,12 @@ fn hold(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Option<PinCommand>
     tokens.expect("BACKUP")?;
     let wrong =
         || invalid("Invalid time after FOR. Use a whole number with s, m, h, d or w: '30d'");
-    let for_us = tokens.accept("FOR").then(|| time_us(&tokens.string()?).ok_or_else(wrong));
-    Ok(Some(PinCommand::HoldBackup { for_us: for_us.transpose()? }))
+    let for_us = if tokens.accept("FOR") {
+        Some(time_us(&tokens.string()?).ok_or_else(wrong)?)
+    } else {
+        None
+    };
+    Ok(Some(PinCommand::HoldBackup { for_us }))
 }
 
 /// Reads the rest of `RELEASE ..`.
@@ -124,7 +129,10 @@ fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<PinCommand, Fai
 fn warehouse_at(scope: &Scope<'_>, url: &str) -> Result<Option<u64>, Failure> {
     check_worker(&scope.access())?;
     let url = folders::resolve(url)?;
-    Ok(WAREHOUSES.iter(scope.store).find(|(_, one)| one.location == url).map(|(id, _)| id))
+    Ok(WAREHOUSES
+        .iter(scope.store)
+        .find(|(_, warehouse)| warehouse.location == url)
+        .map(|(id, _)| id))
 }
 
 /// `ALTER {TABLE | CATALOG} name EXECUTE {own_folders | share_folders}()`.
@@ -139,16 +147,21 @@ impl Procedure {
     /// Returns `None` for any other statement, which another parser then gets.
     fn parse(tokens: &mut Tokens<'_>) -> Option<Self> {
         let is_catalog = tokens.accept("ALTER CATALOG");
-        (is_catalog || tokens.accept("ALTER TABLE")).then_some(())?;
+        if !is_catalog && !tokens.accept("ALTER TABLE") {
+            return None;
+        }
 
         let mut parts = vec![tokens.name().ok()?];
         while !is_catalog && parts.len() < 3 && tokens.accept(".") {
             parts.push(tokens.name().ok()?);
         }
 
-        let sharing = match tokens.accept("EXECUTE own_folders ( )") {
-            true => Sharing::Own,
-            false => tokens.accept("EXECUTE share_folders ( )").then_some(Sharing::Shared)?,
+        let sharing = if tokens.accept("EXECUTE own_folders ( )") {
+            Sharing::Own
+        } else if tokens.accept("EXECUTE share_folders ( )") {
+            Sharing::Shared
+        } else {
+            return None;
         };
         Some(Self { is_catalog, parts, sharing })
     }

@@ -27,7 +27,10 @@ impl Call<'_> {
     /// clients.
     pub(super) fn view_for_actor(&self, object: &Object) -> Option<Evaluated> {
         let acts = actor(&self.scope.context.caller.roles).is_some();
-        (acts && object.kind == Kind::View).then(|| self.load_without_owner(object))
+        if !acts || object.kind != Kind::View {
+            return None;
+        }
+        Some(self.load_without_owner(object))
     }
 
     fn load_without_owner(&self, object: &Object) -> Evaluated {

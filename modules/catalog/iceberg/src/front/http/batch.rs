@@ -40,7 +40,8 @@ impl Call<'_> {
         }
 
         let mut waiting = Vec::new();
-        for (index, request) in requests.iter().enumerate().filter(|(_, one)| self.is_like(one)) {
+        for (index, request) in requests.iter().enumerate().filter(|(_, other)| self.is_like(other))
+        {
             let Ok(key) = Key::of(&self.scope, request) else {
                 continue;
             };
@@ -70,8 +71,11 @@ impl Call<'_> {
             && let Then::Command(command) = &writing.then
         {
             let served = command.action.further();
-            let served = waiting.iter().filter(|one| served.contains(&one.further));
-            served.for_each(|one| turns::serve(store, one.index));
+            for companion in &waiting {
+                if served.contains(&companion.further) {
+                    turns::serve(store, companion.index);
+                }
+            }
         }
         Ok(evaluation)
     }

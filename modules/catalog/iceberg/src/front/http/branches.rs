@@ -55,11 +55,14 @@ impl Call<'_> {
     /// there is no such branch. A caller without privileges in the catalog must not learn that it
     /// exists, and gets `None`.
     pub(super) fn lost_branch(&self) -> Option<Refusal> {
-        let (store, prefix) = (self.scope.store, self.warehouse());
+        let store = self.scope.store;
+        let prefix = self.warehouse();
         let (catalog, name) = branches::split(prefix)?;
         let id = keys::warehouse_id(store, catalog)?;
-        (keys::warehouse_id(store, prefix).is_none() && !self.scope.is_stranger(id))
-            .then(|| branches::unknown(catalog, &unescaped(name)))
+        if keys::warehouse_id(store, prefix).is_some() || self.scope.is_stranger(id) {
+            return None;
+        }
+        Some(branches::unknown(catalog, &unescaped(name)))
     }
 
     /// Answers with the base of a table or view that a branch has not written, and returns `None`
@@ -83,7 +86,8 @@ impl Call<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
 
-        let (mut copy, keys) = (copy_of_base(object, json.into_owned()), self.wanted_keys(object));
+        let mut copy = copy_of_base(object, json.into_owned());
+        let keys = self.wanted_keys(object);
         // An engine writes its files before the first commit, and DuckDB creates no directories.
         if object.kind == Kind::Table && branched.check_open().is_ok() {
             copy.folders = empty_folders(&object.location);

@@ -54,8 +54,11 @@ impl Call<'_> {
         let store = self.scope.store;
         let by_url = || {
             let url = folders::resolve(name).ok()?;
-            let found = WAREHOUSES.iter(store).map(|(_, one)| one).find(|one| one.location == url);
-            found.filter(|one| self.scope.access().sees(Securable::catalog(one.id)))
+            let found = WAREHOUSES
+                .iter(store)
+                .map(|(_, warehouse)| warehouse)
+                .find(|warehouse| warehouse.location == url);
+            found.filter(|warehouse| self.scope.access().sees(Securable::catalog(warehouse.id)))
         };
 
         let found = keys::warehouse(store, name).or_else(by_url);
@@ -70,7 +73,7 @@ impl Call<'_> {
         let access = self.scope.access();
         let all = WAREHOUSES.iter(self.scope.store);
         let seen = all.filter(|(id, _)| access.sees(Securable::catalog(*id)));
-        let mut warehouses: Vec<_> = seen.map(|(_, one)| one).take(NAMES_MAX).collect();
+        let mut warehouses: Vec<_> = seen.map(|(_, warehouse)| warehouse).take(NAMES_MAX).collect();
 
         if warehouses.len() == 1
             && let Some(only) = warehouses.pop()
@@ -82,7 +85,7 @@ impl Call<'_> {
                            ask for privileges on one";
             return Err(Refusal::new(Reason::NoWarehouse, message));
         }
-        let names: Vec<_> = warehouses.iter().map(|one| one.name.as_str()).collect();
+        let names: Vec<_> = warehouses.iter().map(|warehouse| warehouse.name.as_str()).collect();
         let message = format!("Set the property warehouse to one of: {}", names.join(", "));
         Err(Refusal::new(Reason::Invalid, message))
     }
@@ -90,11 +93,11 @@ impl Call<'_> {
 
 /// Returns the configuration of a warehouse, or of the moment with the prefix `moment`.
 fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
-    let named = |start: &str, given: Properties| -> Properties {
+    let prefixed = |start: &str, given: Properties| -> Properties {
         given.into_iter().map(|(name, value)| (format!("{start}{name}"), value)).collect()
     };
     let [defaults, overrides] = given(warehouse);
-    let mut defaults = named(TABLE_DEFAULT, defaults);
+    let mut defaults = prefixed(TABLE_DEFAULT, defaults);
 
     // The settings of the storage have other names for clients than in the catalog.
     for (own, name) in STORAGE {
@@ -103,7 +106,7 @@ fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
         }
     }
 
-    let mut overrides = named(TABLE_OVERRIDE, overrides);
+    let mut overrides = prefixed(TABLE_OVERRIDE, overrides);
     let prefix = moment.as_ref().unwrap_or(&warehouse.name);
     overrides.insert("prefix".to_owned(), percent_encode(prefix.as_bytes()));
 

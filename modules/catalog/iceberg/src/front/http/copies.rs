@@ -33,13 +33,13 @@ impl MetadataCopy {
     /// The name has a UUID of version 8, which begins with the time of the object's last change in
     /// milliseconds. A clean tells by this time which tags need the file.
     pub fn new(object: &Object, folder: &str, json: Vec<u8>) -> Self {
-        let mark = digest::text(&digest::digest(&json));
+        let hash = digest::text(&digest::digest(&json));
         let time = format!("{:012x}", object.changed.time_us / 1000 % (1 << 48));
         let (high, low) = time.split_at(8);
-        let uuid = format!("{high}-{low}-8{}-8{}-{}", &mark[..3], &mark[3..6], &mark[6..18]);
+        let uuid = format!("{high}-{low}-8{}-8{}-{}", &hash[..3], &hash[3..6], &hash[6..18]);
         Self {
             json: String::from_utf8(json).expect("metadata is written as UTF-8"),
-            etag: format!("\"{mark}\""),
+            etag: format!("\"{hash}\""),
             location: format!("{folder}/metadata/{:05}-{uuid}.metadata.json", object.version),
             folders: Vec::new(),
         }
@@ -54,7 +54,8 @@ impl Call<'_> {
         mut copy: MetadataCopy,
         answer: impl FnOnce(&MetadataCopy) -> HttpAnswer,
     ) -> Evaluated {
-        let (scope, url) = (&self.scope, Spelling::undo(&copy.location));
+        let scope = &self.scope;
+        let url = Spelling::undo(&copy.location);
         let Some(read) = scope.documents.iter().find(|read| read.location == url) else {
             let optional_bytes_max = Some(SHOWN_BYTES_MAX as u64);
             parts::read_as(scope.store, &url, Reading { is_held: true, optional_bytes_max });
@@ -73,7 +74,8 @@ impl Call<'_> {
             return Err(Refusal::new(Reason::Damaged, message));
         }
 
-        let (answer, mut documents) = (answer(&copy), std::mem::take(&mut copy.folders));
+        let answer = answer(&copy);
+        let mut documents = std::mem::take(&mut copy.folders);
         if is_same.is_none() {
             // A store that is full or belongs to another cluster refuses the file. The load must
             // still succeed, because most clients never open the file.
@@ -85,7 +87,8 @@ impl Call<'_> {
         }
 
         scope.hand_over(&mut documents);
-        let ((claims, owned), then) = (Default::default(), Then::Reply(Reply::http(answer)));
+        let (claims, owned) = Default::default();
+        let then = Then::Reply(Reply::http(answer));
         Ok(Evaluation::Write(Writing { claims, owned, documents, then }))
     }
 }

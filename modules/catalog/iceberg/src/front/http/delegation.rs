@@ -24,7 +24,10 @@ impl Call<'_> {
     /// Returns the keys that come with a loaded table, if the client asks for them and may have
     /// them.
     pub(super) fn wanted_keys(&self, object: &Object) -> Option<Keys> {
-        is_wanted(self.request).then(|| self.keys(object))??.by(Ways::asked(self.request))
+        if !is_wanted(self.request) {
+            return None;
+        }
+        self.keys(object)?.by(Ways::asked(self.request))
     }
 
     /// Answers with new keys of the storage.
@@ -52,16 +55,17 @@ impl Call<'_> {
         };
 
         // The folder is `s3://bucket/..`.
-        let (scope, bucket) = (keys.scope(), keys.folder().split('/').nth(2).unwrap_or_default());
+        let scope = keys.scope();
+        let bucket = keys.folder().split('/').nth(2).unwrap_or_default();
         let mut request = signing::parse(&self.request.body)?;
         request.is_virtual_hosted = signing::may_be_virtual_hosted(&request, bucket);
 
         // The bucket is either in the host name or in the path. The store's own host name may
         // happen to begin with the bucket's name, so the second reading is tried too. The frontend
         // knows that host name, and refuses the wrong reading.
-        request.folders = opened(&scope, &request, bucket).or_else(|refusal| {
+        request.folders = touched_folders(&scope, &request, bucket).or_else(|refusal| {
             request.is_virtual_hosted = false;
-            opened(&scope, &request, bucket).map_err(|_| refusal)
+            touched_folders(&scope, &request, bucket).map_err(|_| refusal)
         })?;
         Ok(reply(answer::signature(request)))
     }
@@ -74,11 +78,15 @@ impl Call<'_> {
             Err(why) if self.moment.is_some() => return Err(why),
             Err(why) => {
                 // An engine writes the files of a staged table before the table exists.
-                let (name, user) = (self.name(), self.scope.context.caller.id);
-                let place =
-                    self.place_to_create(Kind::Table).ok().filter(|_| is_possible(&[], name));
-                let keys = place.and_then(|place| Keys::of_stagings(&access, &place, name, user));
-                return keys.map(Some).ok_or(why);
+                let name = self.name();
+                let user = self.scope.context.caller.id;
+                if let Ok(place) = self.place_to_create(Kind::Table)
+                    && is_possible(&[], name)
+                    && let Some(keys) = Keys::of_stagings(&access, &place, name, user)
+                {
+                    return Ok(Some(keys));
+                }
+                return Err(why);
             }
         };
 
@@ -89,7 +97,11 @@ impl Call<'_> {
 }
 
 /// Returns the folders that a request touches, if the scope allows all that the request does.
-fn opened(scope: &KeyScope, request: &S3Request, bucket: &str) -> Result<Vec<String>, Refusal> {
+fn touched_folders(
+    scope: &KeyScope,
+    request: &S3Request,
+    bucket: &str,
+) -> Result<Vec<String>, Refusal> {
     let mut found = BTreeSet::new();
     for Touch { url, writes } in signing::touches(request, bucket)? {
         let is_around = |folder: &&String| is_in(&url, folder);

@@ -20,7 +20,8 @@ impl Call<'_> {
     /// Answers with two encoded URLs in headers: the file that was checked, and the folder below
     /// which the host must follow no symbolic link.
     pub(super) fn file_access(&self) -> Evaluated {
-        let (scope, id) = (&self.scope, self.warehouse_id()?);
+        let scope = &self.scope;
+        let id = self.warehouse_id()?;
         let table = scope.object(Kind::Table, self.warehouse(), &self.levels(), self.name())?;
         scope.access().check(ObjectPrivilege::Select, table.securable(id), &table.name)?;
         let file = folders::resolve(&parameter(self.request, "location")?.unwrap_or_default())?;
@@ -29,12 +30,12 @@ impl Call<'_> {
         let present = self.moment.map_or(scope.store, |shown| shown.past.present);
         let present = self.branch.map_or(present, |branched| branched.past.present);
         let warehouse = WAREHOUSES.get(present, &id).expect("a name leads to a warehouse");
-        let lake = access_of(scope.context, present);
+        let main_access = access_of(scope.context, present);
 
         // The *origin* is the table's record in the main catalog when the branch began.
         match self.branch.map(|branched| (&branched.warehouse, branched.origin(table.id))) {
             // The request is not on a branch.
-            None => readable::check(&lake, &warehouse, &table, &file)?,
+            None => readable::check(&main_access, &warehouse, &table, &file)?,
             // The table was created on the branch.
             Some((own, None)) => readable::check(&scope.access(), own, &table, &file)?,
             // A branch wrote the file. The parent of the table's location there has only files of
@@ -43,7 +44,7 @@ impl Call<'_> {
                 readable::check_ending(&file)?;
             }
             // The table has inherited the file from the main catalog.
-            Some((_, Some(origin))) => readable::check(&lake, &warehouse, &origin, &file)?,
+            Some((_, Some(origin))) => readable::check(&main_access, &warehouse, &origin, &file)?,
         }
 
         let answer = HttpAnswer::new(204)

@@ -27,7 +27,8 @@ impl Call<'_> {
             return Ok(read_only(store, self.warehouse()).map(Err));
         }
 
-        let (scope, variables) = (Scope { store: &shown, ..self.scope }, self.variables.clone());
+        let scope = Scope { store: &shown, ..self.scope };
+        let variables = self.variables.clone();
         let call = Call { scope, variables, moment: Some(&shown), ..*self };
         Ok(Some(call.run(operation)))
     }
@@ -59,11 +60,13 @@ impl Call<'_> {
         fence(&mut table);
         let folder = Spelling::of(&table.location).write(&fence_folder(&then.location));
 
-        let whole = (!is_partial).then(|| table.to_json()).transpose()?;
+        let whole = if is_partial { None } else { Some(table.to_json()?) };
         // An unchanged table can be read at any size, as in the present: if it is too large, the
         // answer leaves out its history.
-        let whole = whole.filter(|json| json.len() <= SHOWN_BYTES_MAX || source != then.metadata);
-        let json = whole.map_or_else(|| table.without_history().to_json(), Ok)?;
+        let json = match whole {
+            Some(json) if json.len() <= SHOWN_BYTES_MAX || source != then.metadata => json,
+            _ => table.without_history().to_json()?,
+        };
         if json.len() > SHOWN_BYTES_MAX {
             let message = format!(
                 "{} has more than {SHOWN_BYTES_MAX} bytes of metadata at this point in time. Let \

@@ -28,13 +28,16 @@ use crate::state::{answer, keys};
 
 impl Call<'_> {
     pub(super) fn list(&self, kind: Kind) -> Evaluated {
-        let (namespace, levels) = (self.listed_namespace(&self.levels())?, self.levels());
+        let levels = self.levels();
+        let namespace = self.listed_namespace(&levels)?;
         let page = Page::of(self.request)?;
-        let (access, from) = (self.scope.access(), page.after.clone().unwrap_or_default());
+        let access = self.scope.access();
+        let from = page.after.clone().unwrap_or_default();
         let visible = access.visible(self.warehouse_id()?, namespace);
 
         let found = keys::entries(access.store, &visible, namespace, &Name::Any, from);
-        let found = found.filter(|(_, one)| one.kind == kind && visible.has(one.kind, one.id));
+        let found =
+            found.filter(|(_, entry)| entry.kind == kind && visible.has(entry.kind, entry.id));
         let names = found.map(|(name, _)| name);
         // The scan begins at the last name of the previous page.
         let names = names.skip_while(|name| Some(name) == page.after.as_ref());
@@ -68,7 +71,9 @@ impl Call<'_> {
         if let Some(evaluated) = self.view_for_actor(&object).or_else(|| self.inherited(&object)) {
             return evaluated;
         }
-        if let Some(shown) = self.moment.filter(|_| kind == Kind::Table) {
+        if let Some(shown) = self.moment
+            && kind == Kind::Table
+        {
             return self.load_at(shown, &object, is_partial);
         }
 
@@ -101,8 +106,8 @@ impl Call<'_> {
             Served::Read(location) => Some(Evaluation::Read(vec![location])),
             Served::Copy(metadata, documents) => {
                 let answer = answer::loaded(&Object { metadata, ..object.clone() }, keys);
-                let ((claims, owned), then) =
-                    (Default::default(), Then::Reply(Reply::http(answer)));
+                let (claims, owned) = Default::default();
+                let then = Then::Reply(Reply::http(answer));
                 Some(Evaluation::Write(Writing { claims, owned, documents, then }))
             }
         })
@@ -185,11 +190,16 @@ impl Call<'_> {
         self.scope.access().check_seen(on, self.warehouse())?;
 
         let mut commits = Commit::parse_transaction(&self.request.body)?;
-        commits.iter_mut().for_each(|(_, commit)| commit.cleanup = self.cleanup());
+        for (_, commit) in &mut commits {
+            commit.cleanup = self.cleanup();
+        }
 
         let run = |company: &Company<'_>| {
             let prepared = self.scope.prepare_transaction(self.warehouse(), &commits, company)?;
-            prepared.map_or_else(|| Ok(reply(HttpAnswer::new(204))), |next| self.proceed(next))
+            match prepared {
+                Some(prepared) => self.proceed(prepared),
+                None => Ok(reply(HttpAnswer::new(204))),
+            }
         };
 
         // DuckDB sends each commit as a transaction. So a transaction of one table takes waiting
@@ -199,9 +209,9 @@ impl Call<'_> {
         };
         self.with_waiting(
             |body| {
-                let mut all = Commit::parse_transaction(body).ok()?;
-                let (other, commit) = all.pop()?;
-                (all.is_empty() && other == *table).then_some(commit)
+                let mut changes = Commit::parse_transaction(body).ok()?;
+                let (other, commit) = changes.pop()?;
+                (changes.is_empty() && other == *table).then_some(commit)
             },
             run,
         )
@@ -210,10 +220,17 @@ impl Call<'_> {
     pub(super) fn register(&self, kind: Kind) -> Evaluated {
         let place = self.place_to_create(kind)?;
         let body = Json::parse(request(&self.request.body)?)?;
-        let (name, location) = (body.need("name")?, body.need::<String>("metadata-location")?);
+        let name = body.need("name")?;
+        let location = body.need::<String>("metadata-location")?;
         let overwrite = body.get("overwrite")?.unwrap_or(false);
-        let how = (overwrite, body.get("quorate-import")?.unwrap_or(false));
-        self.proceed(self.scope.register_as(kind, &place, name, &location, how)?)
+        let is_import = body.get("quorate-import")?.unwrap_or(false);
+        self.proceed(self.scope.register_as(
+            kind,
+            &place,
+            name,
+            &location,
+            (overwrite, is_import),
+        )?)
     }
 
     pub(super) fn drop(&self, kind: Kind) -> Evaluated {

@@ -33,17 +33,19 @@ impl Key {
     pub fn of(scope: &Scope<'_>, request: &HttpRequest) -> Result<Option<Self>, Refusal> {
         let HttpRequest { method, path, query, body, .. } = request;
         let reads = ["GET", "HEAD"].contains(&method.as_str());
-        let Some(text) = request.header("idempotency-key").filter(|_| !reads) else {
+        if reads {
             return Ok(None);
-        };
+        }
+        let Some(text) = request.header("idempotency-key") else { return Ok(None) };
 
         let invalid =
             || Refusal::new(Reason::Invalid, "Invalid Idempotency-Key: it must be a UUID");
         let sent = parse_uuid(text).ok_or_else(invalid)?;
 
-        let (user, body) = (scope.context.caller.id, content(body));
+        let user = scope.context.caller.id;
+        let body = body_digest(body);
         let whole = [user.pack(), method.pack(), path.pack(), query.pack(), body.pack()].concat();
-        Ok(Some(Self { sent, stored: (half(&sent.pack()), half(&whole)) }))
+        Ok(Some(Self { sent, stored: (short_digest(&sent.pack()), short_digest(&whole)) }))
     }
 
     /// Returns the recorded answer to the same request. Fails if another request has the key.
@@ -56,11 +58,12 @@ impl Key {
         // The key may still be taken: by an answer that an old schema has recorded under the UUID,
         // or by another request with the same first digest. Expired answers do not count.
         let age_us = clock::age_us(store, context.time_us);
-        let counts = |one: &Outcome| one.time_us.saturating_add(LIFETIME_US) >= age_us;
+        let is_unexpired =
+            |outcome: &Outcome| outcome.time_us.saturating_add(LIFETIME_US) >= age_us;
         let mut others = OUTCOMES.scan_prefix(store, &self.stored.0);
-        match OUTCOMES.get(store, &self.sent).filter(counts) {
+        match OUTCOMES.get(store, &self.sent).filter(is_unexpired) {
             Some(outcome) if outcome.caller == context.caller.id => Ok(Some(outcome)),
-            None if !others.any(|(_, outcome)| counts(&outcome)) => Ok(None),
+            None if !others.any(|(_, outcome)| is_unexpired(&outcome)) => Ok(None),
             _ => {
                 let message = "The Idempotency-Key belongs to a request with another method, path, \
                                body or user. Send a new key with each new request";
@@ -73,17 +76,17 @@ impl Key {
 /// Returns the digest of a body. The members of short JSON are sorted first: a client that repeats
 /// a request may write them in another order, and would delete the files of its commit after a
 /// refusal.
-fn content(body: &[u8]) -> u64 {
-    match (body.len() <= SHORT_BYTES_MAX).then(|| serde_json::from_slice::<Value>(body)) {
-        Some(Ok(mut json)) => {
-            json.sort_all_objects();
-            half(json.to_string().as_bytes())
-        }
-        _ => half(body),
+fn body_digest(body: &[u8]) -> u64 {
+    if body.len() <= SHORT_BYTES_MAX
+        && let Ok(mut json) = serde_json::from_slice::<Value>(body)
+    {
+        json.sort_all_objects();
+        return short_digest(json.to_string().as_bytes());
     }
+    short_digest(body)
 }
 
 /// Returns the first 64 bits of the digest of some bytes.
-fn half(bytes: &[u8]) -> u64 {
-    digest(bytes).first_chunk().map_or(0, |half| u64::from_be_bytes(*half))
+fn short_digest(bytes: &[u8]) -> u64 {
+    digest(bytes).first_chunk().map_or(0, |first| u64::from_be_bytes(*first))
 }

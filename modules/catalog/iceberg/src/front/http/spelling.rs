@@ -45,19 +45,19 @@ impl Reading {
 fn readings(request: &HttpRequest, reads: bool) -> (&'static [Reading], &'static [Reading]) {
     let agent = request.header("user-agent").unwrap_or_default().to_ascii_lowercase();
     let version = request.header("x-client-version").unwrap_or_default();
-    let any = &[Blank, Plus, Twice];
+    let all_readings = &[Blank, Plus, Twice];
 
     if version.starts_with("Apache Iceberg") {
         (&[Blank], &[Blank, Twice])
     } else if version.starts_with("PyIceberg") {
         (&[Plus], &[Twice, Blank, Plus])
     } else if ["pyiceberg", "duckdb", "iceberg-rs"].iter().any(|name| agent.starts_with(name)) {
-        (&[Plus], any)
+        (&[Plus], all_readings)
     } else if reads {
-        (any, any)
+        (all_readings, all_readings)
     } else {
         // A correct client that drops a missing `a%20b` must not hit `a b`.
-        (&[Blank, Plus], any)
+        (&[Blank, Plus], all_readings)
     }
 }
 
@@ -128,18 +128,18 @@ fn best(
     existing: impl Fn(&[String]) -> usize,
 ) -> Result<Vec<String>, Refusal> {
     let read = |way: &Reading| texts.iter().map(|text| way.of(text)).collect();
-    let mut all: Vec<Vec<String>> = ways.iter().map(read).collect::<Result<_, Refusal>>()?;
-    all.dedup();
+    let mut candidates: Vec<Vec<String>> = ways.iter().map(read).collect::<Result<_, Refusal>>()?;
+    candidates.dedup();
 
     // Most requests have one reading, and need no look-up.
-    if all.len() > 1 {
-        let most = all.iter().map(|names| existing(names)).max().unwrap_or(0);
-        all.retain(|names| existing(names) == most);
-        if !may_guess && all.iter().any(|names| names[..most] != all[0][..most]) {
+    if candidates.len() > 1 {
+        let most = candidates.iter().map(|names| existing(names)).max().unwrap_or(0);
+        candidates.retain(|names| existing(names) == most);
+        if !may_guess && candidates.iter().any(|names| names[..most] != candidates[0][..most]) {
             let message = "The + in the path can mean a blank or a plus, and both names exist. \
                            Write %20 or %2B, and let proxies pass on the path unchanged";
             return Err(Refusal::new(Reason::Invalid, message));
         }
     }
-    Ok(all.swap_remove(0))
+    Ok(candidates.swap_remove(0))
 }

@@ -29,13 +29,15 @@ pub(super) fn page(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage
         rows.extend(WAREHOUSES.iter(store).map(|(_, warehouse)| of_catalog(store, &warehouse)));
     }
     let owners = OWNERS.page(store, cursor, PAGE_OWNERS);
-    rows.extend(owners.entries.iter().filter_map(|(id, it)| of_owner(store, *id, it)).flatten());
+    rows.extend(
+        owners.entries.iter().filter_map(|(id, owner)| of_owner(store, *id, owner)).flatten(),
+    );
     RelationPage { rows, next: owners.next }
 }
 
 fn of_catalog(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Value> {
     let settings = Settings::of_catalog(warehouse);
-    let age_us = (!settings.is_unclear()).then(|| settings.file_age_us());
+    let age_us = if settings.is_unclear() { None } else { Some(settings.file_age_us()) };
     let ms = |us: Option<u64>| us.map_or(Value::Null, |us| Value::Int((us / 1000).cast_signed()));
     let texts = [&warehouse.name, &warehouse.location];
     let texts = texts.into_iter().map(|text| Value::from(text.as_str()));
@@ -51,8 +53,8 @@ fn of_owner(store: &dyn ReadStore, id: u64, owner: &Owner) -> Option<Vec<Vec<Val
         Holder::Database | Holder::Staged { .. } | Holder::Dropped { .. } => return None,
     };
 
-    let around = Settings::of(store, &warehouse, &namespace);
-    if Settings::of_catalog(&warehouse).is_unclear() || !around.table(store, id).is_unclear() {
+    let of_database = Settings::of(store, &warehouse, &namespace);
+    if Settings::of_catalog(&warehouse).is_unclear() || !of_database.table(store, id).is_unclear() {
         return None;
     }
 

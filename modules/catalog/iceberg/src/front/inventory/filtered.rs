@@ -37,7 +37,8 @@ pub fn scan(
     constraints: &[Constraint],
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
-    let (store, catalog) = (access.store, filter::name(constraints, Some(CATALOG_AT)));
+    let store = access.store;
+    let catalog = filter::name(constraints, Some(CATALOG_AT));
     let full_name = filter::text(constraints, Some(NAME_AT));
     let state = filter::text(constraints, Some(STATE_AT));
     // A caller without the privileges takes the plain scan, which refuses the caller.
@@ -54,7 +55,7 @@ pub fn scan(
             // them are candidates, unless the filter on `State` excludes them.
             let mut ids = match name {
                 FOLDERS if state.admits("STAGED") => {
-                    [search.catalogs()?, budget.all(STAGED.iter(store).map(|it| it.1))?].concat()
+                    [search.catalogs()?, budget.all(STAGED.iter(store).map(|(_, id)| id))?].concat()
                 }
                 _ if name == FOLDERS || !state.admits("DROPPED") => Vec::new(),
                 _ => budget.all(HELD.iter(store).map(|((id, _), _)| id))?,
@@ -67,7 +68,9 @@ pub fn scan(
                 Some(owner) => folders_of(store, id, &owner),
                 // The id of a catalog stands for the location of its branches.
                 None => Vec::from_iter(
-                    WAREHOUSES.get(store, &id).and_then(|it| folder_of_branches(store, &it)),
+                    WAREHOUSES
+                        .get(store, &id)
+                        .and_then(|warehouse| folder_of_branches(store, &warehouse)),
                 ),
             },
             _ => tables_of(store, id),
@@ -99,5 +102,5 @@ pub(crate) fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Opt
     }
 
     // No name leads to the tables of a database that is being dropped, so the search gives up.
-    (!search.has_left_overs(catalog)?).then_some(ids)
+    if search.has_left_overs(catalog)? { None } else { Some(ids) }
 }

@@ -46,12 +46,14 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinComma
     // The list has the exceptions: catalogs without an engine after `ALL`, and else those with one.
     let has_list = if offer.is_general { tokens.accept("EXCEPT") } else { !tokens.accept("NONE") };
     if has_list {
-        let names = items(tokens, CATALOGS_MAX, |it| Ok((it.string()?.to_lowercase(), ())))?;
+        let names =
+            items(tokens, CATALOGS_MAX, |tokens| Ok((tokens.string()?.to_lowercase(), ())))?;
         offer.exceptions = names.into_keys().collect();
     }
     tokens.end()?;
 
-    let (pin_command, mut store) = (PinCommand::Offer { worker, offer }, Draft::new(scope.store));
+    let pin_command = PinCommand::Offer { worker, offer };
+    let mut store = Draft::new(scope.store);
     apply(scope.context, &mut store, pin_command.clone())?;
     Ok(Some(match store.is_unchanged() {
         // An empty result keeps the repetitions of a frontend's worker out of the audit log.
@@ -76,12 +78,15 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
     tokens.expect("LEASE")?;
     let lease = Lease { task, lease: tokens.number()? };
     tokens.expect("AGE")?;
-    let (age_ms, json): (u64, _) = (tokens.number()?, tokens.string()?);
+    let age_ms: u64 = tokens.number()?;
+    let json = tokens.string()?;
     tokens.end()?;
 
     let (task, warehouse) = leases::running(scope.store, lease)?;
-    let table = leases::going_on(scope.store, &task)?.table.filter(|_| task.work == Work::Merge);
-    let (namespace, object) = table.ok_or_else(|| invalid("APPLY TASK is only for compaction"))?;
+    let table = leases::going_on(scope.store, &task)?.table;
+    let (Some((namespace, object)), Work::Merge) = (table, task.work) else {
+        return Err(invalid("APPLY TASK is only for compaction"));
+    };
 
     if age_ms >= Settings::of_catalog(&warehouse).longest_write_us() / 1000 {
         return Err(invalid(format!(

@@ -36,7 +36,8 @@ type ProcedureEvaluation = Result<Evaluation<Command>, Failure>;
 /// # Errors
 /// Fails if the caller lacks `ALTER`, if an argument is invalid, or if maintenance is paused.
 pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> ProcedureEvaluation {
-    let (scope, warehouse) = (lake.scope, lake.warehouse.clone());
+    let scope = lake.scope;
+    let warehouse = lake.warehouse.clone();
     let Found { object, definition } = lake.find(name)?;
     if object.kind != Kind::Table {
         return Err(refusal::wrong_object(&name.to_string(), "BASE TABLE"));
@@ -60,12 +61,13 @@ pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Proc
     // The follow-up must name the task before the command has run. A random gap makes it unlikely
     // that another task takes the number first.
     let number = control.last_task + 1 + u64::from(scope.context.seed()[0]);
-    let (table, wishes) = (object.id, order.clone());
+    let table = object.id;
+    let arguments = order.clone();
     let step = |round| Step::Order { number, table, work, order, round };
     continue_with(scope.store, &TaskStatement::Wait(number).to_string());
 
     match work {
-        Work::Expire => expire(scope, (&place, &object), &wishes, |round| step(Some(round))),
+        Work::Expire => expire(scope, (&place, &object), &arguments, |round| step(Some(round))),
         _ => log(scope, step(None), Vec::new()),
     }
 }
@@ -79,7 +81,8 @@ fn order(
 ) -> Result<(Work, Order), Failure> {
     let now_us = scope.context.time_us;
     let order = Order { user: scope.context.caller.id, ..Order::default() };
-    let time_us = |cutoff: Option<Cutoff>| cutoff.map(|one| cutoff_us(&one, now_us)).transpose();
+    let time_us =
+        |cutoff: Option<Cutoff>| cutoff.map(|cutoff| cutoff_us(&cutoff, now_us)).transpose();
     Ok(match procedure {
         Procedure::ExpireSnapshots { older_than, retain_last } => {
             (Work::Expire, Order { before_us: time_us(older_than)?, keep: retain_last, ..order })
@@ -92,7 +95,8 @@ fn order(
             }
 
             let write_us = Settings::of_catalog(&place.warehouse).longest_write_us();
-            let (before_us, latest_us) = (time_us(older_than)?, now_us.saturating_sub(write_us));
+            let before_us = time_us(older_than)?;
+            let latest_us = now_us.saturating_sub(write_us);
             if before_us.is_some_and(|before_us| before_us > latest_us) {
                 return Err(invalid(format!(
                     "older_than must be {} UTC or earlier, or files of running writers could be \
@@ -119,7 +123,9 @@ fn order(
             });
 
             // The worker gets only the arguments that the user has given.
-            given.as_object_mut().into_iter().for_each(|all| all.retain(|_, one| !one.is_null()));
+            if let Some(members) = given.as_object_mut() {
+                members.retain(|_, value| !value.is_null());
+            }
             let arguments = given.to_string();
             if arguments.len() > ARGUMENTS_BYTES_MAX {
                 let message = format!("WHERE has more than {ARGUMENTS_BYTES_MAX} bytes. Split it");
@@ -140,7 +146,7 @@ fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
     let plain = text.strip_suffix('Z').unwrap_or(text);
     let (whole, fraction) = plain.split_once('.').unwrap_or((plain, ""));
     let is_fraction = fraction.len() <= 6 && fraction.bytes().all(|byte| byte.is_ascii_digit());
-    let micros = format!("{fraction:0<6}").parse::<u64>().ok().filter(|_| is_fraction);
+    let micros = if is_fraction { format!("{fraction:0<6}").parse::<u64>().ok() } else { None };
     let (seconds, micros) = parse_datetime(whole).zip(micros).ok_or_else(|| {
         let shown: String = text.chars().take(100).collect();
         invalid(format!("older_than '{shown}' is no time. Write '2026-12-01 08:00:00', in UTC"))
@@ -189,7 +195,8 @@ fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Proc
 /// Evaluates `WAIT FOR TASK`: returns the result of an ended task, or names itself as the
 /// follow-up.
 pub(super) fn wait(scope: &Scope<'_>, number: u64) -> ProcedureEvaluation {
-    let (store, caller) = (scope.store, scope.context.caller.id);
+    let store = scope.store;
+    let caller = scope.context.caller.id;
     let is_own = |task: &Task| task.order.as_ref().is_some_and(|order| order.user == caller);
     let task = TASKS.get(store, &number).filter(|task| is_own(task) || sees(&scope.access(), task));
     let Some(task) = task else {

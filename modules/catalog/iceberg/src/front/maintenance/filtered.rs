@@ -25,7 +25,8 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Option<Result<RelationPage, Failure>> {
     let relation = relations::describe().find(|relation| relation.name.name == name)?;
-    let (store, asked) = (access.store, (Wanted::of(&relation, constraints), cursor));
+    let store = access.store;
+    let asked = (Wanted::of(&relation, constraints), cursor);
     let whole =
         |cursor: Option<&[u8]>| Ok(relations::scan(access, name, cursor).unwrap_or_default());
 
@@ -53,8 +54,10 @@ pub fn scan(
             asked,
             |wanted, budget| {
                 // Earlier schemas lack the index of the tasks that users have ordered.
-                let is_indexed = access.context.schema >= ORDERS_SCHEMA;
-                is_indexed.then(|| tasks(&Search { store, wanted, budget }))?
+                if access.context.schema < ORDERS_SCHEMA {
+                    return None;
+                }
+                tasks(&Search { store, wanted, budget })
             },
             |number| {
                 let task = TASKS.get(store, number)?;
@@ -79,8 +82,15 @@ fn tasks(search: &Search<'_>) -> Option<Vec<u64>> {
         // No name leads to the tables of a database that is being dropped. While there is one, all
         // tasks of the catalog are candidates.
         if wanted.is_whole_catalog() || search.has_left_overs(catalog)? {
-            let planned = budget.all(PLANS.scan_prefix(store, &catalog).map(|(_, it)| it.task))?;
-            return Some(planned.into_iter().flatten().chain(unplanned.map(|it| it.0)).collect());
+            let planned =
+                budget.all(PLANS.scan_prefix(store, &catalog).map(|(_, plan)| plan.task))?;
+            return Some(
+                planned
+                    .into_iter()
+                    .flatten()
+                    .chain(unplanned.map(|(number, ..)| *number))
+                    .collect(),
+            );
         }
 
         let mut ids = search.live(catalog)?;
@@ -92,6 +102,8 @@ fn tasks(search: &Search<'_>) -> Option<Vec<u64>> {
         };
         let unplanned = unplanned.filter(|(.., table)| table.as_ref().is_some_and(is_wanted));
         let plans = ids.iter().flat_map(|id| PLANS.scan_prefix(store, &(catalog, *id)));
-        budget.all(plans.filter_map(|(_, plan)| plan.task).chain(unplanned.map(|it| it.0)))
+        budget.all(
+            plans.filter_map(|(_, plan)| plan.task).chain(unplanned.map(|(number, ..)| *number)),
+        )
     })
 }

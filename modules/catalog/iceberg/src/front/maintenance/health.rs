@@ -42,8 +42,8 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     }
 
     let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
-    let around = Settings::of(store, &warehouse, &namespace);
-    let settings = around.table(store, object.id);
+    let of_database = Settings::of(store, &warehouse, &namespace);
+    let settings = of_database.table(store, object.id);
 
     let recent = RECENT.get(store, &object.id);
     let snapshots = recent.as_ref().map(|recent| recent.snapshots);
@@ -53,7 +53,7 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let (files, bytes, deletes) = match object.current {
         None => (Some(0), None, Some(0)),
         Some(id) => {
-            let current = history::find(store, object.history.0, id).map(|one| one.snapshot);
+            let current = history::find(store, object.history.0, id).map(|commit| commit.snapshot);
             let current = current.unwrap_or_default();
             (current.total_files, current.total_bytes, size.as_ref().and_then(|s| s.delete_files))
         }
@@ -66,7 +66,8 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
         true if control(store).is_paused => "PAUSED",
         true => "ON",
     };
-    let is_long = snapshots >= Some(SNAPSHOTS_MANY) || metadata >= Some(METADATA_LARGE);
+    let is_long = snapshots.is_some_and(|count| count >= SNAPSHOTS_MANY)
+        || metadata.is_some_and(|bytes| bytes >= METADATA_LARGE);
     let counts = COUNTS.get(store, &object.id).unwrap_or_default();
     let is_contended = counts.is_contended(access.time_us()) && !is_merging(&settings);
     let advice = advice(store, &settings, object, (is_long, is_contended));
@@ -97,25 +98,27 @@ fn advice(
     };
     let task = |work: Work| -> Option<Task> { TASKS.get(store, &plan(work).task?) };
     let is_on = settings.is_on(store);
-    let mut parts = Vec::new();
+    let mut sentences = Vec::new();
 
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
         let lacks_engine = offers::lacks_engine(store, settings.warehouse);
-        parts.push(match task(Work::Merge) {
+        sentences.push(match task(Work::Merge) {
             Some(task) if task.state == State::Running => "The table is being compacted.",
             _ if lacks_engine => "The table needs compaction, but no worker has an engine.",
             _ if is_on => "The table needs compaction: it waits for a worker with an engine.",
             _ => "The table needs compaction: switch maintenance on, or run rewrite_data_files.",
         });
-        parts.extend(lacks_engine.then_some(offers::INSTALL));
+        if lacks_engine {
+            sentences.push(offers::INSTALL);
+        }
     }
 
     let declined = DECLINED.get(store, &(settings.warehouse.id, object.id, Work::Merge as u8));
     let declined = declined.map(|why| format!("The last compaction has changed nothing: {why}."));
-    parts.extend(declined.as_deref());
+    sentences.extend(declined.as_deref());
 
     if is_long {
-        parts.push(match is_on {
+        sentences.push(match is_on {
             _ if !may_delete_files(settings.own()) => {
                 "Its metadata is large, and no snapshot expires because gc.enabled is false."
             }
@@ -127,12 +130,13 @@ fn advice(
         });
     }
 
-    if [Work::Expire, Work::Merge].into_iter().filter_map(task).any(|one| one.failures >= FAILING) {
-        parts.push("A task keeps failing: see quorate.maintenance.");
+    if [Work::Expire, Work::Merge].into_iter().filter_map(task).any(|task| task.failures >= FAILING)
+    {
+        sentences.push("A task keeps failing: see quorate.maintenance.");
     }
 
     if is_contended {
-        parts.push(
+        sentences.push(
             "Many appends conflict: set commit.merge-appends = true, unless writers read the table \
              to decide what they append, as overwrite, upsert, MERGE and DELETE with INSERT do. \
              Rebasing can double their rows.",
@@ -140,6 +144,6 @@ fn advice(
     }
 
     let doubt = settings.doubts().next().map(|(name, doubt)| doubt.warning(name));
-    parts.extend(doubt.as_deref());
-    parts.join(" ")
+    sentences.extend(doubt.as_deref());
+    sentences.join(" ")
 }

@@ -77,8 +77,8 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
         let pin_command = PinCommand::Note { lease, note: note(tokens)? };
         tokens.end()?;
         let reply = apply(scope.context, &mut store, pin_command.clone())?;
-        let is_known = store.is_unchanged();
-        return Ok(Some(if is_known {
+        let changes_nothing = store.is_unchanged();
+        return Ok(Some(if changes_nothing {
             Evaluation::Reply(reply)
         } else {
             Evaluation::Command(pin_command)
@@ -88,8 +88,8 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
     // The answers need all owners. A migration that still builds them is finished on the draft.
     migration::finish(&mut store)?;
     let (task, warehouse) = leases::running(&store, lease)?;
-    let rows =
-        Asked { store: &store, now_us: scope.context.time_us, task, warehouse }.read(tokens)?;
+    let rows = TaskReader { store: &store, now_us: scope.context.time_us, task, warehouse }
+        .read(tokens)?;
     tokens.end()?;
 
     let last = fact(if rows.is_some() { "END" } else { "CUT" }, 0, "");
@@ -100,26 +100,29 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
 /// Reads the rest of `NOTE TASK n LEASE k`.
 fn note(tokens: &mut Tokens<'_>) -> Result<CleanupFinding, Failure> {
     Ok(if tokens.accept("CONFINED") {
-        let one = |tokens: &mut Tokens<'_>| {
-            Ok((tokens.number()?, tokens.accept("AT").then(|| tokens.number()).transpose()?))
+        let id_and_version = |tokens: &mut Tokens<'_>| {
+            let id = tokens.number()?;
+            let version = if tokens.accept("AT") { Some(tokens.number()?) } else { None };
+            Ok((id, version))
         };
-        CleanupFinding::Confined(items(tokens, IDS_MAX, one)?)
+        CleanupFinding::Confined(items(tokens, IDS_MAX, id_and_version)?)
     } else if tokens.accept("CLEANED") {
-        CleanupFinding::Cleaned(items(tokens, IDS_MAX, |it| {
-            Ok((it.number()?, it.accept("AGAIN")))
+        CleanupFinding::Cleaned(items(tokens, IDS_MAX, |tokens| {
+            Ok((tokens.number()?, tokens.accept("AGAIN")))
         })?)
     } else if tokens.accept("STRAYS") {
-        CleanupFinding::Strays(items(tokens, ITEMS_MAX, |it| {
-            Ok((it.string()?, it.accept("AGAIN")))
+        CleanupFinding::Strays(items(tokens, ITEMS_MAX, |tokens| {
+            Ok((tokens.string()?, tokens.accept("AGAIN")))
         })?)
     } else if tokens.accept("SWEPT") {
         CleanupFinding::Swept(
-            items(tokens, IDS_MAX, |it| Ok((it.number()?, ())))?.into_keys().collect(),
+            items(tokens, IDS_MAX, |tokens| Ok((tokens.number()?, ())))?.into_keys().collect(),
         )
     } else if tokens.accept("SEARCHED") {
         CleanupFinding::Searched
     } else {
-        tokens.expect("VISITED").map(|()| CleanupFinding::Visited)?
+        tokens.expect("VISITED")?;
+        CleanupFinding::Visited
     })
 }
 
@@ -129,11 +132,12 @@ pub(crate) fn items<K: Ord, V>(
     max: usize,
     item: impl Fn(&mut Tokens<'_>) -> Result<(K, V), Failure>,
 ) -> Result<BTreeMap<K, V>, Failure> {
-    let mut all = BTreeMap::new();
+    let mut list = BTreeMap::new();
     for _ in 0..max {
-        all.extend([item(tokens)?]);
+        let (key, value) = item(tokens)?;
+        list.insert(key, value);
         if !tokens.accept(",") {
-            return Ok(all);
+            return Ok(list);
         }
     }
     Err(invalid(format!("The list has more than {max} items. Send it in several statements")))
@@ -162,29 +166,30 @@ fn texts<const N: usize>(row: Row) -> [String; N] {
 }
 
 /// The running task for which a worker reads, and its catalog.
-struct Asked<'a> {
+struct TaskReader<'a> {
     store: &'a dyn ReadStore,
     now_us: u64,
     task: Task,
     warehouse: Warehouse,
 }
 
-impl Asked<'_> {
+impl TaskReader<'_> {
     /// Answers the rest of `READ TASK n LEASE k`. Returns `None` if there are too many rows.
     fn read(&self, tokens: &mut Tokens<'_>) -> Result<Option<Vec<Row>>, Failure> {
-        let (store, warehouse) = (self.store, self.warehouse.id);
+        let store = self.store;
+        let warehouse = self.warehouse.id;
         let ids = if tokens.accept("PLAN") {
             return Ok(Some(self.plan()));
         } else if tokens.accept("OWNERS") {
             let mut rows = Vec::new();
-            for id in items(tokens, ITEMS_MAX, |it| Ok((it.number()?, ())))?.into_keys() {
+            for id in items(tokens, ITEMS_MAX, |tokens| Ok((tokens.number()?, ())))?.into_keys() {
                 if rows.len() < ROWS_MAX {
                     rows.extend(self.owner(id));
                 }
             }
             return Ok(Some(rows));
         } else if tokens.accept("NEAR") {
-            self.near(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, ())))?.into_keys())
+            self.near(items(tokens, ITEMS_MAX, |tokens| Ok((tokens.string()?, ())))?.into_keys())
         } else if tokens.accept("NAMESAKES") {
             namesakes::find(store, &tokens.string()?)
         } else if tokens.accept("UNCONFINED FROM") {
@@ -203,10 +208,10 @@ impl Asked<'_> {
     /// Answers `PLAN`, with which a cleanup begins: all warehouses, the pins and strays of the
     /// task's catalog, the last search, and the tables to clean.
     fn plan(&self) -> Vec<Row> {
-        let all = WAREHOUSES.iter(self.store);
-        let all =
-            all.map(|(id, it)| row(["WAREHOUSE", &it.name, "", "", &it.location, ""], id, [""; 2]));
-        let mut rows: Vec<_> = all.chain(self.holds(self.warehouse.id)).collect();
+        let warehouses = WAREHOUSES.iter(self.store).map(|(id, warehouse)| {
+            row(["WAREHOUSE", &warehouse.name, "", "", &warehouse.location, ""], id, [""; 2])
+        });
+        let mut rows: Vec<_> = warehouses.chain(self.holds(self.warehouse.id)).collect();
         let branches = inventory::folder_of_branches(self.store, &self.warehouse);
         rows.extend(branches.map(|folder| self.folder(self.warehouse.id, folder)));
 
@@ -221,8 +226,11 @@ impl Asked<'_> {
         let settings = Settings::of_catalog(&self.warehouse);
         let is_within = |period_us| left_us(rounds.search.time_us, period_us) > 0;
         let is_trusted = settings.search_interval_us().is_some_and(is_within);
-        rows.extend(is_trusted.then(|| fact("TRUSTED", 0, "")));
-        if let Some(time_us) = rounds.search.time_us.filter(|_| is_trusted || is_within(SEARCH_US))
+        if is_trusted {
+            rows.push(fact("TRUSTED", 0, ""));
+        }
+        if let Some(time_us) = rounds.search.time_us
+            && (is_trusted || is_within(SEARCH_US))
         {
             // An upload has the time of its beginning.
             let covered_us = time_us.saturating_sub(settings.longest_write_us());
@@ -241,13 +249,18 @@ impl Asked<'_> {
     /// Answers `NEAR`: returns the owners of all locations that overlap with one of `urls`, or
     /// `None` if a limit is exceeded.
     fn near(&self, urls: impl Iterator<Item = String>) -> Option<Vec<u64>> {
-        let (mut ids, mut read) = (BTreeSet::new(), 0);
+        let mut ids = BTreeSet::new();
+        let mut read = 0;
         for url in urls {
-            (url.len() <= reach::URL_BYTES_MAX).then_some(())?;
+            if url.len() > reach::URL_BYTES_MAX {
+                return None;
+            }
             for part in PARTS {
                 let found = owners::overlapping(self.store, part, &url, "");
                 read += found.len();
-                (found.len() < OVERLAPS_MAX && read < NEAR_MAX).then_some(())?;
+                if found.len() >= OVERLAPS_MAX || read >= NEAR_MAX {
+                    return None;
+                }
                 ids.extend(found);
             }
         }
@@ -257,7 +270,8 @@ impl Asked<'_> {
     /// Answers `OWNERS` for one id: its version, and its rows of `quorate.warehouse_tables`,
     /// `warehouse_folders` and `warehouse_holds`.
     fn owner(&self, id: u64) -> Vec<Row> {
-        let version = reach::version(self.store, id).map_or(String::new(), |it| it.to_string());
+        let version =
+            reach::version(self.store, id).map_or(String::new(), |number| number.to_string());
         let mut rows = vec![fact("OWNER", id, &version)];
         for table in inventory::tables_of(self.store, id) {
             let [catalog, name, kind, state, url, document] = texts(table);

@@ -109,24 +109,28 @@ fn sees_catalog(access: &Access<'_>, warehouse: u64) -> bool {
 
 /// Returns whether the caller sees a task.
 pub(super) fn sees(access: &Access<'_>, task: &Task) -> bool {
-    match queue::present(access.store, task).filter(|_| check_worker(access).is_err()) {
-        None => sees_catalog(access, task.warehouse),
-        Some(at) => {
-            access.sees(Securable::object(task.warehouse, at.namespace, Kind::Table, at.id))
+    match queue::present(access.store, task) {
+        Some(table) if check_worker(access).is_err() => {
+            access.sees(Securable::object(task.warehouse, table.namespace, Kind::Table, table.id))
         }
+        _ => sees_catalog(access, task.warehouse),
     }
 }
 
 fn tasks(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let page = TASKS.page(access.store, cursor, PAGE_ROWS);
     let is_paused = control(access.store).is_paused;
-    let rows = page.entries.into_iter().filter_map(|(at, it)| task(access, is_paused, at, it));
+    let rows = page
+        .entries
+        .into_iter()
+        .filter_map(|(number, found)| task(access, is_paused, number, found));
     RelationPage { rows: rows.collect(), next: page.next }
 }
 
 /// Returns the row of a task, if the caller sees it.
 pub(super) fn task(access: &Access<'_>, is_paused: bool, number: u64, task: Task) -> Option<Row> {
-    let (store, now_us) = (access.store, access.time_us());
+    let store = access.store;
+    let now_us = access.time_us();
     if !sees(access, &task) {
         return None;
     }
@@ -210,7 +214,7 @@ pub fn cleaned<'o>(
 ) -> impl Fn(&Folder) -> bool + use<'o> {
     let running = TALLIES.get(store, &(warehouse.id, Work::Clean as u8));
     let task = running.and_then(|tally| TASKS.get(store, &tally.cleaning?));
-    let catalog = || Settings::of_catalog(warehouse).is_on(store);
+    let is_catalog_on = || Settings::of_catalog(warehouse).is_on(store);
 
     // A cleanup that a user has ordered covers only its table. A scheduled one follows the
     // switches.
@@ -218,13 +222,13 @@ pub fn cleaned<'o>(
         !control(store).is_paused
             && match task.table {
                 Some(table) => table.id == id && owner.holder == Holder::Live,
-                None => inner_switch(store, warehouse, id, owner).unwrap_or_else(catalog),
+                None => inner_switch(store, warehouse, id, owner).unwrap_or_else(is_catalog_on),
             }
     });
 
     // A `write.*.path` can name any location, also one of another table. Only the switch of the
     // catalog lets a cleanup enter such an unchecked path.
-    let is_everywhere = is_on && catalog();
+    let is_everywhere = is_on && is_catalog_on();
     move |folder| {
         is_everywhere
             || is_on && (!folder.is_path() || folder.is_checked || owner.contains(&folder.url))
@@ -234,7 +238,8 @@ pub fn cleaned<'o>(
 /// Returns whether the running clean of a catalog may delete in folders that no table owns.
 pub(crate) fn cleans_catalog(store: &dyn ReadStore, warehouse: &Warehouse) -> bool {
     let running = TALLIES.get(store, &(warehouse.id, Work::Clean as u8));
-    running.and_then(|it| TASKS.get(store, &it.cleaning?)).is_some_and(|it| it.table.is_none())
+    let task = running.and_then(|tally| TASKS.get(store, &tally.cleaning?));
+    task.is_some_and(|task| task.table.is_none())
         && !control(store).is_paused
         && Settings::of_catalog(warehouse).is_on(store)
 }
@@ -249,9 +254,10 @@ fn inner_switch(
 ) -> Option<bool> {
     let key = (warehouse.id, id);
     // The value for a database that is gone. It may have had maintenance off.
-    let mut gone = Some(false);
-    let mut own =
-        DEFINITIONS.get(store, &id).map(|one| settings::switch(store, key, &one.properties));
+    let mut of_gone_database = Some(false);
+    let mut own = DEFINITIONS
+        .get(store, &id)
+        .map(|definition| settings::switch(store, key, &definition.properties));
 
     let namespace = match &owner.holder {
         Holder::Database => Some(id),
@@ -264,7 +270,8 @@ fn inner_switch(
             // A purged table has stored the switches that it had at its drop.
             if dropped.as_ref().is_some_and(|dropped| dropped.purge) {
                 let switch = SWITCHES.get(store, &key).unwrap_or_default();
-                (own, gone) = (own.or(Some(switch.own)), switch.around);
+                own = own.or(Some(switch.own));
+                of_gone_database = switch.around;
             }
             dropped.map(|dropped| dropped.object.namespace)
         }
@@ -275,5 +282,5 @@ fn inner_switch(
     if around.as_ref().unwrap_or(&Settings::of_catalog(warehouse)).is_unclear() {
         return Some(false);
     }
-    own.flatten().or_else(|| around.map_or(gone, |around| around.inner_switch(store)))
+    own.flatten().or_else(|| around.map_or(of_gone_database, |around| around.inner_switch(store)))
 }

@@ -35,7 +35,7 @@ pub fn evaluate(
     scope: &Scope<'_>,
     statement: TaskStatement,
 ) -> Result<Evaluation<Command>, Failure> {
-    let own = |TaskLease { task, lease }| Lease { task, lease };
+    let lease_of = |TaskLease { task, lease }| Lease { task, lease };
     // Ordinary users wait for the tasks that they have ordered.
     if !matches!(statement, TaskStatement::Wait(_)) {
         check_worker(&scope.access())?;
@@ -45,9 +45,11 @@ pub fn evaluate(
         TaskStatement::Pause => Step::Pause(true),
         TaskStatement::Resume => Step::Pause(false),
         TaskStatement::Claim(properties) => Step::Claim(claim(scope, properties)?),
-        TaskStatement::Renew(lease) => Step::Renew(own(lease)),
-        TaskStatement::Finish(lease, properties) => Step::Finish(own(lease), report(properties)?),
-        TaskStatement::Run(lease) => return run(scope, own(lease)),
+        TaskStatement::Renew(lease) => Step::Renew(lease_of(lease)),
+        TaskStatement::Finish(lease, properties) => {
+            Step::Finish(lease_of(lease), report(properties)?)
+        }
+        TaskStatement::Run(lease) => return run(scope, lease_of(lease)),
         TaskStatement::Wait(number) => return execute::wait(scope, number),
         TaskStatement::Execute { .. } => return Err(invalid("EXECUTE needs an Iceberg table")),
     };
@@ -69,7 +71,8 @@ fn run(scope: &Scope<'_>, lease: Lease) -> Result<Evaluation<Command>, Failure> 
 
 /// Reads the properties of `CLAIM TASK`.
 fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure> {
-    let (worker, kinds) = (scope.context.caller.name.clone(), Work::ALL.to_vec());
+    let worker = scope.context.caller.name.clone();
+    let kinds = Work::ALL.to_vec();
     let mut claim = Claim { worker, kinds, lease_us: LEASE_US, skip: Vec::new() };
 
     for Property { key, value } in properties {
@@ -77,7 +80,8 @@ fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure>
         match key.as_str() {
             "worker" => claim.worker = value.chars().take(NAME_CHARS_MAX).collect(),
             "kinds" => {
-                let kind = |name: &str| Work::ALL.into_iter().find(|one| one.name() == name.trim());
+                let kind =
+                    |name: &str| Work::ALL.into_iter().find(|work| work.name() == name.trim());
                 let kinds: Option<_> = value.split(',').map(kind).collect();
                 claim.kinds = kinds.ok_or_else(|| wrong("some of expire,clean,merge"))?;
             }
@@ -100,7 +104,8 @@ fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure>
 /// Reads the properties of `FINISH TASK`.
 fn report(properties: Vec<Property>) -> Result<Report, Failure> {
     const ENDINGS: &str = "done, failed, yielded or skipped";
-    let (mut report, mut ending) = (Report::default(), None);
+    let mut report = Report::default();
+    let mut ending = None;
 
     for Property { key, value } in properties {
         let wrong = |wanted: &str| wrong(&key, &value, wanted);

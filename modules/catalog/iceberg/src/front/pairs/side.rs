@@ -100,7 +100,8 @@ impl<'a> ComparedCatalog<'a> {
     pub fn namesake(&self, other: &Placed) -> Option<Placed> {
         let namespace = keys::namespace_id(self.whole(), self.warehouse, &other.levels)?;
         let entry = keys::entry(self.whole(), namespace, &other.object.name)?;
-        self.find(entry.id).filter(|_| entry.kind == other.object.kind)
+        let found = self.find(entry.id)?;
+        if entry.kind == other.object.kind { Some(found) } else { None }
     }
 
     pub fn sees(&self, on: Securable) -> bool {

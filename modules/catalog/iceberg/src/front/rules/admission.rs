@@ -41,7 +41,10 @@ pub struct AdmissionReport {
 /// Returns the statement after `EXPLAIN`, if that creates or changes a binding.
 pub fn explained(text: &str) -> Option<&str> {
     let mut tokens = Tokens::new(text);
-    let statement = tokens.accept("EXPLAIN").then(|| tokens.rest())?.ok()?;
+    if !tokens.accept("EXPLAIN") {
+        return None;
+    }
+    let statement = tokens.rest().ok()?;
     let mut tokens = Tokens::new(statement);
     (tokens.accept("CREATE COMMIT RULE") || tokens.accept("ALTER COMMIT RULE")).then_some(statement)
 }
@@ -77,8 +80,10 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
 
     let parts = sample::run(&scope.access(), &binding);
     let failed = parts.iter().find_map(|part| Some((part, part.failed.first.as_ref()?)));
-    if let Some((part, (object, why))) = failed.filter(|_| !binding.warns) {
-        let case = words(part.subject).1;
+    if let Some((part, (object, why))) = failed
+        && !binding.warns
+    {
+        let (_, case) = words(part.subject);
         let advice = match on_settings {
             Verdict::Failed(_) if binding.rule != expression::RULE => "Install a rule that works",
             _ => "Mend the rule, or add WARN",
@@ -108,7 +113,8 @@ fn words(subject: SampleSubject) -> (&'static str, &'static str) {
 
 /// Returns one warning for each kind of verdict, other than acceptance, in a part of the dry run.
 fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
-    let (tried, cases) = (part.tried, words(part.subject).0);
+    let tried = part.tried;
+    let (cases, _) = words(part.subject);
     let sample = if part.is_cut { " in a sample" } else { "" };
     let advice = match part.subject {
         SampleSubject::Tables | SampleSubject::Changes => {
@@ -122,14 +128,15 @@ fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
     let refused = (part.subject != SampleSubject::Example).then_some((&part.refused, "objects to"));
     let others =
         [(&part.failed, "fails on"), (&part.unknown, "gives no result on partial facts of")];
-    let told = refused.into_iter().chain(others).filter_map(|(tally, verb)| {
-        let (count, (object, reason)) = (tally.count, tally.first.as_ref()?);
+    let messages = refused.into_iter().chain(others).filter_map(|(tally, verb)| {
+        let count = tally.count;
+        let (object, reason) = tally.first.as_ref()?;
         Some(format!(
             "Commit rule {name} {verb} {count} of {tried} {cases}{sample}, such as {object}: \
              {reason}{advice}"
         ))
     });
-    told.collect()
+    messages.collect()
 }
 
 impl AdmissionReport {
@@ -138,7 +145,8 @@ impl AdmissionReport {
         let counts = ["Tried", "Refused", "Failed"];
         let names = ["Cases"].into_iter().chain(counts).chain(["Extent", "Object", "Reason"]);
         let row = |SamplePart { subject, tried, refused, failed, unknown, is_cut }: &SamplePart| {
-            let first = [failed, refused, unknown].into_iter().find_map(|it| it.first.clone());
+            let first =
+                [failed, refused, unknown].into_iter().find_map(|tally| tally.first.clone());
             let (object, reason) = first.unzip();
             let counts = [*tried, refused.count, failed.count + unknown.count];
             let mut row = vec![words(*subject).0.into()];

@@ -52,15 +52,20 @@ struct Content {
 impl Content {
     /// Collects everything below `top`, which is the id of the catalog or of a database.
     fn of(access: &Access<'_>, warehouse: u64, top: u64) -> Self {
-        let (store, mut content, mut places) = (access.store, Self::default(), vec![top]);
-        let (mut count, mut bytes) = (0, 0);
+        let store = access.store;
+        let mut content = Self::default();
+        let mut places = vec![top];
+        let mut count = 0;
+        let mut bytes = 0;
         while let Some(place) = places.pop() {
-            let levels = NAMESPACES.get(store, &place).map(|it| it.levels).unwrap_or_default();
-            let objects = OBJECT_NAMES.scan_prefix(store, &place).map(|(key, it)| {
-                (it.id, Securable::object(warehouse, place, it.kind, it.id), key.2)
+            let levels =
+                NAMESPACES.get(store, &place).map(|found| found.levels).unwrap_or_default();
+            let objects = OBJECT_NAMES.scan_prefix(store, &place).map(|((_, _, name), entry)| {
+                (entry.id, Securable::object(warehouse, place, entry.kind, entry.id), name)
             });
             let nested = NAMESPACE_NAMES.scan_prefix(store, &(warehouse, place));
-            let nested = nested.map(|(key, id)| (id, Securable::database(warehouse, id), key.2));
+            let nested =
+                nested.map(|((_, _, name), id)| (id, Securable::database(warehouse, id), name));
 
             for (id, on, name) in objects.chain(nested) {
                 count += 1;
@@ -71,11 +76,14 @@ impl Content {
                     continue;
                 }
 
-                places.extend((on.object_type == ObjectType::Database).then_some(id));
+                if on.object_type == ObjectType::Database {
+                    places.push(id);
+                }
                 let seen = Seen::of(store, (id, on), dotted(&levels, Some(&name)));
                 let Definition { columns, properties, .. } = &seen.definition;
                 bytes += columns::bytes(columns);
-                bytes += properties.iter().map(|(name, it)| name.len() + it.len()).sum::<usize>();
+                bytes +=
+                    properties.iter().map(|(name, value)| name.len() + value.len()).sum::<usize>();
                 content.all.push(seen);
             }
         }
@@ -88,23 +96,38 @@ impl Content {
 
         // The terms that no table has fitted so far, each with the reason if a table had the column
         // in a form that the term cannot test.
-        let mut open: Vec<(Term, Option<String>)> =
-            terms.into_iter().map(|it| (it, None)).collect();
-        let mut tables = self.all.iter().filter(|it| it.on.object_type == Kind::Table.into());
-        while let Some(table) = tables.next().filter(|_| !open.is_empty()) {
-            let schema = STRUCTURES.get(store, &table.id).and_then(|it| it.schema);
+        let mut unfitted: Vec<(Term, Option<String>)> =
+            terms.into_iter().map(|term| (term, None)).collect();
+        let tables = self.all.iter().filter(|seen| seen.on.object_type == Kind::Table.into());
+        for table in tables {
+            if unfitted.is_empty() {
+                break;
+            }
+            let schema = STRUCTURES.get(store, &table.id).and_then(|structure| structure.schema);
             let schema = schema.and_then(|text| Schema::parse(&text).ok());
-            open.retain_mut(|(term, misfit)| match schema.as_ref().map(|it| term.field(it)) {
-                // The state lacks the schema, so only the names of the columns can be compared.
-                None => table.definition.columns.iter().all(|it| !term.begins_with(&it.name)),
-                // The table has no such column.
-                Some(None) => true,
-                Some(Some(field)) => term.test(field).map_err(|why| *misfit = Some(why)).is_err(),
+            unfitted.retain_mut(|(term, misfit)| {
+                match schema.as_ref().map(|schema| term.field(schema)) {
+                    // The state lacks the schema, so only the names of the columns can be compared.
+                    None => table
+                        .definition
+                        .columns
+                        .iter()
+                        .all(|column| !term.begins_with(&column.name)),
+                    // The table has no such column.
+                    Some(None) => true,
+                    Some(Some(field)) => match term.test(field) {
+                        Ok(_) => false,
+                        Err(why) => {
+                            *misfit = Some(why);
+                            true
+                        }
+                    },
+                }
             });
         }
 
         let among = if self.is_cut { " among those that were examined" } else { "" };
-        let texts = open.into_iter().map(|(term, misfit)| match misfit {
+        let texts = unfitted.into_iter().map(|(term, misfit)| match misfit {
             Some(why) => format!("A term of {key} fits no table{among}: {why}"),
             None => format!(
                 "A term of {key} checks nothing yet: no table has the column {}{among}. Correct \
@@ -120,8 +143,8 @@ impl Content {
 
     /// Returns the warning if a database or table below has a weaker value of `rule` than `value`.
     fn exception(&self, rule: &str, value: &str) -> Option<String> {
-        let is_weaker = |it: &&Seen| {
-            let own = it.definition.properties.get(rule);
+        let is_weaker = |seen: &&Seen| {
+            let own = seen.definition.properties.get(rule);
             own.is_some_and(|own| rules::is_weaker(rule, Some(own), Some(value)))
         };
         let Seen { name, .. } = self.all.iter().find(is_weaker)?;
@@ -134,7 +157,8 @@ impl Content {
 
 impl Seen {
     fn of(store: &dyn ReadStore, (id, on): (u64, Securable), name: String) -> Self {
-        let properties = || NAMESPACES.get(store, &id).map(|it| it.properties).unwrap_or_default();
+        let properties =
+            || NAMESPACES.get(store, &id).map(|found| found.properties).unwrap_or_default();
         let of_database = || Definition { properties: properties(), ..Definition::default() };
         Self { id, on, name, definition: DEFINITIONS.get(store, &id).unwrap_or_else(of_database) }
     }
@@ -177,9 +201,10 @@ pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
 
     let name = |key: &'_ String| for_tables(key).unwrap_or(key).to_owned();
     let set = Vec::from_iter(set.iter().filter(|(key, _)| name(key).starts_with(rules::PREFIX)));
-    let place = place.filter(|_| !set.is_empty());
-    let content =
-        place.map(|(warehouse, top)| Content::of(access, warehouse, top)).unwrap_or_default();
+    let content = match place {
+        Some((warehouse, top)) if !set.is_empty() => Content::of(access, warehouse, top),
+        _ => Content::default(),
+    };
 
     let mut warnings = Vec::new();
     for (key, value) in set {
@@ -193,7 +218,8 @@ pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
 
 /// Returns the warning for an expression that waits for statistics which no table gives.
 fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String> {
-    let (store, old) = (access.store, BINDINGS.get(access.store, name));
+    let store = access.store;
+    let old = BINDINGS.get(store, name);
     let (rule, settings, warehouse, id) = match (edit, &old) {
         (Edit::Create { rule, settings, warehouse, place, .. }, _) => {
             (rule, settings, *warehouse, *place)
@@ -204,31 +230,35 @@ fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String>
         _ => return None,
     };
 
-    settings
-        .get(RuleUse::CHECK)
-        .filter(|text| rule == expression::RULE && text.contains("new_rows"))?;
+    let check = settings.get(RuleUse::CHECK)?;
+    if rule != expression::RULE || !check.contains("new_rows") {
+        return None;
+    }
 
-    let (at, warehouse) =
-        (bindings::locate(store, warehouse, id)?, WAREHOUSES.get(store, &warehouse)?);
+    let at = bindings::locate(store, warehouse, id)?;
+    let warehouse = WAREHOUSES.get(store, &warehouse)?;
     let place = Seen::of(store, (id, at.on), String::new());
     let switches = place.switches(store, &warehouse);
     let is_on = |own: &Properties| STATISTICS.value_for(&switches, own).is_some();
     let below = || Content::of(access, warehouse.id, id).all;
-    (!is_on(&place.definition.properties)
-        && !below().iter().any(|it| is_on(&it.definition.properties)))
-    .then(|| {
-        format!(
-            "Commit rule {name} sees no rows: new_rows is null until you set '{}' = 'on' for {}",
-            STATISTICS.property,
-            at.full_name()
-        )
-    })
+    if is_on(&place.definition.properties)
+        || below().iter().any(|seen| is_on(&seen.definition.properties))
+    {
+        return None;
+    }
+
+    Some(format!(
+        "Commit rule {name} sees no rows: new_rows is null until you set '{}' = 'on' for {}",
+        STATISTICS.property,
+        at.full_name()
+    ))
 }
 
 /// Returns the warning for a `GRANT` of `ALTER` that lets its grantee end a rule.
 #[doc(hidden)]
 pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
-    let (store, warehouse) = (access.store, WAREHOUSES.get(access.store, &on.catalog)?);
+    let store = access.store;
+    let warehouse = WAREHOUSES.get(store, &on.catalog)?;
     let id = match on.object_type {
         ObjectType::Catalog => return None,
         ObjectType::Database => on.database,
@@ -239,13 +269,17 @@ pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
         (ALL, ALL) => Content::of(access, warehouse.id, warehouse.id).all,
         (ALL, database) => Content::of(access, warehouse.id, database).all,
         _ => {
-            let at = bindings::locate(store, warehouse.id, id).filter(|_| access.sees(on))?;
+            let at = bindings::locate(store, warehouse.id, id)?;
+            if !access.sees(on) {
+                return None;
+            }
             vec![Seen::of(store, (id, on), dotted(&at.levels, at.name.as_deref()))]
         }
     };
 
-    all.iter().filter(|it| it.on.sets().contains(&on)).find_map(|it| {
-        let (rule, name) = (it.own_rule(store, &warehouse)?, &it.name);
+    all.iter().filter(|seen| seen.on.sets().contains(&on)).find_map(|seen| {
+        let rule = seen.own_rule(store, &warehouse)?;
+        let name = &seen.name;
         Some(format!(
             "With ALTER on {name}, the grantee can end its commit rule {rule}. Put a rule that \
              must hold on a database around it or on the catalog"

@@ -25,7 +25,8 @@ const PAGE_ROWS: u32 = 64;
 pub fn describe() -> Relation {
     let columns = Columns::new(["Time", "User", "Catalog", "Object", "Rule", "Count", "Reason"]);
     let columns = columns.integers(&["Count"]).timestamps(&["Time"]).0;
-    let columns = columns.into_iter().map(|it| filter::column(&it.name, it.column_type));
+    let columns =
+        columns.into_iter().map(|column| filter::column(&column.name, column.column_type));
     Relation { name: RelationName::new(DATABASE, NAME), columns: columns.collect() }
 }
 
@@ -48,5 +49,5 @@ fn row(access: &Access<'_>, Kept { refused, count, time_us }: Kept) -> Option<Ro
 
     let texts = [timestamp_text(time_us), user, catalog, object, by.rule].map(Value::from);
     let rest = [Value::Int(count.cast_signed()), reason.into()];
-    access.sees(on).then(|| texts.into_iter().chain(rest).collect())
+    if access.sees(on) { Some(texts.into_iter().chain(rest).collect()) } else { None }
 }

@@ -31,14 +31,16 @@ pub(super) fn columns() -> Columns {
 
 /// Returns the description for the host.
 pub fn describe() -> Relation {
-    let columns = columns().0.into_iter().map(|it| filter::column(&it.name, it.column_type));
+    let columns =
+        columns().0.into_iter().map(|column| filter::column(&column.name, column.column_type));
     Relation { name: RelationName::new(DATABASE, NAME), columns: columns.collect() }
 }
 
 /// Returns one page, with the bindings on objects that the caller sees, in one catalog or in all.
 pub fn scan(access: &Access<'_>, catalog: Option<&str>, cursor: Option<&[u8]>) -> RelationPage {
     let page = BINDINGS.page(access.store, cursor, PAGE_ROWS);
-    let rows = page.entries.into_iter().filter_map(|(name, it)| row(access, catalog, name, it));
+    let rows =
+        page.entries.into_iter().filter_map(|(name, binding)| row(access, catalog, name, binding));
     RelationPage { rows: rows.collect(), next: page.next }
 }
 

@@ -40,7 +40,8 @@ pub fn evaluate(
     let (name, edit) = match statement {
         RuleStatement::Create { name, if_not_exists, using, warns } => {
             let RuleUse { rule, on, properties } = using;
-            let (name, (warehouse, place)) = (key(&name)?, find(&access, &qualified(scope, on)?)?);
+            let name = key(&name)?;
+            let (warehouse, place) = find(&access, &qualified(scope, on)?)?;
             if let Some(old) = BINDINGS.get(scope.store, &name) {
                 let is_here = (old.warehouse, old.place) == (warehouse, place);
                 let rest = if is_here { "" } else { " for another object. Choose another name" };
@@ -52,14 +53,19 @@ pub fn evaluate(
             (name, Edit::Create { rule, warehouse, place, settings: settings(properties), warns })
         }
         RuleStatement::Alter { name, rule, properties, warns } => {
-            rule.as_deref().map(check_rule).transpose()?;
-            let (name, mut settings) = (key(&name)?, settings(properties));
+            if let Some(rule) = &rule {
+                check_rule(rule)?;
+            }
+            let name = key(&name)?;
+            let mut settings = settings(properties);
             // An expression and an installed rule have no settings in common.
             if let (Some(new), Some(old)) = (&rule, BINDINGS.get(scope.store, &name))
                 && (new == expression::RULE) != (old.rule == expression::RULE)
             {
                 // An empty value removes a setting.
-                old.settings.into_keys().for_each(|name| _ = settings.entry(name).or_default());
+                for setting in old.settings.into_keys() {
+                    settings.entry(setting).or_default();
+                }
             }
             (name, Edit::Alter { rule, settings, warns })
         }
@@ -72,7 +78,9 @@ pub fn evaluate(
         }
         RuleStatement::Show { ref catalog } => {
             // An unknown or hidden catalog is an error, and no empty list.
-            catalog.clone().map(|name| find(&access, &RuleTarget::Catalog(name))).transpose()?;
+            if let Some(name) = catalog {
+                find(&access, &RuleTarget::Catalog(name.clone()))?;
+            }
             let relation = RelationName::new(SHOW, &statement.to_string());
             return Ok(Evaluation::Listing(Listing::new(relation, relation::columns().0)));
         }
@@ -137,11 +145,10 @@ pub(super) fn key(name: &str) -> Result<String, Failure> {
 
 /// Checks that a rule is named as `name@version`, unless it is an expression.
 pub(super) fn check_rule(rule: &str) -> Result<(), Failure> {
-    let parts = rule.split_once('@').filter(|(name, version)| {
+    let has_version = rule.split_once('@').is_some_and(|(name, version)| {
         !name.is_empty() && !version.is_empty() && rule.len() <= RULE_BYTES_MAX
     });
-    match rule == expression::RULE || parts.is_some() && rule.chars().all(|c| c.is_ascii_graphic())
-    {
+    match rule == expression::RULE || has_version && rule.chars().all(|c| c.is_ascii_graphic()) {
         true => Ok(()),
         false => Err(refusal::invalid(
             "Name the rule with its version, as in USING 'needs-owner@1.0.0'. SHOW MODULES lists \
@@ -181,7 +188,9 @@ pub(crate) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64
     let (catalog, database, table) = match target {
         RuleTarget::Catalog(name) => (Some(name), None, None),
         RuleTarget::Database(name) => (name.catalog.as_ref(), Some(&name.name), None),
-        RuleTarget::Table(it) => (it.catalog.as_ref(), it.database.as_ref(), Some(&it.name)),
+        RuleTarget::Table(table) => {
+            (table.catalog.as_ref(), table.database.as_ref(), Some(&table.name))
+        }
     };
     let Some(catalog) = catalog.filter(|name| !name.eq_ignore_ascii_case(CATALOG)) else {
         let message = format!("{CATALOG} has no commit rules: name an Iceberg catalog");

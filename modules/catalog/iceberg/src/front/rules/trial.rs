@@ -77,7 +77,7 @@ codec!(struct TrialProgress { next, changes, failures });
 
 /// The page that is being built.
 #[derive(Default)]
-struct Sheet {
+struct TrialPage {
     progress: TrialProgress,
     judge: Judge,
     rows: Vec<Row>,
@@ -105,7 +105,7 @@ struct Heard {
     lacks_members: bool,
 }
 
-impl Sheet {
+impl TrialPage {
     fn is_full(&self) -> bool {
         self.has_failed || self.judge.bytes >= PAGE_BYTES_MAX
     }
@@ -119,12 +119,15 @@ impl<'a> Trial<'a> {
             // The statement names a built-in rule by its property, or a rule of
             // `CREATE COMMIT RULE`.
             RuleStatement::Check { name, on } => {
-                places.extend(on.as_ref().map(|on| find(access, on)).transpose()?);
+                if let Some(on) = on {
+                    places.push(find(access, on)?);
+                }
                 match name.to_ascii_lowercase() {
                     name if name.starts_with(PREFIX) => TriedRule::BuiltIn(built_in(&name)?, None),
                     _ => {
-                        let binding = BINDINGS.get(access.store, &key(name)?).filter(|one| {
-                            let found = bindings::locate(access.store, one.warehouse, one.place);
+                        let binding = BINDINGS.get(access.store, &key(name)?).filter(|binding| {
+                            let found =
+                                bindings::locate(access.store, binding.warehouse, binding.place);
                             found.is_some_and(|found| access.sees(found.on))
                         });
                         let binding = binding.ok_or_else(|| unknown(name))?;
@@ -136,8 +139,8 @@ impl<'a> Trial<'a> {
             // The statement has `USING`, for a rule that is not attached yet.
             RuleStatement::Try(RuleUse { rule, on, properties }) => {
                 places.push(find(access, on)?);
-                match rule.split_once('=').filter(|_| rule.starts_with(PREFIX)) {
-                    Some((name, value)) if properties.is_empty() => {
+                match rule.split_once('=') {
+                    Some((name, value)) if rule.starts_with(PREFIX) && properties.is_empty() => {
                         check_properties([(&name.to_owned(), &value.to_owned())])?;
                         TriedRule::BuiltIn(built_in(name)?, Some(value.to_owned()))
                     }
@@ -162,7 +165,7 @@ impl<'a> Trial<'a> {
     pub fn page(&self, cursor: Option<&[u8]>) -> Result<RelationPage, Failure> {
         let progress = cursor.map_or(Ok(TrialProgress::default()), TrialProgress::unpack);
         let progress = progress.map_err(|why| Failure::of(errors::OTHER, format!("cursor: {why}")));
-        let mut sheet = Sheet { progress: progress?, ..Sheet::default() };
+        let mut sheet = TrialPage { progress: progress?, ..TrialPage::default() };
 
         // The first byte of the key tells the stage. After the last table, the changes follow from
         // their end, the newest first.
@@ -178,10 +181,10 @@ impl<'a> Trial<'a> {
     }
 
     /// Judges tables and views as they are. Returns the key of the next one.
-    fn tables(&self, sheet: &mut Sheet) -> Result<Option<Vec<u8>>, Failure> {
-        let all = vec![tag::LAKE_OBJECTS];
-        let low = sheet.progress.next.clone().max(all.clone());
-        let page = self.access.store.scan(&low, &prefix_end(&all), false, PAGE_VISITS);
+    fn tables(&self, sheet: &mut TrialPage) -> Result<Option<Vec<u8>>, Failure> {
+        let prefix = vec![tag::LAKE_OBJECTS];
+        let low = sheet.progress.next.clone().max(prefix.clone());
+        let page = self.access.store.scan(&low, &prefix_end(&prefix), false, PAGE_VISITS);
         for (key, value) in page.pairs {
             if sheet.is_full() {
                 return Ok(Some(key));
@@ -192,8 +195,9 @@ impl<'a> Trial<'a> {
     }
 
     /// Judges recorded changes, the newest first. Returns the key after the next one.
-    fn changes(&self, sheet: &mut Sheet) -> Result<Option<Vec<u8>>, Failure> {
-        let (store, low) = (self.access.store, vec![tag::CHANGES]);
+    fn changes(&self, sheet: &mut TrialPage) -> Result<Option<Vec<u8>>, Failure> {
+        let store = self.access.store;
+        let low = vec![tag::CHANGES];
         let high = sheet.progress.next.clone().clamp(low.clone(), prefix_end(&low));
         let page = store.scan(&low, &high, true, PAGE_VISITS);
         for (key, value) in page.pairs {
@@ -213,18 +217,19 @@ impl<'a> Trial<'a> {
 
     /// Returns the table or view of a recorded change in the catalog, if the caller sees it.
     fn subject(&self, change: &Change) -> Option<Object> {
-        let (store, id) = (self.access.store, change.on.object);
+        let store = self.access.store;
+        let id = change.on.object;
         let is_wanted = matches!(change.on.object_type, ObjectType::Table | ObjectType::View)
             && self.places.iter().all(|(warehouse, _)| *warehouse == change.on.catalog)
             && self.access.sees(change.on);
         let dropped = || removal::dropped(store, id).map(|(_, dropped)| dropped.object);
-        is_wanted.then(|| OBJECTS.get(store, &id).or_else(dropped))?
+        if is_wanted { OBJECTS.get(store, &id).or_else(dropped) } else { None }
     }
 
     /// Adds a row if the rule objects to a table or view, or to an earlier change of it.
     fn judge(
         &self,
-        sheet: &mut Sheet,
+        sheet: &mut TrialPage,
         object: &Object,
         change: Option<&Change>,
     ) -> Result<(), Failure> {
@@ -276,7 +281,8 @@ impl<'a> Trial<'a> {
         let levels = namespace.levels.clone();
         let switches = Switches::of(store, &warehouse, Some(namespace));
 
-        let is_in = |(_, id): &(u64, u64)| *id == object.id || switches.ids().any(|it| it == *id);
+        let is_in =
+            |(_, id): &(u64, u64)| *id == object.id || switches.ids().any(|outer| outer == *id);
         if !self.places.iter().all(is_in) || !self.access.sees(object.securable(warehouse.id)) {
             return None;
         }
@@ -319,7 +325,8 @@ impl<'a> Trial<'a> {
                 let own = &case.ruling().definition.properties;
                 let value = value.as_deref().or_else(|| switches.value(own, rule.property));
                 let objection = rule.objection(case, switches, value);
-                let verdict = objection.map_or(Verdict::Accepted, |it| Verdict::Refused(it.reason));
+                let verdict =
+                    objection.map_or(Verdict::Accepted, |found| Verdict::Refused(found.reason));
                 return Heard { name, verdict, lacks_members: false };
             }
         };
@@ -334,9 +341,10 @@ impl<'a> Trial<'a> {
         };
 
         // The record of a change has only a few of the numbers of its snapshots and branches.
-        let is_estimate = change.and(case.summary).is_some_and(|summary| {
-            !summary.added.is_empty() || summary.current != case.object.current
-        });
+        let is_estimate = change.is_some()
+            && case.summary.is_some_and(|summary| {
+                !summary.added.is_empty() || summary.current != case.object.current
+            });
         Heard { name, verdict, lacks_members: input.lacks_members || is_estimate }
     }
 }

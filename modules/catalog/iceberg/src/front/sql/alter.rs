@@ -89,7 +89,8 @@ pub fn request(
         update("set-current-schema", "schema-id", "-1".to_owned());
     }
 
-    let (old, mut new) = (&document.properties, changes.properties);
+    let old = &document.properties;
+    let mut new = changes.properties;
     let removed: Vec<_> = old.keys().filter(|name| !new.contains_key(*name)).collect();
     if !removed.is_empty() {
         update("remove-properties", "removals", json_text(&removed));
@@ -97,10 +98,10 @@ pub fn request(
 
     // Unchanged properties are left out, except for the one that turns maintenance on: its stored
     // value may only count once it is set again.
-    let switches = actions.iter().any(|action| {
-        matches!(action, AlterAction::SetProperties(set) if set.iter().any(|one| one.key == SWITCH))
+    let sets_switch = actions.iter().any(|action| {
+        matches!(action, AlterAction::SetProperties(set) if set.iter().any(|new| new.key == SWITCH))
     });
-    new.retain(|name, value| old.get(name) != Some(value) || switches && name == SWITCH);
+    new.retain(|name, value| old.get(name) != Some(value) || sets_switch && name == SWITCH);
     if !new.is_empty() {
         update("set-properties", "updates", json_text(&new));
     }
@@ -268,7 +269,8 @@ impl Changes<'_> {
     /// can be null.
     fn modify(&mut self, column: &ColumnDef, to: Option<&ColumnPosition>) -> Result<(), Failure> {
         types::check_attributes(column)?;
-        let (at, name) = (self.position(&column.name)?, &column.name);
+        let name = &column.name;
+        let at = self.position(name)?;
         let refuse =
             |what: &str| Err(refusal::invalid(format!("Can not change column[{name}] {what}")));
 
@@ -276,8 +278,9 @@ impl Changes<'_> {
         // the counter serves, and no id is used up.
         let kind = Fields { last: 0, ..self.fields }.kind(&column.data_type)?;
 
-        let own = paths::all(&self.schema.fields[at..=at]);
-        let is_key = own.iter().any(|path| self.schema.identifier_field_ids.contains(&path.id));
+        let column_paths = paths::all(&self.schema.fields[at..=at]);
+        let is_key =
+            column_paths.iter().any(|path| self.schema.identifier_field_ids.contains(&path.id));
         let old = &mut self.schema.fields[at];
         match column.nullable {
             Some(false) if !old.required => return refuse("from nullable to non-nullable"),

@@ -89,9 +89,11 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
     })?;
 
     // The state has the normal form of the URL. A property keeps the user's spelling if it differs.
-    let (spelling, location) = (folders::Spelling::of(&location), normal);
-    let spelled = Some(spelling.write(&location)).filter(|spelled| *spelled != location);
-    properties.extend(spelled.map(|spelled| (WAREHOUSE.to_owned(), spelled)));
+    let spelled = folders::Spelling::of(&location).write(&normal);
+    let location = normal;
+    if spelled != location {
+        properties.insert(WAREHOUSE.to_owned(), spelled);
+    }
 
     check_given(&location, &properties)?;
     properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
@@ -144,7 +146,7 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
 /// Returns whether a property configures a store or another service, as `s3.*` does.
 fn is_of_service(key: &str) -> bool {
     let first = for_tables(key).unwrap_or(key).split('.').next();
-    first.is_some_and(|first| SERVICES.split(' ').any(|one| one.eq_ignore_ascii_case(first)))
+    first.is_some_and(|first| SERVICES.split(' ').any(|word| word.eq_ignore_ascii_case(first)))
 }
 
 /// Returns whether a property of a catalog can send its clients to another address or class.
@@ -168,7 +170,8 @@ fn is_hidden(key: &str) -> bool {
 fn is_secret(key: &str) -> bool {
     // The word `key` alone proves nothing, as in `sort_key`.
     let rest = key.to_ascii_lowercase().replace("key", " ");
-    let says_so = is_secret_property(&rest) || SECRET_KEYS.split(' ').any(|one| rest.contains(one));
+    let says_so =
+        is_secret_property(&rest) || SECRET_KEYS.split(' ').any(|word| rest.contains(word));
     is_hidden(key) && is_secret_property(key) && (says_so || is_of_service(key))
 }
 
@@ -188,18 +191,18 @@ impl Lake<'_> {
             comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
 
         let location = &self.warehouse.spelling().write(location);
-        let mut all = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
+        let mut shown = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
         let mut gaps = Gaps::default();
         for (key, value) in
             properties.iter().filter(|(key, _)| *key != COMMENT && *key != WAREHOUSE)
         {
             match is_hidden(key) {
-                false => all.push(property(key, value)),
+                false => shown.push(property(key, value)),
                 true => gaps.add(format!("'{key}' is left out: it may be a key of the storage")),
             }
         }
 
-        let properties = show::properties_text(&all);
+        let properties = show::properties_text(&shown);
         let text = format!("CREATE EXTERNAL CATALOG {}{comment}{properties}", quote_ident(name));
         show::catalog(name, text, gaps)
     }
@@ -217,7 +220,8 @@ impl Lake<'_> {
         check_properties(&set)?;
         check_given(&self.warehouse.location, &set)?;
 
-        let (warehouse, remove) = (self.reference(), remove.into_keys().collect::<Vec<_>>());
+        let warehouse = self.reference();
+        let remove: Vec<_> = remove.into_keys().collect();
         let action = match remove.is_empty() {
             true => Action::AlterWarehouse { warehouse, set },
             false => Action::AmendWarehouse { warehouse, set, remove },
@@ -234,7 +238,10 @@ impl Lake<'_> {
             old != new.as_str()
                 && (is_catalog_client_setting(key, old) || is_catalog_client_setting(key, new))
         });
-        let Some((key, _)) = changed.filter(|_| !access.is_full()) else { return Ok(()) };
+        let Some((key, _)) = changed else { return Ok(()) };
+        if access.is_full() {
+            return Ok(());
+        }
         access.check_system(SystemPrivilege::CreateExternalCatalog).map_err(|denied| {
             let message = format!("'{key}' configures the clients of other users. {}", denied.0);
             Failure::of(errors::DENIED, message)

@@ -50,12 +50,13 @@ pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
         walk.system(page)?;
     }
 
-    let (from, mut databases) = (u64::unpack(&page.start.part).unwrap_or(0), BTreeMap::new());
+    let from = u64::unpack(&page.start.part).unwrap_or(0);
+    let mut databases = BTreeMap::new();
     for (id, definition) in DEFINITIONS.scan_from(access.store, &from, &[tag::DEFINITIONS]) {
         let here = || Position { part: id.pack(), ..Position::new(MARK, "") };
         page.visit(here)?;
         page.pass_columns(definition.columns.len());
-        if !definition.columns.iter().any(|one| column.admits(&one.name)) {
+        if !definition.columns.iter().any(|stored_column| column.admits(&stored_column.name)) {
             continue;
         }
 
@@ -63,8 +64,10 @@ pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
         let Some(object) = OBJECTS.get(access.store, &id) else { continue };
         let database = databases.entry(object.namespace).or_insert_with(|| {
             let found = live_namespace(access.store, object.namespace)?;
-            (found.warehouse == warehouse.id)
-                .then(|| (dotted(&found.levels, None), access.visible(warehouse.id, found.id)))
+            if found.warehouse != warehouse.id {
+                return None;
+            }
+            Some((dotted(&found.levels, None), access.visible(warehouse.id, found.id)))
         });
         if let Some((schema, visible)) = database
             && visible.has(object.kind, id)

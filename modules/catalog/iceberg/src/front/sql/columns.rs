@@ -52,7 +52,7 @@ impl Lake<'_> {
 /// Returns the description that the state has. If it lacks something, each column says so.
 pub fn stored(Definition { mut columns, extent, .. }: Definition) -> Described {
     if extent == Extent::Unknown {
-        columns.iter_mut().filter_map(|column| column.comment.as_mut()).for_each(mark);
+        columns.iter_mut().filter_map(|column| column.comment.as_mut()).for_each(mark_if_cut);
     }
 
     let lacks_comments = || columns.iter().all(|column| column.comment.is_none());
@@ -72,7 +72,7 @@ pub fn stored(Definition { mut columns, extent, .. }: Definition) -> Described {
 /// Returns the comment of a table or view, as far as the state has it.
 pub fn comment(mut definition: Definition) -> String {
     let mut comment = definition.properties.remove(COMMENT).unwrap_or_default();
-    mark(&mut comment);
+    mark_if_cut(&mut comment);
     comment
 }
 
@@ -88,7 +88,7 @@ fn line(column: Column) -> Line {
 }
 
 /// Adds dots to a comment from the state if the document may have more.
-fn mark(comment: &mut String) {
+fn mark_if_cut(comment: &mut String) {
     if comment.len() >= STORED_CHARS && comment.chars().count() == STORED_CHARS {
         comment.push_str("...");
     }

@@ -105,7 +105,10 @@ fn to_json(text: &str, kind: &Primitive) -> Option<String> {
         Primitive::Fixed(_) | Primitive::Binary => {
             let is_hex =
                 text.len().is_multiple_of(2) && text.bytes().all(|b| b.is_ascii_hexdigit());
-            is_hex.then(|| text.to_owned())?
+            if !is_hex {
+                return None;
+            }
+            text.to_owned()
         }
         Primitive::Unknown
         | Primitive::Variant

@@ -38,9 +38,10 @@ pub fn statement(
 ) -> Result<String, Failure> {
     let schema = table.schema().map_err(broken)?;
     let names: BTreeMap<_, _> =
-        paths::all(&schema.fields).into_iter().map(|p| (p.id, p.full)).collect();
+        paths::all(&schema.fields).into_iter().map(|path| (path.id, path.full)).collect();
     let columns = schema.fields.iter().map(|field| {
-        let (data_type, default) = (data_type(&field.kind, gaps), default(field, gaps));
+        let data_type = data_type(&field.kind, gaps);
+        let default = default(field, gaps);
         ColumnDef { default, ..column(&field.name, data_type, field.required, &field.doc) }
     });
     let mut statement = outline(name, columns.collect());
@@ -151,12 +152,12 @@ fn settable(stored: &Properties, schema: &Schema, gaps: &mut Gaps) -> Properties
     let mut own = stored.clone();
     own.remove(COMMENT);
     own.retain(|key, _| {
-        let is_other =
+        let has_other_meaning =
             key == LOCATION || RESERVED.contains(&key.as_str()) || properties::renamed(key) != key;
-        if is_other {
+        if has_other_meaning {
             gaps.add(format!("The property '{key}' is left out: it has another meaning in SQL"));
         }
-        !is_other
+        !has_other_meaning
     });
 
     if let Some(text) = own.get_mut(MAPPING)
@@ -221,7 +222,8 @@ fn data_type(kind: &Type, gaps: &mut Gaps) -> DataType {
         }
         Type::Struct(fields) => {
             let fields = fields.iter().map(|field| {
-                let (own, default) = (data_type(&field.kind, gaps), default(field, gaps));
+                let own = data_type(&field.kind, gaps);
+                let default = default(field, gaps);
                 let comment = field.doc.clone().filter(|doc| !doc.is_empty());
                 let data_type = nested(own, field.required, default, comment);
                 StructField { name: field.name.clone(), data_type }

@@ -81,7 +81,9 @@ const TABLES: [MetadataTable; 3] = [
 impl MetadataTable {
     /// Returns the metadata table with this name, and the name of its table.
     pub fn named(name: &str) -> Option<(Self, &str)> {
-        TABLES.into_iter().find_map(|one| name.strip_suffix(one.suffix).map(|table| (one, table)))
+        TABLES
+            .into_iter()
+            .find_map(|found| name.strip_suffix(found.suffix).map(|table| (found, table)))
     }
 
     pub fn columns(&self) -> Vec<RelationColumn> {
@@ -128,14 +130,16 @@ impl<'a> HistoryScan<'a> {
         let heads = heads.into_values().map(|head| head.snapshot).collect();
 
         // Until the branch writes the table, its refs are those of that point in time.
-        let past = past.filter(|_| !branched.branch.has_written(self.table));
+        let past = if branched.branch.has_written(self.table) { None } else { past };
         Self { past, inherited: Some((origin.history.1, heads)), ..self }
     }
 
     /// Returns whether the table has a snapshot of its history. Only on a branch does it lack some.
     fn has(&self, number: u64, commit: &Commit) -> bool {
-        let inherited = self.inherited.as_ref().filter(|(end, _)| number < *end);
-        inherited.is_none_or(|(_, heads)| heads.contains(&commit.snapshot.id))
+        match &self.inherited {
+            Some((first_own, heads)) if number < *first_own => heads.contains(&commit.snapshot.id),
+            _ => true,
+        }
     }
 
     fn cursor<C: Codec>(&self) -> Result<Option<C>, Failure> {
@@ -152,9 +156,12 @@ impl<'a> HistoryScan<'a> {
 
     /// Returns the last snapshots, the newest first, and marks the ancestors of the current one.
     fn traced(&self) -> Vec<Traced> {
-        let (low, mut all) = (HISTORY.prefix(&self.table.history.0), Vec::new());
+        let low = HISTORY.prefix(&self.table.history.0);
+        let mut all = Vec::new();
         let mut next = Some(HISTORY.stored_key(&self.table.history));
-        while let Some(high) = next.filter(|_| all.len() < TRACED_MAX) {
+        while let Some(high) = next
+            && all.len() < TRACED_MAX
+        {
             let page = self.store.scan(&low, &high, true, PAGE_SNAPSHOTS);
             all.extend(page.pairs.iter().map(|(key, value)| Traced {
                 number: u64::decode_key(&mut &key[low.len()..]).expect("stored keys decode"),
@@ -163,14 +170,15 @@ impl<'a> HistoryScan<'a> {
             }));
             next = page.next;
         }
-        all.retain(|one| self.has(one.number, &one.commit));
+        all.retain(|entry| self.has(entry.number, &entry.commit));
 
         // A registered metadata file may list a parent after its child, so parents are found by id.
         let mut unseen: BTreeMap<_, _> =
-            all.iter_mut().map(|one| (one.commit.snapshot.id, one)).collect();
+            all.iter_mut().map(|entry| (entry.commit.snapshot.id, entry)).collect();
         let mut id = self.table.current;
         while let Some(found) = id.and_then(|id| unseen.remove(&id)) {
-            (found.is_ancestor, id) = (true, found.commit.snapshot.parent_id);
+            found.is_ancestor = true;
+            id = found.commit.snapshot.parent_id;
         }
         all
     }
@@ -191,14 +199,18 @@ struct Survey {
 codec!(struct Survey { next, unlisted, traced_from, aside });
 
 impl Survey {
-    fn of(subject @ &HistoryScan { store, table, .. }: &HistoryScan<'_>) -> Self {
+    fn of(scan @ &HistoryScan { store, table, .. }: &HistoryScan<'_>) -> Self {
         let listed = || SNAPSHOTS.scan_prefix(store, &table.history.0).count() as u64;
-        let unlisted = RECENT.get(store, &table.id).map(|it| it.snapshots.saturating_sub(listed()));
+        let unlisted =
+            RECENT.get(store, &table.id).map(|recent| recent.snapshots.saturating_sub(listed()));
 
-        let (mut traced_from, mut aside) = (0, Vec::new());
-        for Traced { number, is_ancestor, .. } in subject.traced() {
+        let mut traced_from = 0;
+        let mut aside = Vec::new();
+        for Traced { number, is_ancestor, .. } in scan.traced() {
             traced_from = number;
-            aside.extend((!is_ancestor).then_some(number));
+            if !is_ancestor {
+                aside.push(number);
+            }
             if aside.len() == ASIDE_MAX {
                 break;
             }
@@ -209,18 +221,19 @@ impl Survey {
 }
 
 /// Returns the snapshots of all branches, in the order in which they were committed.
-fn snapshots(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
-    let HistoryScan { store, table, .. } = *subject;
-    let survey = subject.cursor()?.unwrap_or_else(|| Survey::of(subject));
+fn snapshots(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
+    let HistoryScan { store, table, .. } = *scan;
+    let survey = scan.cursor()?.unwrap_or_else(|| Survey::of(scan));
     let mut heads = BTreeMap::<i64, Vec<String>>::new();
-    for (name, found) in subject.refs().unwrap_or_default().with_main(table.current) {
+    for (name, found) in scan.refs().unwrap_or_default().with_main(table.current) {
         heads.entry(found.snapshot).or_default().push(name);
     }
 
-    let ((history, end), mut page) = (table.history, RelationPage::default());
+    let (history, end) = table.history;
+    let mut page = RelationPage::default();
     let noted_from = if table.format == 1 { 0 } else { noted_from(store, table) };
     let all = HISTORY.scan_from(store, &(history, survey.next), &HISTORY.prefix(&history));
-    let all = all.filter(|((_, number), commit)| subject.has(*number, commit));
+    let all = all.filter(|((_, number), commit)| scan.has(*number, commit));
     // A moment has none of the later snapshots.
     for ((_, ordinal), Commit { snapshot, user, at }) in all.take_while(|(key, _)| key.1 < end) {
         if page.rows.len() == PAGE_SNAPSHOTS as usize {
@@ -265,24 +278,27 @@ fn snapshots(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
 /// Returns a page of `$history`: each time that a snapshot became current, the oldest first.
 /// Earlier releases did not record these times, so for their commits the ancestors of the current
 /// snapshot are listed.
-fn moves(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
-    let HistoryScan { store, table, .. } = *subject;
-    let (traced, noted_from, mut moves) = (subject.traced(), noted_from(store, table), Vec::new());
-    for one @ Traced { commit: Commit { snapshot, at, .. }, .. } in traced.iter().rev() {
+fn moves(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
+    let HistoryScan { store, table, .. } = *scan;
+    let traced = scan.traced();
+    let noted_from = noted_from(store, table);
+    let mut moves = Vec::new();
+    for entry @ Traced { commit: Commit { snapshot, at, .. }, .. } in traced.iter().rev() {
         let note = NOTES.get(store, &(table.history.0, snapshot.id)).unwrap_or_default();
-        let was_current = !note.is_staged && (one.is_ancestor || one.number >= noted_from);
+        let was_current = !note.is_staged && (entry.is_ancestor || entry.number >= noted_from);
         let times = was_current.then_some((at.lsn, snapshot.timestamp_ms)).into_iter();
         // The note has the other times at which the snapshot became current, as by a rollback. A
         // point in time has none of the later ones.
         let times = times.chain(note.times).filter(|(lsn, _)| *lsn <= table.changed.lsn);
-        moves.extend(times.map(|at| (at, one)));
+        moves.extend(times.map(|at| (at, entry)));
     }
     moves.sort_by_key(|(at, _)| *at);
 
-    let page: u64 = subject.cursor()?.unwrap_or(0);
+    let page: u64 = scan.cursor()?.unwrap_or(0);
     let mut pages = moves.chunks(PAGE_MOVES).skip(page as usize);
-    let rows = pages.next().unwrap_or_default().iter().map(|&((lsn, time_ms), one)| {
-        let (snapshot, is_ancestor) = (&one.commit.snapshot, i64::from(one.is_ancestor).into());
+    let rows = pages.next().unwrap_or_default().iter().map(|&((lsn, time_ms), entry)| {
+        let snapshot = &entry.commit.snapshot;
+        let is_ancestor = i64::from(entry.is_ancestor).into();
         let (id, parent) = (snapshot.id.into(), snapshot.parent_id.into());
         vec![time(time_ms), id, parent, is_ancestor, Value::UInt(lsn)]
     });
@@ -290,8 +306,8 @@ fn moves(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
 }
 
 /// Returns the branches and tags, by name.
-fn refs(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
-    let Object { name, current, .. } = subject.table;
+fn refs(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
+    let Object { name, current, .. } = scan.table;
     let unlisted = |why: &str| {
         let message = format!("The catalog has no list of the branches and tags of {name}: {why}");
         Failure::of(errors::UNSUPPORTED, message)
@@ -299,7 +315,7 @@ fn refs(subject: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
 
     let early = "an earlier release made the last commit. The next commit records the list, for \
                  example one that sets a property";
-    let list = subject.refs().ok_or_else(|| unlisted(early))?;
+    let list = scan.refs().ok_or_else(|| unlisted(early))?;
     if list.is_too_long {
         let why = format!("the list has over {REFS_BYTES_MAX} bytes. Read it in a query engine");
         return Err(unlisted(&why));

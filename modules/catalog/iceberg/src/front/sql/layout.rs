@@ -26,8 +26,10 @@ pub fn partition_field(
     let name = column.name.clone().unwrap_or_else(|| usual_name(&source.full, &transform));
     let field = PartitionField { source_id: source.id, field_id: None, name, transform };
 
-    let mut namesakes = paths.iter().filter(|path| paths::is_alike(&path.full, &field.name));
-    namesakes.try_for_each(|path| check_namesake(&field, path)).map(|()| field)
+    for path in paths.iter().filter(|path| paths::is_alike(&path.full, &field.name)) {
+        check_namesake(&field, path)?;
+    }
+    Ok(field)
 }
 
 /// Checks a partition field and a column with the same name.
@@ -50,7 +52,8 @@ pub fn check_namesake(field: &PartitionField, column: &FieldPath<'_>) -> Result<
 /// # Errors
 /// Fails if the column or the transform is unknown.
 pub fn sort_field(column: &SortColumn, paths: &[FieldPath<'_>]) -> Result<SortField, Failure> {
-    let (transform, descending) = (transform(&column.value)?, column.descending);
+    let transform = transform(&column.value)?;
+    let descending = column.descending;
     let source_id = paths::find(paths, &column.value.column, "order clause")?.id;
     Ok(SortField { source_id, transform, descending, nulls_first: column.nulls_first })
 }

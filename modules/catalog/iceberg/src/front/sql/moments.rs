@@ -69,13 +69,14 @@ impl Lake<'_> {
 
     /// Lists the tags, the oldest moment first.
     fn show_tags(&self) -> Result<Evaluation<Command>, Failure> {
-        let (store, generation) = (self.store(), requests::generation(self.store()));
+        let store = self.store();
+        let generation = requests::generation(store);
         let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime", "TimeMicros"]);
         let mut answer =
             Answer::from(columns.timestamps(&["Time", "CreateTime"]).integers(&["TimeMicros"]));
 
         let branches =
-            BTreeSet::from_iter(branches::all(store, self.warehouse.id).map(|it| it.name));
+            BTreeSet::from_iter(branches::all(store, self.warehouse.id).map(|branch| branch.name));
         for ((warehouse, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &self.warehouse.id) {
             // The index also has the points in time that only backups keep.
             let Some(tag) = TAGS.get(store, &(warehouse, name.clone())) else { continue };
@@ -94,23 +95,29 @@ impl Lake<'_> {
     /// Erases the table with a name and those that were dropped under it. If there is none, erases
     /// those that had the name at a kept moment.
     fn erase(&self, wanted: &ObjectName) -> Result<Evaluation<Command>, Failure> {
-        let (store, warehouse, name) = (self.store(), self.warehouse.id, wanted.name.clone());
+        let store = self.store();
+        let warehouse = self.warehouse.id;
+        let name = wanted.name.clone();
         let database = self.scope.database_name(wanted.database.as_deref())?;
         let namespace = names::namespace(store, warehouse, &database);
-        let levels = namespace.as_ref().map_or(names::levels(&database), |one| one.levels.clone());
+        let levels =
+            namespace.as_ref().map_or(names::levels(&database), |found| found.levels.clone());
 
         let mut tables = BTreeSet::new();
         if is_possible(&levels, &name) {
-            let live = namespace.as_ref().and_then(|one| keys::entry(store, one.id, &name));
+            let live = namespace.as_ref().and_then(|found| keys::entry(store, found.id, &name));
             let dropped =
                 DROPPED.scan_prefix(store, &(warehouse, Levels(levels.clone()), name.clone()));
             let dropped = dropped.map(|(_, dropped)| dropped.object);
             let is_purged = |id: &u64| !keys::DEFINITIONS.contains(store, id);
-            let dropped = dropped.filter(|one| !is_purged(&one.id));
-            let all = dropped.map(|one| Entry { id: one.id, kind: one.kind }).chain(live);
-            tables.extend(all.filter(|one| one.kind == Kind::Table).map(|one| one.id));
+            let dropped = dropped.filter(|object| !is_purged(&object.id));
+            let entries =
+                dropped.map(|object| Entry { id: object.id, kind: object.kind }).chain(live);
+            tables.extend(entries.filter(|entry| entry.kind == Kind::Table).map(|entry| entry.id));
             tables.extend(forgotten_tables(store, warehouse, &levels, &name));
-            if let Some(namespace) = namespace.filter(|_| tables.is_empty()) {
+            if let Some(namespace) = namespace
+                && tables.is_empty()
+            {
                 tables = earlier_tables(store, namespace.id, &name);
             }
 
@@ -151,21 +158,23 @@ fn forgotten_tables(
 ) -> BTreeSet<u64> {
     let held = HELD.iter(store).map(|(_, held)| held);
     let held = held.filter(|held| held.warehouse == warehouse && held.levels == levels);
-    let tables =
-        held.map(|held| held.object).filter(|it| it.kind == Kind::Table && it.name == name);
+    let tables = held
+        .map(|held| held.object)
+        .filter(|object| object.kind == Kind::Table && object.name == name);
     tables.map(|table| table.id).filter(|id| !keys::DEFINITIONS.contains(store, id)).collect()
 }
 
 /// Returns the ids of the tables that had a name at a kept moment from which they are not erased.
 fn earlier_tables(store: &dyn ReadStore, namespace: u64, name: &str) -> BTreeSet<u64> {
-    let warehouse = keys::NAMESPACES.get(store, &namespace).map_or(0, |one| one.warehouse);
+    let warehouse = keys::NAMESPACES.get(store, &namespace).map_or(0, |found| found.warehouse);
     let key = Tail(OBJECT_NAMES.stored_key(&name_key(namespace, name)));
     // An undo row has the entry that the name had before a change. Its key ends with the LSN of
     // that change.
     let rows = UNDO.scan_prefix(store, &key).filter_map(|(Tail(key), undo)| {
-        let (entry, lsn) =
-            (Entry::unpack(&undo.value?).ok()?, u64::from_be_bytes(*key.last_chunk()?));
-        let is_erased = moments::ERASED.get(store, &(warehouse, entry.id)) >= Some(lsn);
+        let entry = Entry::unpack(&undo.value?).ok()?;
+        let lsn = u64::from_be_bytes(*key.last_chunk()?);
+        let is_erased =
+            moments::ERASED.get(store, &(warehouse, entry.id)).is_some_and(|erased| erased >= lsn);
         (entry.kind == Kind::Table && !is_erased).then_some(entry.id)
     });
     rows.collect()

@@ -44,7 +44,8 @@ fn add<'s>(
         return paths.push(path);
     }
 
-    let (full, column) = (path.full.clone(), path.column);
+    let full = path.full.clone();
+    let column = path.column;
     let short = skipped_to.unwrap_or(&path.short).to_owned();
     paths.push(path);
 

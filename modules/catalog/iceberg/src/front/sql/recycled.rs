@@ -28,8 +28,10 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     )| {
         // The definition is removed when the time for recovery is over, and the catalog may be
         // dropped too.
-        let catalog =
-            WAREHOUSES.get(store, &warehouse).filter(|_| DEFINITIONS.contains(store, &id))?;
+        let catalog = WAREHOUSES.get(store, &warehouse)?;
+        if !DEFINITIONS.contains(store, &id) {
+            return None;
+        }
         if !access.sees(dropped.object.securable(warehouse)) || UNREGISTERED.contains(store, &id) {
             return None;
         }

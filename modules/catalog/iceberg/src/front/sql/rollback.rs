@@ -48,12 +48,16 @@ pub(super) fn parse(text: &str) -> Result<Option<(ObjectName, i64)>, Failure> {
 
 /// Reads the statement up to the name of the procedure.
 fn table_name(tokens: &mut Tokens<'_>) -> Option<ObjectName> {
-    tokens.accept("ALTER TABLE").then_some(())?;
+    if !tokens.accept("ALTER TABLE") {
+        return None;
+    }
     let mut parts = vec![tokens.name().ok()?];
     while parts.len() < 3 && tokens.accept(".") {
         parts.push(tokens.name().ok()?);
     }
-    tokens.accept("EXECUTE rollback_to_snapshot").then_some(())?;
+    if !tokens.accept("EXECUTE rollback_to_snapshot") {
+        return None;
+    }
     Some(ObjectName { name: parts.pop()?, database: parts.pop(), catalog: parts.pop() })
 }
 
@@ -66,7 +70,8 @@ impl Lake<'_> {
         id: i64,
     ) -> Result<Evaluation<Command>, Failure> {
         self.check_seen()?;
-        let (object, prepare) = (self.object(name)?, prepare::Scope::of(self.scope));
+        let object = self.object(name)?;
+        let prepare = prepare::Scope::of(self.scope);
         if object.kind != Kind::Table {
             return Err(refusal::wrong_object(&self.full_name(name), "BASE TABLE"));
         }
@@ -91,7 +96,7 @@ impl Lake<'_> {
             None => return Ok(Evaluation::Read(vec![prepare.to_read(&object)])),
             Some(json) => {
                 let table = Table::parse(&json).map_err(broken)?;
-                if table.snapshots.iter().all(|one| one.id != id) {
+                if table.snapshots.iter().all(|snapshot| snapshot.id != id) {
                     return Err(impossible("the snapshot has expired, or never existed"));
                 }
                 table.list_of(id)
@@ -119,7 +124,8 @@ impl Lake<'_> {
                 "snapshot-id": id,
             }],
         });
-        let (body, namespace) = (body.to_string(), self.namespace(name.database.as_deref())?);
+        let body = body.to_string();
+        let namespace = self.namespace(name.database.as_deref())?;
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
         let prepared = prepare.prepare_commit(Kind::Table, target, &commit, company)?;

@@ -59,7 +59,8 @@ pub fn relation(access: &Access<'_>, name: &RelationName) -> Result<Option<Relat
     // The name may be that of a branch or a point in time, whose store then replaces the present
     // one.
     let branched = Branched::open(access.context, access.store, catalog)?;
-    let access = &access_of(access.context, branched.as_ref().map_or(access.store, |it| it));
+    let access =
+        &access_of(access.context, branched.as_ref().map_or(access.store, |branched| branched));
     let shown = Shown::for_relation(access, catalog)?;
     let store = shown.as_ref().map_or(access.store, |shown| shown);
     let access = &access_of(access.context, store);
@@ -134,7 +135,8 @@ pub fn scan(
     let catalog = name.catalog.as_deref().unwrap_or_default();
     // The store is chosen as in `relation`.
     let branched = Branched::open(access.context, access.store, catalog)?;
-    let access = &access_of(access.context, branched.as_ref().map_or(access.store, |it| it));
+    let access =
+        &access_of(access.context, branched.as_ref().map_or(access.store, |branched| branched));
     let shown = Shown::for_relation(access, catalog)?;
     let access = &access_of(access.context, shown.as_ref().map_or(access.store, |shown| shown));
     let warehouse = warehouse(access.store, catalog)?;
@@ -151,7 +153,11 @@ pub fn scan(
             access.check(ObjectPrivilege::Select, table.securable(warehouse.id), name)?;
             let past = shown.as_ref().map(|shown| &shown.past);
             let subject = HistoryScan { store, past, table, cursor, inherited: None };
-            (found.page)(&branched.iter().fold(subject, HistoryScan::on_branch))
+            let subject = match &branched {
+                Some(branched) => subject.on_branch(branched),
+                None => subject,
+            };
+            (found.page)(&subject)
         }
     }
 }

@@ -85,7 +85,8 @@ impl Lake<'_> {
 }
 
 fn show_table(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
-    let (table, mut gaps) = (Table::parse(document).map_err(broken)?, Gaps::default());
+    let table = Table::parse(document).map_err(broken)?;
+    let mut gaps = Gaps::default();
     let location = Spelling::of(&table.location).write(&object.location);
     let text = definition::statement(&object.name, &location, &table, &mut gaps)?;
     show::table(&object.name, text, gaps)

@@ -38,7 +38,7 @@ pub fn scan(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let cursor = cursor.map_or(Ok(Default::default()), <(String, Option<Vec<u8>>)>::unpack);
-    let (from, inner) = cursor.map_err(|error| invalid(format!("cursor: {error}")))?;
+    let (from, position) = cursor.map_err(|error| invalid(format!("cursor: {error}")))?;
     let Wanted { catalog, database: schema, table } =
         Wanted::of(&describe(), constraints).unwrap_or_default();
 
@@ -52,7 +52,7 @@ pub fn scan(
     let (rows, column) = (Rows::Objects(row), Name::Any);
     let walk = Walk { access, warehouse, rows, namespace: None, schema, table, column };
     let is_seen = access.sees(Securable::catalog(warehouse.id));
-    let RelationPage { rows, next } = Page::build(inner.as_deref(), &|_| true, |page| {
+    let RelationPage { rows, next } = Page::build(position.as_deref(), &|_| true, |page| {
         if is_seen { walk.fill(page) } else { ControlFlow::Continue(()) }
     })?;
 

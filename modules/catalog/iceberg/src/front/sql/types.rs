@@ -42,7 +42,8 @@ impl Fields {
     pub fn column(&mut self, column: &ColumnDef) -> Result<Field, Failure> {
         check_attributes(column)?;
         check_name(&column.name)?;
-        let (required, default) = (column.nullable == Some(false), column.default.as_ref());
+        let required = column.nullable == Some(false);
+        let default = column.default.as_ref();
         self.field(&column.name, &column.data_type, required, default, &column.comment)
     }
 
@@ -210,7 +211,9 @@ pub fn is_named(old: &Type, stated: &Type) -> bool {
             _ => old == stated,
         },
         (Type::List(old), Type::List(stated)) => part(old, stated),
-        (Type::Map(key, value), Type::Map(one, other)) => part(key, one) && part(value, other),
+        (Type::Map(key, value), Type::Map(stated_key, stated_value)) => {
+            part(key, stated_key) && part(value, stated_value)
+        }
         (Type::Struct(old), Type::Struct(stated)) => {
             old.len() == stated.len() && old.iter().zip(stated).all(field)
         }

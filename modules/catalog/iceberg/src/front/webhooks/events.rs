@@ -37,13 +37,16 @@ pub fn read(
     let context = Context { caller, ..scope.context.clone() };
     let backlog = Backlog::of(&access_of(&context, scope.store), webhook);
 
-    let (source, mut rows) = ((name, generation(scope.store)), Vec::new());
+    let source = (name, generation(scope.store));
+    let mut rows = Vec::new();
     if backlog.has_gap() {
         let gap = gap(Stamp::of(&context), webhook, &backlog);
         rows.push(row(source, webhook.cursor + backlog.lost, true, &gap));
     }
 
-    rows.extend(backlog.changes.iter().map(|(number, it)| row(source, number + 1, false, it)));
+    rows.extend(
+        backlog.changes.iter().map(|(number, change)| row(source, number + 1, false, change)),
+    );
     rows.push(vec![backlog.end.cast_signed().into(), Value::Int(0), Value::Null, Value::Null]);
     Ok(Reply::rows(Columns::new(["At", "Gap", "Id", "Event"]).integers(&["At", "Gap"]).0, rows))
 }
@@ -65,7 +68,8 @@ fn gap(at: Stamp, webhook: &Webhook, backlog: &Backlog) -> Change {
 /// accepted the event.
 fn row((name, generation): (&str, u64), cursor: u64, is_gap: bool, change: &Change) -> Row {
     // A gap sorts between two changes.
-    let (place, Stamp { lsn, time_us }) = (2 * cursor + u64::from(is_gap), change.at);
+    let place = 2 * cursor + u64::from(is_gap);
+    let Stamp { lsn, time_us } = change.at;
     // A restored cluster gives the same numbers to other changes, but not the same times.
     let id = format!("{name}-{place}-{time_us}");
     let second = timestamp_text(time_us).replace(' ', "T");

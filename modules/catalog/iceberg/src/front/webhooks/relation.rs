@@ -40,7 +40,8 @@ pub(super) fn columns() -> Columns {
 
 /// Returns the description for the host.
 pub fn describe() -> Relation {
-    let columns = columns().0.into_iter().map(|it| RelationColumn::new(&it.name, it.column_type));
+    let columns =
+        columns().0.into_iter().map(|column| RelationColumn::new(&column.name, column.column_type));
     Relation { name: RelationName::new(DATABASE, NAME), columns: columns.collect() }
 }
 
@@ -48,15 +49,20 @@ pub fn describe() -> Relation {
 pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let page = WEBHOOKS.page(access.store, cursor, PAGE_ROWS);
     let seen = page.entries.iter().filter(|(_, webhook)| manages(access, webhook));
-    RelationPage { rows: seen.map(|(name, it)| row(access, name, it)).collect(), next: page.next }
+    RelationPage {
+        rows: seen.map(|(name, webhook)| row(access, name, webhook)).collect(),
+        next: page.next,
+    }
 }
 
 fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
-    let (store, backlog) = (access.store, Backlog::of(access, webhook));
+    let store = access.store;
+    let backlog = Backlog::of(access, webhook);
     let Subscription { receiver, owner, filter } = &webhook.subscription;
-    let (owner, is_new) = (access.context.name_of(*owner), webhook.worker.is_empty());
+    let owner = access.context.name_of(*owner);
+    let is_new = webhook.worker.is_empty();
     // A new webhook is due even without events, so that a worker confirms its receiver.
-    let since_us = is_new.then_some(webhook.created_us).or(backlog.since_us());
+    let since_us = if is_new { Some(webhook.created_us) } else { backlog.since_us() };
     let is_due =
         since_us.is_some() || backlog.has_gap() || webhook.is_claimed || webhook.failures > 0;
 
@@ -71,10 +77,16 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
 
     // A restored cluster may be only a copy, which must not send. So the row names the warehouse,
     // and a worker first asks which cluster owns it.
-    let warehouse = keys::warehouse_id(store, &filter.catalog).filter(|_| backlog.is_restored);
-    let warehouse = warehouse.and_then(|id| WAREHOUSES.get(store, &id));
+    let warehouse = match keys::warehouse_id(store, &filter.catalog) {
+        Some(id) if backlog.is_restored => WAREHOUSES.get(store, &id),
+        _ => None,
+    };
     let can_send = owner.is_some() && (!backlog.is_restored || warehouse.is_some());
 
+    let location = match warehouse {
+        Some(warehouse) if access.is_full() => Some(warehouse.location),
+        _ => None,
+    };
     let number = |number: u64| Value::Int(number.cast_signed());
     vec![
         name.into(),
@@ -94,6 +106,6 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
         number(webhook.version),
         since_us.map_or(Value::Null, |us| number(us / 1000)),
         if is_due && can_send { number(webhook.free_us.div_ceil(1000)) } else { Value::Null },
-        warehouse.filter(|_| access.is_full()).map(|it| it.location).into(),
+        location.into(),
     ]
 }

@@ -47,7 +47,7 @@ pub fn forms() -> impl Iterator<Item = StatementKind> {
 
 /// Evaluates a statement about webhooks. Returns `None` for any other.
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<WebhookEvaluation> {
-    let all: [(&str, Evaluate); 7] = [
+    let statements: [(&str, Evaluate); 7] = [
         ("CREATE WEBHOOK", create),
         ("DROP WEBHOOK", remove),
         ("SHOW WEBHOOKS", show),
@@ -57,12 +57,13 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Option<WebhookEvaluation> {
         ("FINISH WEBHOOK", finish),
     ];
     let tokens = &mut Tokens::new(text);
-    let (_, evaluate) = all.into_iter().find(|(words, _)| tokens.accept(words))?;
+    let (_, evaluate) = statements.into_iter().find(|(words, _)| tokens.accept(words))?;
     Some(evaluate(scope, tokens))
 }
 
 fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
-    let (may_exist, name) = (tokens.accept("IF NOT EXISTS"), webhook_name(tokens)?);
+    let may_exist = tokens.accept("IF NOT EXISTS");
+    let name = webhook_name(tokens)?;
     tokens.expect("ON")?;
     let mut filter = place(scope, tokens)?;
     tokens.expect("TO")?;
@@ -70,7 +71,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     if tokens.accept("EVENTS") {
         tokens.expect("(")?;
         filter.actions =
-            items(tokens, ITEMS_MAX, |it| Ok((action(it)?, ())))?.into_keys().collect();
+            items(tokens, ITEMS_MAX, |tokens| Ok((action(tokens)?, ())))?.into_keys().collect();
         tokens.expect(")")?;
     }
 
@@ -82,12 +83,12 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
         owner = scope.context.find_user(&user, &host).unwrap_or(u64::MAX);
     }
 
-    // `IF NOT EXISTS` excuses only an existing webhook that is like the wanted one.
+    // `IF NOT EXISTS` excuses only an existing webhook with the same owner and object.
     let subscription = Subscription { receiver, owner, filter };
     let may_exist = may_exist
         && WEBHOOKS
             .get(scope.store, &name)
-            .is_some_and(|it| it.subscription.is_like(&subscription));
+            .is_some_and(|old| old.subscription.is_like(&subscription));
     match log(scope, tokens, &name, WebhookStep::Create { subscription }) {
         Ok(command) => {
             continue_with(scope.store, &format!("AWAIT WEBHOOK '{name}'"));
@@ -105,7 +106,8 @@ fn place(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Filter, Failure> 
     let kinds = [("CATALOG", 1), ("DATABASE", 2), ("TABLE", 3), ("VIEW", 3)];
     let kind = kinds.into_iter().find(|(word, _)| tokens.accept(word));
     let (_, levels) = kind.ok_or_else(|| tokens.unexpected())?;
-    let (mut above, mut name) = (Vec::new(), tokens.name()?);
+    let mut above = Vec::new();
+    let mut name = tokens.name()?;
     while above.len() + 1 < levels && tokens.accept(".") {
         above.push(std::mem::replace(&mut name, tokens.name()?));
     }
@@ -141,7 +143,8 @@ fn action(tokens: &mut Tokens<'_>) -> Result<String, Failure> {
 }
 
 fn remove(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
-    let (may_lack, name) = (tokens.accept("IF EXISTS"), webhook_name(tokens)?);
+    let may_lack = tokens.accept("IF EXISTS");
+    let name = webhook_name(tokens)?;
     log(scope, tokens, &name, WebhookStep::Drop)
         .or_else(|why| noted_if(may_lack && errors::NOT_FOUND.is(&why), why).map(Evaluation::Reply))
 }
@@ -156,7 +159,7 @@ fn show(_: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
 fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let name = webhook_name(tokens)?;
     tokens.end()?;
-    let found = WEBHOOKS.get(scope.store, &name).filter(|it| manages(&scope.access(), it));
+    let found = WEBHOOKS.get(scope.store, &name).filter(|found| manages(&scope.access(), found));
     let webhook = found.ok_or_else(|| unknown(&name))?;
 
     let is_new = webhook.worker.is_empty();
@@ -180,7 +183,8 @@ fn claim(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
 fn read(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let (name, lease) = (webhook_name(tokens)?, number(tokens, "LEASE")?);
     tokens.expect("ROLES")?;
-    let roles = Vec::from_iter(items(tokens, ITEMS_MAX, |it| Ok((it.string()?, ())))?.into_keys());
+    let roles =
+        Vec::from_iter(items(tokens, ITEMS_MAX, |tokens| Ok((tokens.string()?, ())))?.into_keys());
     tokens.end()?;
     let webhook = leased(&scope.access(), &name, lease)?;
     events::read(scope, (&name, &webhook), &roles).map(Evaluation::Reply)
@@ -205,8 +209,9 @@ fn log(
     step: WebhookStep,
 ) -> WebhookEvaluation {
     tokens.end()?;
-    let (name, generation) = (name.to_owned(), generation(scope.store));
-    let (command, mut draft) = (WebhookCommand { name, generation, step }, Draft::new(scope.store));
+    let command =
+        WebhookCommand { name: name.to_owned(), generation: generation(scope.store), step };
+    let mut draft = Draft::new(scope.store);
     let reply = apply(scope.context, &mut draft, command.clone())?;
     Ok(if draft.is_unchanged() { Evaluation::Reply(reply) } else { Evaluation::Command(command) })
 }
@@ -217,8 +222,8 @@ fn webhook_name(tokens: &mut Tokens<'_>) -> Result<String, Failure> {
 
 /// Reads the name of a webhook or receiver, in lower case. `complaint` begins the error message.
 fn plain_name(tokens: &mut Tokens<'_>, complaint: &str) -> Result<String, Failure> {
-    let (name, is_plain) =
-        (tokens.text()?, |c: char| c.is_ascii_alphanumeric() || "_-".contains(c));
+    let name = tokens.text()?;
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
     if (1..=NAME_BYTES_MAX).contains(&name.len()) && name.chars().all(is_plain) {
         return Ok(name.to_ascii_lowercase());
     }

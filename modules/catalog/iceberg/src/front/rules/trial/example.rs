@@ -47,7 +47,7 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
     };
 
     // The entries of the snapshot's summary that `SnapshotSummary` has no field for.
-    let further = [
+    let other_entries = [
         ("operation", "append"),
         ("added-files-size", &FILE_BYTES.to_string()),
         ("total-delete-files", "0"),
@@ -65,7 +65,7 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
     summary.carry(&Evidence {
         updates: ["add-snapshot", "set-snapshot-ref"].map(String::from).into(),
         moves: Some(vec![Move::of_main(table.current, Some(SNAPSHOT))]),
-        summaries: [(SNAPSHOT, further.into())].into(),
+        summaries: [(SNAPSHOT, other_entries.into())].into(),
         ..Evidence::default()
     });
     summary
@@ -73,7 +73,8 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
 
 /// Asks the rule about the creation of the imagined table, or about a commit that appends to it.
 pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -> Option<Heard> {
-    let (store, &(warehouse, place)) = (trial.access.store, trial.places.first()?);
+    let store = trial.access.store;
+    let &(warehouse, place) = trial.places.first()?;
     let levels = bindings::locate(store, warehouse, place)?.levels;
     let levels = if levels.is_empty() { vec![NAME.to_owned()] } else { levels };
     let warehouse = WAREHOUSES.get(store, &warehouse)?;

@@ -49,7 +49,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
 
     let action = change.action.as_str();
     // The action of a commit with a snapshot is that snapshot's operation, such as `append`.
-    let is_named = snapshot.as_ref().is_some_and(|snapshot| snapshot.operation == action);
+    let is_snapshot_action = snapshot.as_ref().is_some_and(|snapshot| snapshot.operation == action);
     let (operation, has_summary) = match action {
         "create table" | "create view" => (Operation::Create, true),
         "drop table" | "drop view" | "purge table" | "unregister table" => (Operation::Drop, false),
@@ -57,7 +57,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         "rename" => (Operation::Rename, false),
         "recover" => (Operation::Recover, false),
         "alter" | "expire" | "rollback" | "replace" => (Operation::Commit, true),
-        _ if is_named => (Operation::Commit, true),
+        _ if is_snapshot_action => (Operation::Commit, true),
         _ => return None,
     };
 
@@ -93,7 +93,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
 
     // The action `replace` stands both for a compaction and for a registration over a table. Only
     // the compaction has a snapshot with that operation.
-    let is_replaced = action == "replace" && !is_named && object.kind == Kind::Table;
+    let is_replaced = action == "replace" && !is_snapshot_action && object.kind == Kind::Table;
     let operation = if is_replaced { Operation::Register } else { operation };
     let object = Object { current: previous, ..object.clone() };
     Some(PastChange { operation, summary, is_replaced, object })

@@ -61,15 +61,16 @@ pub struct SamplePart {
 
 /// Returns the parts of the trial of a binding. Leaves out the objects that the caller cannot see.
 pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
-    let (store, place) = (access.store, (binding.warehouse, binding.place));
+    let store = access.store;
+    let place = (binding.warehouse, binding.place);
     let tried = TriedRule::Installed(binding.rule.clone(), binding.settings.clone());
     let trial = Trial { access, tried, places: vec![place] };
 
     let (objects, is_cut) = objects(store, place);
     let tables = objects.iter().filter(|object| object.kind == Kind::Table);
     let mut parts = vec![
-        SamplePart::of(SampleSubject::Tables, is_cut, &objects, |judge, one| {
-            trial.hear(judge, one, Matter::Present)
+        SamplePart::of(SampleSubject::Tables, is_cut, &objects, |judge, object| {
+            trial.hear(judge, object, Matter::Present)
         }),
         SamplePart::of(SampleSubject::Appends, is_cut, tables, |judge, table| {
             trial.hear(judge, table, Matter::Append)
@@ -78,7 +79,8 @@ pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
 
     // Without a verdict on a real table, a rule that always fails would go unnoticed.
     let lacks_verdicts = |part: &SamplePart| part.tried > 0 && part.tried == part.unknown.count;
-    let needs_example = parts[0].tried == 0 || parts.iter().any(lacks_verdicts);
+    let of_tables = &parts[0];
+    let needs_example = of_tables.tried == 0 || parts.iter().any(lacks_verdicts);
 
     let (changes, is_cut) = changes(store);
     parts.push(SamplePart::of(SampleSubject::Changes, is_cut, changes, |judge, change| {
@@ -143,8 +145,10 @@ fn objects(store: &dyn ReadStore, (warehouse, place): (u64, u64)) -> (Vec<Object
     }
 
     // The place, and the databases below it, breadth first.
-    let (mut places, mut visited) = (vec![place], 0);
-    while let Some(&parent) = places.get(visited).filter(|_| places.len() < TABLES_MAX) {
+    let mut places = vec![place];
+    let mut visited = 0;
+    while visited < places.len() && places.len() < TABLES_MAX {
+        let parent = places[visited];
         let children = NAMESPACE_NAMES.scan_prefix(store, &(warehouse, parent));
         places.extend(children.map(|(_, id)| id).take(TABLES_MAX - places.len()));
         visited += 1;
@@ -160,7 +164,8 @@ fn objects(store: &dyn ReadStore, (warehouse, place): (u64, u64)) -> (Vec<Object
 
 /// Returns the last changes of the cluster, the newest first, and whether there are more.
 fn changes(store: &dyn ReadStore) -> (Vec<Change>, bool) {
-    let (mut found, mut high) = (Vec::new(), prefix_end(&[tag::CHANGES]));
+    let mut found = Vec::new();
+    let mut high = prefix_end(&[tag::CHANGES]);
     for _ in 0..CHANGE_PAGES_MAX {
         let page = store.scan(&[tag::CHANGES], &high, true, PAGE_ROWS_MAX);
         let changes = page.pairs.iter().map(|(_, value)| Change::unpack(value));

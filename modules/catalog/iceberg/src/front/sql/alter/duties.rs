@@ -28,22 +28,25 @@ pub fn fulfil(
     properties: &mut Properties,
 ) -> Result<(), Failure> {
     types::check_depth(new)?;
-    let (before, after) = (paths::all(&old.fields), paths::all(&new.fields));
+    let before = paths::all(&old.fields);
+    let after = paths::all(&new.fields);
     let columns: BTreeMap<_, _> = new.fields.iter().map(|column| (column.id, column)).collect();
     let dropped = before.iter().filter(|path| !columns.contains_key(&path.column.id));
     check_dropped(table, old, &dropped.map(|path| (path.id, path.column)).collect())?;
 
     let names: BTreeMap<_, _> = before.iter().map(|path| (path.id, &path.full)).collect();
-    let named: Vec<_> =
+    let newly_named: Vec<_> =
         after.iter().filter(|path| names.get(&path.id) != Some(&&path.full)).collect();
-    check_named(table, &named)?;
+    check_named(table, &newly_named)?;
 
     // The name mapping finds the columns in files without field ids, so it must know the new names.
-    let named = named.iter().filter(|path| path.id == path.column.id);
-    let named: Vec<_> = named.map(|path| path.column).collect();
-    if let Some(text) = properties.get_mut(MAPPING).filter(|_| !named.is_empty()) {
+    let newly_named = newly_named.iter().filter(|path| path.id == path.column.id);
+    let newly_named: Vec<_> = newly_named.map(|path| path.column).collect();
+    if !newly_named.is_empty()
+        && let Some(text) = properties.get_mut(MAPPING)
+    {
         let mut mapping = Mapping::parse(text).map_err(broken)?;
-        mapping.extend(&named, !table.snapshots.is_empty()).map_err(broken)?;
+        mapping.extend(&newly_named, !table.snapshots.is_empty()).map_err(broken)?;
         *text = mapping.to_json();
     }
 
@@ -107,12 +110,14 @@ fn has_equality_deletes(table: &Table<'_>) -> Result<bool, Failure> {
 }
 
 /// Checks that no partition field, of any spec, has one of the new names.
-fn check_named(table: &Table<'_>, named: &[&FieldPath<'_>]) -> Result<(), Failure> {
-    let named: BTreeMap<_, _> = named.iter().map(|path| (path.full.to_lowercase(), path)).collect();
+fn check_named(table: &Table<'_>, newly_named: &[&FieldPath<'_>]) -> Result<(), Failure> {
+    let newly_named: BTreeMap<_, _> =
+        newly_named.iter().map(|path| (path.full.to_lowercase(), path)).collect();
     for spec in &table.partition_specs {
         for field in PartitionSpec::parse(&spec.json).map_err(broken)?.fields {
-            let path = named.get(&field.name.to_lowercase());
-            path.map_or(Ok(()), |path| layout::check_namesake(&field, path))?;
+            if let Some(path) = newly_named.get(&field.name.to_lowercase()) {
+                layout::check_namesake(&field, path)?;
+            }
         }
     }
     Ok(())
@@ -144,7 +149,9 @@ fn follow(properties: &mut Properties, before: &[FieldPath<'_>], columns: &BTree
         }
         let new = new_name(name);
         let stays = new.as_deref() == Some(name);
-        moved.extend(new.filter(|_| !stays).map(|new| (format!("{prefix}{new}"), value.clone())));
+        if !stays && let Some(new) = new {
+            moved.insert(format!("{prefix}{new}"), value.clone());
+        }
         stays
     });
     properties.extend(moved);

@@ -57,9 +57,10 @@ pub fn of(table: &Table<'_>, old: &Schema, new: &Schema, format_version: u8) -> 
 /// Fails if an earlier schema is damaged.
 pub fn of_names(table: &Table<'_>, old: &Schema, new: &Schema) -> Result<Option<String>, Failure> {
     let before: BTreeMap<_, _> = old.fields.iter().map(|field| (field.id, &field.name)).collect();
-    let named = new.fields.iter().filter(|field| before.get(&field.id) != Some(&&field.name));
-    let named: BTreeMap<_, _> = named.map(|field| (field.name.to_lowercase(), field)).collect();
-    if named.is_empty() || table.snapshots.is_empty() {
+    let newly_named = new.fields.iter().filter(|field| before.get(&field.id) != Some(&&field.name));
+    let newly_named: BTreeMap<_, _> =
+        newly_named.map(|field| (field.name.to_lowercase(), field)).collect();
+    if newly_named.is_empty() || table.snapshots.is_empty() {
         return Ok(None);
     }
 
@@ -68,7 +69,7 @@ pub fn of_names(table: &Table<'_>, old: &Schema, new: &Schema) -> Result<Option<
     for schema in &table.schemas {
         for former in Schema::parse(&schema.json).map_err(broken)?.fields {
             let successor =
-                named.get(&former.name.to_lowercase()).filter(|one| one.id != former.id);
+                newly_named.get(&former.name.to_lowercase()).filter(|field| field.id != former.id);
             if let Some((successor, other)) = successor.zip(columns.get(&former.id)) {
                 return Ok(Some(format!(
                     "Trino 434 can lose rows when it filters by the name '{}': older files may \
