@@ -12,9 +12,9 @@ use super::checked::Checked;
 use super::evidence::Evidence;
 use super::long_values::LongValues;
 use super::proven::Proven;
-use super::retained_snapshots::RetainedSnapshots;
+use super::retained_snapshots::RetainedSnapshots as Stayed;
 use super::structure::Structure;
-use super::summary_extension::SummaryExtension;
+use super::summary_extension::SummaryExtension as Annex;
 use crate::rows::Findings;
 
 /// A type of facts. Each type limits its own size.
@@ -65,10 +65,10 @@ macro_rules! facts {
 
 // Never change or reuse a mark.
 facts! {
-    b'a' = SummaryExtension,
+    b'a' = Annex,
     b'c' = Checked,
     b'e' = Evidence,
-    b'h' = RetainedSnapshots,
+    b'h' = Stayed,
     b'j' = Accepted,
     b'p' = Proven,
     b'r' = Findings,
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn facts_have_the_sections_of_the_release_that_brought_them() {
-        let facts = [RetainedSnapshots { ids: vec![64] }.into(), Checked::without(&[]).into()];
+        let facts = [Stayed { ids: vec![64] }.into(), Checked::without(&[]).into()];
         let text = "h4:\u{1}\u{80}\u{1}c2:\u{1}\0";
         assert_eq!((encode(&facts), decode(text)), (text.to_owned(), Ok(facts.to_vec())));
     }

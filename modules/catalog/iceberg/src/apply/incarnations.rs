@@ -35,10 +35,8 @@ pub fn run_job(context: &Context, store: &mut dyn WriteStore, mut key: &[u8], fr
     }
 
     match decoded.zip(u64::unpack(from).ok()) {
-        Some(((tag::ENDED_INCARNATIONS, warehouse), _)) => {
-            forget_old(store, context.time_us, warehouse)
-        }
-        Some(((tag::SAVED_INCARNATIONS, warehouse), from)) => {
+        Some(((tag::ENDED_LIVES, warehouse), _)) => forget_old(store, context.time_us, warehouse),
+        Some(((tag::SAVED_LIVES, warehouse), from)) => {
             Change::new(context, store, &Observed::default()).release_incarnations(warehouse, from);
         }
         _ => return false,

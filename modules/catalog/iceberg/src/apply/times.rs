@@ -27,11 +27,11 @@ use crate::state::times::mended;
 pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
     // The key of these jobs is a tag of one byte and a number of eight.
     let is_of = |tag: u8| key.len() == 9 && key[0] == tag;
-    if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_INCARNATIONS) {
+    if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_LIVES) {
         return true;
     }
     // The payloads of these jobs are cursors, which could be read as anything.
-    if is_of(tag::SAVED_INCARNATIONS) || is_of(tag::PUBLICATIONS) {
+    if is_of(tag::SAVED_LIVES) || is_of(tag::PUBLICATIONS) {
         return false;
     }
 

@@ -117,8 +117,8 @@ impl<'a> Check<'a> {
             tag::TABLE_REFS => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
             tag::BACKUPS..=tag::RETIRED
             | tag::UNREGISTERED
-            | tag::ENDED_INCARNATIONS
-            | tag::SAVED_INCARNATIONS => self.row_of_holds(tag, key, value),
+            | tag::ENDED_LIVES
+            | tag::SAVED_LIVES => self.row_of_holds(tag, key, value),
             _ => unknown_tag(tag),
         }
     }

@@ -71,8 +71,8 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::WAREHOUSE_HOLDS => Redating::row::<WarehouseHolds>,
         tag::LEDGERS => Redating::row::<Ledger>,
         tag::RETIRED => Redating::row::<Vec<Retired>>,
-        tag::ENDED_INCARNATIONS => Redating::row::<Ended>,
-        tag::SAVED_INCARNATIONS => Redating::row::<Saved>,
+        tag::ENDED_LIVES => Redating::row::<Ended>,
+        tag::SAVED_LIVES => Redating::row::<Saved>,
         tag::SNAPSHOT_NOTES => Redating::row::<SnapshotNote>,
         // Undo rows and layers wrap the value of another row.
         tag::UNDO => return mended_undo(undo::split(key)?.0, undo::decoded(value), to),

@@ -94,7 +94,7 @@ impl RowKind {
             | RestoreTags | Maintenance | Plans | Tasks | TaskQueue | EndedTasks | Tallies
             | Declined
             | TaskOrders | Offers | Reach | Littered | Rounds | Webhooks | ChangeParts
-            | ChangeWholes | Backups | WarehouseHolds | EndedIncarnations | SavedIncarnations | Refusals
+            | ChangeWholes | Backups | WarehouseHolds | EndedLives | SavedLives | Refusals
             => Behaviour { has_undo: false, is_published: false, on_branch: Absent },
         }
     }

@@ -170,8 +170,8 @@ kinds! {
     108 = Unregistered, UNREGISTERED;
 
     // The tables of `iceberg/state/holds/incarnations.rs`.
-    155 = EndedIncarnations, ENDED_INCARNATIONS;
-    156 = SavedIncarnations, SAVED_INCARNATIONS;
+    155 = EndedLives, ENDED_LIVES;
+    156 = SavedLives, SAVED_LIVES;
 
     // The tables in `iceberg/state/history/notes.rs`.
     106 = SnapshotNotes, SNAPSHOT_NOTES;

@@ -40,14 +40,14 @@ impl Check<'_> {
                 self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&decoded_key(key)?))?.is_some()
             }
             // Jobs remove the incarnations of a dropped warehouse.
-            tag::ENDED_INCARNATIONS => {
+            tag::ENDED_LIVES => {
                 decoded_key::<(u64, u64)>(key)?;
                 decoded::<Ended>(value)?;
                 true
             }
             // A backup has this incarnation. Its point in time must be kept, unless the catalog is
             // gone.
-            tag::SAVED_INCARNATIONS => {
+            tag::SAVED_LIVES => {
                 let (id, number): (u64, u64) = decoded_key(key)?;
                 let saved: Saved = decoded(value)?;
                 let moment =

@@ -29,13 +29,13 @@ use crate::state::model::{Kind, Object};
 /// The size of the arguments of a compaction, in bytes.
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
 
-type ProcedureEvaluation = Result<Evaluation<Command>, Failure>;
+type Evaluated = Result<Evaluation<Command>, Failure>;
 
 /// Evaluates `ALTER TABLE .. EXECUTE`.
 ///
 /// # Errors
 /// Fails if the caller lacks `ALTER`, if an argument is invalid, or if maintenance is paused.
-pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> ProcedureEvaluation {
+pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Evaluated {
     let scope = lake.scope;
     let warehouse = lake.warehouse.clone();
     let Found { object, definition } = lake.find(name)?;
@@ -155,7 +155,7 @@ fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
 }
 
 /// Evaluates the next round of a running expiry.
-pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> ProcedureEvaluation {
+pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> Evaluated {
     let leases::Target { warehouse, table } = leases::going_on(scope.store, task)?;
     let (namespace, object) = table.ok_or_else(|| invalid("The task has no table"))?;
     // The user may have lost the privilege since the last round.
@@ -176,7 +176,7 @@ fn expire(
     (place, object): (&Place, &Object),
     order: &Order,
     step: impl FnOnce(Round) -> Step,
-) -> ProcedureEvaluation {
+) -> Evaluated {
     let prepare = prepare::Scope::of(scope);
     match prepare.expire(place, object, order)? {
         None => Ok(Evaluation::Read(vec![prepare.to_read(object)])),
@@ -184,7 +184,7 @@ fn expire(
     }
 }
 
-fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> ProcedureEvaluation {
+fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Evaluated {
     Ok(prepare::Scope::of(scope).log_action(
         Client::Sql,
         Action::Maintain(Box::new(step)),
@@ -194,7 +194,7 @@ fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Proc
 
 /// Evaluates `WAIT FOR TASK`: returns the result of an ended task, or names itself as the
 /// follow-up.
-pub(super) fn wait(scope: &Scope<'_>, number: u64) -> ProcedureEvaluation {
+pub(super) fn wait(scope: &Scope<'_>, number: u64) -> Evaluated {
     let store = scope.store;
     let caller = scope.context.caller.id;
     let is_own = |task: &Task| task.order.as_ref().is_some_and(|order| order.user == caller);

@@ -27,10 +27,10 @@ versioned!(struct Held { 1 = { warehouse, levels, object } });
 
 /// The garbage of branches that waits for a cleanup, by warehouse and by the number of an
 /// incarnation or an erasure.
-pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_INCARNATIONS);
+pub const ENDED: Table<(u64, u64), Ended> = Table::new(tag::ENDED_LIVES);
 
 /// The incarnations that backups keep, by warehouse and number.
-pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_INCARNATIONS);
+pub const SAVED: Table<(u64, u64), Saved> = Table::new(tag::SAVED_LIVES);
 
 /// An incarnation that has ended, but that a held backup has.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -36,7 +36,9 @@ pub enum RestorePass {
     Drops,
     End,
 }
-codec!(enum RestorePass { 0 = Survey, 1 = Databases, 2 = InPlace, 3 = Arrivals, 4 = Drops, 5 = End });
+codec!(enum RestorePass {
+    0 = Survey, 1 = Databases, 2 = InPlace, 3 = Arrivals, 4 = Drops, 5 = End,
+});
 
 /// The beginning of a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
