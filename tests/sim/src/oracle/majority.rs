@@ -45,8 +45,7 @@ impl Oracle {
         counts: impl Fn(&Disk) -> bool,
     ) -> bool {
         let [_, new] = change.get_joint_config().as_slice() else { return false };
-        let Some(record) = self.records.get(&(at, by)) else { return false };
-        self.is_majority(change, |disk| disk.kept(at, record)) && self.is_majority_of(new, counts)
+        self.is_membership_committed(at, by, change) && self.is_majority_of(new, counts)
     }
 
     /// Works like [`may_be_over`](Self::may_be_over) for a membership that is not joint. The next
@@ -59,8 +58,7 @@ impl Oracle {
         counts: impl Fn(&Disk) -> bool,
     ) -> bool {
         let [voters] = membership.get_joint_config().as_slice() else { return false };
-        let Some(record) = self.records.get(&(at, by)) else { return false };
-        if !self.is_majority(membership, |disk| disk.kept(at, record)) {
+        if !self.is_membership_committed(at, by, membership) {
             return false;
         }
 
@@ -74,6 +72,14 @@ impl Oracle {
     }
 
     /// Returns whether the disks that `counts` accepts are a majority of a membership.
+    /// Returns whether a majority has the entry of a membership. Logs may have purged an entry that
+    /// a frontend has applied, so the check of that moment counts too.
+    fn is_membership_committed(&self, at: u64, by: LeaderId, membership: &Membership) -> bool {
+        let Some(record) = self.records.get(&(at, by)) else { return false };
+        self.committed.get(&at).is_some_and(|applied| applied.record == *record)
+            || self.is_majority(membership, |disk| disk.kept(at, record))
+    }
+
     fn is_majority(&self, membership: &Membership, counts: impl Fn(&Disk) -> bool) -> bool {
         let mut configs = membership.get_joint_config().iter();
         configs.all(|config| self.is_majority_of(config, &counts))
