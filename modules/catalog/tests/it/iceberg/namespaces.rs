@@ -208,3 +208,27 @@ fn a_change_is_told_with_the_name_of_its_user() {
     let body: Value = serde_json::from_slice(&event.body).unwrap();
     assert_eq!(body, json!({ "action": "create namespace", "user": "root" }));
 }
+
+#[test]
+fn a_user_finds_a_deep_namespace_from_the_top_and_learns_nothing_else() {
+    let mut client = Client::with_table();
+    for levels in [&["raw"][..], &["raw", "crm"], &["raw", "crm", "eu"], &["raw", "hr"]] {
+        create(&mut client, levels);
+    }
+    client.run_as_root(&["ALTER DATABASE lake.raw SET ('owner' = 'ann')"]);
+    client.run_for_jack(&["GRANT READER ON DATABASE lake.`raw.crm.eu` TO jack"]);
+
+    let mut below = |parent: &str| {
+        client.get(&format!("/v1/lake/namespaces?parent={parent}")).body["namespaces"].clone()
+    };
+    assert_eq!(below(""), json!([["raw"]]));
+    assert_eq!(below("raw"), json!([["raw", "crm"]]));
+    assert_eq!(below("raw%1Fcrm"), json!([["raw", "crm", "eu"]]));
+
+    // Some clients load each namespace that they have listed.
+    let raw = client.get("/v1/lake/namespaces/raw").body;
+    assert_eq!(raw, json!({ "namespace": ["raw"], "properties": {} }));
+    client.done("HEAD", "/v1/lake/namespaces/raw", &Value::Null);
+    assert_eq!(client.refused("GET", "/v1/lake/namespaces/raw%1Fhr", &Value::Null).0, 403);
+    assert_eq!(client.refused("DELETE", "/v1/lake/namespaces/raw", &Value::Null).0, 403);
+}

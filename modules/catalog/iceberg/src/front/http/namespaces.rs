@@ -15,7 +15,7 @@ use crate::shared::grants::{ALL, Securable};
 use crate::state::answer;
 use crate::state::command::Action;
 use crate::state::keys::{self, NAMESPACE_NAMES};
-use crate::state::model::Properties;
+use crate::state::model::{Namespace, Properties};
 use crate::state::owners::databases;
 
 impl Call<'_> {
@@ -33,7 +33,7 @@ impl Call<'_> {
         let found = NAMESPACE_NAMES.scan_from(store, &from, &children);
         let access = self.scope.access();
         let sees_all = access.sees_databases(warehouse);
-        let found = found.filter(|(_, id)| sees_all || access.has_in(warehouse, *id));
+        let found = found.filter(|(_, id)| sees_all || self.leads_to_a_grant(warehouse, *id));
         let names = found.map(|((.., name), _)| name);
         let names = names.skip_while(|name| Some(name) == page.after.as_ref());
         let answer = page.answer("namespaces", names, |out, name| {
@@ -53,13 +53,44 @@ impl Call<'_> {
     }
 
     pub(super) fn load_namespace(&self) -> Evaluated {
-        let Place { warehouse, mut namespace } = self.place(None)?;
+        let Place { warehouse, mut namespace } = match self.place(None) {
+            Ok(place) => place,
+            Err(refusal) => return Ok(reply(answer::namespace(&self.ancestor().ok_or(refusal)?))),
+        };
         databases::show_location(self.scope.store, &warehouse, &mut namespace);
         Ok(reply(answer::namespace(&namespace)))
     }
 
     pub(super) fn namespace_exists(&self) -> Evaluated {
-        self.place(None).map(|_| reply(HttpAnswer::new(204)))
+        if let Err(refusal) = self.place(None) {
+            self.ancestor().ok_or(refusal)?;
+        }
+        Ok(reply(HttpAnswer::new(204)))
+    }
+
+    /// Returns whether the caller has a privilege in a namespace, or in one below it. Clients walk
+    /// down from the top, so a reader of `raw.crm` must find `raw`.
+    fn leads_to_a_grant(&self, warehouse: u64, namespace: u64) -> bool {
+        let access = self.scope.access();
+        let mut unvisited = vec![namespace];
+        while let Some(id) = unvisited.pop() {
+            if access.has_in(warehouse, id) {
+                return true;
+            }
+            let children = NAMESPACE_NAMES.scan_prefix(self.scope.store, &(warehouse, id));
+            unvisited.extend(children.map(|(_, child)| child));
+        }
+        false
+    }
+
+    /// Returns the namespace in the path without its properties, if it leads to a grant.
+    fn ancestor(&self) -> Option<Namespace> {
+        let warehouse = self.warehouse_id().ok()?;
+        let namespace = keys::namespace(self.scope.store, warehouse, &self.levels())?;
+        if !self.leads_to_a_grant(warehouse, namespace.id) {
+            return None;
+        }
+        Some(Namespace { properties: Properties::new(), ..namespace })
     }
 
     /// Returns the namespace in the path, if the caller has the privilege on it.
