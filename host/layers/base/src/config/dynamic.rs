@@ -108,6 +108,8 @@ impl Config {
         match key.name {
             "frontend_address" => self.frontend_address.clone(),
             "stop_delay_seconds" => self.stop_delay.0.as_secs().to_string(),
+            "qe_slow_log_ms" => self.slow_log_ms().to_string(),
+            "sys_log_format" if !self.is_log_json() => key.default.to_owned(),
             "election_profile" => format!("{:?}", self.election_profile).to_ascii_lowercase(),
             name => match self.settings.get(name) {
                 Some(setting) => super::secrets::shown(name, &setting.value).to_owned(),
@@ -212,6 +214,10 @@ mod tests {
     fn a_wrong_value_of_a_key_that_was_once_ignored_stops_nothing() {
         let config = own(&[("qe_slow_log_ms", "long"), ("sys_log_format", "xml")]);
         assert_eq!(config.ignored_values().len(), 2);
+        let shown =
+            |name| config.shown(crate::config::KEYS.iter().find(|it| it.name == name).unwrap());
+        assert_eq!(["qe_slow_log_ms", "sys_log_format"].map(shown), ["1000", "plaintext"]);
+        assert_eq!(config.slow_request_ms(), 1000);
         assert!(config.check_set("qe_max_connection", "9").is_ok());
     }
 

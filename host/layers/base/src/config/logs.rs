@@ -54,6 +54,12 @@ impl Config {
     /// Returns the value of `qe_slow_log_ms`. With a negative one, no request is slow.
     #[doc(hidden)]
     pub fn slow_request_ms(&self) -> u64 {
-        Value::of(&self.settings, "qe_slow_log_ms").text().parse().unwrap_or(u64::MAX)
+        u64::try_from(self.slow_log_ms()).unwrap_or(u64::MAX)
+    }
+
+    /// Returns `qe_slow_log_ms`. A value that is ignored leaves the default in force.
+    pub(super) fn slow_log_ms(&self) -> i64 {
+        let of = |settings: &Settings| Value::of(settings, "qe_slow_log_ms").text().parse().ok();
+        of(&self.settings).or_else(|| of(&Settings::new())).expect("the default is a number")
     }
 }
