@@ -50,7 +50,8 @@ fn an_activation_is_planned_waits_for_its_lsn_or_time_and_can_be_called_off() {
     let plan = client.ok("EXPLAIN ACTIVATE MODULE 'kv@1.0.1'");
     assert_eq!(property(&plan, "From"), "kv@1.0.0, schema 1");
     assert_eq!(property(&plan, "Migration"), "none: the rows have schema 1");
-    assert!(property(&plan, "Breaking").starts_with("not checked: "), "{}", plan.text);
+    assert_eq!(property(&plan, "Breaking"), "nothing");
+    assert!(property(&plan, "NotChecked").starts_with("not checked: "), "{}", plan.text);
     assert_eq!(property(&plan, "Verdict"), "it would be activated");
     let plan = cluster.frontends[0].module(&["activate", "kv@1.0.1", "--plan"]);
     assert!(plan.out.contains("it would be activated"), "{}", plan.out);

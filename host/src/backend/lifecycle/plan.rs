@@ -97,13 +97,15 @@ fn add_facts(
 /// Adds what the activation changes for clients and in the stored rows.
 fn add_changes(rows: &mut Properties, plan: &Plan, of_rows: &RowPlan) {
     let mut breaking = plan.breaks.clone();
+    let mut unchecked = Vec::new();
     let mut harmless = Vec::new();
     for RowChange { weight, text } in &of_rows.changes {
         match weight {
             Weight::Harmless => harmless.push(text),
             // The plan has these among its breaks.
             Weight::Unused | Weight::Dropped | Weight::Lost | Weight::Unproven => {}
-            Weight::NotChecked => breaking.push(format!("not checked: {text}")),
+            // Scripts go on only if `Breaking` is `nothing`, and most modules have such a table.
+            Weight::NotChecked => unchecked.push(format!("not checked: {text}")),
             Weight::Pending => {
                 breaking.push(format!("unless the migration rewrites each row: {text}"))
             }
@@ -114,6 +116,7 @@ fn add_changes(rows: &mut Properties, plan: &Plan, of_rows: &RowPlan) {
         rows.add("Breaking", "nothing");
     }
     breaking.iter().for_each(|text| rows.add("Breaking", text));
+    unchecked.iter().for_each(|text| rows.add("NotChecked", text));
     harmless.iter().for_each(|text| rows.add("Harmless", text));
     if of_rows.may_need_token {
         rows.add_some("Token", plan.token);

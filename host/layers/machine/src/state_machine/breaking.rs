@@ -110,6 +110,12 @@ pub(super) fn warnings(active: Option<&Api>, tried: Option<&Api>) -> Vec<String>
         let text = "JSON has integers beyond 2^53 as strings from now on; if the module has such \
                     values, generate its clients again";
         found.push(text.to_owned());
+        found.extend(api::doubly_optional(tried).into_iter().map(|name| {
+            format!(
+                "{name} is an Option in an Option: null gives Some(None) from now on, and no \
+                 longer None, and JSON leaves None out; check clients that send or read null there"
+            )
+        }));
     }
     found
 }

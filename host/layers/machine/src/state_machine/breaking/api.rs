@@ -207,6 +207,39 @@ impl<'a> Comparison<'a> {
     }
 }
 
+/// Returns the arguments, results and members that tell a null from an absent value. A module with
+/// the SDK of release 0.4.0 took both for the same.
+pub(super) fn doubly_optional(api: &Api) -> Vec<String> {
+    fn has_two_options(shape: &Shape) -> bool {
+        match shape {
+            Shape::Optional(inner) => {
+                matches!(**inner, Shape::Optional(_)) || has_two_options(inner)
+            }
+            Shape::List(inner) | Shape::Map(inner) => has_two_options(inner),
+            _ => false,
+        }
+    }
+
+    let mut shapes = Vec::new();
+    for call in &api.calls {
+        shapes.push((format!("the result of {}", call.name), &call.result));
+        shapes.extend(
+            call.arguments.iter().map(|it| (format!("{}.{}", call.name, it.name), &it.shape)),
+        );
+    }
+    for named in &api.types {
+        let members = match &named.kind {
+            TypeKind::Struct(members) => members.iter().collect(),
+            TypeKind::Variants(variants) => {
+                variants.iter().flat_map(|(_, members)| members).collect()
+            }
+            TypeKind::Choice(_) => Vec::new(),
+        };
+        shapes.extend(members.iter().map(|it| (format!("{}.{}", named.name, it.name), &it.shape)));
+    }
+    shapes.into_iter().filter(|(_, shape)| has_two_options(shape)).map(|(name, _)| name).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use quorate_wire::api::NamedType;
@@ -215,6 +248,20 @@ mod tests {
 
     const SMALL: Shape = Shape::Integer { min: 0, max: 255 };
     const WIDE: Shape = Shape::Integer { min: -1, max: 999 };
+
+    #[test]
+    fn the_first_swap_to_a_newer_sdk_names_each_member_whose_null_gets_another_meaning() {
+        let optional = |shape| Shape::Optional(Box::new(shape));
+        let members = [("note", optional(optional(Shape::Text))), ("title", optional(Shape::Text))];
+        let old = with(TypeKind::Struct(fields(&members)));
+        let mut new = old.clone();
+        new.layout = Some(Default::default());
+
+        let warnings = super::super::warnings(Some(&old), Some(&new));
+        assert_eq!(warnings.len(), 2, "{warnings:?}");
+        assert!(warnings[1].starts_with("T.note is an Option in an Option"), "{warnings:?}");
+        assert_eq!(super::super::warnings(Some(&new), Some(&new)), [""; 0]);
+    }
 
     /// Returns an interface that sends, returns and stores one type.
     fn with(kind: TypeKind) -> Api {
