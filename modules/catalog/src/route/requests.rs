@@ -68,6 +68,7 @@ fn plain(scope: &Scope<'_>, request: Request<'_>) -> Result<Evaluation<AnyComman
         let mut warnings = admission::check(scope, command)?.warnings;
         if matches!(request, Request::Text(_)) {
             warnings.extend(doubts::of_action(&scope.access(), &command.action));
+            warnings.extend(sql::erasure::warnings(scope, &command.action));
         }
         if !warnings.is_empty() {
             let warned = |command| {

@@ -88,6 +88,14 @@ pub fn deletes_old_documents(properties: &Properties) -> bool {
     flag(properties, DELETE_AFTER_COMMIT) == Some(true) && may_delete_files(properties)
 }
 
+/// Returns whether a property has a say in the encryption of a table's files. In a table without a
+/// key, a name such as `encryption.algorithm` is only somebody's note.
+#[doc(hidden)]
+pub fn governs_encryption(name: &str, properties: &Properties) -> bool {
+    let is_encrypted = ENCRYPTION.iter().any(|setting| properties.contains_key(*setting));
+    ENCRYPTION.contains(&name) || (is_encrypted && name.starts_with("encryption."))
+}
+
 /// Returns whether new documents are compressed with gzip.
 pub fn is_compressed(properties: &Properties) -> bool {
     properties.get(CODEC).is_some_and(|codec| codec.eq_ignore_ascii_case("gzip"))

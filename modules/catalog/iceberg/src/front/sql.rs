@@ -13,6 +13,7 @@
 //! - `types`, `defaults`, `layout` and `properties`: the parts of a table
 //! - [`list`], [`show`] and [`recycled`]: `SHOW`. `columns`: `DESC`
 //! - [`moments`]: tags, erasure, and the catalog at a moment. `branches`: the catalog on a branch
+//! - `erasure` and `unwritable`: the warnings of `ERASE TABLE`, and those about clients
 //! - [`select`]: information_schema, and the history of tables, for `SELECT`
 //!
 //! The router opens a [`Lake`] for the catalog that a statement names, and calls it through the
@@ -49,6 +50,8 @@ mod columns;
 pub mod create;
 mod defaults;
 mod definition;
+#[doc(hidden)]
+pub mod erasure;
 mod history;
 mod layout;
 pub mod list;
@@ -65,6 +68,7 @@ pub mod show;
 #[doc(hidden)]
 pub mod table_names;
 pub mod types;
+pub(crate) mod unwritable;
 mod walk;
 pub mod write;
 

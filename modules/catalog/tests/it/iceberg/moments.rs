@@ -292,3 +292,22 @@ fn the_name_of_a_tag_may_look_like_a_prefix() {
     let path = format!("/v1/{}/namespaces/shop/tables/orders", config.text("/overrides/prefix"));
     assert_eq!(snapshots(&metadata(&mut client, &path)), [1]);
 }
+
+#[test]
+fn an_erasure_warns_of_deleted_rows_and_succeeds_without_the_metadata_file() {
+    let mut client = Client::with_table();
+    let erase = |client: &mut Client| {
+        let reply = client.harness.text("ERASE TABLE lake.shop.orders FROM HISTORY").unwrap();
+        reply.warnings.into_iter().map(|warning| warning.message).collect::<String>()
+    };
+    assert_eq!(erase(&mut client), "");
+
+    let mut deletion = append(None, 1);
+    deletion["updates"][0]["snapshot"]["summary"]["operation"] = "delete".into();
+    client.done("POST", ORDERS, &deletion);
+    assert!(erase(&mut client).contains("rewrite_data_files(rewrite_all => true)"));
+
+    let location = client.pointer();
+    client.harness.documents.remove(&location);
+    assert!(erase(&mut client).contains("cannot be read"));
+}

@@ -340,3 +340,25 @@ fn a_metadata_file_may_have_256_mib() {
     let levels = json!({ "namespace": vec![""; 1_000_002] });
     assert_eq!(client.ask("POST", NAMESPACES, &levels).status, 413);
 }
+
+#[test]
+fn a_note_on_encryption_can_change_unless_the_table_is_encrypted() {
+    let mut client = Client::with_table();
+    let set = "ALTER TABLE lake.shop.orders SET ('encryption.algorithm' = 'by the bucket')";
+    let unset = "ALTER TABLE lake.shop.orders UNSET TBLPROPERTIES ('encryption.algorithm')";
+    client.run_as_root(&["CREATE BRANCH dev ON CATALOG lake"]);
+    client.run_as_root(&[&set.replace("lake", "`lake@dev`")]);
+    client.run_as_root(&["MERGE BRANCH dev INTO lake"]);
+    client.run_as_root(&[set]);
+    assert_eq!(
+        client.get(ORDERS).text("/metadata/properties/encryption.algorithm"),
+        "by the bucket"
+    );
+    client.run_as_root(&[unset]);
+    let key = "ALTER TABLE lake.shop.orders SET ('encryption.key-id' = 'k')";
+    assert!(client.sql_refused(key).contains("files keep their keys"));
+
+    client.run_as_root(&["CREATE TABLE lake.shop.secret (id INT) \
+         PROPERTIES ('format-version' = '3', 'encryption.key-id' = 'k')"]);
+    assert!(client.sql_refused(&set.replace("orders", "secret")).contains("files keep their keys"));
+}

@@ -100,7 +100,7 @@ fn a_change_that_one_engine_cannot_follow_gives_a_warning() {
         ("MODIFY COLUMN d DECIMAL(18,2)", None),
         ("MODIFY COLUMN d DECIMAL(19,2)", Some("Trino")),
         ("SET ('format-version' = '2')", Some("DuckDB")),
-        ("SET ('format-version' = '3')", None),
+        ("SET ('format-version' = '3')", Some("PyIceberg")),
     ] {
         let warnings = client.run(&format!("ALTER TABLE orders {actions}")).warnings;
         let named = warnings.first().and_then(|warning| warning.message.split(' ').next());

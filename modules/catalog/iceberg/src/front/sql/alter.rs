@@ -14,8 +14,10 @@ use quorate_sql::{
 use super::defaults::{self, INITIAL, WRITE};
 use super::properties::{self, LOCATION};
 use super::types::{self, Fields};
-use super::{broken, definition, json_text, paths, unsupported, unsupported_but};
-use crate::format::metadata::properties::{COMMENT, FORMAT_VERSION, check_columns, format_version};
+use super::{broken, definition, json_text, paths, unsupported, unsupported_but, unwritable};
+use crate::format::metadata::properties::{
+    COMMENT, FORMAT_VERSION, check_columns, format_version, governs_encryption,
+};
 use crate::format::metadata::{Schema, Table};
 use crate::shared::refusal;
 use crate::state::maintenance::settings::SWITCH;
@@ -75,6 +77,9 @@ pub fn request(
 
     let mut warnings = warnings::of(document, &schema, &changes.schema, format_version);
     warnings.extend(warnings::of_names(document, &schema, &changes.schema)?);
+    // A spec or order that cannot be read here stops no change of the table.
+    let obstacles = unwritable::of_change(document, format_version, &changes.properties);
+    warnings.extend(obstacles.unwrap_or_default());
 
     let mut updates = Vec::new();
     let mut update = |action: &str, field: &str, json: String| {
@@ -121,7 +126,9 @@ pub(super) fn removal(
 ) -> Result<String, Failure> {
     let names: Vec<_> = unset.keys.iter().map(|key| properties::renamed(key)).collect();
     for name in &names {
-        if [LOCATION, FORMAT_VERSION].contains(name) || name.starts_with("encryption.") {
+        if [LOCATION, FORMAT_VERSION].contains(name)
+            || governs_encryption(name, &document.properties)
+        {
             return Err(unsupported_but(&format!("UNSET of '{name}'"), "the files depend on it"));
         }
         if !unset.if_exists && !document.properties.contains_key(*name) {
@@ -207,9 +214,8 @@ impl Changes<'_> {
 
         let is_changed =
             |(name, value): &(&String, &String)| self.properties.get(*name) != Some(value);
-        if let Some((name, _)) =
-            set.iter().filter(is_changed).find(|(name, _)| name.starts_with("encryption."))
-        {
+        let mut changed = set.iter().filter(is_changed).map(|(name, _)| name);
+        if let Some(name) = changed.find(|name| governs_encryption(name, &self.properties)) {
             return Err(unsupported_but(&format!("a change of '{name}'"), "files keep their keys"));
         }
 

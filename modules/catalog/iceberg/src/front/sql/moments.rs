@@ -12,7 +12,7 @@ use quorate_guest::{Codec, Evaluation, Failure, ReadStore, errors, requests};
 use quorate_sql::{CatalogStatement, MomentStatement, ObjectName, Show};
 
 use super::catalogs::log;
-use super::{Lake, names};
+use super::{Lake, erasure, names};
 use crate::format::names::is_possible;
 use crate::shared::calendar::timestamp_text;
 use crate::shared::grants::Securable;
@@ -131,6 +131,10 @@ impl Lake<'_> {
         // others.
         if tables.is_empty() && self.scope.access().is_full() {
             return Err(refusal::no_table(&self.full_name(wanted)));
+        }
+
+        if let Some(location) = erasure::unread_metadata(self.scope, &tables) {
+            return Ok(Evaluation::Read(vec![location]));
         }
 
         // The host repeats the statement for the remaining tables.

@@ -8,6 +8,7 @@ use quorate_sql::{
 };
 
 use super::catalogs::log;
+use super::unwritable::WriteLayout;
 use super::{Lake, alter, broken, create, names, unsupported, unsupported_but};
 use crate::format::metadata::outline::Thin;
 use crate::format::metadata::{Commit, Table, plain};
@@ -126,8 +127,14 @@ impl Lake<'_> {
             return noted_if(table.if_not_exists, failure).map(Evaluation::Reply);
         }
         let request = create::new_table(statement, crate::prepare::given(&self.warehouse))?;
+        let warnings = WriteLayout::of_new(&request).warnings();
         let prepare = prepare::Scope::of(self.scope);
-        let prepared = prepare.prepare_table(&place, request)?;
+        let mut prepared = prepare.prepare_table(&place, request)?;
+        if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared
+            && !warnings.is_empty()
+        {
+            swap.summary.effects.get_or_insert_default().warnings.extend(warnings);
+        }
         Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
     }
 

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MergeDocuments, conflict, either};
-use crate::metadata::properties::is_guard;
+use crate::metadata::properties::{governs_encryption, is_guard};
 use crate::metadata::schema::{Index, Narrower, Schema};
 use crate::metadata::{Numbered, Result, SnapshotFacts, Table, View};
 
@@ -174,7 +174,7 @@ pub(super) fn properties(
 
     let differs = |name: &&String| [lake, base].iter().all(|it| it.get(*name) != fork.get(*name));
     for name in base.keys().chain(fork.keys()).filter(differs).collect::<BTreeSet<_>>() {
-        if name.starts_with("encryption.") {
+        if governs_encryption(name, lake) {
             return conflict("the branch has changed the encryption");
         }
         if is_guard(name) {
