@@ -129,14 +129,19 @@ class Catalog(NoopCatalog):
     ) -> CommitTableResponse:
         """Commits the new snapshot of `main`, with requirements of its own."""
         [own] = (one.snapshot for one in updates if isinstance(one, AddSnapshotUpdate))
+        self.commit_snapshot(table, own)
+        return CommitTableResponse.model_validate(
+            {"metadata": self.load_table().metadata, "metadata-location": ""}
+        )
+
+    def commit_snapshot(self, table: Table, own: Snapshot) -> None:
+        """Commits a child of the table's current snapshot, behind the appends that came first."""
         snapshot: Snapshot | None = own
         for _ in range(REBASES_MAX):
             if snapshot is None:
                 break
             if self._commit(table, snapshot):
-                return CommitTableResponse.model_validate(
-                    {"metadata": self.load_table().metadata, "metadata-location": ""}
-                )
+                return
             snapshot = rebased(own, table, self.load_table())
         raise CommitFailedException("a writer was faster")
 

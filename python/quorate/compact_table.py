@@ -16,6 +16,7 @@ from pyiceberg.utils.bin_packing import PackingIterator
 from zamboni.committer import ReplaceCommitter, assert_supported_pyiceberg
 
 from quorate.compact_catalog import Catalog
+from quorate.compact_erase import needs_last_snapshot, without_removed_files
 from quorate.compact_pipe import LostRace, Refused, Worker
 from quorate.compact_proof import prove, prove_targets
 from quorate.compact_proof_rows import connect
@@ -65,6 +66,8 @@ def compact(worker: Worker) -> dict[str, object]:
             if files:
                 raise Refused(f"{refusal}; it has proven and {message} before") from refusal
             raise
+        if everything:
+            forget_removed_files(catalog, start, targets_of)
     return {"message": message, "files": files, "bytes": size}
 
 
@@ -158,3 +161,20 @@ def commit(
             committer.commit(now.table, removed=removed + spent, added=added)
             return
     raise LostRace
+
+
+def forget_removed_files(catalog: Catalog, start: Survey, targets_of: TargetsOf) -> None:
+    """Commits the last snapshot of a rewrite of all files, if the table still needs one.
+
+    Giving up loses no work, and `ERASE TABLE` then asks for another rewrite.
+    """
+    for _ in range(COMMITS_MAX):
+        try:
+            now = survey(catalog.load_table(), targets_of)
+        except Refused:
+            return
+        if not needs_last_snapshot(start, now):
+            return
+        with suppress(CommitFailedException):
+            catalog.commit_snapshot(now.table, without_removed_files(now, STAMP))
+            return

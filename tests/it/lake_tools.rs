@@ -74,6 +74,21 @@ fn the_compactor_needs_no_keys_of_a_bucket() {
 }
 
 #[test]
+fn no_file_has_an_erased_value_however_the_value_has_left_its_table() {
+    run("test_erasure.Recipe", None);
+}
+
+#[test]
+fn an_erasure_says_what_still_has_a_value() {
+    run("test_erasure.Warnings", None);
+}
+
+#[test]
+fn sql_warns_of_definitions_that_a_client_cannot_write() {
+    run("test_definitions", None);
+}
+
+#[test]
 fn dbt_builds_and_updates_models() {
     run("test_dbt", None);
 }
