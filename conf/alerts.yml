@@ -268,7 +268,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Tasks of the kind {{ $labels.kind }} keep failing in {{ $labels.catalog }}
-          action: SELECT * FROM quorate.maintenance WHERE Failures > 0 has the errors.
+          action: SELECT * FROM quorate.maintenance WHERE Failures > 0 has the errors, and Advice in quorate.table_health the declined tables.
           runbook_url: file:///usr/share/doc/quorate/docs/operate/alerts.md#quoratelaketasksfail
       - alert: QuorateWebhookLags
         expr: min by (cluster, namespace, job, webhook) (quorate_lake_webhook_lag_seconds) > 900

@@ -8,7 +8,12 @@ type Metric = (&'static str, &'static str, &'static str, fn(&Count) -> u64);
 const METRICS: [Metric; 7] = [
     ("tasks_due", "gauge", "Tasks that wait for a worker.", |count| count.due),
     ("tasks_running", "gauge", "Tasks that a worker has claimed.", |count| count.running),
-    ("tasks_failing", "gauge", "Tasks that have failed three times in a row.", |it| it.failing),
+    (
+        "tasks_failing",
+        "gauge",
+        "Tasks that have failed or were declined three times in a row.",
+        |it| it.failing,
+    ),
     ("tasks_done_total", "counter", "Tasks that were done.", |count| count.done),
     ("tasks_failed_total", "counter", "Attempts that have failed.", |count| count.failed),
     ("files_total", "counter", "Files that tasks have deleted.", |count| count.amount.files),

@@ -69,6 +69,15 @@ impl TableAccess<'_> {
         Outcome::of(if is_scheduled { Ending::Done } else { Ending::Failed }, reason)
     }
 
+    /// Tells the catalog that the engine does not take this kind of table, so that an alert can
+    /// fire when its files pile up. The catalog of 0.5.0 refuses that, which changes nothing.
+    #[doc(hidden)]
+    pub async fn note_decline(&self) {
+        let Task { id, lease, .. } = self.merge.task;
+        let sql = format!("NOTE TASK {id} LEASE {lease} DECLINED");
+        let _ = self.merge.worker.parts.cluster.run(&sql, Reading::Latest).await;
+    }
+
     /// Commits a `replace`, in the JSON of the REST protocol. Returns false if a writer was faster.
     ///
     /// # Errors

@@ -28,7 +28,7 @@ use crate::state::keys::{OWNERS, WAREHOUSES};
 use crate::state::maintenance::leases::check_worker;
 use crate::state::maintenance::model::{Lease, Work};
 use crate::state::maintenance::reach::{self, CleanupFinding};
-use crate::state::maintenance::{due, jobs, leases, offers, queue};
+use crate::state::maintenance::{declines, due, jobs, leases, offers, queue};
 use crate::state::moments::TAG_ORDER;
 use crate::state::owners::migration;
 use crate::state::publication::Lock;
@@ -60,6 +60,7 @@ pub fn apply(
         }
         PinCommand::Share { object, sharing } => change.share_folders(object, sharing)?,
         PinCommand::Note { lease, note } => change.note_finding(lease, note)?,
+        PinCommand::Decline { lease } => change.note_decline(lease)?,
         PinCommand::Offer { worker, offer } => {
             check_worker(&change.access())?;
             if offers::save(change.store, context.time_us, &worker, offer) {
@@ -195,6 +196,21 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::Argument, "NOTE TASK is only for clean"));
         }
         reach::note(self.store, &warehouse, &task, note);
+        Ok(())
+    }
+
+    /// Counts that the engine of a running compaction does not take its table.
+    fn note_decline(&mut self, lease: Lease) -> Result<(), Refusal> {
+        check_worker(&self.access())?;
+        let (task, warehouse) = leases::running(self.store, lease)?;
+        let (Work::Merge, Some(table)) = (task.work, &task.table) else {
+            return Err(Refusal::new(Reason::Argument, "DECLINED is only for merge"));
+        };
+
+        // The user who has ordered a compaction gets the reason as an error.
+        if task.order.is_none() {
+            declines::note(self.store, (warehouse.id, table.id), lease);
+        }
         Ok(())
     }
 

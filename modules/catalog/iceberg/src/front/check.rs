@@ -23,6 +23,7 @@ use crate::state::keys::{
     DEFINITIONS, DROPPED_PLACES, HISTORY, Levels, NAMESPACE_NAMES, NAMESPACES, OBJECT_NAMES,
     OBJECTS, OUTCOME_TIMES, SNAPSHOTS, WAREHOUSE_NAMES, WAREHOUSES, name_key, namespace_key,
 };
+use crate::state::maintenance::declines::Declines;
 use crate::state::model::{
     Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
 };
@@ -112,6 +113,7 @@ impl<'a> Check<'a> {
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::REFUSALS => decoded_key::<u64>(key).and(decoded::<Kept>(value)).map(drop),
             tag::DECLINED => decoded::<String>(value).map(drop),
+            tag::DECLINES => decoded::<Declines>(value).map(drop),
             tag::CHECKED => decoded_key::<u64>(key).and(decoded::<Mark>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<SnapshotNote>(value).and(self.note(decoded_key(key)?)),
             tag::TABLE_REFS => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),

@@ -99,6 +99,8 @@ pub enum PinCommand {
     Note { lease: Lease, note: CleanupFinding },
     /// Stores the catalogs for which a worker has an engine.
     Offer { worker: String, offer: Offer },
+    /// Counts that the engine of a running compaction does not take its table.
+    Decline { lease: Lease },
 }
 // A release is also the payload of a job, so its tag differs from those of all other jobs.
 codec!(enum PinCommand {
@@ -109,6 +111,7 @@ codec!(enum PinCommand {
     4 = TrustNames { warehouse, trusts },
     20 = Note { lease, note },
     21 = Offer { worker, offer },
+    22 = Decline { lease },
     100 = ReleaseBackups { lsns },
 });
 

@@ -11,12 +11,13 @@
 //! 4. The relations in `front` show the result.
 //! 5. [`registration`] keeps dead files dead while a worker deletes them.
 //! 6. `reach` and `namesakes` tell a worker which other tables concern the one that it works on.
-//! 7. `offers` tell whether any worker can compact.
+//! 7. `offers` tell whether any worker can compact, and `declines` which tables none takes.
 //!
 //! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.
 //! `ALTER TABLE .. EXECUTE` adds *ordered* tasks beside them. Time passes without a write: a worker
 //! that asks finds the tasks whose time has come, or whose lease has ended.
 
+pub(crate) mod declines;
 pub mod due;
 pub mod jobs;
 pub mod leases;

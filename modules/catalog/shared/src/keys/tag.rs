@@ -144,6 +144,9 @@ kinds! {
     52 = Tallies, TALLIES;
     58 = TaskOrders, TASK_ORDERS;
 
+    // The table in `iceberg/state/maintenance/declines.rs`.
+    127 = Declines, DECLINES;
+
     // The table in `iceberg/state/maintenance/offers.rs`.
     59 = Offers, OFFERS;
 

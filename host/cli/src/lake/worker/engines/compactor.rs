@@ -149,7 +149,10 @@ impl Compactor {
                     return Ok(outcome);
                 }
                 Request::Yielded(reason) => return Ok(Outcome::of(Ending::Yielded, reason)),
-                Request::Declined(reason) => return Ok(table.declined(reason)),
+                Request::Declined(reason) => {
+                    table.note_decline().await;
+                    return Ok(table.declined(reason));
+                }
                 Request::Failed(reason) => return Ok(Outcome::of(Ending::Failed, reason)),
             };
             to.write_u32(u32::try_from(answer.len())?).await.with_context(gone)?;

@@ -8,8 +8,10 @@
 use quorate_guest::{ReadStore, RelationPage, Value};
 
 use super::relations::{PAGE_ROWS, int};
+use crate::format::metadata::PartitionSpec;
 use crate::format::metadata::properties::may_delete_files;
 use crate::format::names::dotted;
+use crate::front::sql::unwritable;
 use crate::prepare::appends::is_merging;
 use crate::shared::grants::Access;
 use crate::state::appends::COUNTS;
@@ -19,8 +21,9 @@ use crate::state::keys::{OBJECTS, RECENT, WAREHOUSES, live_namespace};
 use crate::state::maintenance::model::{DECLINED, PLANS, State, TASKS, Task, Work};
 use crate::state::maintenance::queue::{FAILING, control};
 use crate::state::maintenance::settings::Settings;
-use crate::state::maintenance::{due, offers};
+use crate::state::maintenance::{declines, due, offers};
 use crate::state::model::{Kind, Object};
+use crate::state::rules::structures::STRUCTURES;
 
 /// The number of snapshots, and the size of the metadata in bytes, from which commits are slow.
 const SNAPSHOTS_MANY: u64 = 1000;
@@ -116,6 +119,15 @@ fn advice(
     let declined = DECLINED.get(store, &(settings.warehouse.id, object.id, Work::Merge as u8));
     let declined = declined.map(|why| format!("The last compaction has changed nothing: {why}."));
     sentences.extend(declined.as_deref());
+    if declines::is_failing(store, (settings.warehouse.id, object.id)) {
+        sentences.push("Its files pile up: compact it with another engine.");
+    }
+
+    let spec = STRUCTURES.get(store, &object.id).and_then(|structure| structure.spec);
+    let spec = spec.and_then(|json| PartitionSpec::parse(&json).ok());
+    let redundant = spec.as_ref().and_then(unwritable::of_redundant_partitions);
+    let redundant = redundant.map(|warning| format!("{warning}."));
+    sentences.extend(redundant.as_deref());
 
     if is_long {
         sentences.push(match is_on {

@@ -74,7 +74,11 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
     let mut store = Draft::new(scope.store);
 
     if !reads {
-        let pin_command = PinCommand::Note { lease, note: note(tokens)? };
+        let pin_command = if tokens.accept("DECLINED") {
+            PinCommand::Decline { lease }
+        } else {
+            PinCommand::Note { lease, note: note(tokens)? }
+        };
         tokens.end()?;
         let reply = apply(scope.context, &mut store, pin_command.clone())?;
         let changes_nothing = store.is_unchanged();

@@ -26,6 +26,7 @@ use crate::shared::sql::filter;
 use crate::shared::sql::page::Row;
 use crate::state::holds::UNREGISTERED;
 use crate::state::keys::{DEFINITIONS, DROPPED, Levels, OBJECTS, WAREHOUSES, live_namespace};
+use crate::state::maintenance::declines;
 use crate::state::maintenance::model::{
     NEVER, QUEUE, SWITCHES, State, TALLIES, TASKS, Tally, Task, Work,
 };
@@ -196,8 +197,11 @@ pub(super) fn count(
 
     let catalog = WAREHOUSES.get(access.store, &warehouse)?.name;
     let names = [catalog.into(), Work::ALL.get(usize::from(work))?.name().into()];
-    let numbers =
-        [due, tally.running, tally.failing, tally.done, tally.failed, tally.files, tally.bytes];
+    let mut failing = tally.failing;
+    if work == Work::Merge as u8 {
+        failing += declines::count_failing(access.store, warehouse);
+    }
+    let numbers = [due, tally.running, failing, tally.done, tally.failed, tally.files, tally.bytes];
 
     let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
     let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());

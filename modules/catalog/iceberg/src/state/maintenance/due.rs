@@ -12,6 +12,7 @@ use std::borrow::Cow;
 
 use quorate_guest::{ReadStore, WriteStore};
 
+use super::declines;
 use super::jobs::{self, Job};
 use super::model::{Load, PLANS, Plan, SWITCHES, Switch, TALLIES, Work};
 use super::queue::{self, subject};
@@ -167,6 +168,7 @@ fn review_load(
     if load.files < plan.merged.files || load.deletes < plan.merged.deletes {
         plan.merged = plan.merged.least(load);
         PLANS.put(store, &slot, &plan);
+        declines::forget(store, (settings.warehouse.id, object.id));
     }
 
     if needs_merge(settings, &plan, load) {

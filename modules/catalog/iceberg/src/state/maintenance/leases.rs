@@ -19,7 +19,7 @@ use super::model::{
 };
 use super::queue::{self, control};
 use super::settings::{self, Settings};
-use super::{SECOND_US, due, offers};
+use super::{SECOND_US, declines, due, offers};
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Denied};
 use crate::shared::sql::answer::Columns;
@@ -419,6 +419,8 @@ fn complete(
             true => DECLINED.delete(store, &task.slot()),
             false => DECLINED.put(store, &task.slot(), &task.message),
         }
+        let attempt = Lease { task: number, lease: task.lease };
+        declines::completed(store, (task.warehouse, object.id), attempt);
 
         PLANS.put(store, &task.slot(), &plan);
         let around = Settings::of(store, &target.warehouse, namespace);

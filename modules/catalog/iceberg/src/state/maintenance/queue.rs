@@ -136,6 +136,9 @@ pub fn cancel(store: &mut dyn WriteStore, slot: &Slot) {
     let Some(plan) = PLANS.get(store, slot) else { return };
     PLANS.delete(store, slot);
     super::model::DECLINED.delete(store, slot);
+    if slot.2 == Work::Merge as u8 {
+        super::declines::forget(store, (slot.0, slot.1));
+    }
     if let Some(number) = plan.task {
         save(store, number, None);
     }

@@ -43,6 +43,42 @@ fn the_advice_says_why_the_compactor_has_declined() {
 }
 
 #[test]
+fn a_table_that_is_declined_while_its_files_pile_up_counts_as_failing() {
+    let mut client = maintained();
+    let mut compact = |count: u64, is_declined: bool| {
+        client.commit(files(count));
+        client.pass(HOUR);
+        if let Some(lease) = client.claim("merge") {
+            if is_declined {
+                // A worker may repeat a statement whose answer was lost.
+                client.sql(&format!("NOTE {lease} DECLINED"));
+                client.sql(&format!("NOTE {lease} DECLINED"));
+            }
+            client.finish(&lease, "done", ", 'message' = 'a reason'");
+        }
+        client.check();
+        let counts = client.shown("maintenance_counts", &[1, 4]);
+        let piles_up = client.shown("table_health", &[9]).concat().contains("Its files pile up");
+        assert_eq!(counts.contains(&"merge 1".to_owned()), piles_up, "{counts:?}");
+        piles_up
+    };
+
+    // A table with one small file in each partition gains nothing either, and needs nobody.
+    assert_eq!([500, 1000, 2000].map(|count| compact(count, false)), [false; 3]);
+    assert_eq!([4000, 8000, 16_000].map(|count| compact(count, true)), [false, false, true]);
+    // Another engine has compacted the table.
+    assert!(!compact(10, true));
+}
+
+#[test]
+fn the_advice_names_a_partitioning_that_the_compactor_and_pyiceberg_cannot_write() {
+    let mut client = maintained();
+    client.sql("CREATE TABLE lake.shop.t (ts DATE) PARTITION BY (year(ts), month(ts))");
+    let advice = client.shown("table_health", &[9]).concat();
+    assert!(advice.contains("the partition field ts_month has the same column"), "{advice}");
+}
+
+#[test]
 fn the_catalog_vouches_only_for_the_compaction_of_a_task() {
     let mut client = maintained();
     client.commit(files(500));
