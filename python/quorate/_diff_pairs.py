@@ -20,6 +20,8 @@ class Pairing:
     new: Identifier | None
     #: The catalog vouches that both sides have the same rows.
     is_only_compacted: bool = False
+    #: Main rebases appends to this table, whether or not a merge asks for that.
+    rebases_appends: bool = False
 
 
 @dataclass
@@ -71,4 +73,4 @@ def _pairing(row: dict[str, Any]) -> Pairing:
         problem=problem,
         changed_in_lake=bool(row["ChangedInMain"]),
     )
-    return Pairing(found, old, new, bool(row["OnlyCompacted"]))
+    return Pairing(found, old, new, bool(row["OnlyCompacted"]), bool(row.get("RebasesAppends")))

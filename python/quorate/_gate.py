@@ -5,20 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
-from quorate._gate_check import Check, objections_of
 from quorate.diff import Diff, TableDiff
 from quorate.results import MergePlan
 
 
 @dataclass(frozen=True)
 class Gate:
-    check: Check | None
     may_empty: Collection[str]
     allow_warnings: bool
 
     def objections(self, diff: Diff, plan: MergePlan) -> list[str]:
-        found = [*diff.problems, *self._to_tables(diff), *self._to_plan(plan)]
-        return found if found or self.check is None else objections_of(self.check, diff)
+        return [*diff.problems, *self._to_tables(diff), *self._to_plan(plan)]
 
     def _to_tables(self, diff: Diff) -> Iterator[str]:
         for table in diff.tables:

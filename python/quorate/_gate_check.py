@@ -1,23 +1,31 @@
-"""Runs the caller's own check of a diff, and notices if it has relied on an unknown number."""
+"""Runs the caller's own check of a diff, and notices on which numbers the check relies."""
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from quorate.diff import Diff, TableDiff
 
 Check = Callable[[Diff], bool]
 
 
-def objections_of(check: Check, diff: Diff) -> list[str]:
+@dataclass
+class CheckResult:
+    objections: list[str] = field(default_factory=list)
+    #: The check has read a number that holds only while main keeps the rows of a table.
+    relies_on_main: bool = False
+
+
+def run_check(check: Check, diff: Diff) -> CheckResult:
     """A test such as `not table.updated` is true for None, so the result alone proves nothing."""
     missed: set[str] = set()
-    watched = replace(diff, tables=tuple(_watched(table, missed) for table in diff.tables))
+    result = CheckResult()
+    watched = replace(diff, tables=tuple(_watched(table, missed, result) for table in diff.tables))
     try:
         found = [] if check(watched) else ["the check has not returned True"]
     except TypeError:
         if not missed:
             raise
-    return sorted(missed) or found
+    return replace(result, objections=sorted(missed) or found)
 
 
 def _cures(table: TableDiff) -> dict[str, str]:
@@ -29,14 +37,26 @@ def _cures(table: TableDiff) -> dict[str, str]:
     return {name: cure for name, cure in cures.items() if getattr(table, name) is None}
 
 
-def _watched(table: TableDiff, missed: set[str]) -> TableDiff:
-    if not (cures := _cures(table)):
+def _numbers_of_main(table: TableDiff) -> tuple[str, ...]:
+    """Returns the numbers that a writer in main can outdate without a conflict of the merge."""
+    if table.may_rebase:
+        return "rows_before", "rows_after"
+    if table.kind == "table" and table.change == "changed" and table.added == table.deleted == 0:
+        return "rows_before", "rows_after", "has_rows_after"
+    return ()
+
+
+def _watched(table: TableDiff, missed: set[str], result: CheckResult) -> TableDiff:
+    cures, of_main = _cures(table), _numbers_of_main(table)
+    if not cures and not of_main:
         return table
 
     class Watched(TableDiff):
         def __getattribute__(self, name: str) -> object:
             if name in cures:
                 missed.add(f"{table.name}: the check reads {name}, which is unknown; {cures[name]}")
+            if name in of_main:
+                result.relies_on_main = True
             return getattr(table, name)
 
         # Printing relies on no number.

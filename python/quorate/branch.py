@@ -8,12 +8,12 @@ from dataclasses import replace
 from types import TracebackType
 from typing import Any
 
-from quorate import quoting
+from quorate import _versions, quoting
 from quorate._gate import Gate
-from quorate._gate_check import Check
+from quorate._gate_check import Check, run_check
 from quorate.clients import Clients, has_open_transaction, require
 from quorate.diff import Diff, DiffLimits, Keys
-from quorate.errors import CONFLICT, GateFailed, QuorateError
+from quorate.errors import CONFLICT, SYNTAX, GateFailed, QuorateError
 from quorate.frontend import ALL_ROWS, Frontend, log
 from quorate.results import MergePlan, Outcome, Rows
 from quorate.warehouse import Warehouse
@@ -41,7 +41,7 @@ class Branch(Warehouse):
         #: The result of the last merge that has changed main, or else of the last merge.
         self.merged: Outcome | None = None
         self._lake, self._is_dropped = quoting.name(clients.name), False
-        self._appends = " WITH APPENDS" if with_appends else ""
+        self._with_appends = with_appends
         self._reviewed: str | None = None
         self._has_failed_gate = False
 
@@ -59,9 +59,11 @@ class Branch(Warehouse):
         if error is not None:
             log.warning("The branch %s is not merged, and stays for a look.", self.warehouse)
             return
+        # Without a gate too, a write that follows the merge must not go with the branch.
+        version = self._reviewed or (self._namesake() or {}).get("Version")
         self.merge()
         try:
-            self.drop(version=self._reviewed)
+            self.drop(version=version and _versions.after_merge(version))
         except QuorateError as failure:
             # A scheduler would repeat a job that fails here, and so publish its rows twice.
             log.warning("The branch %s is merged, but not dropped: %s", self.warehouse, failure)
@@ -97,7 +99,7 @@ class Branch(Warehouse):
 
         Raises `GateFailed` unless the diff is complete, no table except those in `may_empty` loses
         all rows, the dry run is clean, and `check(diff)` is true without reading an unknown number.
-        From then on, this object merges only that version.
+        From then on, this object merges only that version, and only if main gets what the diff has.
         """
         self._has_failed_gate = True
         diff = self._diff(keys or {}, limits or DiffLimits(), checks_files=True)
@@ -105,19 +107,28 @@ class Branch(Warehouse):
         print(str(diff).encode(encoding, "backslashreplace").decode(encoding), flush=True)
         if diff.version is None:
             raise GateFailed("the gate needs the catalog of release 0.5.0; run `quorate upgrade`")
-        gate = Gate(check, [may_empty] if isinstance(may_empty, str) else may_empty, allow_warnings)
-        if reasons := gate.objections(diff, self._plan(diff.version)):
+        gate = Gate([may_empty] if isinstance(may_empty, str) else may_empty, allow_warnings)
+        version = diff.version
+        reasons = gate.objections(diff, self._plan(version))
+        if check is not None and not reasons:
+            checked = run_check(check, diff)
+            reasons = checked.objections
+            if checked.relies_on_main and not reasons and (plan := self._plan_same_rows(version)):
+                version += _versions.SAME_ROWS
+                reasons = gate.objections(diff, plan)
+        if reasons:
             if more := len(reasons[REASONS_MAX:]):
                 reasons[REASONS_MAX:] = [f"and {more} more"]
             raise GateFailed(f"{self.warehouse} has not passed the gate: {'; '.join(reasons)}")
-        self._reviewed = diff.version
+        self._reviewed = version
         self._has_failed_gate = False
-        return diff.version
+        return version
 
     def merge(self, version: str | None = None) -> Outcome:
         """Gives main all changes or none. The branch then begins again at the state of main.
 
-        Fails with 1020 unless the branch has this `version`, or else the one that `gate` has seen.
+        Fails with 1020 unless the branch has this `version`, or else the one that `gate` has seen,
+        and main gets what the diff of that version has.
         """
         if "duckdb" in vars(self) and has_open_transaction(self.duckdb):
             raise QuorateError(
@@ -126,12 +137,10 @@ class Branch(Warehouse):
             )
         if version is None and self._has_failed_gate:
             raise GateFailed(f"{self.warehouse} is not merged, because its last gate has failed")
-        version = self._reviewed if version is None else version
+        version = self._reviewed if version is None else _versions.tidied(version)
         outcome = Outcome.of(self._in_lake(self._merging(version)))
         if version is not None:
-            # A merge counts as one change of the branch.
-            identity, _, changes = version.partition(".")
-            self._reviewed = f"{identity}.{int(changes) + 1}"
+            self._reviewed = _versions.after_merge(version)
             self._has_failed_gate = False
         if outcome.changed or self.merged is None:
             self.merged = outcome
@@ -145,13 +154,15 @@ class Branch(Warehouse):
         # Even if the statement fails, the caller does not want these changes in the lake.
         self._is_dropped = True
         self.close()
+        version = None if version is None else _versions.tidied(version)
         name = quoting.name(self.pinned_name)
         self._in_lake(f"DROP BRANCH IF EXISTS {name} ON CATALOG {self._lake}{_condition(version)}")
 
     def _open(self, version: str | None) -> None:
         """Ties this object to the branch that has its name now, and its merge to a version."""
+        version = None if version is None else _versions.tidied(version)
         found = self._row().get("Version")
-        if version is not None and version != found:
+        if version is not None and version.removesuffix(_versions.SAME_ROWS) != found:
             why = f"has version {found}, not {version}; review it again"
             raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
         self._reviewed = version
@@ -162,15 +173,17 @@ class Branch(Warehouse):
     def _pinned(self, version: str) -> str:
         return f"{self.name}{PIN}{version.partition('.')[0]}"
 
+    def _namesake(self) -> dict[str, Any] | None:
+        rows = self._in_lake(f"SHOW BRANCHES FROM {self._lake}")
+        return next((row for row in rows if row["Name"] == self.name), None)
+
     def _row(self) -> dict[str, Any]:
-        for row in self._in_lake(f"SHOW BRANCHES FROM {self._lake}"):
-            if row["Name"] != self.name:
-                continue
-            if self.pinned_name not in (self.name, self._pinned(row.get("Version", ""))):
-                why = "was replaced, perhaps by another run of the job; leave it to that run"
-                raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
-            return row
-        raise QuorateError(f"the branch {self.warehouse} does not exist; see SHOW BRANCHES")
+        if (row := self._namesake()) is None:
+            raise QuorateError(f"the branch {self.warehouse} does not exist; see SHOW BRANCHES")
+        if self.pinned_name not in (self.name, self._pinned(row.get("Version", ""))):
+            why = "was replaced, perhaps by another run of the job; leave it to that run"
+            raise QuorateError(f"the branch {self.warehouse} {why}", CONFLICT)
+        return row
 
     def _diff(
         self,
@@ -196,9 +209,19 @@ class Branch(Warehouse):
     def _plan(self, version: str | None) -> MergePlan:
         return MergePlan.of(self._in_lake(f"EXPLAIN {self._merging(version)}"))
 
+    def _plan_same_rows(self, version: str) -> MergePlan | None:
+        """Returns None while the catalog of release 0.5.0 is active, which lacks the condition."""
+        try:
+            return self._plan(version + _versions.SAME_ROWS)
+        except QuorateError as error:
+            if error.code != SYNTAX:
+                raise
+        return None
+
     def _merging(self, version: str | None) -> str:
         name = quoting.name(self.pinned_name)
-        return f"MERGE BRANCH {name} INTO {self._lake}{self._appends}{_condition(version)}"
+        appends = " WITH APPENDS" if self._with_appends else ""
+        return f"MERGE BRANCH {name} INTO {self._lake}{appends}{_condition(version)}"
 
     def _in_lake(self, statement: str) -> Rows:
         return self._frontend.run(self._clients.name, statement, ALL_ROWS)

@@ -89,6 +89,8 @@ class TableDiff:
     changed_in_lake: bool = False
     #: Whether a row remains. This can be known although `rows_after` is not.
     has_rows_after: bool | None = None
+    #: The merge adds the new rows to whatever rows main has by then, so the totals can be outdated.
+    may_rebase: bool = False
 
     @property
     def rows_not_shown(self) -> int | None:

@@ -79,6 +79,9 @@ def compare(
             key = keys.get(pair.found.name)
             columns = None if key is None else (key,) if isinstance(key, str) else tuple(key)
             found = _compared(pair, before, after, columns, limits, checks_files)
+        if isinstance(after, Branch) and (after._with_appends or pair.rebases_appends):
+            is_append = found.change == "changed" and found.deleted == 0 and bool(found.added)
+            found = replace(found, may_rebase=is_append)
         if is_worth_showing(found):
             tables.append(found if lake is None else without_inherited(found))
     problem = f"you may not see {pairs.hidden:,} of the changed objects; ask for SELECT on them"

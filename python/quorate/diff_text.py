@@ -54,7 +54,7 @@ def _numbers(table: TableDiff) -> Iterator[str]:
     if table.added == table.deleted == 0:
         yield "no row differs"
         return
-    if table.rows_before is not None:
+    if table.rows_before is not None and not table.may_rebase:
         yield f"{table.rows_before:,} -> {table.rows_after:,} rows"
     if table.added is not None:
         updates = f" ({table.updated:,} updated)" if table.updated else ""
@@ -69,6 +69,8 @@ def _details(table: TableDiff) -> Iterator[str]:
     if table.rows_not_shown:
         yield f"... {table.rows_not_shown:,} more not shown"
     yield from (f"note: {note}" for note in table.notes)
+    if table.may_rebase:
+        yield "note: the merge adds these rows to the rows that main has by then"
     if table.changed_in_lake:
         yield "note: main has changed it too since the branch began"
     if table.problem:

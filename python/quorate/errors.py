@@ -3,6 +3,7 @@
 ALREADY_EXISTS = 1007
 CONFLICT = 1020
 ACCESS_DENIED = 1045
+SYNTAX = 1064
 UNSUPPORTED = 1235
 # An unknown outcome or error, a killed statement, and a time limit.
 MAY_HAVE_RUN = (1105, 1317, 3024)

@@ -26,7 +26,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const EXAMPLES: &str = "Examples:
   quorate diff --branch nightly --key shop.products=product_id
   quorate diff last_week --table shop.orders --json
-  version=$(quorate diff --branch nightly --gate) && quorate merge nightly --if-version $version
+  version=$(quorate diff --branch nightly --gate) &&
+    quorate merge nightly --if-version $version --drop
 
 The exit code is 1 if a table could not be compared in full.";
 

@@ -14,6 +14,7 @@ use crate::client::{Endpoints, latest_rows, result_set};
 use crate::sql::{Format, send};
 use crate::{Exit, exit, lasting, table};
 
+mod merged_branch;
 mod verdict;
 
 /// The options that all four commands have.
@@ -200,14 +201,20 @@ enum TagVerb {
 
 #[derive(Args)]
 struct Condition {
-    /// Fail unless the branch still has this version, from `diff --gate` or `merge --dry-run`
+    /// Fail unless the branch still has this version, from `diff --gate` or `merge --dry-run`. A
+    /// merge also fails if main would get other changes than the diff of that version has
     #[arg(long, value_name = "VERSION")]
     if_version: Option<String>,
 }
 
 impl Condition {
+    /// Returns the version without the blanks that a file adds.
+    fn version(&self) -> Option<&str> {
+        self.if_version.as_deref().map(|text| text.trim_start_matches('\u{feff}').trim())
+    }
+
     fn clause(&self) -> String {
-        let version = self.if_version.as_deref().map(quote_string);
+        let version = self.version().map(quote_string);
         version.map(|it| format!(" IF VERSION {it}")).unwrap_or_default()
     }
 }
@@ -313,18 +320,37 @@ pub struct Merge {
     /// Only list the changes; exit with 4 unless each change passes without a warning
     #[arg(long)]
     dry_run: bool,
+    /// Drop the merged branch, unless it has changed again. If the drop fails, only warn
+    #[arg(long, conflicts_with = "dry_run")]
+    drop: bool,
     #[command(flatten)]
     target: Target,
 }
 
 pub async fn merge(
-    Merge { branch, with_appends, condition, dry_run, target }: Merge,
+    Merge { branch, with_appends, condition, dry_run, drop, target }: Merge,
 ) -> Result<(), Exit> {
-    let (branch, appends) =
-        (quote_ident(target.version(&branch)), if with_appends { " WITH APPENDS" } else { "" });
+    let branch = target.version(&branch);
+    let (name, appends) = (quote_ident(branch), if with_appends { " WITH APPENDS" } else { "" });
     let statement =
-        format!("MERGE BRANCH {branch} INTO {}{appends}{}", target.catalog(), condition.clause());
-    target.change(&statement, dry_run).await
+        format!("MERGE BRANCH {name} INTO {}{appends}{}", target.catalog(), condition.clause());
+    if !drop {
+        return target.change(&statement, dry_run).await;
+    }
+
+    // Without a condition too, a write that follows the merge must not go with the branch.
+    let version = match condition.version() {
+        Some(reviewed) => Some(reviewed.to_owned()),
+        None => merged_branch::present_version(&target, branch).await?,
+    };
+    target.run(&statement).await?;
+
+    // A scheduler would repeat a job that fails here, and so publish its rows twice.
+    if let Err(exit) = merged_branch::drop(&target, branch, version.as_deref()).await {
+        let why = exit.error;
+        table::print_error(&format!("warning: {branch} is merged, but not dropped: {why:#}"));
+    }
+    Ok(())
 }
 
 #[derive(Args)]

@@ -141,7 +141,9 @@ function Planned({ catalog, branch, planned }) {
 export function merge(catalog, branch, reviewed) {
   ask({
     title: `Merge ${branch} into ${catalog}`,
-    text: "Main gets all these changes at once. The merge fails if the branch changes again.",
+    text:
+      "Main gets all these changes at once. The merge fails if the branch changes again, or if " +
+      "main would get other changes. Rebased appends are added to the rows that main has by then.",
     verb: "Merge",
     fields: [
       {
@@ -219,10 +221,11 @@ function BranchDiffs({ place, paired, planned }) {
 /** @param {{catalog: string, branch: string}} props */
 export function BranchDifferences({ catalog, branch }) {
   const [statement, place] = [`EXPLAIN ${mergeOf(catalog, branch)}`, atMoment(catalog, branch)];
-  // The version is read first, so that nothing on the page is older.
+  // The version is read first, so that nothing on the page is older. With the version, the plan
+  // also has a conflict wherever main would get something else than the diffs show.
   const state = useLoad(statement, async (signal) => {
     const { Version } = await branchNamed(catalog, branch, signal);
-    return { version: Version, plan: await read(statement, signal) };
+    return { version: Version, plan: await read(statement + ifVersion(Version), signal) };
   });
   const all = columns(catalog, branch);
   const paired = usePairs(catalog, branch, state.data?.version);
