@@ -1,6 +1,7 @@
 //! The texts that name a version of a catalog: a tag or branch, a position, or a time.
 
 use crate::refusal::{Reason, Refusal};
+use crate::rows::short;
 use crate::shared::calendar::parse_datetime;
 
 /// The length of the name of a tag or branch, in bytes.
@@ -63,14 +64,17 @@ impl BranchVersion {
         self.id / SALTS
     }
 
-    /// Reads a version.
+    /// Reads a version. Blanks around it do not count, because a file adds a line end.
     pub fn parse(text: &str) -> Result<Self, Refusal> {
         let read = |(id, changes): (&str, &str)| {
             Some(Self { id: id.parse().ok()?, changes: changes.parse().ok()? })
         };
-        text.split_once('.').and_then(read).ok_or_else(|| {
-            let message = "Invalid version of a branch: write one such as '4711.3', from a diff, \
-                           EXPLAIN MERGE or SHOW BRANCHES";
+        text.trim().split_once('.').and_then(read).ok_or_else(|| {
+            let message = format!(
+                "Invalid version of a branch: {:?}. Write one such as '4711.3', from a diff, \
+                 EXPLAIN MERGE or SHOW BRANCHES",
+                short(text)
+            );
             Refusal::new(Reason::Invalid, message)
         })
     }

@@ -27,8 +27,11 @@ pub async fn present_version(target: &Target, branch: &str) -> Result<Option<Str
 /// Drops a branch, if the merge is its only change since the version `before`.
 pub async fn drop(target: &Target, branch: &str, before: Option<&str>) -> Result<(), Exit> {
     let version = before.and_then(after_merge).context("the catalog has named no version")?;
-    let statement =
-        format!("DROP BRANCH IF EXISTS {} IF VERSION {}", target.own(branch), quote_string(&version));
+    let statement = format!(
+        "DROP BRANCH IF EXISTS {} IF VERSION {}",
+        target.own(branch),
+        quote_string(&version)
+    );
     let mut client = target.endpoints.connect().await?;
     execute_with(&mut client, &statement, Consistency::Linearizable, target.time_limit()).await?;
     Ok(())

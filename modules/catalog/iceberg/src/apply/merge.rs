@@ -118,7 +118,8 @@ pub fn rehearse_frame(
 
     // The merge locks only the innermost database around its changes, so a privilege on that
     // database is enough.
-    let levels = MergePlan::whole(store, branch).and_then(|plan| plan.reach()).unwrap_or_default();
+    let levels =
+        MergePlan::whole(store, branch, None).and_then(|plan| plan.reach()).unwrap_or_default();
     let database = keys::namespace_id(store, branch.warehouse, &levels).unwrap_or(ALL);
     let on = Securable::database(branch.warehouse, database);
     change.check_locking(if levels.is_empty() { catalog } else { on })
@@ -142,7 +143,8 @@ impl Change<'_> {
 
         // The edits were made from the main catalog as the evaluation saw it. Another digest means
         // that a merged object has changed there, and the edits could overwrite that change.
-        let Some(mut plan) = MergePlan::whole(self.store, &branch).filter(|it| it.digest() == plan)
+        let Some(mut plan) =
+            MergePlan::whole(self.store, &branch, merge.review).filter(|it| it.digest() == plan)
         else {
             let message = "Cannot merge: writers in main keep changing tables that the branch has \
                            changed. Nothing was merged; try again";

@@ -91,7 +91,11 @@ pub fn evaluate(
     scope.access().check_seen(Securable::catalog(warehouse.id), &catalog)?;
     let branch = &wanted.existing(scope.store, warehouse)?;
 
-    let merger = Merger { scope, warehouse, branch, with_appends };
+    let review = match progress {
+        Some(progress) if progress.lacks_review => None,
+        _ => wanted.review,
+    };
+    let merger = Merger { scope, warehouse, branch, with_appends, review };
     let Some(progress) = progress else { return Ok(Some(choose(&merger, &wanted)?)) };
     wanted.check(branch.state())?;
     Ok(Some(MergeEvaluation::Small(explain::evaluate(&merger, progress)?.into())))
@@ -104,15 +108,18 @@ fn unknown(number: u64) -> Refusal {
 
 /// Merges with one command, or begins a publication if the merge is too large for that.
 fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation, Refusal> {
-    let Merger { scope, warehouse, branch, with_appends } = *merger;
+    let Merger { scope, warehouse, branch, with_appends, review } = *merger;
     check_right(&scope.access(), branch)?;
 
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
         // A client that has lost its connection knows no number, and sends its statement again.
-        // That statement resumes the running merge.
+        // That statement resumes the running merge, unless it demands more of the main catalog.
         let is_own = lock.publication(scope.store).caller().id == scope.context.caller.id;
         let same = MERGES.get(scope.store, &lock.number).filter(|running| {
-            is_own && running.name == branch.name && running.with_appends == with_appends
+            is_own
+                && running.name == branch.name
+                && running.with_appends == with_appends
+                && running.review >= review
         });
         // A branch can have changed since the lock has lapsed.
         let same = same.filter(|it| lock.visible.is_some() || it.branch(scope.store).is_ok());
@@ -132,7 +139,7 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
     // Try one command first. If that is too large, `levels` names the innermost database around all
     // changes.
     let mut levels = Vec::new();
-    if let Some(mut plan) = MergePlan::whole(scope.store, branch) {
+    if let Some(mut plan) = MergePlan::whole(scope.store, branch, review) {
         plan.check(&scope.access(), branch)?;
         match merger.whole(&plan) {
             Err(why) if why.reason == Reason::TooLarge => levels = plan.reach().unwrap_or_default(),
@@ -141,7 +148,7 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
     }
 
     let number = scope.context.lsn;
-    let stage = Stage::BeginMerge { merge: Merge::of(branch, with_appends), levels };
+    let stage = Stage::BeginMerge { merge: Merge::of(branch, with_appends, review), levels };
     let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;
     continue_with(scope.store, &follow_up(number));
     Ok(MergeEvaluation::Large(Evaluation::Write(writing).into()))
@@ -160,7 +167,9 @@ pub(super) fn resume(
 ) -> Result<Evaluation<LargeStep>, Refusal> {
     large::proceed(scope, number, &follow_up(number), |warehouse, large| {
         let (branch, with_appends) = (&merge.branch(scope.store)?, merge.with_appends);
-        match (Merger { scope, warehouse, branch, with_appends }).next(number, large, is_alone) {
+        match (Merger { scope, warehouse, branch, with_appends, review: merge.review })
+            .next(number, large, is_alone)
+        {
             // The files of other tables may have taken the room that the first table needs.
             Err(it) if !is_alone && matches!(it.why.reason, Reason::TooLarge | Reason::Busy) => {
                 continue_with(scope.store, &format!("{} ALONE", follow_up(number)));

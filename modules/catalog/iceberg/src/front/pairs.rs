@@ -14,14 +14,15 @@ use quorate_sql::quote_ident;
 use self::side::ComparedCatalog;
 use super::parts;
 use crate::format::names::dotted;
+use crate::prepare::table_merge::allows_replay;
 use crate::shared::grants::Securable;
 use crate::shared::refusal::invalid;
 use crate::shared::sql::Scope;
 use crate::shared::sql::answer::Columns;
 use crate::shared::sql::page::Row;
 use crate::state::history::notes::proven_origin;
-use crate::state::keys;
-use crate::state::model::{Namespace, Properties};
+use crate::state::keys::{self, OBJECTS, WAREHOUSES};
+use crate::state::model::{Kind, Namespace, Properties};
 use crate::state::owners::databases::LOCATION;
 use crate::state::restore::plan::Placed;
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
@@ -32,7 +33,7 @@ mod side;
 pub const KEYWORDS: &str = "SHOW CHANGED OBJECTS";
 /// The number of ids that one evaluation looks at.
 const VISITED_MAX: usize = 512;
-const COLUMNS: [&str; 10] = [
+const COLUMNS: [&str; 11] = [
     "Kind",
     "Change",
     "Namespace",
@@ -43,21 +44,23 @@ const COLUMNS: [&str; 10] = [
     "ChangedInMain",
     "OnlyCompacted",
     "Hidden",
+    "RebasesAppends",
 ];
 /// The number of columns before the flags.
 const TEXT_COLUMNS: usize = 7;
 
-/// The last three columns.
+/// The last columns.
 #[derive(Default)]
 struct Flags {
     is_changed_in_main: bool,
     is_only_compacted: bool,
     is_hidden: bool,
+    rebases_appends: bool,
 }
 
 impl Flags {
-    fn cells(self) -> [Value; 3] {
-        [self.is_changed_in_main, self.is_only_compacted, self.is_hidden]
+    fn cells(self) -> [Value; 4] {
+        [self.is_changed_in_main, self.is_only_compacted, self.is_hidden, self.rebases_appends]
             .map(|flag| Value::Int(flag.into()))
     }
 }
@@ -195,8 +198,20 @@ impl Comparison<'_> {
         row.push(renamed.map(|placed| dotted(&placed.levels, Some(&placed.object.name))).into());
         let is_only_compacted =
             seen_new.zip(seen_old).is_some_and(|(new, old)| self.is_compacted(old, new));
-        row.extend(Flags { is_changed_in_main, is_only_compacted, is_hidden }.cells());
+        let rebases_appends = after.is_branch() && !is_hidden && self.rebases_appends(id);
+        let flags = Flags { is_changed_in_main, is_only_compacted, is_hidden, rebases_appends };
+        row.extend(flags.cells());
         Some(row)
+    }
+
+    /// Returns whether a merge rebases the appends to a table without `WITH APPENDS`.
+    fn rebases_appends(&self, id: u64) -> bool {
+        let store = self.scope.store;
+        let table = OBJECTS.get(store, &id).filter(|object| object.kind == Kind::Table);
+        let warehouse = WAREHOUSES.get(store, &self.after.warehouse);
+        table
+            .zip(warehouse)
+            .is_some_and(|(table, warehouse)| allows_replay(store, &warehouse, &table))
     }
 
     /// Returns whether only proven compactions lie between two current snapshots. That is never

@@ -18,7 +18,7 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::shared::draft::Draft;
 use crate::state::branches::Branch;
 use crate::state::merge::plan::{MergePlan, MergeStep};
-use crate::state::merge::{Merge, SmallMerge, keys};
+use crate::state::merge::{Merge, Review, SmallMerge, keys};
 use crate::state::model::Warehouse;
 use crate::state::publication::PublicationEdit;
 use crate::state::publication::layer::Layered;
@@ -35,6 +35,8 @@ pub struct Merger<'a> {
     pub branch: &'a Branch,
     /// True if the statement says `WITH APPENDS`, which allows a rebase of the branch's appends.
     pub with_appends: bool,
+    /// What the statement's `IF VERSION` demands of the main catalog.
+    pub review: Option<Review>,
 }
 
 impl Merger<'_> {
@@ -63,7 +65,7 @@ impl Merger<'_> {
 
         let (edits, RestoreTally { changed, warnings, left_out, .. }) =
             sum(steps, &made, self.warning(plan));
-        let merge = Merge::of(self.branch, self.with_appends);
+        let merge = Merge::of(self.branch, self.with_appends, self.review);
         let generation = generation(store);
         let plan = plan.digest();
         let warnings = (warnings, left_out);
@@ -114,7 +116,7 @@ impl Merger<'_> {
             _ => self.step_size(),
         };
 
-        let mut plan = MergePlan::part(store, self.branch, from, size);
+        let mut plan = MergePlan::part(store, self.branch, self.review, from, size);
         plan.check(&self.scope.access(), self.branch)?;
 
         // The publication was begun for one database, and its changes must stay within that.

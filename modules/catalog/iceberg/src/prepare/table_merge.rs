@@ -10,6 +10,7 @@
 //! - `new` handles an object that the branch has created.
 //! - `replay` writes the files for a rebase of the branch's appends.
 //! - `files` and `missing` check the files that the table gains.
+//! - `review` has the further conflicts of a merge with `IF VERSION`.
 
 use std::collections::BTreeMap;
 
@@ -44,6 +45,7 @@ mod files;
 mod missing;
 mod new;
 mod replay;
+mod review;
 
 /// The number of manifests that an estimate assumes for a snapshot, and for a table at most.
 const MANIFESTS_PER_SNAPSHOT: u64 = 2;
@@ -59,6 +61,8 @@ pub struct TableMerge<'r> {
     pub onto: Onto<'r>,
     /// True if the statement allows a replay of appends.
     pub with_appends: bool,
+    /// True if the lake must get just what the diff of the branch shows.
+    pub is_reviewed: bool,
 }
 
 /// The place of a fork in the lake.
@@ -139,6 +143,13 @@ impl From<Refusal> for MergeInterruption {
     }
 }
 
+/// Returns whether the settings of a table in the lake allow a replay of appends onto other rows.
+pub(crate) fn allows_replay(store: &dyn ReadStore, warehouse: &Warehouse, table: &Object) -> bool {
+    NAMESPACES.get(store, &table.namespace).is_some_and(|namespace| {
+        is_merging(&Settings::of(store, warehouse, &namespace).table(store, table.id))
+    })
+}
+
 impl TableMerge<'_> {
     fn donor(&self) -> Donor<'_> {
         Donor { name: &self.branch.name, incarnation: self.branch.number }
@@ -214,7 +225,7 @@ impl Scope<'_> {
     }
 
     /// Stops until the host has read the documents of these records.
-    fn need_documents(&self, objects: &[&Object]) -> Result<(), MergeInterruption> {
+    fn need_documents(&self, objects: &[&Object]) -> Result<(), Halt> {
         let mut wanted: Vec<_> = objects.iter().map(|it| it.metadata.location.clone()).collect();
         wanted.retain(|location| self.documents.iter().all(|read| read.location != *location));
         wanted.dedup();
@@ -222,7 +233,7 @@ impl Scope<'_> {
         for location in &wanted {
             self.hold(location);
         }
-        if wanted.is_empty() { Ok(()) } else { Err(Halt::Read(wanted).into()) }
+        if wanted.is_empty() { Ok(()) } else { Err(Halt::Read(wanted)) }
     }
 
     /// Merges a fork into the table or view `now` from which it was made.
@@ -299,6 +310,9 @@ impl Scope<'_> {
         random: &mut Random,
     ) -> Result<MergedTable, MergeInterruption> {
         let (warehouse, lake) = (table_merge.warehouse, sides.lake);
+        if table_merge.is_reviewed {
+            review::check_columns(sides)?;
+        }
 
         // The merged table will own the parent of its forks' locations. The checks must already be
         // allowed to read manifests there.
@@ -354,10 +368,7 @@ impl Scope<'_> {
         // if the lake's rows have changed, the user must have allowed a rebase.
         let is_allowed = !sides.has_lake_written
             || table_merge.with_appends
-            || NAMESPACES.get(self.store, &now.namespace).is_some_and(|namespace| {
-                let around = Settings::of(self.store, table_merge.warehouse, &namespace);
-                is_merging(&around.table(self.store, now.id))
-            });
+            || allows_replay(self.store, table_merge.warehouse, now);
         let replayed = match sides.replay(table_merge.with_appends) {
             Ok(replay) if is_allowed => replay::write(self, (now, change), sides, replay, random),
             Ok(_) => Err(MergeInterruption::Conflict(format!(

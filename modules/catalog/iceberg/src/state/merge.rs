@@ -19,7 +19,7 @@ use super::branches::{self, Branch};
 use super::publication::PublicationEdit;
 use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{Access, Securable};
-pub use crate::state::records::merge::{MERGES, Merge, MergedDocument, noun};
+pub use crate::state::records::merge::{MERGES, Merge, MergedDocument, Review, noun};
 
 pub mod edits;
 pub mod keys;
@@ -43,9 +43,9 @@ versioned!(struct SmallMerge { 1 = { merge, plan, edits, changed, warnings, gene
 
 impl Merge {
     /// Returns the merge of a branch in its present state.
-    pub fn of(branch: &Branch, with_appends: bool) -> Self {
+    pub fn of(branch: &Branch, with_appends: bool, review: Option<Review>) -> Self {
         let (name, state) = (branch.name.clone(), (branch.number, branch.version));
-        Self { warehouse: branch.warehouse, name, state, with_appends }
+        Self { warehouse: branch.warehouse, name, state, with_appends, review }
     }
 
     /// Returns the branch, if it is still as the evaluation saw it.

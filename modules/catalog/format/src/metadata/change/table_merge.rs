@@ -26,6 +26,7 @@ mod columns;
 mod parts;
 mod replay;
 
+pub use columns::ColumnChanges;
 pub use parts::kept_guards;
 pub use replay::{Added, Replay};
 

@@ -32,7 +32,8 @@ pub(in super::super) struct Entry<'s> {
     required: bool,
     /// The field or part that contains this one.
     parent: Option<i32>,
-    has_default: bool,
+    /// True if the field has an initial default, which the rows of older files get.
+    pub(in super::super) has_default: bool,
 }
 
 /// The names of the field that contains those that are added next.

@@ -2,14 +2,19 @@
 //!
 //! A name alone is not enough: another run of a job may have replaced the branch, or committed to
 //! it. So a statement can carry two conditions. A *pinned* name such as `dev~17` has the id of the
-//! branch, and `IF VERSION '..'` has the column `Version` of `SHOW BRANCHES`.
+//! branch, and `IF VERSION '..'` has the column `Version` of `SHOW BRANCHES`. For a merge, a version
+//! also makes demands on the main catalog: see `state/merge/plan/review.rs`.
 
 use quorate_guest::{Failure, ReadStore, Tokens};
 
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::versions::{BranchName, BranchVersion};
 use crate::state::branches::{self, Branch};
+use crate::state::merge::Review;
 use crate::state::model::Warehouse;
+
+/// The ending of a version whose review relies on the total numbers of rows.
+pub const SAME_ROWS: &str = "+rows";
 
 /// The branch that a statement names, with the statement's conditions.
 pub struct WantedBranch {
@@ -17,16 +22,22 @@ pub struct WantedBranch {
     name: String,
     /// The version after `IF VERSION`.
     pub version: Option<BranchVersion>,
+    /// What that version demands of the main catalog in a merge.
+    pub review: Option<Review>,
 }
 
 impl WantedBranch {
     /// Reads `[IF VERSION 'version']` for the branch with this name.
     pub fn parse(name: String, tokens: &mut Tokens<'_>) -> Result<Self, Failure> {
         if !tokens.accept("IF VERSION") {
-            return Ok(Self { name, version: None });
+            return Ok(Self { name, version: None, review: None });
         }
-        let version = BranchVersion::parse(&tokens.string()?)?;
-        Ok(Self { name, version: Some(version) })
+        let text = tokens.string()?;
+        let (version, review) = match text.trim_end().strip_suffix(SAME_ROWS) {
+            Some(version) => (version, Review::ChangesAndRows),
+            None => (&*text, Review::Changes),
+        };
+        Ok(Self { name, version: Some(BranchVersion::parse(version)?), review: Some(review) })
     }
 
     /// Returns the branch that has the name now, whatever its id and version.

@@ -14,6 +14,7 @@ use quorate_sql::quote_ident;
 use self::rows::{ExplainedRows, StepFindings};
 use crate::apply::merge::{rehearse, rehearse_frame};
 use crate::format::refusal::{Reason, Refusal};
+use crate::front::branches::condition::SAME_ROWS;
 use crate::front::parts;
 use crate::prepare::merge::Merger;
 use crate::prepare::merge::batch::{MergeBatch, PreparedMergeStep};
@@ -21,7 +22,7 @@ use crate::shared::draft::Draft;
 use crate::shared::sql::page::Row;
 use crate::state::merge::plan::MergeStep;
 use crate::state::merge::plan::page::MergePlanPage;
-use crate::state::merge::{SmallMerge, check_right, edits};
+use crate::state::merge::{Review, SmallMerge, check_right, edits};
 use crate::state::publication::Lock;
 use crate::state::restore::answer::with_warnings;
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
@@ -42,8 +43,10 @@ pub struct ExplainProgress {
     has_failed: bool,
     /// True if a row has the note on credentials that outlast the merge. Only one row gets it.
     has_noted_keys: bool,
+    /// True if the user's statement has no `IF VERSION`, which each follow-up has.
+    pub lacks_review: bool,
 }
-codec!(struct ExplainProgress { cursor, size, has_failed, has_noted_keys });
+codec!(struct ExplainProgress { cursor, size, has_failed, has_noted_keys, lacks_review });
 
 impl ExplainProgress {
     const FIRST: Self = Self {
@@ -51,6 +54,7 @@ impl ExplainProgress {
         size: None,
         has_failed: false,
         has_noted_keys: false,
+        lacks_review: false,
     };
 
     /// Reads the end of the statement.
@@ -75,7 +79,7 @@ pub fn evaluate(
     merger: &Merger<'_>,
     from: ExplainProgress,
 ) -> Result<Evaluation<SmallMerge>, Refusal> {
-    let &Merger { scope, warehouse, branch, with_appends } = merger;
+    let &Merger { scope, warehouse, branch, with_appends, review } = merger;
     if let Some(lock) = Lock::within(scope.store, warehouse.id)
         && lock.visible.is_some()
     {
@@ -112,13 +116,15 @@ pub fn evaluate(
     }
 
     let statement = format!(
-        "EXPLAIN MERGE BRANCH {} INTO {}{} IF VERSION '{}'",
+        "EXPLAIN MERGE BRANCH {} INTO {}{} IF VERSION '{}{}'",
         quote_ident(&branch.name),
         quote_ident(&warehouse.name),
         if with_appends { " WITH APPENDS" } else { "" },
-        branch.state()
+        branch.state(),
+        if review == Some(Review::ChangesAndRows) { SAME_ROWS } else { "" }
     );
-    let next = cursor.map(|cursor| ExplainProgress { cursor, ..progress });
+    let next =
+        cursor.map(|cursor| ExplainProgress { cursor, lacks_review: review.is_none(), ..progress });
     Ok(Evaluation::Reply(parts::part(
         scope.store,
         reply,
@@ -135,11 +141,11 @@ fn try_page(
     shown: &ExplainedRows<'_>,
     progress: &mut ExplainProgress,
 ) -> Result<TriedPage, Vec<String>> {
-    let &Merger { scope, warehouse, branch, .. } = merger;
+    let &Merger { scope, warehouse, branch, review, .. } = merger;
     let access = &scope.access();
     let size = progress.size.unwrap_or(u64::MAX).clamp(1, merger.step_size() as u64);
     let MergePlanPage { mut plan, ground } =
-        MergePlanPage::of(scope.store, branch, progress.cursor, size as usize);
+        MergePlanPage::of(scope.store, branch, review, progress.cursor, size as usize);
     let checked = plan.check(access, branch);
 
     // The drafts of earlier pages are gone. So repeat the steps that create the databases of this

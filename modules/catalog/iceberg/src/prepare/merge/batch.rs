@@ -22,6 +22,7 @@ use crate::shared::draft::Draft;
 use crate::state::keys::{self, RECENT};
 use crate::state::merge::edits;
 use crate::state::merge::plan::{ChangedObject, MergeStep, MergeSubject};
+use crate::state::model::Kind;
 use crate::state::publication::{PortableChange, PublicationEdit};
 use crate::state::restore::plan::parts::RestorePass;
 
@@ -72,6 +73,15 @@ impl BatchUsage {
         fits(scope.documents.len() + self.unread.len() + wanted.len() <= reads_max)?;
         self.unread.extend(wanted);
         Ok(PreparedMergeStep::default())
+    }
+
+    /// Returns the result of a step that cannot go on.
+    fn halt(&mut self, scope: &Scope<'_>, halt: Halt) -> Result<PreparedMergeStep, Refusal> {
+        match halt {
+            Halt::Read(wanted) => self.read(scope, wanted),
+            Halt::Refused(why) => Err(why),
+            Halt::Cold => unreachable!("a merge has whole metadata"),
+        }
     }
 }
 
@@ -133,6 +143,18 @@ impl Merger<'_> {
         (step, item): (&MergeStep, &ChangedObject),
         usage: &mut BatchUsage,
     ) -> Result<PreparedMergeStep, Refusal> {
+        // A table that the lake has only maintained by its state may have other columns yet.
+        if self.review.is_some()
+            && let (Some(base), Some(lake)) = (&item.base, &item.lake)
+            && lake.object.kind == Kind::Table
+            && base.object.metadata != lake.object.metadata
+        {
+            usage.tables += 1;
+            if let Err(halt) = self.scope.check_renamed(self.branch, [&base.object, &lake.object]) {
+                return usage.halt(scope, halt);
+            }
+        }
+
         // A table that moves to another database must pass that database's checks of rows.
         let to = keys::namespace_id(scope.store, self.warehouse.id, &item.placed().levels);
         let inspected = item.lake.as_ref().zip(to).map(|(at, to)| scope.inspect(&at.object, to));
@@ -147,9 +169,7 @@ impl Merger<'_> {
                 }
                 Ok(PreparedMergeStep { edits, ..PreparedMergeStep::default() })
             }
-            Err(Halt::Read(wanted)) => usage.read(scope, wanted),
-            Err(Halt::Refused(why)) => Err(why),
-            Err(Halt::Cold) => unreachable!("a merge has whole metadata"),
+            Err(halt) => usage.halt(scope, halt),
         }
     }
 
@@ -174,7 +194,9 @@ impl Merger<'_> {
                 }
             }
         };
-        let table_merge = TableMerge { warehouse, branch, fork: &fork.object, onto, with_appends };
+        let is_reviewed = self.review.is_some();
+        let table_merge =
+            TableMerge { warehouse, branch, fork: &fork.object, onto, with_appends, is_reviewed };
 
         // Estimate the cost before any file is read. The first table is always tried, so that each
         // batch makes progress.

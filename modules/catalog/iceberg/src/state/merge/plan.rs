@@ -20,12 +20,14 @@ use crate::shared::digest::digest;
 use crate::shared::grants::Access;
 use crate::state::access_of;
 use crate::state::branches::{self, Branch, Branched};
+use crate::state::merge::Review;
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{Database, Placed};
 
 mod databases;
 mod objects;
 pub mod page;
+pub mod review;
 
 /// The number of ids that one part looks at.
 const VISITED_MAX: usize = 2048;
@@ -35,6 +37,8 @@ pub struct MergePlan {
     pub steps: Vec<MergeStep>,
     /// The beginning of the next part.
     pub next: Cursor,
+    /// True if a reviewed change has no step, because its table is erased.
+    has_lost_change: bool,
 }
 
 /// The work for one database, table or view in one pass.
@@ -58,20 +62,28 @@ struct MergeSides<'a> {
     base: &'a dyn ReadStore,
     fork: &'a Branched<'a>,
     branch: &'a Branch,
+    /// Adds the conflicts of [`review`].
+    review: Option<Review>,
 }
 
 impl MergePlan {
     /// Returns all changes, unless they are too many for one call.
-    pub fn whole(store: &dyn ReadStore, branch: &Branch) -> Option<Self> {
+    pub fn whole(store: &dyn ReadStore, branch: &Branch, review: Option<Review>) -> Option<Self> {
         // Skip the first pass, the survey, which makes no changes.
-        let plan = Self::part(store, branch, Cursor::default().next_pass(), usize::MAX);
+        let plan = Self::part(store, branch, review, Cursor::default().next_pass(), usize::MAX);
         (plan.next.pass == RestorePass::End).then_some(plan)
     }
 
     /// Returns at most `size` steps after `from`. A part that begins in the survey ends with it.
-    pub fn part(store: &dyn ReadStore, branch: &Branch, from: Cursor, size: usize) -> Self {
+    pub fn part(
+        store: &dyn ReadStore,
+        branch: &Branch,
+        review: Option<Review>,
+        from: Cursor,
+        size: usize,
+    ) -> Self {
         let fork = &Branched::new(store, branch);
-        let sides = MergeSides { lake: store, base: &fork.past, fork, branch };
+        let sides = MergeSides { lake: store, base: &fork.past, fork, branch, review };
         sides.part(from, size, |_| true)
     }
 
@@ -155,6 +167,13 @@ impl MergePlan {
                 return Err(step.refusal(Reason::Conflict, why));
             }
         }
+        if self.has_lost_change {
+            let message = format!(
+                "Cannot merge: ERASE TABLE has removed a changed table from the branch, {}",
+                review::CURE
+            );
+            return Err(Refusal::new(Reason::Conflict, message));
+        }
         Ok(())
     }
 }
@@ -207,7 +226,7 @@ impl MergeStep {
 impl MergeSides<'_> {
     /// Returns at most `size` steps after `from` for which `keeps` is true.
     fn part(&self, from: Cursor, size: usize, keeps: fn(&MergeStep) -> bool) -> MergePlan {
-        let mut plan = MergePlan { steps: Vec::new(), next: from };
+        let mut plan = MergePlan { steps: Vec::new(), next: from, has_lost_change: false };
         let mut visits = 0..VISITED_MAX;
         while plan.next.pass != RestorePass::End {
             for id in self.ids(plan.next) {
@@ -216,6 +235,7 @@ impl MergeSides<'_> {
                     return plan;
                 }
                 plan.next.after = Some(id);
+                plan.has_lost_change |= self.has_lost_change(id);
                 plan.steps.extend(self.step(plan.next, id).filter(keeps));
             }
             plan.next = plan.next.next_pass();

@@ -4,7 +4,7 @@
 //! large merge or restore. A *document* is a metadata file. To *replay* appends is to rebase them
 //! onto the main catalog's table. An *incarnation* is a branch from one merge to the next.
 
-use quorate_guest::{ReadStore, Table, codec, versioned};
+use quorate_guest::{Codec, DecodeError, ReadStore, Reader, Table, Writer, codec};
 
 use super::command::Swap;
 use crate::shared::keys::tag;
@@ -21,8 +21,49 @@ pub struct Merge {
     pub state: (u64, u64),
     /// True if appends are replayed also where the table does not allow that.
     pub with_appends: bool,
+    /// What the statement's `IF VERSION` demands of the main catalog.
+    pub review: Option<Review>,
 }
-versioned!(struct Merge { 1 = { warehouse, name, state, with_appends } });
+
+/// Only a merge with a review has version 2.
+impl Codec for Merge {
+    fn encode(&self, out: &mut Writer) {
+        out.byte(if self.review.is_some() { 2 } else { 1 });
+        self.warehouse.encode(out);
+        self.name.encode(out);
+        self.state.encode(out);
+        self.with_appends.encode(out);
+        if let Some(review) = self.review {
+            review.encode(out);
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let has_review = match input.byte()? {
+            1 => false,
+            2 => true,
+            unknown => return Err(DecodeError::Unknown(unknown)),
+        };
+        Ok(Self {
+            warehouse: Codec::decode(input)?,
+            name: Codec::decode(input)?,
+            state: Codec::decode(input)?,
+            with_appends: Codec::decode(input)?,
+            review: if has_review { Some(Codec::decode(input)?) } else { None },
+        })
+    }
+}
+
+/// The part of a branch's diff on which a reviewer relies, the smaller one first. The merge must
+/// give the main catalog just that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Review {
+    /// The changes: the added and deleted rows, the columns and the names.
+    Changes,
+    /// Also the total numbers of rows, which appends in the main catalog outdate.
+    ChangesAndRows,
+}
+codec!(enum Review { 0 = Changes, 1 = ChangesAndRows });
 
 /// The commit of a document with the content of a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]

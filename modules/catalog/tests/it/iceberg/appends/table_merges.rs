@@ -14,6 +14,7 @@ mod files;
 mod gates;
 mod missing;
 mod parts;
+mod reviewed;
 
 const MERGE: &str = "MERGE BRANCH dev INTO lake";
 const WITH_APPENDS: &str = "MERGE BRANCH dev INTO lake WITH APPENDS";

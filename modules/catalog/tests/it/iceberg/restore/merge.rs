@@ -9,6 +9,7 @@ mod names;
 mod pairs;
 mod protection;
 mod replacements;
+mod reviewed;
 mod undo;
 mod versions;
 

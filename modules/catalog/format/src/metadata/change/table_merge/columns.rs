@@ -3,6 +3,8 @@
 //! Some properties name columns. If the branch renames the column `a` to `b` while the main catalog
 //! sets `write.metadata.metrics.column.a`, the merged table must get
 //! `write.metadata.metrics.column.b`. Lists of columns and the name mapping are adapted too.
+//!
+//! [`ColumnChanges`] tells what such a change means for the rows of the other side.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +13,39 @@ use crate::metadata::mapping::{MAPPING, Mapping};
 use crate::metadata::properties::{COLUMN_LISTS, OF_COLUMN};
 use crate::metadata::schema::Index;
 use crate::metadata::{Result, Table};
+
+/// What the change of the columns on one side means for the rows that the other side writes.
+#[derive(Default)]
+pub struct ColumnChanges {
+    /// True if such rows get other values: by a default, or because a name means another column.
+    pub changes_values: bool,
+    /// True if a column is renamed or dropped.
+    pub changes_names: bool,
+}
+
+impl ColumnChanges {
+    /// Compares the current schemas of the base and of one side.
+    ///
+    /// # Errors
+    /// Fails if a schema is invalid.
+    pub fn between(base: &Table<'_>, side: &Table<'_>) -> Result<Self> {
+        let mut changes = Self::default();
+        if base.current_schema_id == side.current_schema_id {
+            return Ok(changes);
+        }
+
+        let (old, new) = (base.schema()?, side.schema()?);
+        let (before, after) = (Index::new(&old)?, Index::new(&new)?);
+        for (id, name) in after.names() {
+            let is_filled =
+                before.get(id).is_none() && after.get(id).is_some_and(|field| field.has_default);
+            let takes_name = before.find(name).is_some_and(|earlier| earlier != id);
+            changes.changes_values |= is_filled || takes_name;
+        }
+        changes.changes_names = before.names().any(|(id, name)| after.find(name) != Some(id));
+        Ok(changes)
+    }
+}
 
 impl MergeDocuments<'_, '_> {
     /// Changes the properties of `new` as if the change of the columns had come last.

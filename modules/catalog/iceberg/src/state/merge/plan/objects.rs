@@ -106,11 +106,15 @@ impl MergeSides<'_> {
         pass: RestorePass,
         id: u64,
     ) -> Option<(ChangedObject, Option<String>)> {
-        let mut item = self.outline(id).filter(|item| match pass {
+        let Some(mut item) = self.outline(id) else { return self.overtaken(pass, id) };
+        let has_work = match pass {
             RestorePass::InPlace => item.base.is_some(),
             RestorePass::Arrivals => item.arrives,
             _ => true,
-        })?;
+        };
+        if !has_work {
+            return None;
+        }
 
         let mut conflict = self.conflict(&item);
         if item.fork.is_none() {
@@ -121,6 +125,7 @@ impl MergeSides<'_> {
         } else if item.arrives {
             conflict = conflict.or(self.take_name(&mut item).err());
         }
+        let conflict = conflict.or_else(|| self.review_conflict(&item));
 
         if item.is_written {
             item.snapshots = RECENT.get(self.fork, &id).unwrap_or_default().snapshots;
@@ -130,7 +135,7 @@ impl MergeSides<'_> {
     }
 
     /// Returns the id of the table or view that has the name of `at` in a store.
-    fn holder(&self, store: &dyn ReadStore, at: &Placed) -> Option<u64> {
+    pub(super) fn holder(&self, store: &dyn ReadStore, at: &Placed) -> Option<u64> {
         let namespace = keys::namespace_id(store, self.branch.warehouse, &at.levels)?;
         keys::entry(store, namespace, &at.object.name).map(|entry| entry.id)
     }

@@ -11,6 +11,7 @@ use quorate_guest::ReadStore;
 use super::{MergePlan, MergeSides, MergeStep, MergeSubject};
 use crate::state::branches::{Branch, Branched};
 use crate::state::keys;
+use crate::state::merge::Review;
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
 
 /// Some objects with all their steps.
@@ -22,9 +23,15 @@ pub struct MergePlanPage {
 
 impl MergePlanPage {
     /// Returns at most `size` objects whose last steps come after a cursor.
-    pub fn of(store: &dyn ReadStore, branch: &Branch, from: Cursor, size: usize) -> Self {
+    pub fn of(
+        store: &dyn ReadStore,
+        branch: &Branch,
+        review: Option<Review>,
+        from: Cursor,
+        size: usize,
+    ) -> Self {
         let fork = &Branched::new(store, branch);
-        let sides = MergeSides { lake: store, base: &fork.past, fork, branch };
+        let sides = MergeSides { lake: store, base: &fork.past, fork, branch, review };
         let mut plan = sides.part(from, size, MergeStep::is_last);
 
         // The plan has only the last step of each object so far. `own` collects the earlier steps

@@ -3,7 +3,7 @@
 use catalog::AnyCommand;
 use catalog_format::metadata::Summary;
 use catalog_iceberg::state::command::{Swap, Target};
-use catalog_iceberg::state::merge::{Merge, MergedDocument, SmallMerge};
+use catalog_iceberg::state::merge::{Merge, MergedDocument, Review, SmallMerge};
 use catalog_iceberg::state::model::Pointer;
 use catalog_iceberg::state::publication::PortableChange;
 use catalog_iceberg::state::restore::large::Stage;
@@ -12,7 +12,10 @@ use quorate_guest::testing::assert_golden;
 
 #[test]
 fn a_merge_is_logged_and_stored_in_these_bytes() {
-    let merge = Merge { warehouse: 2, name: "b".into(), state: (3, 4), with_appends: true };
+    let name = "b".to_owned();
+    let merge = Merge { warehouse: 2, name, state: (3, 4), with_appends: true, review: None };
+    let reviewed = Merge { review: Some(Review::ChangesAndRows), ..merge.clone() };
+    assert_golden(&reviewed, b"\x02\x02\x01b\x03\x04\x01\x01");
     let row: &[u8] = b"\x01\x02\x01b\x03\x04\x01";
     let begin = Stage::BeginMerge { merge: merge.clone(), levels: vec!["d".into()] };
     assert_golden(&begin, &[b"\x05", row, b"\x01\x01d"].concat());

@@ -5,7 +5,8 @@ use super::*;
 fn pairs(client: &mut Client, to: &str) -> Vec<String> {
     let reply = client.sql(&format!("SHOW CHANGED OBJECTS FROM `lake@m` TO `{to}`"));
     assert_eq!(reply.warnings, []);
-    texts(&reply).iter().map(|row| row.join(" ").replace("NULL", "-").replace('"', "")).collect()
+    let line = |row: &Vec<String>| row[..10].join(" ").replace("NULL", "-").replace('"', "");
+    texts(&reply).iter().map(line).collect()
 }
 
 fn tagged() -> Client {
