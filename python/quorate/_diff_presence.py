@@ -10,6 +10,7 @@ from quorate.diff_parts import Part
 # The number of requests that are under way at once, and the number that are queued.
 PARALLEL_MAX = 16
 QUEUED_MAX = 1024
+CURE = "put it back from a copy, or write its rows again"
 
 
 def check_presence(parts: list[Part]) -> None:
@@ -26,6 +27,6 @@ def _check(part: Part) -> None:
     try:
         size = len(part.files.table.io.new_input(path))
     except FileNotFoundError:
-        raise Refused(f"the file {path} is missing; write its rows again") from None
+        raise Refused(f"the file {path} is missing; {CURE}") from None
     if size != listed:
-        raise Refused(f"the file {path} has {size:,} bytes, not {listed:,}; write its rows again")
+        raise Refused(f"the file {path} has {size:,} bytes, not {listed:,}; {CURE}")

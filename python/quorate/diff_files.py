@@ -16,6 +16,7 @@ from pyiceberg.schema import Schema
 from pyiceberg.table import Table
 
 from quorate._diff_projection import DiffProjection
+from quorate._diff_whole import check_list, check_manifest
 from quorate.compact_pipe import Refused
 from quorate.compact_read import Reader, batches_of
 from quorate.compact_scratch import Local
@@ -77,6 +78,7 @@ class Files:
         if snapshot := table.current_snapshot():
             listing = table.io.new_input(snapshot.manifest_list)
             self._manifests = list(manifest.read_manifest_list(listing))
+            check_list(snapshot, self._manifests)
 
     def manifests(self, content: ManifestContent) -> list[ManifestFile]:
         return [one for one in self._manifests if one.content == content]
@@ -84,8 +86,9 @@ class Files:
     def entries(self, manifests: list[ManifestFile]) -> Iterator[Entry]:
         self.budget.spend(files=len(manifests), bytes=sum(one.manifest_length for one in manifests))
         for one in manifests:
+            file, live_files = self.table.io.new_input(one.manifest_path), 0
             with AvroFile[manifest.ManifestEntry](
-                self.table.io.new_input(one.manifest_path),
+                file,
                 manifest.MANIFEST_ENTRY_SCHEMAS[FORMAT],
                 read_types={-1: manifest.ManifestEntry, 2: DataFile},
                 read_enums={
@@ -97,7 +100,9 @@ class Files:
                 for row in rows:
                     self.budget.spend(listed_files=1)
                     if row.status != manifest.ManifestEntryStatus.DELETED:
+                        live_files += 1
                         yield entry_of(row, one)
+            check_manifest(one, file, live_files)
 
     @contextmanager
     def parquet(self, file: DataFile) -> Iterator[parquet.ParquetFile]:

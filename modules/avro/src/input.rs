@@ -4,6 +4,8 @@ use std::io::BufRead;
 
 use anyhow::{Context, bail, ensure};
 
+use crate::Unsupported;
+
 /// Maximum length of a text in bytes. The longest ones are paths.
 pub const TEXT_BYTES_MAX: usize = 64 << 10;
 /// Maximum number of values: see [`Input::count_value`].
@@ -40,7 +42,7 @@ impl<R: BufRead> Input<R> {
 
     /// Counts bytes before they are read.
     fn advance(&mut self, bytes: u64) -> anyhow::Result<()> {
-        ensure!(bytes <= self.bytes_max - self.position, "it is too large without compression");
+        ensure!(bytes <= self.bytes_max - self.position, Unsupported::too_large());
         self.position += bytes;
         Ok(())
     }
@@ -56,7 +58,7 @@ impl<R: BufRead> Input<R> {
         self.values += 1;
         let max = EMPTY_VALUES_MAX + VALUES_PER_BYTE_MAX * self.position;
         ensure!(self.values <= max, "it has too many empty values");
-        ensure!(self.values <= self.bytes_max, "it is too large without compression");
+        ensure!(self.values <= self.bytes_max, Unsupported::too_large());
         Ok(())
     }
 
@@ -128,7 +130,7 @@ impl<R: BufRead> Input<R> {
     /// Works as [`bytes`](Self::bytes), and adds them to `out`.
     pub fn append(&mut self, out: &mut Vec<u8>, max: usize) -> anyhow::Result<()> {
         let length = self.length()?;
-        ensure!(length <= max as u64, "a value has {length} bytes");
+        ensure!(length <= max as u64, Unsupported(format!("a value has {length} bytes")));
         self.pass(length, |piece| out.extend_from_slice(piece))
     }
 

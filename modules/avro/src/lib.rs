@@ -16,9 +16,10 @@ mod schema;
 
 use std::io::{BufRead, BufReader};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use flate2::bufread::DeflateDecoder;
 use ruzstd::decoding::StreamingDecoder;
+use ruzstd::decoding::errors::FrameDecoderError;
 
 use input::Input;
 use schema::{Schema, Type};
@@ -40,6 +41,22 @@ const SCHEMA_RATIO: usize = 128;
 const BLOCK_WORK: u64 = 512;
 /// Maximum length of the name of a compression in bytes.
 const CODEC_BYTES_MAX: usize = 100;
+
+/// The error for a file that may be valid, but is beyond the limits or abilities of this reader.
+#[derive(Debug)]
+struct Unsupported(String);
+
+impl Unsupported {
+    fn too_large() -> Self {
+        Self("it is too large without compression".to_owned())
+    }
+}
+
+impl std::fmt::Display for Unsupported {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
 
 /// A value that a reader asked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,12 +135,19 @@ pub fn read_within<const N: usize>(
     records(file, budget, &mut Picker { ids, visit })
 }
 
-/// Returns whether a file begins as Avro but does not end with its mark, as after a broken copy.
-/// An encrypted file is not torn, and a cut exactly between two blocks cannot be seen.
+/// Returns whether no reader of Avro can read a file. A file beyond the budget, or with an unknown
+/// compression, only has to end with its mark. A cut exactly between two blocks cannot be seen.
 #[doc(hidden)]
-pub fn is_torn(file: &[u8]) -> bool {
-    let Some(header) = file.strip_prefix(MAGIC) else { return MAGIC.starts_with(file) };
-    sync_mark(header).is_none_or(|sync| !file.ends_with(sync))
+pub fn is_damaged(file: &[u8], budget: &mut Budget) -> bool {
+    let sync = file.strip_prefix(MAGIC).and_then(sync_mark);
+    if sync.is_none_or(|sync| !file.ends_with(sync)) {
+        return true;
+    }
+    read_within(file, budget, [], |[]| Ok(())).is_err_and(|error| {
+        let cause = error.downcast_ref::<FrameDecoderError>();
+        let lacks_memory = matches!(cause, Some(FrameDecoderError::WindowSizeTooBig { .. }));
+        !error.is::<Unsupported>() && !lacks_memory
+    })
 }
 
 /// Returns the mark that follows the keys and values of a header.
@@ -161,7 +185,10 @@ fn records(file: &[u8], budget: &mut Budget, visitor: &mut impl Visitor) -> anyh
             }
         }
     }
-    let schema = &Schema::parse(&schema.context("its header has no schema")?)?;
+    let schema = schema.context("its header has no schema")?;
+    // JSON has no zeros, but the unwritten part of a file has.
+    ensure!(!schema.contains(&0), "its schema is damaged");
+    let schema = &Schema::parse(&schema).map_err(|why| anyhow!(Unsupported(format!("{why:#}"))))?;
     let mut rest = input.into_inner();
     let sync = rest.split_off(..SYNC_BYTES).context("its header is torn")?;
     let reserve = budget.left.saturating_sub(RATIO_MAX.saturating_mul(file.len() as u64));
@@ -173,7 +200,7 @@ fn records(file: &[u8], budget: &mut Budget, visitor: &mut impl Visitor) -> anyh
         let data = rest.split_off(..bytes).context("it is torn")?;
         ensure!(rest.split_off(..SYNC_BYTES) == Some(sync), "a block has another length");
         let left = budget.left.saturating_sub(reserve);
-        ensure!(left > 0, "it is too large without compression");
+        ensure!(left > 0, Unsupported::too_large());
         let Budget { block_bytes, window_bytes, .. } = *budget;
         let block = Block { schema, records, bytes_max: left, budget };
         match codec.as_str() {
@@ -184,7 +211,10 @@ fn records(file: &[u8], budget: &mut Budget, visitor: &mut impl Visitor) -> anyh
                 block.read(BufReader::new(plain), visitor)
             }
             "snappy" => block.read(&snappy(data, left.min(block_bytes as u64))?[..], visitor),
-            other => bail!("it is compressed with '{other}', which is not supported"),
+            other => {
+                let why = format!("it is compressed with '{other}', which is not supported");
+                bail!(Unsupported(why))
+            }
         }?;
     }
     Ok(())
@@ -195,7 +225,7 @@ fn snappy(block: &[u8], max: u64) -> anyhow::Result<Vec<u8>> {
     let (block, checksum) =
         block.split_last_chunk::<SNAPPY_CHECKSUM_BYTES>().context("it is torn")?;
     let length = snap::raw::decompress_len(block)?;
-    ensure!(length as u64 <= max, "a block has {length} bytes");
+    ensure!(length as u64 <= max, Unsupported(format!("a block has {length} bytes")));
     let plain = snap::raw::Decoder::new().decompress_vec(block)?;
     ensure!(crc32fast::hash(&plain).to_be_bytes() == *checksum, "a block has a wrong checksum");
     Ok(plain)

@@ -49,16 +49,29 @@ function targetOf(file) {
 }
 
 /**
+ * Tells whether a summary proves that its list has files. A list that is cut after its header still
+ * decodes. The totals alone prove nothing, because writers inherit their errors.
+ * @param {Snapshot} snapshot
+ */
+function countsFiles({ summary }) {
+  const has = (/** @type {string} */ name) => Number(summary?.[name]) > 0;
+  const adds = ["added-data-files", "added-delete-files", "added-records"].some(has);
+  return adds || (has("deleted-data-files") && has("total-data-files"));
+}
+
+/**
  * Returns the manifests of a snapshot.
  * @param {Files} files
  * @param {Metadata} table
  * @param {Snapshot} snapshot
  */
-export async function manifests(files, { "format-version": version }, { "manifest-list": list }) {
+export async function manifests(files, { "format-version": version }, snapshot) {
+  const list = snapshot["manifest-list"];
   if (version > FORMAT_VERSION_MAX) throw new Error(`the table has the format version ${version}`);
   if (!list) throw new Error("the snapshot has no manifest list");
   const all = [];
   for await (const manifest of records(files, list)) all.push(manifest);
+  if (all.length === 0 && countsFiles(snapshot)) throw new Error(`${list} is cut short`);
   return { data: all.filter((one) => !one.content), deletes: all.filter((one) => one.content) };
 }
 

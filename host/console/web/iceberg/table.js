@@ -9,7 +9,7 @@ import { callForText, Refusal } from "../core/server.js";
  *   | {type: "map", key: Type, value: Type}} Type
  * @typedef {number | string} Id
  * @typedef {{"snapshot-id": Id, "schema-id"?: number, "manifest-list"?: string,
- *   "parent-snapshot-id"?: Id | null}} Snapshot
+ *   "parent-snapshot-id"?: Id | null, summary?: Record<string, string>}} Snapshot
  * @typedef {{"schema-id": number, fields: Field[], "identifier-field-ids"?: number[]}} Schema
  * @typedef {{"source-id": number, transform: string, name?: string, direction?: string,
  *   "null-order"?: string}} Source

@@ -116,7 +116,8 @@ impl SnapshotFacts {
     }
 
     /// Returns a count of the summary, for example `added-records`.
-    pub(super) fn count(&self, name: &str) -> Option<u64> {
+    #[doc(hidden)]
+    pub fn count(&self, name: &str) -> Option<u64> {
         self.summary.get(name)?.parse().ok()
     }
 

@@ -7,15 +7,18 @@
 use quorate_guest::clock;
 use quorate_guest::documents::delete_after_command;
 
-use super::appends::Company;
+use super::appends::{Company, Halt};
 use super::create::{LOGGED_BYTES_MAX, created, staged_document};
 use super::evidence::Cause;
 use super::metadata::Metadata;
 use super::rows::RowChange;
+use super::rows::manifest_reader::ManifestReader;
 use super::{Place, Prepared, Scope};
 use crate::format::metadata::{Commit, Effects, Origin};
 use crate::format::random::Random;
 use crate::format::refusal::{Reason, Refusal};
+use crate::state::appends::{Appended, Tally, name_of};
+use crate::state::branches;
 use crate::state::client_settings;
 use crate::state::given::given;
 use crate::state::keys;
@@ -71,6 +74,11 @@ impl Scope<'_> {
             Err(halt) => return halt.into_step(),
         };
 
+        let appended = match self.first_list(&RowChange::creating(place, &table, company.tables)) {
+            Ok(last) => last.map(|last| Appended { last: Some(last), ..Appended::default() }),
+            Err(halt) => return halt.into_step(),
+        };
+
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
         let mut next = created(
@@ -88,6 +96,29 @@ impl Scope<'_> {
             delete_after_command(self.store, &staged_document(&next.swap));
         }
         let request = Some(commit.fingerprint(self.context.caller.id));
-        Ok(next.commit(Effects { origin, request, ..Effects::default() }, Vec::new()))
+        Ok(next.commit(Effects { origin, request, appended, ..Effects::default() }, Vec::new()))
+    }
+
+    /// Counts the list of a table that `CREATE TABLE AS` makes on a branch. The merge then knows
+    /// that the table had real files, and refuses the table if they are gone.
+    fn first_list(&self, change: &RowChange<'_>) -> Result<Option<Tally>, Halt> {
+        // The tables of a transaction would each take a round of reads.
+        if change.tables > 1 || branches::of(self.store, change.warehouse).is_none() {
+            return Ok(None);
+        }
+        let list = change.new.current_snapshot_id.and_then(|id| change.new.list_of(id));
+        let Some(list) = list else { return Ok(None) };
+
+        let manifest_reader = &mut ManifestReader::new(self, change);
+        manifest_reader.fetch([(&list, None)])?;
+        let (mut rows, mut manifests) = (Some(0_u64), 0);
+        let read = manifest_reader.list(&list, |entry| {
+            manifests += 1;
+            if entry.is_data() {
+                rows = rows.and_then(|rows| rows.checked_add(entry.live_rows()?));
+            }
+            false
+        });
+        Ok(read.ok().and(rows).map(|rows| Tally { list: name_of(&list), rows, manifests }))
     }
 }

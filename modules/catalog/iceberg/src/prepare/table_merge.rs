@@ -9,7 +9,7 @@
 //!
 //! - `new` handles an object that the branch has created.
 //! - `replay` writes the files for a rebase of the branch's appends.
-//! - `files` and `missing` check the files that the table gains.
+//! - `files`, `missing` and `counts` check the files that the table gains.
 //! - `review` has the further conflicts of a merge with `IF VERSION`.
 
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ use crate::format::metadata::properties::{MERGE_APPENDS, METADATA_PATH};
 use crate::format::metadata::table_merge::{Donor, MergeDocuments, MergeRoute};
 use crate::format::metadata::{Earlier, Effects, Error, Restored, Table, View};
 use crate::format::random::Random;
-use crate::format::refusal::Refusal;
+use crate::format::refusal::{Reason, Refusal};
 use crate::state::branches::{self, Branch, Branched};
 use crate::state::command::Swap;
 use crate::state::history::notes::{NOTES, have_same_rows};
@@ -41,6 +41,7 @@ use crate::state::moments::newest;
 use crate::state::rules::Switches;
 use crate::state::rules::rows::RULES;
 
+mod counts;
 mod files;
 mod missing;
 mod new;
@@ -370,7 +371,10 @@ impl Scope<'_> {
             || table_merge.with_appends
             || allows_replay(self.store, table_merge.warehouse, now);
         let replayed = match sides.replay(table_merge.with_appends) {
-            Ok(replay) if is_allowed => replay::write(self, (now, change), sides, replay, random),
+            Ok(replay) if is_allowed => {
+                self.check_fork(table_merge, change, sides)?;
+                replay::write(self, (now, change), sides, replay, random)
+            }
             Ok(_) => Err(MergeInterruption::Conflict(format!(
                 "the appends of the branch may depend on what they have read. If not, merge WITH \
                  APPENDS, or set {MERGE_APPENDS} in main"
@@ -387,6 +391,25 @@ impl Scope<'_> {
                 "main and the branch have both changed rows, and {why}"
             ))),
             other => other,
+        }
+    }
+
+    /// Fails unless the files from which a replay copies are whole.
+    fn check_fork(
+        &self,
+        table_merge: &TableMerge<'_>,
+        in_lake: &RowChange<'_>,
+        sides: MergeDocuments<'_, '_>,
+    ) -> Result<(), MergeInterruption> {
+        let on_branch = RowChange { old: Some(sides.base), new: sides.fork, ..*in_lake };
+        match self.check_whole(table_merge, &on_branch) {
+            // Programs know each failed rebase onto other rows as a conflict.
+            Err(MergeInterruption::Stage(CommitStop::Refused(why)))
+                if why.reason == Reason::NoFile && sides.has_lake_written =>
+            {
+                Err(Refusal::new(Reason::Conflict, why.message).into())
+            }
+            result => result,
         }
     }
 

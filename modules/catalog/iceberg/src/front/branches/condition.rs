@@ -2,8 +2,8 @@
 //!
 //! A name alone is not enough: another run of a job may have replaced the branch, or committed to
 //! it. So a statement can carry two conditions. A *pinned* name such as `dev~17` has the id of the
-//! branch, and `IF VERSION '..'` has the column `Version` of `SHOW BRANCHES`. For a merge, a version
-//! also makes demands on the main catalog: see `state/merge/plan/review.rs`.
+//! branch, and `IF VERSION '..'` has the column `Version` of `SHOW BRANCHES`. For a merge, a
+//! version also makes demands on the main catalog: see `state/merge/plan/review.rs`.
 
 use quorate_guest::{Failure, ReadStore, Tokens};
 

@@ -143,7 +143,7 @@ impl Merger<'_> {
         (step, item): (&MergeStep, &ChangedObject),
         usage: &mut BatchUsage,
     ) -> Result<PreparedMergeStep, Refusal> {
-        // A table that the lake has only maintained by its state may have other columns yet.
+        // A renamed table has passed the plan, but only its document tells all changes in the lake.
         if self.review.is_some()
             && let (Some(base), Some(lake)) = (&item.base, &item.lake)
             && lake.object.kind == Kind::Table

@@ -48,6 +48,9 @@ pub(in crate::prepare) const KEPT_BYTES_MAX: usize = 16 << 20;
 const LATE_MAX: usize = 2;
 /// The number of files of one read that bypass the host's cache. The host limits such wishes.
 const UNCACHED_MAX: usize = 256;
+/// The first bytes of a file in Iceberg's standard encryption, and the property that turns it on.
+const ENCRYPTED_MAGIC: &[u8] = b"AGS1";
+const ENCRYPTION_KEY: &str = "encryption.key-id";
 
 pub(in crate::prepare) struct ManifestReader<'a> {
     scope: &'a Scope<'a>,
@@ -65,8 +68,8 @@ pub(in crate::prepare) struct ManifestReader<'a> {
     bypasses_cache: bool,
     /// True if a file has been decoded without an error.
     pub has_decoded: bool,
-    /// The locations of the files that could not be decoded because they are cut short.
-    torn: BTreeSet<String>,
+    /// The locations of the files that the store has, but that could not be decoded.
+    undecodable: BTreeSet<String>,
 }
 
 /// Returns the name of a file. The folders may contain the values of partitions.
@@ -118,7 +121,7 @@ impl<'a> ManifestReader<'a> {
             fetched,
             bypasses_cache: false,
             has_decoded: false,
-            torn: BTreeSet::new(),
+            undecodable: BTreeSet::new(),
         }
     }
 
@@ -230,8 +233,8 @@ impl<'a> ManifestReader<'a> {
         counts
     }
 
-    /// Returns one of these fetched files that the store lacks, or that decoding has found cut
-    /// short. A file that is only late is not lost.
+    /// Returns one of these fetched files that the store lacks. A file that is only late is not
+    /// lost.
     pub fn find_lost<'f>(
         &self,
         locations: impl Iterator<Item = &'f str>,
@@ -245,7 +248,7 @@ impl<'a> ManifestReader<'a> {
             let Ok(LocatedFile { url, .. }) = &self.fetched[location] else { continue };
             let is_absent = self.made(url).is_none() && parts::size(store, url).is_none();
             let was_read_again = counts.get(url.as_str()).is_some_and(|count| *count > 1);
-            if (is_absent && was_read_again) || self.torn.contains(location) {
+            if is_absent && was_read_again {
                 return Ok(Some(location));
             }
             is_store_slow |= was_read_again;
@@ -262,6 +265,22 @@ impl<'a> ManifestReader<'a> {
         Err(Halt::Read(vec![url.clone()]))
     }
 
+    /// Returns whether no engine can read a file that [`decode`](Self::decode) has tried. Of an
+    /// encrypted file, only the length can be checked against the `stated_bytes`.
+    pub fn is_damaged(&mut self, location: &str, stated_bytes: Option<i64>, has_key: bool) -> bool {
+        if !self.undecodable.contains(location) {
+            return false;
+        }
+        let Ok(content) = self.content(location) else { return false };
+        let is_encrypted = has_key
+            || content.starts_with(ENCRYPTED_MAGIC)
+            || self.change.new.properties.contains_key(ENCRYPTION_KEY);
+        if is_encrypted {
+            return (content.len() as u64) < stated_bytes.map_or(1, i64::unsigned_abs);
+        }
+        quorate_avro::is_damaged(&content, &mut self.budget)
+    }
+
     /// Decodes a fetched file. The error is the reason for an unknown verdict.
     pub fn decode<T, E>(
         &mut self,
@@ -271,8 +290,8 @@ impl<'a> ManifestReader<'a> {
         let content = self.content(location)?;
         let result = read(&content, &mut self.budget);
         self.has_decoded |= result.is_ok();
-        if result.is_err() && quorate_avro::is_torn(&content) {
-            self.torn.insert(location.to_owned());
+        if result.is_err() {
+            self.undecodable.insert(location.to_owned());
         }
         result.map_err(|_| damaged(location))
     }

@@ -12,6 +12,8 @@ use quorate_avro::lists;
 use quorate_avro::manifests::{self, DELETED};
 use quorate_sql::ObjectPrivilege;
 
+use super::counts::{ListedFiles, StatedManifest};
+use super::missing::cut_lists;
 use super::{MergeInterruption, Onto, TableMerge};
 use crate::format::appends::name_of;
 use crate::format::folders;
@@ -36,11 +38,35 @@ const PATH_BYTES_MAX: usize = 2048;
 const INHERITED_MAX: usize = 500_000;
 
 /// A manifest list or a manifest that the check reads.
-struct ManifestSource {
-    path: String,
-    bytes: Option<i64>,
+pub(super) struct ManifestSource {
+    pub path: String,
+    /// The numbers that a list has for this manifest.
+    pub stated: StatedManifest,
+    /// True if the list may have an encryption key for this manifest.
+    pub has_key: bool,
     /// True if the head of a branch or tag of the table needs this file.
     is_current: bool,
+}
+
+impl ManifestSource {
+    fn list(path: String, is_current: bool) -> Self {
+        Self { path, stated: StatedManifest::default(), has_key: false, is_current }
+    }
+
+    fn manifest(entry: &lists::Entry, is_current: bool) -> Self {
+        let stated = StatedManifest { bytes: entry.bytes, files: entry.files };
+        Self { path: entry.path.clone(), stated, has_key: entry.is_foreign, is_current }
+    }
+}
+
+/// The lists and manifests in which a change differs from the older snapshots.
+#[derive(Default)]
+struct NewFiles {
+    lists: Vec<ManifestSource>,
+    new: Vec<ManifestSource>,
+    gone: Vec<ManifestSource>,
+    /// The reason why one of the `new` manifests is unread, as in [`OutsideFiles`].
+    doubt: Option<(String, bool)>,
 }
 
 /// The files so far that are not in the table's own folders.
@@ -85,37 +111,19 @@ impl Scope<'_> {
         change: &RowChange<'_>,
     ) -> Result<Vec<String>, MergeInterruption> {
         let mut found = OutsideFiles::default();
-        let (lists, parents) = snapshots(change, &mut found)?;
-        if lists.is_empty() && found.doubt.is_none() {
-            return Ok(Vec::new());
-        }
-
-        // Read the lists, to find the manifests that are new.
         let manifest_reader = &mut ManifestReader::uncached(self, change);
         let path_owners = self.path_owners(table_merge);
-        for folder in path_owners.locations() {
-            manifest_reader.path_owners.add(folder);
-        }
-        manifest_reader.fetch(sized(&parents).chain(sized(&lists)))?;
-        let (new, mut gone) = difference(manifest_reader, (&lists, &parents), &mut found);
-        manifest_reader.fetch(sized(&new))?;
 
         // A first pass only asks whether any file lies elsewhere. If none does, the older manifests
         // need not be read.
-        let mut first_pass = OutsideFiles::default();
         let mut has_others = false;
-        visit(manifest_reader, &new, &mut first_pass, |path, _, _| {
-            has_others |= path_owners.of_file(path) > PathOwner::Shared;
-        });
-
-        // No engine could read a head whose list or manifest the store has lost.
-        let needed = lists.iter().chain(&new).filter(|one| one.is_current);
-        self.refuse_lost(
-            table_merge,
-            change,
-            manifest_reader,
-            needed.map(|one| one.path.as_str()),
-        )?;
+        let NewFiles { lists, new, mut gone, doubt } =
+            self.read_whole(table_merge, change, manifest_reader, &mut found, |path| {
+                has_others |= path_owners.of_file(path) > PathOwner::Shared;
+            })?;
+        if lists.is_empty() && found.doubt.is_none() {
+            return Ok(Vec::new());
+        }
 
         if has_others {
             // A manifest that an engine has rewritten names older files too. The table had those
@@ -136,7 +144,7 @@ impl Scope<'_> {
             });
         }
 
-        if let Some((why, is_current)) = first_pass.doubt {
+        if let Some((why, is_current)) = doubt {
             found.doubt(&why, is_current);
         }
         // The lists and manifests are new files of the table too.
@@ -144,6 +152,51 @@ impl Scope<'_> {
             found.add(&source.path, path_owners.of_file(&source.path), source.is_current);
         }
         Ok(self.verdict(table_merge, change, manifest_reader, found)?)
+    }
+
+    /// Fails unless the lists and manifests that a change adds are whole. A replay needs this of
+    /// the fork: its copies would hide a loss for good.
+    pub(super) fn check_whole(
+        &self,
+        table_merge: &TableMerge<'_>,
+        change: &RowChange<'_>,
+    ) -> Result<(), MergeInterruption> {
+        let manifest_reader = &mut ManifestReader::uncached(self, change);
+        let found = &mut OutsideFiles::default();
+        self.read_whole(table_merge, change, manifest_reader, found, |_| ()).map(drop)
+    }
+
+    /// Reads the lists and manifests that a change adds, and passes the path of each live file to
+    /// `each`. Fails if a head needs a list or manifest that is missing, cut or damaged.
+    fn read_whole(
+        &self,
+        table_merge: &TableMerge<'_>,
+        change: &RowChange<'_>,
+        manifest_reader: &mut ManifestReader<'_>,
+        found: &mut OutsideFiles,
+        mut each: impl FnMut(&str),
+    ) -> Result<NewFiles, MergeInterruption> {
+        let (lists, parents) = snapshots(change, found)?;
+        if lists.is_empty() {
+            return Ok(NewFiles::default());
+        }
+
+        // Read the lists, to find the manifests that are new.
+        for folder in self.path_owners(table_merge).locations() {
+            manifest_reader.path_owners.add(folder);
+        }
+        manifest_reader.fetch(sized(&parents).chain(sized(&lists)))?;
+        let mut sums = BTreeMap::new();
+        let (new, gone) = difference(manifest_reader, (&lists, &parents), &mut sums, found);
+        manifest_reader.fetch(sized(&new))?;
+
+        let mut first_pass = OutsideFiles::default();
+        let mut cut = visit(manifest_reader, &new, &mut first_pass, |path, _, _| each(path));
+        cut.extend(cut_lists(change, &sums)?);
+
+        let needed = Vec::from_iter(lists.iter().chain(&new).filter(|one| one.is_current));
+        self.refuse_lost(table_merge, change, manifest_reader, &needed, &cut)?;
+        Ok(NewFiles { lists, new, gone, doubt: first_pass.doubt })
     }
 
     /// Returns the locations that count as the merged table's own. Of the directory that all its
@@ -227,7 +280,7 @@ impl Scope<'_> {
 
 /// Returns the paths with their sizes, as [`ManifestReader::fetch`] takes them.
 fn sized(all: &[ManifestSource]) -> impl Iterator<Item = (&String, Option<i64>)> {
-    all.iter().map(|one| (&one.path, one.bytes))
+    all.iter().map(|one| (&one.path, one.stated.bytes))
 }
 
 /// Returns the manifest lists to compare: those that together name the files of all new snapshots,
@@ -265,32 +318,36 @@ fn snapshots(
         match snapshot.list() {
             None => found.doubt("a snapshot is encrypted, or has no manifest list", is_current),
             Some(path) if lists.len() < LISTS_MAX => {
-                lists.push(ManifestSource { path, bytes: None, is_current })
+                lists.push(ManifestSource::list(path, is_current))
             }
             Some(_) => found.doubt("the branch has too many snapshots", is_current),
         }
     }
 
     let parents = parents.into_iter().filter_map(|id| new.list_of(id)).take(PARENTS_MAX);
-    Ok((
-        lists,
-        parents.map(|path| ManifestSource { path, bytes: None, is_current: false }).collect(),
-    ))
+    Ok((lists, parents.map(|path| ManifestSource::list(path, false)).collect()))
 }
 
 /// Returns the manifests that only the new lists have, and those that some new list lacks.
 fn difference(
     manifest_reader: &mut ManifestReader<'_>,
     (new, old): (&[ManifestSource], &[ManifestSource]),
+    sums: &mut BTreeMap<String, ListedFiles>,
     found: &mut OutsideFiles,
 ) -> (Vec<ManifestSource>, Vec<ManifestSource>) {
     let mut read = |list: &ManifestSource, each: &mut dyn FnMut(&lists::Entry)| {
-        manifest_reader.decode(&list.path, |file, budget| {
+        let mut listed = ListedFiles::NONE;
+        let result = manifest_reader.decode(&list.path, |file, budget| {
             lists::read(file, budget, |entry| {
+                listed.add(entry);
                 each(entry);
                 Ok(())
             })
-        })
+        });
+        if result.is_ok() {
+            sums.insert(list.path.clone(), listed);
+        }
+        result
     };
     let fits =
         |all: &[ManifestSource], path: &str| all.len() < READS_MAX && path.len() <= PATH_BYTES_MAX;
@@ -313,11 +370,7 @@ fn difference(
             None if noted.contains(&entry.path) => {}
             None if fits(&added, &entry.path) => {
                 noted.insert(entry.path.clone());
-                added.push(ManifestSource {
-                    path: entry.path.clone(),
-                    bytes: entry.bytes,
-                    is_current,
-                });
+                added.push(ManifestSource::manifest(entry, is_current));
             }
             None => found.doubt(
                 "the branch has too many new manifests. Compact the table there",
@@ -335,11 +388,7 @@ fn difference(
         _ = read(list, &mut |entry| {
             let is_gone = older.get(&name_of(&entry.path)).is_none_or(|count| *count < new.len());
             if is_gone && fits(&gone, &entry.path) {
-                gone.push(ManifestSource {
-                    path: entry.path.clone(),
-                    bytes: entry.bytes,
-                    is_current: false,
-                });
+                gone.push(ManifestSource::manifest(entry, false));
             }
         });
     }
@@ -347,22 +396,30 @@ fn difference(
 }
 
 /// Visits the live files in fetched manifests, whatever these say about their age and their rows.
+/// Returns the paths of the manifests that decode, but are cut.
 fn visit(
     manifest_reader: &mut ManifestReader<'_>,
     sources: &[ManifestSource],
     found: &mut OutsideFiles,
     mut each: impl FnMut(&str, bool, &mut OutsideFiles),
-) {
-    for &ManifestSource { ref path, is_current, .. } in sources {
+) -> BTreeSet<String> {
+    let mut cut = BTreeSet::new();
+    for &ManifestSource { ref path, stated, is_current, .. } in sources {
+        let (mut bytes, mut live_files) = (0, 0);
         let read = manifest_reader.decode(path, |content, budget| {
+            bytes = content.len() as u64;
             manifests::read(content, budget, &BTreeSet::new(), |file| {
                 if file.status != Some(DELETED) {
+                    live_files += 1;
                     each(&file.path, is_current, found);
                 }
             })
         });
         if let Err(why) = read {
             found.doubt(&why, is_current);
+        } else if stated.is_cut(bytes, live_files) {
+            cut.insert(path.clone());
         }
     }
+    cut
 }

@@ -11,13 +11,14 @@ use std::collections::BTreeSet;
 use quorate_avro::lists::{self, Entry, Writer};
 
 use super::MergeInterruption;
+use super::counts::{ListedFiles, is_list_cut};
 use crate::format::folders;
 use crate::format::metadata::Table;
 use crate::format::metadata::table_merge::{Added, MergeDocuments, MergeRoute, Replay};
 use crate::format::random::Random;
 use crate::prepare::appends::list_header;
 use crate::prepare::rows::RowChange;
-use crate::prepare::rows::manifest_reader::ManifestReader;
+use crate::prepare::rows::manifest_reader::{ManifestReader, file_name};
 use crate::prepare::{Documents, Scope, documents};
 use crate::shared::digest::digest;
 use crate::state::model::Object;
@@ -186,9 +187,21 @@ fn list(
 
     let mut is_whole = new.into_iter().all(|entry| add(entry).is_some());
     let [lake_list, _, _] = &replay.lists;
+    let mut listed = ListedFiles::NONE;
     visit(manifest_reader, lake_list.as_ref(), |entry| {
+        listed.add(entry);
         is_whole = is_whole && (!has_files(entry) || add(entry.clone()).is_some());
     })?;
+
+    // A copy of an emptied list would lose the lake's rows, even if the file is put back later.
+    let head = lake.snapshots.iter().find(|one| Some(one.id) == lake.current_snapshot_id);
+    if listed.is_empty
+        && let (Some(head), Some(path)) = (head, lake_list)
+        && head.facts().is_ok_and(|facts| is_list_cut(&[facts], listed, None))
+    {
+        let name = file_name(path);
+        return Err(format!("main's file {name} is cut short. Put the file back, and merge again"));
+    }
 
     added.row_ids = next_row_id - lake.next_row_id;
     let first_row_id = (format > 2).then_some(lake.next_row_id);

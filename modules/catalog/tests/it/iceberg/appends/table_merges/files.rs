@@ -159,7 +159,7 @@ fn a_manifest_that_cannot_be_read_gives_a_warning_and_stops_a_strict_merge() {
     let mut lake = Lake::branched(2);
     let draft = lake.dev().draft(2);
     lake.commit_files(&draft, &[file(2)]);
-    lake.client.harness.documents.put(&draft.entries[0].path, b"encrypted".to_vec());
+    lake.client.harness.documents.put(&draft.entries[0].path, [&b"AGS1"[..], &[7; 500]].concat());
     lake.run(STRICT);
     lake.assert_told("cannot be checked");
     lake.run(&STRICT.replace("'refuse'", "'warn'"));

@@ -111,3 +111,80 @@ fn a_script_that_never_writes_its_lists_merges_with_a_warning() {
         assert_eq!(lake.ancestors(), [unwritten.id]);
     }
 }
+
+#[test]
+fn a_list_that_is_cut_between_two_blocks_lacks_the_files_that_its_summary_counts() {
+    // The totals of the base may be wrong already, and those of an overwrite that counts no removal
+    // are not to be trusted.
+    for (operation, inherited_error, own_error) in
+        [("append", 0, 0), ("append", 3, 0), ("overwrite", 0, 3)]
+    {
+        let mut lake = Lake::new(2, false);
+        let commit = |lake: &mut Lake, id: i64, operation: &str, error: i64| {
+            let mut draft = lake.draft(id);
+            let summary = &mut draft.snapshot["summary"];
+            summary["operation"] = operation.into();
+            summary["total-data-files"] = (id + error).to_string().into();
+            summary["total-records"] = (2 * id - 1 + error).to_string().into();
+            lake.commit_files(&draft, &[file(id)]);
+            draft
+        };
+        commit(&mut lake, 1, "append", inherited_error);
+        lake.run(CREATE);
+        let head = commit(lake.dev(), 2, operation, inherited_error + own_error);
+
+        if operation == "append" {
+            let whole = lake.client.harness.documents.get(head.list()).unwrap().to_vec();
+            let mut writer = Writer::new(2, [3; 16]);
+            writer.add(&head.entries[0]).unwrap();
+            lake.client.harness.documents.put(head.list(), writer.list(&[]).unwrap());
+            lake.assert_told("cut short");
+            lake.client.harness.documents.put(head.list(), whole);
+        }
+        lake.merge(MERGE);
+        assert_eq!(lake.ids(), [1, 2]);
+    }
+}
+
+#[test]
+fn a_manifest_is_cut_only_if_both_its_length_and_its_count_of_files_disagree() {
+    let length = i64::try_from(manifests::sketch(&[file(2)]).unwrap().len()).unwrap();
+    for (bytes, files, is_cut) in
+        [(length, 5, false), (length - 9, 1, false), (length + 9, 1, false), (length + 9, 2, true)]
+    {
+        let mut lake = Lake::branched(2);
+        let mut draft = lake.dev().draft(2);
+        (draft.entries[0].bytes, draft.entries[0].files[0]) = (Some(bytes), Some(files));
+        lake.commit_files(&draft, &[file(2)]);
+        assert_eq!(lake.client.harness.text(MERGE).is_err(), is_cut, "{bytes} {files}");
+    }
+}
+
+#[test]
+fn an_encrypted_manifest_needs_its_length_and_an_unknown_compression_only_warns() {
+    let mut lake = Lake::branched(2);
+    let head = lake.dev().committed("append");
+    let path = &head.entries[0].path;
+    lake.client.harness.documents.put(path, [&b"AGS1"[..], &[7; 400]].concat());
+    lake.assert_told("cut short");
+
+    let header =
+        [long(2), text(b"avro.schema"), text(b"\"long\""), text(b"avro.codec"), text(b"xz")];
+    let blocks = [long(0), vec![9; 16], long(1), text(b"?"), vec![9; 16]];
+    let content = [b"Obj\x01".to_vec(), header.concat(), blocks.concat()].concat();
+    lake.client.harness.documents.put(path, content);
+    assert!(lake.merge(MERGE).contains(UNCHECKED));
+}
+
+#[test]
+fn a_rebase_does_not_copy_a_list_of_main_that_is_cut_after_its_header() {
+    let mut lake = Lake::branched(2);
+    lake.dev().insert(3);
+    let head = lake.main().committed("append");
+    let whole = lake.client.harness.documents.get(head.list()).unwrap().to_vec();
+    lake.client.harness.documents.put(head.list(), Writer::new(2, [3; 16]).list(&[]).unwrap());
+    lake.assert_refused(WITH_APPENDS, "cut short");
+    lake.client.harness.documents.put(head.list(), whole);
+    lake.merge(WITH_APPENDS);
+    assert_eq!(lake.ids(), [1, 2, 3]);
+}
