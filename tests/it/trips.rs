@@ -3,8 +3,10 @@
 mod bucket;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use quorate_avro::lists::{Entry, Writer};
+use quorate_avro::manifests::{self, ADDED, File};
 use quorate_tests::lake::appender::append_to;
 use quorate_tests::{Cluster, eventually, lake};
 use serde_json::{Value, json};
@@ -149,4 +151,25 @@ fn a_commit_takes_one_trip_at_any_frontend_a_load_none_and_no_cache_decides_anyt
     for at in 0..3 {
         assert_eq!(lake.post(at, "/register", &again), 404);
     }
+}
+
+#[test]
+fn a_store_that_is_too_slow_for_the_checks_of_a_commit_only_delays_a_merge() {
+    let dir = crate::folder();
+    let lake = Lake::start(dir.path());
+    let (frontend, sql) = (&lake.cluster.frontends[0], lake.cluster.frontends[0].mariadb());
+    sql.ok("CREATE BRANCH dev ON CATALOG lake");
+
+    let path = "/v1/lake-branch-dev/namespaces/shop/tables/orders";
+    let table: Value = serde_json::from_str(&frontend.ask("GET", path, "").1).unwrap();
+    let folder = table["metadata"]["location"].as_str().unwrap();
+    let mut file = File::default();
+    (file.path, file.status) = (format!("{folder}/data/1.parquet"), Some(ADDED));
+    let manifest = manifests::sketch(&[file]).unwrap();
+    lake.bucket.files.lock().insert(format!("{folder}/metadata/1.avro"), manifest);
+    assert_eq!(frontend.ask("POST", path, &lake.append(&table, 1, 1).to_string()).0, 200);
+
+    *lake.bucket.avro_delay.lock() = Duration::from_millis(2300);
+    sql.ok("MERGE BRANCH dev INTO lake");
+    assert_eq!(lake.load(0, &[])["metadata"]["current-snapshot-id"], 1);
 }

@@ -16,6 +16,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 pub struct Bucket {
     /// The contents by URL.
     pub files: Mutex<BTreeMap<String, Vec<u8>>>,
+    /// The time that each read of an Avro file takes.
+    pub avro_delay: Mutex<Duration>,
     rounds: Mutex<Rounds>,
     ended: Condvar,
 }
@@ -90,6 +92,10 @@ impl Bucket {
         let url = format!("s3:/{target}");
         if !target.contains('?') && !target.contains(".quorate") {
             self.wait_for_round(format!("{method} {}", target.rsplit('.').next().unwrap_or("")));
+        }
+        if method == "GET" && target.rsplit('.').next() == Some("avro") {
+            let delay = *self.avro_delay.lock();
+            thread::sleep(delay);
         }
         let mut files = self.files.lock();
         match method {

@@ -193,7 +193,8 @@ impl Services {
                 begun = Some(self.documents.write_tentatively(documents, context.deadline));
             }
             reading = evaluated.reading;
-            Box::pin(self.read(context, wanted, &evaluated.asked.readings, &mut reading)).await?;
+            let readings = &evaluated.asked.readings;
+            Box::pin(self.read(context, request, wanted, readings, &mut reading)).await?;
             // The next call sees the same state, so that commits of other clients cannot make the
             // module ask for ever newer documents.
             (view, rounds) = (Some(evaluated.view), rounds + 1);

@@ -163,6 +163,7 @@ impl Services {
     pub(super) async fn read(
         &self,
         context: &StatementContext,
+        request: &Request,
         wanted: Vec<String>,
         readings: &BTreeMap<String, ReadAs>,
         reading: &mut Reading,
@@ -185,7 +186,13 @@ impl Services {
         let anew = readings.keys().filter_map(|name| PrefixedCall::ReadAnew.argument(name));
         self.documents.uncache(&anew.map(str::to_owned).collect::<Vec<_>>());
         let read = self.documents.read(&needed, context.deadline);
-        let optional = self.read_optional(&optional, context.deadline);
+        // The user of a statement has chosen its time limit, so a slow store only takes longer.
+        // Other clients soon give up, and need a quick answer.
+        let time_max = match request {
+            Request::Text(_) => Duration::MAX,
+            Request::Bytes(_) | Request::Http(_) => OPTIONAL_TIME,
+        };
+        let optional = self.read_optional(&optional, time_max, context.deadline);
         let (needed, mut optional) = if is_known {
             let (needed, optional) = join(read, optional).await;
             (needed?, optional)
@@ -232,16 +239,17 @@ impl Services {
     }
 
     /// Returns the contents of optional documents, given their locations and maximum sizes. They
-    /// are read in portions, each with its own time. The documents beyond the limit of bytes, or
+    /// are read in portions, each within `time_max`. The documents beyond the limit of bytes, or
     /// after a portion that was late, are left out at the end.
     async fn read_optional(
         &self,
         wanted: &[(String, u64)],
+        time_max: Duration,
         deadline: Instant,
     ) -> Vec<Option<Bytes>> {
         let (mut contents, mut bytes) = (Vec::new(), 0);
         for portion in wanted.chunks(DOCUMENTS_MAX) {
-            let deadline = within(OPTIONAL_TIME, deadline);
+            let deadline = within(time_max, deadline);
             let (mut reads, mut room) = (Vec::new(), bytes);
             for (location, bytes_max) in portion {
                 let bytes_max = (*bytes_max).min(OPTIONAL_BYTES_MAX as u64) as usize;

@@ -16,7 +16,7 @@ use crate::contract::PrefixedCall;
 /// Maximum number of documents that one request reads, with the optional ones.
 #[doc(hidden)]
 pub const READS_MAX: usize = 10_240;
-/// Maximum time for one portion of the optional documents of a request.
+/// Maximum time for one portion of the optional documents of a request that is no statement.
 pub const OPTIONAL_TIME: Duration = Duration::from_secs(2);
 
 impl Documents {
