@@ -15,7 +15,14 @@ from urllib.error import URLError
 from urllib.parse import SplitResult, urlsplit
 
 from quorate import quoting
-from quorate.errors import ACCESS_DENIED, MAY_HAVE_RUN, OutcomeUnknown, QuorateError, Unreachable
+from quorate.errors import (
+    ACCESS_DENIED,
+    CERTAIN_FAILURES,
+    MAY_HAVE_RUN,
+    OutcomeUnknown,
+    QuorateError,
+    Unreachable,
+)
 from quorate.login import Login
 from quorate.results import Rows
 
@@ -124,7 +131,9 @@ class Frontend:
             # A proxy answers so when it has given up waiting.
             if status >= HTTPStatus.INTERNAL_SERVER_ERROR and code in (None, status):
                 raise unanswered(f"{reason}{doubt}")
-            raise (OutcomeUnknown if code in MAY_HAVE_RUN else QuorateError)(reason, code)
+            if code in MAY_HAVE_RUN and (code, answer.get("sqlstate")) not in CERTAIN_FAILURES:
+                raise OutcomeUnknown(reason, code)
+            raise QuorateError(reason, code)
         if isinstance(answer, dict) and ("rows" if body else "rest_port") in answer:
             return answer
         raise unanswered(f"{self.url} has answered with status {status}{doubt or other_port}")

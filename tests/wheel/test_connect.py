@@ -4,6 +4,7 @@ import json
 import socket
 import subprocess
 import threading
+from contextlib import contextmanager
 from types import SimpleNamespace
 
 import duckdb
@@ -158,8 +159,9 @@ def test_the_address_from_a_browser_works(lake):
     assert quorate.connect(f"{lake.console}/#/lake?at=monday").console == lake.console
 
 
-@pytest.mark.parametrize("answer", [b"", b'HTTP/1.1 504 Timeout\r\n\r\n{"error": "too slow"}'])
-def test_a_lost_answer_says_that_the_statement_may_have_run(answer):
+@contextmanager
+def answering(answer):
+    """Yields the address of a server that sends these bytes after one request, and hangs up."""
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def hang_up():
@@ -169,10 +171,29 @@ def test_a_lost_answer_says_that_the_statement_may_have_run(answer):
                 client.sendall(answer)
 
         threading.Thread(target=hang_up, daemon=True).start()
-        url = f"http://127.0.0.1:{server.getsockname()[1]}"
-        with pytest.raises(quorate.OutcomeUnknown, match="may have run") as failure:
-            quorate.connect(url, catalog_url=url)
+        yield f"http://127.0.0.1:{server.getsockname()[1]}"
+
+
+@pytest.mark.parametrize("answer", [b"", b'HTTP/1.1 504 Timeout\r\n\r\n{"error": "too slow"}'])
+def test_a_lost_answer_says_that_the_statement_may_have_run(answer):
+    unknown = pytest.raises(quorate.OutcomeUnknown, match="may have run")
+    with answering(answer) as url, unknown as failure:
+        quorate.connect(url, catalog_url=url)
     assert failure.value.code is None
+
+
+def test_a_certain_failure_is_no_unknown_outcome(lake):
+    with pytest.raises(QuorateError) as failure:
+        lake.sql("ALTER SYSTEM SET LEVEL 1")
+    assert (failure.value.code, type(failure.value)) == (1105, QuorateError)
+
+
+@pytest.mark.parametrize("state", ["", ', "sqlstate": "08007"'])
+def test_any_other_error_1105_is_an_unknown_outcome(state):
+    answer = f'HTTP/1.1 200 OK\r\n\r\n{{"error": "no answer", "code": 1105{state}}}'
+    with answering(answer.encode()) as url, pytest.raises(quorate.OutcomeUnknown) as failure:
+        quorate.connect(url, catalog_url=url)
+    assert failure.value.code == 1105
 
 
 def test_a_statement_can_end_as_in_a_mysql_client(lake):

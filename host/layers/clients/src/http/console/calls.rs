@@ -53,8 +53,8 @@ pub(super) fn not_logged_in(failure: Failure) -> Response {
 /// Returns the answer to a call of a user. It is charged until the client has received it.
 pub(super) fn answer(sessions: &Sessions, result: Result<Vec<u8>, Failure>) -> Response {
     let body = result.unwrap_or_else(|failure| {
-        let Failure { code, message, .. } = shortened(failure);
-        json!({ "error": message, "code": code }).to_string().into_bytes()
+        let Failure { code, sqlstate, message } = shortened(failure);
+        json!({ "error": message, "code": code, "sqlstate": sqlstate }).to_string().into_bytes()
     });
     let held = Held::existing(&sessions.settings().memory, body.len());
     ([(CONTENT_TYPE, "application/json")], keep_with(body.into(), held)).into_response()
