@@ -33,6 +33,27 @@ class Pairings:
     changed: list[Identifier] = field(default_factory=list)
     hidden: int = 0
 
+    def within(self, database: str) -> "Pairings":
+        """Keeps what is or was in a database. Hidden objects have no names, so all still count."""
+
+        def is_inside(namespace: str) -> bool:
+            return f"{namespace}.".startswith(f"{database}.")
+
+        def has_part(pair: Pairing) -> bool:
+            # The names in `found` are all that is known of a pair with a problem.
+            known = [".".join(name[:-1]) for name in (pair.old, pair.new) if name]
+            others = [pair.found.renamed_from] if known else [pair.found.name]
+            known += [name.rpartition(".")[0] for name in others if name]
+            return any(map(is_inside, known))
+
+        return Pairings(
+            list(filter(has_part, self.tables)),
+            list(filter(is_inside, self.created)),
+            list(filter(is_inside, self.dropped)),
+            [name for name in self.changed if is_inside(".".join(name))],
+            self.hidden,
+        )
+
 
 def from_catalog(before: Warehouse, after: Warehouse) -> Pairings:
     old, new = (quoting.name(side.pinned_warehouse) for side in (before, after))

@@ -72,12 +72,19 @@ class Branch(Warehouse):
         """Returns the point in time of main at which the branch began, or was last merged."""
         return str(self._row()["Position"])
 
-    def diff(self, *, keys: Keys | None = None, limits: DiffLimits | None = None) -> Diff:
+    def diff(
+        self,
+        *,
+        keys: Keys | None = None,
+        limits: DiffLimits | None = None,
+        database: str | None = None,
+    ) -> Diff:
         """Returns the changes of the branch since its base, without those of main since then.
 
         `keys` has the columns that pair the rows of a table, in place of its primary key.
+        `database` limits the diff to one database, with the databases within it.
         """
-        return self._diff(keys or {}, limits or DiffLimits())
+        return self._diff(keys or {}, limits or DiffLimits(), database=database)
 
     def plan_merge(self) -> MergePlan:
         """Tries the merge with the rules of main, and changes nothing."""
@@ -191,6 +198,7 @@ class Branch(Warehouse):
         limits: DiffLimits,
         only: Set[str] = frozenset(),
         checks_files: bool = False,
+        database: str | None = None,
     ) -> Diff:
         require("pyiceberg", "pyarrow", "duckdb")
         from quorate.diff_tables import compare
@@ -199,7 +207,7 @@ class Branch(Warehouse):
         frontend, clients = self._frontend, self._clients
         base = Warehouse(frontend, clients, f"{clients.name}@{first['Position']}")
         lake = Warehouse(frontend, clients, clients.name)
-        diff = compare(base, self, keys, limits, lake, only, checks_files)
+        diff = compare(base, self, keys, limits, lake, only, checks_files, database)
         diff = replace(diff, version=first.get("Version"))
         if self._row().get("Version") == diff.version:
             return diff

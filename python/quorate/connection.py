@@ -132,16 +132,18 @@ class Connection(Warehouse):
         *,
         keys: Keys | None = None,
         limits: DiffLimits | None = None,
+        database: str | None = None,
     ) -> Diff:
         """Returns the changes from one point in time to another, by default to the present.
 
         `keys` has the columns that pair the rows of a table, in place of its primary key.
+        `database` limits the diff to one database, with the databases within it.
         """
         require("pyiceberg", "pyarrow", "duckdb")
         from quorate.diff_tables import compare
 
         after = self if until is None else self.at(until)
-        return compare(self.at(since), after, keys or {}, limits or DiffLimits())
+        return compare(self.at(since), after, keys or {}, limits or DiffLimits(), database=database)
 
     def restore(
         self, moment: Moment, *, database: str | None = None, table: str | None = None

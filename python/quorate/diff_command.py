@@ -65,7 +65,7 @@ def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument("--limit", action="append", default=[], type=limit)
     for flag in "--json", "--exit-code", "--gate", "--allow-warnings", "--with-appends":
         parser.add_argument(flag, action="store_true")
-    for option in "--user", "--ca-file", "--cert-file":
+    for option in "--database", "--user", "--ca-file", "--cert-file":
         parser.add_argument(option)
     return parser.parse_args(arguments)
 
@@ -123,19 +123,22 @@ def compared(options: argparse.Namespace) -> Diff:
     from quorate.diff_tables import compare
 
     keys, limits, only = dict(options.key), DiffLimits(**dict(options.limit)), set(options.table)
+    database = options.database
     with log_in(options) as lake:
         if options.branch is not None:
-            return lake.open_branch(options.branch)._diff(keys, limits, only)
+            return lake.open_branch(options.branch)._diff(keys, limits, only, database=database)
         if options.until is None and options.since in lake.branches():
             hint = f"for the changes on that branch, write --branch {options.since}"
             tell(f"this diff leads from the branch {options.since} to main; {hint}")
         after = lake if options.until is None else lake.at(options.until)
-        return compare(lake.at(options.since), after, keys, limits, only=only)
+        return compare(lake.at(options.since), after, keys, limits, only=only, database=database)
 
 
 def _gated(options: argparse.Namespace) -> str:
     if options.branch is None:
         raise ValueError("--gate needs --branch")
+    if options.database is not None:
+        raise ValueError("--gate reviews the whole branch; leave out --database")
     with log_in(options) as lake, redirect_stdout(sys.stderr):
         return lake.open_branch(options.branch, with_appends=options.with_appends).gate(
             keys=dict(options.key),

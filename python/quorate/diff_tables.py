@@ -53,11 +53,13 @@ def compare(
     lake: Warehouse | None = None,
     only: Set[str] = frozenset(),
     checks_files: bool = False,
+    database: str | None = None,
 ) -> Diff:
     """Compares two states. If `after` is a branch, `lake` is the catalog that has moved on.
 
     If `only` has names, the result has just the tables that have or had one of these names.
-    `checks_files` asks the store for the size of each new data file.
+    `checks_files` asks the store for the size of each new data file. With a `database`, the result
+    has only what is in that database, or in one within it.
     """
     is_told = after._knows_versions()
     pairs = from_catalog(before, after) if is_told else _from_lists(before, after, lake)
@@ -66,6 +68,10 @@ def compare(
         unknown -= {one.name for one in listed(side).values()} if unknown else set()
     if unknown:
         raise ValueError(f"{min(unknown)!r} is no table on either side; write 'database.table'")
+    if database is not None:
+        if all(database not in databases(side) for side in (before, after)):
+            raise ValueError(f"{database!r} is no database on either side; see SHOW DATABASES")
+        pairs = pairs.within(database)
     if only:
         pairs = Pairings(
             [it for it in pairs.tables if {it.found.name, it.found.renamed_from} & only]
@@ -85,6 +91,8 @@ def compare(
         if is_worth_showing(found):
             tables.append(found if lake is None else without_inherited(found))
     problem = f"you may not see {pairs.hidden:,} of the changed objects; ask for SELECT on them"
+    # A merge would publish the hidden changes of a branch. Anyone else compares what they may read.
+    needs_all = lake is not None and database is None
     return Diff(
         before.warehouse,
         after.warehouse,
@@ -93,7 +101,7 @@ def compare(
         tuple(sorted(pairs.dropped)),
         {".".join(name): _of_database(name, before, after) for name in pairs.changed},
         pairs.hidden,
-        (problem,) if pairs.hidden else (),
+        (problem,) if pairs.hidden and needs_all else (),
     )
 
 

@@ -25,6 +25,8 @@ def of_diff(diff: Diff) -> Iterator[str]:
     for table in diff.tables:
         yield from str(table).split("\n")
     yield from (_inert(f"! {problem}") for problem in diff.problems)
+    if diff.unseen and not diff.problems:
+        yield f"note: you may not see {diff.unseen:,} of the changed objects in the catalog"
     if not diff.is_complete:
         yield "This diff is incomplete: see the lines with !"
 

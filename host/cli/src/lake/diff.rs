@@ -45,6 +45,9 @@ pub struct Arguments {
     /// Compare only this table or view, given as DATABASE.TABLE; can be repeated
     #[arg(long, value_name = "NAME")]
     table: Vec<String>,
+    /// Compare only this database, with the databases within it
+    #[arg(long, value_name = "NAME")]
+    database: Option<String>,
     /// Pair the old and new rows of a table by these columns, separated by commas; can be repeated
     /// (default: the table's primary key)
     #[arg(long, value_name = "TABLE=COLUMNS")]
@@ -58,7 +61,7 @@ pub struct Arguments {
     exit_code: bool,
     /// Exit with 4 unless the diff is complete, no table loses all rows, and the merge would pass.
     /// Print the diff to standard error, and the reviewed version for `merge --if-version`
-    #[arg(long, conflicts_with_all = ["since", "table", "exit_code", "json"])]
+    #[arg(long, conflicts_with_all = ["since", "table", "database", "exit_code", "json"])]
     gate: bool,
     /// Let the gate pass although this table is emptied or dropped; can be repeated
     #[arg(long, requires = "gate", value_name = "TABLE")]
@@ -144,6 +147,7 @@ impl Arguments {
     fn pass(&self, command: &mut Command) {
         command.arg(format!("--catalog={}", self.catalog));
         command.args(self.branch.iter().map(|branch| format!("--branch={branch}")));
+        command.args(self.database.iter().map(|database| format!("--database={database}")));
         for (name, values) in [("table", &self.table), ("key", &self.key), ("limit", &self.limit)] {
             command.args(values.iter().map(|value| format!("--{name}={value}")));
         }
