@@ -140,6 +140,18 @@ test("a merge rebases appends only if asked, and its answer undoes it", async ()
   await tab.sees("lake@dev", tab.row("merge branch"));
 });
 
+test("a merge publishes no renamed table that main has changed", async () => {
+  await cluster.sql("ALTER TABLE `lake@dev`.shop.customers RENAME buyers");
+  await duckdb("lake", "DELETE FROM customers");
+  await tab.go("lake", "lake@dev");
+  await follow("Compare");
+  await tab.sees("main has changed it", tab.card("Changed on lake@dev"));
+  await tab.press("Merge…");
+  await tab.sees("conflict", tab.dialog);
+  assert.equal(await canMerge(), false);
+  await tab.press("Cancel");
+});
+
 test("a dropped branch leaves the list", async () => {
   await tab.go("changes", "branches");
   await tab.press("Drop", tab.row("replay"));
