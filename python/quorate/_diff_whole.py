@@ -28,13 +28,18 @@ def check_list(snapshot: Snapshot, manifests: list[ManifestFile]) -> None:
         raise _cut(snapshot.manifest_list)
 
 
-def check_manifest(manifest: ManifestFile, file: InputFile, live_files: int) -> None:
-    """Asks the store for the length only if files seem to be missing."""
+def check_manifest(manifest: ManifestFile, file: InputFile, sync: bytes, live_files: int) -> None:
+    """Asks the store again only if files seem to be missing. `sync` ends each block of the file."""
     stated = _live_files(manifest)
     if stated is None:
         is_cut = len(file) < manifest.manifest_length
+    elif live_files < stated:
+        with file.open() as stream:
+            content = stream.read()
+        # PyIceberg takes zeros in the place of a block for the end of the file.
+        is_cut = len(content) != manifest.manifest_length or not content.endswith(sync)
     else:
-        is_cut = live_files < stated and len(file) != manifest.manifest_length
+        is_cut = False
     if is_cut:
         raise _cut(manifest.manifest_path)
 

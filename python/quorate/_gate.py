@@ -5,17 +5,20 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
+from quorate._gate_check import Check, CheckResult, run_check
 from quorate.diff import Diff, TableDiff
 from quorate.results import MergePlan
 
 
 @dataclass(frozen=True)
 class Gate:
+    check: Check | None
     may_empty: Collection[str]
     allow_warnings: bool
 
-    def objections(self, diff: Diff, plan: MergePlan) -> list[str]:
-        return [*diff.problems, *self._to_tables(diff), *self._to_plan(plan)]
+    def review(self, diff: Diff, plan: MergePlan) -> CheckResult:
+        found = [*diff.problems, *self._to_tables(diff), *self.objections_to_plan(plan)]
+        return CheckResult(found) if found or self.check is None else run_check(self.check, diff)
 
     def _to_tables(self, diff: Diff) -> Iterator[str]:
         for table in diff.tables:
@@ -28,7 +31,7 @@ class Gate:
             else:
                 yield f"{table.name} may lose all its rows; if that is right, name it in may_empty"
 
-    def _to_plan(self, plan: MergePlan) -> Iterator[str]:
+    def objections_to_plan(self, plan: MergePlan) -> Iterator[str]:
         passing = {None, "remark", "warning"} if self.allow_warnings else {None, "remark"}
         failing = [one for one in plan.changes if one.finding not in passing]
         for one in failing:

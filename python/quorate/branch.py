@@ -10,7 +10,7 @@ from typing import Any
 
 from quorate import _versions, quoting
 from quorate._gate import Gate
-from quorate._gate_check import Check, run_check
+from quorate._gate_check import Check
 from quorate.clients import Clients, has_open_transaction, require
 from quorate.diff import Diff, DiffLimits, Keys
 from quorate.errors import CONFLICT, SYNTAX, GateFailed, QuorateError
@@ -114,15 +114,13 @@ class Branch(Warehouse):
         print(str(diff).encode(encoding, "backslashreplace").decode(encoding), flush=True)
         if diff.version is None:
             raise GateFailed("the gate needs the catalog of release 0.5.0; run `quorate upgrade`")
-        gate = Gate([may_empty] if isinstance(may_empty, str) else may_empty, allow_warnings)
+        gate = Gate(check, [may_empty] if isinstance(may_empty, str) else may_empty, allow_warnings)
         version = diff.version
-        reasons = gate.objections(diff, self._plan(version))
-        if check is not None and not reasons:
-            checked = run_check(check, diff)
-            reasons = checked.objections
-            if checked.relies_on_main and not reasons and (plan := self._plan_same_rows(version)):
-                version += _versions.SAME_ROWS
-                reasons = gate.objections(diff, plan)
+        review = gate.review(diff, self._plan(version))
+        reasons = review.objections
+        if review.relies_on_main and not reasons and (plan := self._plan_same_rows(version)):
+            version += _versions.SAME_ROWS
+            reasons = list(gate.objections_to_plan(plan))
         if reasons:
             if more := len(reasons[REASONS_MAX:]):
                 reasons[REASONS_MAX:] = [f"and {more} more"]

@@ -102,7 +102,7 @@ class Files:
                     if row.status != manifest.ManifestEntryStatus.DELETED:
                         live_files += 1
                         yield entry_of(row, one)
-            check_manifest(one, file, live_files)
+            check_manifest(one, file, rows.header.sync, live_files)
 
     @contextmanager
     def parquet(self, file: DataFile) -> Iterator[parquet.ParquetFile]:

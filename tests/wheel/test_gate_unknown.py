@@ -10,7 +10,7 @@ UPSERT = {"added": 1, "deleted": 1, "has_rows_after": True}
 
 def objections(check=None, may_empty=(), change="changed", **numbers):
     diff = Diff("a", "b", (TableDiff("d.t", "table", change, **numbers),))
-    return "; ".join(Gate(check, may_empty, False).objections(diff, MergePlan((), ())))
+    return "; ".join(Gate(check, may_empty, False).review(diff, MergePlan((), ())).objections)
 
 
 @pytest.mark.parametrize(

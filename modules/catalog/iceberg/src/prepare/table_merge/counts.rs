@@ -107,7 +107,16 @@ pub(super) fn is_list_cut(
     };
     let lacks_data = lacks_more("total-data-files", |listed| listed.data_files)
         && lacks_more("total-records", |listed| listed.rows);
-    lacks_data || lacks_more("total-delete-files", |listed| listed.delete_files)
+    let lacks_deletes = line.iter().all(keeps_total_of_deletes)
+        && lacks_more("total-delete-files", |listed| listed.delete_files);
+    lacks_data || lacks_deletes
+}
+
+/// DuckDB 1.5.5 does not subtract the deletion vectors that it replaces. Unlike Java's library, it
+/// states no sizes.
+fn keeps_total_of_deletes(snapshot: &SnapshotFacts) -> bool {
+    keeps_totals(snapshot)
+        && (!snapshot.adds_deletes() || snapshot.count("added-files-size").is_some())
 }
 
 /// Returns whether a snapshot shows that its writer has counted the files that it removes.

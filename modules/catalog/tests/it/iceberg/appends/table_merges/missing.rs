@@ -188,3 +188,25 @@ fn a_rebase_does_not_copy_a_list_of_main_that_is_cut_after_its_header() {
     lake.merge(WITH_APPENDS);
     assert_eq!(lake.ids(), [1, 2, 3]);
 }
+
+#[test]
+fn a_list_lacks_an_older_delete_file_only_if_its_writer_keeps_that_total() {
+    for states_sizes in [true, false] {
+        let mut lake = Lake::branched(2);
+        let mut draft = lake.dev().draft(2);
+        draft.entries[0].content = Some(1);
+        draft.snapshot["summary"] =
+            json!({ "operation": "delete", "added-delete-files": "1", "total-delete-files": "2" });
+        if states_sizes {
+            draft.snapshot["summary"]["added-files-size"] = "700".into();
+        }
+        let mut deletes = file(2);
+        deletes.path = format!("{}/data/2-deletes.parquet", lake.folder);
+        lake.commit_files(&draft, &[deletes]);
+        let refusal = lake.client.harness.text(MERGE).err();
+        assert_eq!(
+            refusal.map(|why| why.message.contains(UNREADABLE)),
+            states_sizes.then_some(true)
+        );
+    }
+}
