@@ -35,7 +35,7 @@ pub struct Merger<'a> {
     pub branch: &'a Branch,
     /// True if the statement says `WITH APPENDS`, which allows a rebase of the branch's appends.
     pub with_appends: bool,
-    /// What the statement's `IF VERSION` demands of the main catalog.
+    /// The demand of the statement's `IF VERSION` on the main catalog.
     pub review: Option<Review>,
 }
 

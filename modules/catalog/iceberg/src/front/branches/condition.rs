@@ -22,7 +22,7 @@ pub struct WantedBranch {
     name: String,
     /// The version after `IF VERSION`.
     pub version: Option<BranchVersion>,
-    /// What that version demands of the main catalog in a merge.
+    /// The demand of that version on the main catalog in a merge.
     pub review: Option<Review>,
 }
 

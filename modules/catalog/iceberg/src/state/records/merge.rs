@@ -21,7 +21,7 @@ pub struct Merge {
     pub state: (u64, u64),
     /// True if appends are replayed also where the table does not allow that.
     pub with_appends: bool,
-    /// What the statement's `IF VERSION` demands of the main catalog.
+    /// The demand of the statement's `IF VERSION` on the main catalog.
     pub review: Option<Review>,
 }
 

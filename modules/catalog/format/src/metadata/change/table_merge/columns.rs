@@ -14,7 +14,7 @@ use crate::metadata::properties::{COLUMN_LISTS, OF_COLUMN};
 use crate::metadata::schema::Index;
 use crate::metadata::{Result, Table};
 
-/// What the change of the columns on one side means for the rows that the other side writes.
+/// The effect of one side's change of the columns on the rows that the other side writes.
 #[derive(Default)]
 pub struct ColumnChanges {
     /// True if such rows get other values: by a default, or because a name means another column.

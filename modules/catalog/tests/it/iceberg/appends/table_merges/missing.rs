@@ -192,7 +192,9 @@ fn a_rebase_does_not_copy_a_list_of_main_that_is_cut_after_its_header() {
 #[test]
 fn a_list_lacks_an_older_delete_file_only_if_its_writer_keeps_that_total() {
     for states_sizes in [true, false] {
-        let mut lake = Lake::branched(2);
+        let mut lake = Lake::new(2, false);
+        lake.insert_with(1, "total-delete-files", "0");
+        lake.run(CREATE);
         let mut draft = lake.dev().draft(2);
         draft.entries[0].content = Some(1);
         draft.snapshot["summary"] =
