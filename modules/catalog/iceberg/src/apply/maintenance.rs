@@ -3,7 +3,7 @@
 //! A *worker* claims a task and gets a *lease* on it, renews the lease while it works, and reports
 //! the result. A user can also *order* a task for one table. An expiry of snapshots runs in
 //! *rounds*, each of which may commit a metadata file. `state::maintenance` keeps the queue; this
-//! file checks the privileges. No commit rule judges these commands.
+//! file checks the privileges. Of the commit rules, only `rule.merge-only` judges an order.
 
 use quorate_guest::Reply;
 use quorate_sql::ObjectPrivilege;
@@ -50,6 +50,8 @@ impl Change<'_> {
                 let (namespace, object) = self.altered(table)?;
                 if work == Work::Clean {
                     self.check_clean(&namespace, &object, &order)?;
+                } else if work == Work::Expire {
+                    self.hear_of_expiry(&namespace, &object, &order)?;
                 }
                 let (warehouse, table) = (namespace.warehouse, queue::subject(&namespace, &object));
                 let (table, order) = (Some(table), Some(order));

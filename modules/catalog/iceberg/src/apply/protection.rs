@@ -1,4 +1,5 @@
-//! Applies `rule.merge-only` to the creation, change and drop of databases.
+//! Applies `rule.merge-only` to the creation, change and drop of databases, and to the expiries
+//! that users order.
 //!
 //! That rule lets a catalog or database change only by the merge of a branch. The other commit
 //! rules judge only tables and views, so databases need this check of their own. It runs for each
@@ -11,12 +12,14 @@ use crate::format::refusal::{Reason, Refusal};
 use crate::shared::grants::{ALL, ObjectType, Securable};
 use crate::state::command::Action;
 use crate::state::keys::{self, WAREHOUSES};
-use crate::state::model::{Namespace, Properties};
+use crate::state::maintenance::model::Order;
+use crate::state::maintenance::settings::Settings;
+use crate::state::model::{Namespace, Object, Properties, Warehouse};
 use crate::state::publication::Warning;
 use crate::state::rules::counts::RefusalCount;
 use crate::state::rules::merge_only::{self, ChangeOrigin};
 use crate::state::rules::refusals::Refused;
-use crate::state::rules::{Objection, Switches};
+use crate::state::rules::{Objection, Switches, harmful};
 
 impl Change<'_> {
     /// Fails if an action changes a database that takes only merges. Says nothing of unknown
@@ -37,10 +40,10 @@ impl Change<'_> {
 
             // The properties that hold the rules must stay changeable, or nobody could end this
             // rule.
-            Action::SetProperties { set, remove, .. }
+            Action::SetProperties { namespace, set, remove }
                 if set.keys().chain(remove).all(|name| is_guard(name)) =>
             {
-                Ok(())
+                self.hear_of_guards(*namespace, set, remove)
             }
             Action::SetProperties { namespace, .. }
             | Action::DropNamespace { namespace }
@@ -67,18 +70,76 @@ impl Change<'_> {
         let on = on.unwrap_or(Securable::catalog(warehouse));
         let switches = Switches::of(self.store, &lake, nearest);
 
-        let verdicts = &mut *self.verdicts.borrow_mut();
-        let objection = match verdicts.way() {
+        let objection = match self.verdicts.borrow().way() {
             ChangeOrigin::Merge => None,
             ChangeOrigin::Restore => {
                 merge_only::to_restore(&self.access(), &switches, on, &Properties::new())
             }
             ChangeOrigin::Direct => merge_only::to_direct(&switches, &Properties::new()),
         };
-        let Some(objection) = objection else { return Ok(()) };
+        self.raise(objection, &lake, on, &dotted(levels, None))
+    }
 
-        let name = dotted(levels, None);
-        let message = objection.message_about(&name);
+    /// Refuses a harmful change of the guards of a protected database, or warns.
+    fn hear_of_guards(&self, id: u64, set: &Properties, remove: &[String]) -> Result<(), Refusal> {
+        let Some(old) = keys::live_namespace(self.store, id) else { return Ok(()) };
+        let lake = self.warehouse(old.warehouse)?;
+        if self.is_on_branch(&lake) || self.verdicts.borrow().way() == ChangeOrigin::Merge {
+            return Ok(());
+        }
+
+        let mut new = old.clone();
+        new.properties.retain(|name, _| !remove.contains(name));
+        new.properties.extend(set.clone());
+        let mut changed: Vec<_> = set.keys().chain(remove).map(String::as_str).collect();
+        changed.retain(|name| old.properties.get(*name) != new.properties.get(*name));
+        let [before, after] = [&old, &new].map(|side| Settings::of(self.store, &lake, side));
+        let Some(property) = harmful::property(self.store, [&before, &after], &changed) else {
+            return Ok(());
+        };
+
+        let on = Securable::database(lake.id, id);
+        let switches = Switches::of(self.store, &lake, Some(old.clone()));
+        let deed = merge_only::changing(property);
+        let objection =
+            merge_only::to_loss(&self.access(), &switches, (on, &Properties::new()), &deed);
+        self.raise(objection, &lake, on, &dotted(&old.levels, None))
+    }
+
+    /// Refuses an expiry of a protected table that maintenance would not make anyway, or warns.
+    pub(super) fn hear_of_expiry(
+        &self,
+        namespace: &Namespace,
+        table: &Object,
+        order: &Order,
+    ) -> Result<(), Refusal> {
+        let lake = self.warehouse(namespace.warehouse)?;
+        let around = Settings::of(self.store, &lake, namespace);
+        let own = around.table(self.store, table.id);
+        let keeps_as_much =
+            order.before_us.is_none() && order.keep.is_none_or(|keep| keep >= own.policy().keep);
+        if keeps_as_much && own.is_on(self.store) {
+            return Ok(());
+        }
+
+        let on = table.securable(lake.id);
+        let switches = Switches::of(self.store, &lake, Some(namespace.clone()));
+        let deed = "expire snapshots that maintenance would keep";
+        let objection = merge_only::to_loss(&self.access(), &switches, (on, own.own()), deed);
+        self.raise(objection, &lake, on, &dotted(&namespace.levels, Some(&table.name)))
+    }
+
+    /// Turns an objection into a refusal or a warning. `name` is that of `on` within its catalog.
+    fn raise(
+        &self,
+        objection: Option<Objection>,
+        lake: &Warehouse,
+        on: Securable,
+        name: &str,
+    ) -> Result<(), Refusal> {
+        let Some(objection) = objection else { return Ok(()) };
+        let verdicts = &mut *self.verdicts.borrow_mut();
+        let message = objection.message_about(name);
         let object = format!("{}.{name}", lake.name);
         let Objection { rule, reason, warns, has_failed } = objection;
         if warns {
@@ -86,10 +147,12 @@ impl Change<'_> {
             return Ok(());
         }
 
-        // Record the refusal for the count and the event of the rule.
+        // Record the refusal for the count and the event of the rule. That of a database counts as
+        // one of all its tables.
         let user = self.context.caller.name.clone();
         let by = RefusalCount { rule, has_failed };
-        let on = Securable::object(warehouse, on.database, ObjectType::Table, ALL);
+        let id = if on.object_type == ObjectType::Table { on.object } else { ALL };
+        let on = Securable::object(lake.id, on.database, ObjectType::Table, id);
         verdicts.refused = Some(Refused { by, on, object, user, reason });
         Err(Refusal::new(Reason::Forbidden, message))
     }

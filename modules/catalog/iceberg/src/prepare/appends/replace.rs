@@ -6,6 +6,9 @@
 //! added and deleted rows in the summary, and the manifest lists of the snapshot and its parent,
 //! neither of which may have deletes. The summary alone suffices if it states more added rows than
 //! deleted ones: Iceberg's Java library never commits such a `replace`.
+//!
+//! Where a rule trusts compactions, a writer could get around the rule with a false summary. There
+//! the lists alone suffice. A maintainer can still compact a table whose lists have wrong counts.
 
 use quorate_avro::lists;
 
@@ -13,6 +16,8 @@ use super::files::{FILE_BYTES_MAX, Files};
 use super::{Appends, Halt};
 use crate::format::metadata::{Commit, SnapshotFacts, Table};
 use crate::format::refusal::{Reason, Refusal};
+use crate::state::keys::{DEFINITIONS, NAMESPACES};
+use crate::state::rules::{Switches, merge_only};
 
 /// The maximum number of lists that are read for all tables in a request, and their bytes.
 const LISTS_MAX: usize = 8;
@@ -33,34 +38,70 @@ impl Appends<'_> {
             }
             let Some(parent) = snapshot.parent() else { continue };
             let counts = stated_rows(snapshot, "added").zip(stated_rows(snapshot, "deleted"));
-            let Some((added, deleted)) = counts.filter(|(added, deleted)| added != deleted) else {
+            let stated = counts.filter(|(added, deleted)| added != deleted);
+            if let Some((added, deleted)) = stated
+                && added > deleted
+                && deleted > 0
+            {
+                return Err(miscounted(snapshot, added, deleted));
+            }
+            let is_doubted = self.doubts_compactions();
+            if stated.is_none() && !is_doubted {
                 continue;
-            };
+            }
 
-            let is_proven = if added > deleted && deleted > 0 {
-                true
-            } else {
-                // Stops if a thin table lacks the parent, whose list is the second witness.
-                new.snapshot(parent)?;
-                let files = files.get_or_insert_with(|| self.files(LISTS_MAX / tables, bytes));
-                let [before, after] = [new.list_of(parent).as_deref(), list.as_deref()]
-                    .map(|list| rows_without_deletes(files, list?, bytes / 2));
-                files.need_all()?;
-                before.zip(after).is_some_and(|(before, after)| after - before == added - deleted)
-            };
+            // Stops if a thin table lacks the parent, whose list is the second witness.
+            new.snapshot(parent)?;
+            let files = files.get_or_insert_with(|| self.files(LISTS_MAX / tables, bytes));
+            let [before, after] = [new.list_of(parent).as_deref(), list.as_deref()]
+                .map(|list| ListedRows::read(files, list?, bytes / 2));
+            files.need_all()?;
+            let Some((before, after)) = before.zip(after) else { continue };
 
-            if is_proven {
-                let message = format!(
-                    "Snapshot {} is a replace, which must keep all rows, but it removes {deleted} \
-                     rows and adds {added}. Nothing was changed. To change rows, commit an \
-                     overwrite",
-                    snapshot.id
+            let growth = after.rows - before.rows;
+            if let Some((added, deleted)) = stated
+                && !before.has_deletes
+                && !after.has_deletes
+                && growth == added - deleted
+            {
+                return Err(miscounted(snapshot, added, deleted));
+            }
+
+            // Only deletes that the parent has can explain fewer rows, or a delete file.
+            let loses_rows = !before.has_deletes && (growth < 0 || after.has_deletes);
+            if is_doubted && (growth > 0 || loses_rows) {
+                let deletes = if after.has_deletes { ", and delete files" } else { "" };
+                let evidence = format!(
+                    "its manifest list has {} rows in place of {}{deletes}",
+                    after.rows, before.rows
                 );
-                return Err(Halt::Refused(Refusal::new(Reason::Argument, message)));
+                return Err(refuted(snapshot, &evidence));
             }
         }
         Ok(())
     }
+
+    /// Returns whether the caller could get around a rule of the table with a false compaction.
+    fn doubts_compactions(&self) -> bool {
+        let store = self.scope.store;
+        let namespace = NAMESPACES.get(store, &self.object.namespace);
+        let switches = Switches::of(store, self.warehouse, namespace);
+        let own = DEFINITIONS.get(store, &self.object.id).unwrap_or_default().properties;
+        merge_only::trusts_compactions(&switches, &own) && !self.scope.access().maintains()
+    }
+}
+
+fn miscounted(snapshot: &SnapshotFacts, added: i128, deleted: i128) -> Halt {
+    refuted(snapshot, &format!("it removes {deleted} rows and adds {added}"))
+}
+
+fn refuted(snapshot: &SnapshotFacts, evidence: &str) -> Halt {
+    let message = format!(
+        "Snapshot {} is a replace, which must keep all rows, but {evidence}. Nothing was changed. \
+         To change rows, commit an overwrite",
+        snapshot.id
+    );
+    Halt::Refused(Refusal::new(Reason::Argument, message))
 }
 
 /// Returns the rows in the `added` or `deleted` data files. Writers leave out counts that are zero.
@@ -72,15 +113,28 @@ fn stated_rows(snapshot: &SnapshotFacts, kind: &str) -> Option<i128> {
     }
 }
 
-/// Counts the rows of a list. Returns `None` if the list is unreadable, lacks a count, or may have
-/// delete files.
-fn rows_without_deletes(files: &mut Files<'_>, list: &str, bytes_max: u64) -> Option<i128> {
-    let file = files.get(list, bytes_max)?;
-    let mut rows = Some(0);
-    let read = lists::read(&file, &mut files.budget, |entry| {
-        let more = if entry.is_data() { entry.live_rows() } else { None };
-        rows = rows.zip(more).map(|(rows, more)| rows + i128::from(more));
-        Ok(())
-    });
-    read.ok().and(rows)
+/// The counts of a manifest list.
+struct ListedRows {
+    /// The number of rows in live data files.
+    rows: i128,
+    /// True if the list has a manifest of delete files.
+    has_deletes: bool,
+}
+
+impl ListedRows {
+    /// Returns `None` if the list is unreadable, or lacks the count of a manifest of data files.
+    fn read(files: &mut Files<'_>, list: &str, bytes_max: u64) -> Option<Self> {
+        let file = files.get(list, bytes_max)?;
+        let mut rows = Some(0);
+        let mut has_deletes = false;
+        let read = lists::read(&file, &mut files.budget, |entry| {
+            if entry.is_data() {
+                rows = rows.zip(entry.live_rows()).map(|(rows, more)| rows + i128::from(more));
+            } else {
+                has_deletes = true;
+            }
+            Ok(())
+        });
+        Some(Self { rows: read.ok().and(rows)?, has_deletes })
+    }
 }

@@ -1,21 +1,27 @@
 //! The rule `rule.merge-only=on`: tables, views and databases change only by the merge of a branch.
 //!
 //! Three kinds of changes cannot come from a branch, and so pass: maintenance, an administrator's
-//! restore, and the properties that no merge carries.
+//! restore, and the properties that no merge carries, which are called *guards* here. Their effect
+//! decides, and not the name of the request: a guard or an expiry that loses something needs an
+//! administrator too.
 //!
-//! Those properties are called *guards* here. The judge calls [`objection`] for tables and views,
-//! and `apply/protection.rs` calls [`to_direct`] and [`to_restore`].
+//! The judge calls [`objection`] for tables and views. `apply/protection.rs` calls the other
+//! functions, for databases and for the maintenance that a user orders.
+
+use std::borrow::Cow;
 
 use quorate_sql::ObjectPrivilege;
 
 use super::{
-    FullCase, FullRule, Objection, Operation, RuleFunction, SwitchValues, Switches,
-    may_lack_properties,
+    FullCase, FullRule, Objection, Operation, RuleFunction, SwitchValues, Switches, append_only,
+    harmful, may_lack_properties,
 };
 use crate::format::metadata::Summary;
 use crate::format::metadata::evidence::{Evidence, Move};
 use crate::format::metadata::properties::is_guard;
 use crate::shared::grants::{Access, Securable};
+use crate::state::keys::NAMESPACES;
+use crate::state::maintenance::settings::Settings;
 use crate::state::model::Properties;
 
 /// The rule's own check is empty, because a check does not learn by which way a change comes.
@@ -67,6 +73,34 @@ pub fn to_restore(
     Some(Objection { reason: reason.to_owned(), ..objection })
 }
 
+/// Returns the objection to a change that needs no merge, but can lose something. Only those may
+/// make it who may restore, and maintainers. `deed` completes "only a user .. can".
+pub fn to_loss(
+    access: &Access<'_>,
+    switches: &Switches<'_>,
+    (on, own): (Securable, &Properties),
+    deed: &str,
+) -> Option<Objection> {
+    if access.maintains() {
+        return None;
+    }
+    let reason =
+        format!("only a user with ALTER where this rule is set can {deed}. Ask an administrator");
+    Some(Objection { reason, ..to_restore(access, switches, on, own)? })
+}
+
+/// Returns the `deed` of [`to_loss`] for a harmful property.
+pub fn changing(property: &str) -> String {
+    format!("change {property} in this way, because files, snapshots or checks could be lost")
+}
+
+/// Returns whether a rule of a table refuses changes of rows that it lets pass as a compaction.
+pub fn trusts_compactions(switches: &Switches<'_>, own: &Properties) -> bool {
+    [RULE, append_only::RULE].iter().any(|rule| {
+        rule.setting(switches.value(own, rule.property)).is_some_and(|setting| !setting.warns)
+    })
+}
+
 /// Returns the objection of one place to the change of a table or view.
 pub(super) fn objection(
     access: &Access<'_>,
@@ -81,32 +115,67 @@ pub(super) fn objection(
         (ChangeOrigin::Restore, _) | (_, Operation::Recover | Operation::Erase) => {
             to_restore(access, switches, case.object.securable(case.warehouse.id), own)
         }
-        (_, Operation::Commit)
-            if case.summary.is_some_and(|summary| is_upkeep(access, case, summary)) =>
-        {
-            None
-        }
+        (_, Operation::Commit) => match case.summary.and_then(|summary| exemption(case, summary)) {
+            Some(Exemption::Guards(changed)) => {
+                let property = harmful_guard(case, &changed)?;
+                let on = case.object.securable(case.warehouse.id);
+                to_loss(access, switches, (on, own), &changing(property))
+            }
+
+            // Any writer can call a snapshot a compaction, so only the word of a maintainer counts.
+            Some(Exemption::Maintenance) if access.maintains() => None,
+            _ => Some(objection),
+        },
         _ => Some(objection),
     }
 }
 
-/// Returns whether a commit only sets guards, or is maintenance. Any writer can call a snapshot a
-/// compaction, so only the word of a maintainer counts.
-fn is_upkeep(access: &Access<'_>, case: &FullCase<'_>, summary: &Summary) -> bool {
+/// The reason why a commit may need no merge.
+enum Exemption<'a> {
+    /// It changes only these guards.
+    Guards(Vec<&'a str>),
+    /// It is a compaction or an expiry.
+    Maintenance,
+}
+
+fn exemption<'a>(case: &FullCase<'_>, summary: &'a Summary) -> Option<Exemption<'a>> {
+    // An update can do more than its name says: the property `format-version` upgrades the table,
+    // and is not among the changed properties.
+    let (old, new) = case.before.zip(case.after)?;
+    if old.format != new.format {
+        return None;
+    }
+
+    // The summary does not show all effects, such as those on statistics. So the names of the
+    // updates must fit too.
     let Evidence { updates, moves, .. } = summary.carried().unwrap_or_default();
     let only = |names: &[&str]| {
         !updates.is_empty() && updates.iter().all(|update| names.contains(&&**update))
     };
-    if only(&["set-properties", "remove-properties"]) {
-        return !may_lack_properties(summary)
-            && summary.properties.iter().all(|change| is_guard(&change.name));
+    let head = case.object.current;
+    let keeps_head = summary.current == head && summary.added.is_empty();
+
+    if keeps_head && only(&["set-properties", "remove-properties"]) {
+        let changed: Vec<_> = summary.properties.iter().map(|change| &*change.name).collect();
+        let are_guards = !may_lack_properties(summary) && changed.iter().all(|name| is_guard(name));
+        return are_guards.then_some(Exemption::Guards(changed));
     }
 
-    let before = case.object.current;
-    let compacts = matches!(&summary.added[..], [new] if new.operation == "replace"
-        && new.parent_id == before
-        && moves == Some(vec![Move::of_main(before, Some(new.id))]));
-    let expires = summary.current == before
+    let compacts = only(&["add-snapshot", "set-snapshot-ref"])
+        && matches!(&summary.added[..], [new] if new.operation == "replace"
+            && new.parent_id == head
+            && moves == Some(vec![Move::of_main(head, Some(new.id))]));
+    let expires = keeps_head
         && only(&["remove-snapshots", "remove-statistics", "remove-partition-statistics"]);
-    access.maintains() && (expires || compacts && only(&["add-snapshot", "set-snapshot-ref"]))
+    (compacts || expires).then_some(Exemption::Maintenance)
+}
+
+/// Returns a harmful one among the guards that a commit changes.
+fn harmful_guard<'a>(case: &FullCase<'_>, changed: &[&'a str]) -> Option<&'a str> {
+    let namespace = NAMESPACES.get(case.store, &case.object.namespace);
+    let namespace = namespace.expect("a table that gets a commit has a database");
+    let around = Settings::of(case.store, case.warehouse, &namespace);
+    let [before, after] = [case.ruling(), case.named()]
+        .map(|side| around.with(case.object.id, Cow::Borrowed(&side.definition.properties)));
+    harmful::property(case.store, [&before, &after], changed)
 }

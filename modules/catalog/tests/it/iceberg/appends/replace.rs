@@ -64,6 +64,32 @@ fn a_replace_passes_if_deletes_or_wrong_counts_can_explain_it() {
 }
 
 #[test]
+fn the_lists_alone_refute_a_writers_replace_of_a_table_whose_rule_trusts_compactions() {
+    for (rule, is_on_branch) in [("rule.merge-only", true), ("rule.append-only", false)] {
+        for (has_deletes, rows, summary, status) in [
+            (false, 9, counts(10, 10), 400),
+            (false, 11, json!({}), 400),
+            (true, 11, counts(10, 10), 400),
+            (false, 10, json!({}), 200),
+            (true, 7, counts(10, 7), 200),
+        ] {
+            let mut lake = ten_rows(has_deletes);
+            lake.client.run_for_jack(&[
+                &format!("ALTER DATABASE lake.shop SET ('{rule}' = 'on')"),
+                "GRANT WRITER ON CATALOG lake TO jack",
+                "GRANT CREATE BRANCH ON CATALOG lake TO jack",
+            ]);
+            if is_on_branch {
+                lake.client.harness.text("CREATE BRANCH dev ON CATALOG lake").unwrap();
+                lake.path = lake.path.replace("/lake/", "/lake-branch-dev/");
+            }
+            let draft = replace(&mut lake, rows, summary.clone());
+            assert_eq!(lake.send(&draft), status, "{rule}: {rows} rows, {summary}");
+        }
+    }
+}
+
+#[test]
 fn a_worker_commits_only_a_fresh_replace_and_only_during_its_merge() {
     let mut lake = ten_rows(false);
     lake.client.harness.text("ALTER TABLE lake.shop.orders EXECUTE rewrite_data_files()").unwrap();

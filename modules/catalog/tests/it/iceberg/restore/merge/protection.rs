@@ -1,7 +1,7 @@
 //! The privilege `CREATE BRANCH`, and the rule `rule.merge-only`.
 
 use super::*;
-use crate::iceberg::client::{ORDERS, reference, set, update};
+use crate::iceberg::client::{JACK, ORDERS, reference, set, update};
 
 const JOB: [&str; 2] =
     ["GRANT WRITER ON CATALOG lake TO jack", "GRANT CREATE BRANCH ON CATALOG lake TO jack"];
@@ -137,6 +137,97 @@ fn guards_and_the_compactions_of_a_maintainer_need_no_merge() {
     for statement in ["CREATE DATABASE lake.more", "DROP TABLE lake.shop.items"] {
         assert!(warnings(&client.sql(statement))[0].contains("only by merge"));
     }
+}
+
+#[test]
+fn nobody_upgrades_the_format_of_a_protected_table_by_a_property() {
+    let mut client = job(PROTECT);
+    for _ in ["jack", "root"] {
+        for upgrade in [
+            json!({ "format-version": "3" }),
+            json!({ "format-version": "3", "rule.no-drop": "on" }),
+        ] {
+            let (status, _, message) = client.refused("POST", ORDERS, &set(upgrade));
+            assert!(status == 403 && message.contains("only by merge"), "{message}");
+        }
+        client.run_as_root(&[]);
+    }
+}
+
+#[test]
+fn a_writer_sets_no_property_that_lets_a_protected_table_lose_files_or_checks() {
+    for (earlier, name, value) in [
+        (None, "history.expire.max-snapshot-age-ms", Some("1")),
+        (None, "history.expire.max-ref-age-ms", Some("1")),
+        (Some("100"), "history.expire.min-snapshots-to-keep", Some("1")),
+        (Some("100"), "history.expire.min-snapshots-to-keep", None),
+        (None, "maintenance.longest-pause", Some("1s")),
+        (None, "maintenance", Some("on")),
+        (Some("false"), "gc.enabled", Some("true")),
+        (Some("false"), "gc.enabled", None),
+        (None, "commit.check-appends", Some("false")),
+        (None, "commit.merge-appends", Some("true")),
+        (None, "write.data.path", Some("s3://bucket/lake/elsewhere")),
+        (None, "write.metadata.path", Some("s3://bucket/lake/elsewhere")),
+        (None, "encryption.algorithm", Some("none")),
+    ] {
+        let mut client = job(PROTECT);
+        client.run_as_root(&[]);
+        earlier.map(|earlier| client.done("POST", ORDERS, &set(json!({ name: earlier }))));
+        let removal = update(json!({ "action": "remove-properties", "removals": [name] }));
+        let commit = value.map_or(removal, |value| set(json!({ name: value })));
+        client.log_in(JACK);
+        let (status, _, message) = client.refused("POST", ORDERS, &commit);
+        assert!(status == 403 && message.contains("rule.merge-only"), "{name}: {message}");
+        assert!(message.contains(name), "{message}");
+        client.run_as_root(&[]);
+        client.done("POST", ORDERS, &commit);
+    }
+}
+
+#[test]
+fn a_writer_sets_the_properties_that_keep_more_or_cost_nothing() {
+    let mut client = job(PROTECT);
+    for (name, value) in [
+        ("history.expire.max-snapshot-age-ms", "999999999999"),
+        ("history.expire.min-snapshots-to-keep", "100"),
+        ("maintenance", "off"),
+        ("maintenance.interval", "1d"),
+        ("gc.enabled", "false"),
+        ("commit.check-appends", "true"),
+        ("write.metadata.previous-versions-max", "10"),
+        ("format-version", "2"),
+    ] {
+        client.done("POST", ORDERS, &set(json!({ name: value })));
+    }
+}
+
+#[test]
+fn a_user_who_may_alter_a_protected_database_lets_its_tables_lose_no_snapshots() {
+    let mut client = job(PROTECT);
+    client.run_for_jack(&["GRANT ALTER ON DATABASE lake.shop TO jack"]);
+    for harm in ["'history.expire.max-snapshot-age-ms' = '1'", "'maintenance' = 'on'"] {
+        let message = client.sql_refused(&format!("ALTER DATABASE lake.shop SET ({harm})"));
+        assert!(message.contains("rule.merge-only"), "{message}");
+    }
+    client.sql("ALTER DATABASE lake.shop SET ('maintenance' = 'off', 'rule.no-drop' = 'on')");
+}
+
+#[test]
+fn a_writer_expires_only_the_snapshots_of_a_protected_table_that_maintenance_would() {
+    let expiry =
+        |arguments| format!("ALTER TABLE lake.shop.orders EXECUTE expire_snapshots({arguments})");
+    let at_once = expiry("older_than => '2026-01-01 12:00:00'");
+    let mut client = job(PROTECT);
+    assert!(client.sql_refused(&expiry("")).contains("rule.merge-only"));
+    client.run_for_jack(&[
+        "ALTER CATALOG lake SET ('maintenance' = 'on', 'history.expire.min-snapshots-to-keep' = '5')",
+    ]);
+    for statement in [&at_once, &expiry("retain_last => 1")] {
+        assert!(client.sql_refused(statement).contains("rule.merge-only"), "{statement}");
+    }
+    client.sql(&expiry(""));
+    client.run_as_root(&[&at_once]);
 }
 
 #[test]
