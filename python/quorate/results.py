@@ -60,7 +60,7 @@ class Outcome:
     before: str | None
     #: The tag that keeps this point in time, unless the catalog's retention does.
     tag: str | None
-    #: The SQL that takes the change back, together with later commits to the changed tables.
+    #: The SQL that takes the change back. It fails if a changed table has had a later commit.
     undo: str | None
     warnings: tuple[str, ...]
 

@@ -88,7 +88,10 @@ class Grafts(Case):
         self.assert_rows("t", [2, 4, 5])
         duck(0).sql(f"DELETE FROM {t} WHERE id = 5")
         self.assert_rows("t", [2, 4])
-        sql(undo)
+        with self.assertRaisesRegex(SqlError, "another command has changed it"):
+            sql(undo)
+        self.assert_rows("t", [2, 4])
+        sql(undo.partition(" OF COMMAND")[0])
         self.assert_rows("t", [1, 2, 3, 4])
 
     def delete_beside_a_clean(self, version: int) -> None:

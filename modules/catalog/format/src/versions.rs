@@ -17,6 +17,8 @@ pub const PIN: char = '~';
 pub const MAIN: &str = "main";
 /// The clause that limits a restore to the objects that have changed up to a position.
 pub const ONLY_UNTIL: &str = "ONLY CHANGES UNTIL";
+/// The clause after it that limits the restore to the objects of one merge or restore there.
+pub const OF_COMMAND: &str = "OF COMMAND";
 
 /// The name by which a client means a branch.
 #[derive(Clone, Copy)]

@@ -40,6 +40,7 @@ use crate::state::lifecycle::Upkeep;
 use crate::state::model::{DroppedPlace, Kind, Namespace, Object, Place, Warehouse};
 use crate::state::moments::Recorder;
 use crate::state::outcome::{self, Outcome};
+use crate::state::restore::covers::UndoLimit;
 use crate::state::rules::refusals::Refused;
 
 mod authors;
@@ -111,7 +112,9 @@ fn observed(
         _ => None,
     };
     let ends_restore = match &command.action {
-        Action::Restore(step) | Action::Undo { step, .. } => step.last.is_some(),
+        Action::Restore(step) | Action::Undo { step, .. } | Action::UndoCommand { step, .. } => {
+            step.last.is_some()
+        }
         _ => false,
     };
     let is_commit = command.action.only_swap().is_some();
@@ -215,11 +218,16 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
         return change.restore(*step, None).map(|reply| change.warned(reply, true));
     }
     if let Action::Undo { step, until } = action {
-        return change.restore(*step, Some(until)).map(|reply| change.warned(reply, true));
+        let limit = Some(UndoLimit::Until(until));
+        return change.restore(*step, limit).map(|reply| change.warned(reply, true));
+    }
+    if let Action::UndoCommand { step, command } = action {
+        let limit = Some(UndoLimit::Command(command));
+        return change.restore(*step, limit).map(|reply| change.warned(reply, true));
     }
     if let Action::Maintain(step) = action {
         change.verdicts.get_mut().is_exempt = true;
-        return change.maintain(*step);
+        return change.maintain(*step).map(|reply| change.warned(reply, true));
     }
 
     let mut warnings = if client == Client::Sql { warnings::of(&action) } else { Vec::new() };
@@ -359,8 +367,9 @@ impl<'a> Change<'a> {
             Action::Erase { warehouse, levels, name, tables } => {
                 self.erase(warehouse, (&levels, &name), &tables)?;
             }
-            Action::Restore(step) => _ = self.restore(*step, None)?,
-            Action::Undo { step, until } => _ = self.restore(*step, Some(until))?,
+            Action::Restore(_) | Action::Undo { .. } | Action::UndoCommand { .. } => {
+                unreachable!("`run_in` runs restores, and no edit is one")
+            }
             Action::Maintain(step) => drop(self.maintain(*step)?),
             Action::Bind { name, edit } => self.bind(name, *edit)?,
             Action::CountConflict { table, refusal } => {

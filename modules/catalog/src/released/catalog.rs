@@ -54,7 +54,10 @@ impl Machine for Catalog {
             && rows.columns.last().is_some_and(|column| column.name == "Undo")
             && let Some(quorate_guest::Value::Text(undo)) = rows.rows[0].last_mut()
         {
-            undo.truncate(without_limit(undo).trim_end().len());
+            // Each statement in the cell ends with the same clauses, which have no semicolon.
+            let rest = &undo[without_limit(undo).trim_end().len()..];
+            let clauses = rest.split(';').next().unwrap_or_default();
+            *undo = undo.replace(clauses, "");
         }
         Ok(reply)
     }

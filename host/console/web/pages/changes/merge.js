@@ -173,7 +173,7 @@ export function merge(catalog, branch, reviewed) {
       return [
         undoable(`${counted(Changed, "object")} changed.`, Undo),
         Undo &&
-          html`<p class="muted">This restore also undoes later commits to the merged tables.</p>`,
+          html`<p class="muted">This statement fails once a merged table has a later commit.</p>`,
       ];
     },
   });

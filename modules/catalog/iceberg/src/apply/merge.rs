@@ -35,6 +35,8 @@ use crate::state::owners::{Folder, Role};
 use crate::state::publication::PublicationEdit;
 use crate::state::publication::lease::Covers;
 use crate::state::restore;
+use crate::state::restore::answer::After;
+use crate::state::restore::footprints::CommandId;
 use crate::state::restore::model::{Reach, Restore};
 use crate::state::rules::refusals::Refused;
 use crate::state::rules::{bindings, inherited_bindings};
@@ -45,12 +47,32 @@ pub fn run(
     store: &mut dyn WriteStore,
     small: SmallMerge,
 ) -> (Result<Reply, Refusal>, Option<Refused>) {
+    let command = CommandId::next(store, context.lsn);
+    run_for(context, store, small, Some(command))
+}
+
+/// Works as [`run`] on a draft, to learn of a refusal and of the size of the changes. Like the try
+/// of a batch, it leaves no footprints: the limit of that size has room for them.
+pub(crate) fn rehearse_small(
+    context: &Context,
+    draft: &mut Draft<'_>,
+    small: SmallMerge,
+) -> (Result<Reply, Refusal>, Option<Refused>) {
+    run_for(context, draft, small, None)
+}
+
+fn run_for(
+    context: &Context,
+    store: &mut dyn WriteStore,
+    small: SmallMerge,
+    command: Option<CommandId>,
+) -> (Result<Reply, Refusal>, Option<Refused>) {
     let store = &mut Recorder::new(store, Stamp::of(context));
     let nothing = Observed::default();
     let mut change = Change::new(context, store, &nothing);
     let branch = small.merge.name.clone();
 
-    let reply = change.merge(small);
+    let reply = change.merge(small, command);
     let refused = change.verdicts.take().refused.map(|refused| refused.of_merge(&branch));
     (reply, refused)
 }
@@ -126,8 +148,8 @@ pub fn rehearse_frame(
 }
 
 impl Change<'_> {
-    /// Applies a small merge.
-    fn merge(&mut self, small: SmallMerge) -> Result<Reply, Refusal> {
+    /// Applies a small merge. A rehearsal has no `command`, and leaves no footprints.
+    fn merge(&mut self, small: SmallMerge, command: Option<CommandId>) -> Result<Reply, Refusal> {
         let SmallMerge { merge, plan, edits, changed, warnings, generation } = small;
 
         // Readers see a published layer before its rows are stored, so the plan may rest on rows
@@ -157,15 +179,23 @@ impl Change<'_> {
         if !edits.is_empty() {
             self.verdicts.get_mut().is_merge = true;
             let tag = self.keep_before(warehouse.id)?;
-            self.edit(warehouse.id, edits, Mode::Whole)?;
+            match command {
+                Some(command) => self.edit_undoably(warehouse.id, edits, Mode::Whole, command)?,
+                None => self.edit(warehouse.id, edits, Mode::Whole)?,
+            }
             before = Some((self.tell_merge(&branch, generation)?, tag));
         }
 
         // Without the renewal, the next merge would bring the same changes again.
         self.renew_branch(&branch, self.stamp);
+
+        // Nobody reads the answer to a rehearsal.
+        let Some(CommandId { number, .. }) = command else {
+            return Ok(self.warned(Reply::done(), true));
+        };
         let reach = Reach::Below(plan.reach().unwrap_or_default());
-        let reply =
-            restore::answer::ended(((self.store, &warehouse), &reach), changed, before, warnings);
+        let after = After { store: self.store, catalog: &warehouse, command: number };
+        let reply = restore::answer::ended((after, &reach), changed, before, warnings);
         Ok(self.warned(reply, true))
     }
 

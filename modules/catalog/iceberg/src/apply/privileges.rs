@@ -101,6 +101,7 @@ impl Change<'_> {
             // These check each of their changes.
             Action::Restore(_)
             | Action::Undo { .. }
+            | Action::UndoCommand { .. }
             | Action::Maintain(_)
             | Action::Bind { .. }
             | Action::Refuse(_) => Ok(()),

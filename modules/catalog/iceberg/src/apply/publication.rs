@@ -33,6 +33,7 @@ use crate::state::publication::lease::{IDLE_US, LEASES, PublicationLease, Sequel
 use crate::state::publication::{
     BATCHES, Lock, PUBLICATIONS, Publication, PublicationBatch, PublicationEdit,
 };
+use crate::state::restore::footprints::CommandId;
 use crate::state::webhooks::parts::{self, WHOLES};
 
 pub(super) mod edits;
@@ -48,7 +49,8 @@ const TAKE_UP_US: u64 = MINUTE_US / 60;
 const KEPT_US: u64 = 24 * 60 * MINUTE_US;
 /// The maximum number of locks in all catalogs. Each request reads them all.
 const LOCKS_MAX: usize = 16;
-/// The estimated fuel of a batch with several objects. The rest of a command's is left to rules.
+/// The estimated fuel of a batch with several objects. The rest of a command's is left to rules
+/// and to the footprints for an undo.
 const WORK_MAX: usize = 400_000_000;
 /// The number of edits that one object takes.
 const OBJECT_EDITS_MAX: usize = 2;
@@ -217,7 +219,15 @@ impl Change<'_> {
                 let mut change = Change::new(&context, recorder, self.seen);
                 change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
                 let first = parts::begin(change.store);
-                change.edit(lock.warehouse, edits, Mode::Unchecked)?;
+
+                // If release 0.5.0 has settled the first batch, that one has left no footprints. An
+                // undo of only the other batches would be wrong.
+                let command = CommandId { lsn, number: lock.number };
+                if publication.settled == 0 || command.has_footprints(change.store) {
+                    change.edit_undoably(lock.warehouse, edits, Mode::Unchecked, command)?;
+                } else {
+                    change.edit(lock.warehouse, edits, Mode::Unchecked)?;
+                }
                 let whole = WHOLES.get(change.store, &lock.number);
                 parts::end(change.store, first, whole);
 

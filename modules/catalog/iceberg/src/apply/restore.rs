@@ -26,7 +26,10 @@ use crate::state::keys::{self, OBJECTS};
 use crate::state::model::Warehouse;
 use crate::state::moments::JOURNALS;
 use crate::state::publication::PUBLICATIONS;
+use crate::state::restore::answer::After;
+use crate::state::restore::covers::UndoLimit;
 use crate::state::restore::ending::{Ending, IDLE_US, RESTORE_TAGS, UNDO_US};
+use crate::state::restore::footprints::CommandId;
 use crate::state::restore::model::{DRAFTS, End, RESTORES, Reach, Restore, Rewound, Step, Stored};
 use crate::state::restore::plan::{Database, Plan};
 use crate::state::restore::{CHANGED_MAX, answer, draft, edits, running, too_large};
@@ -43,7 +46,11 @@ const UNDO_TAGS_MAX: u64 = 200;
 impl Change<'_> {
     /// Runs a step of a restore. Only the last step changes tables, views and databases. With
     /// `until`, the restore is an undo, and leaves objects that have changed only after that LSN.
-    pub(super) fn restore(&mut self, step: Step, until: Option<u64>) -> Result<Reply, Refusal> {
+    pub(super) fn restore(
+        &mut self,
+        step: Step,
+        limit: Option<UndoLimit>,
+    ) -> Result<Reply, Refusal> {
         let Step { number, first, rewound, last } = step;
         let is_first = first.is_some();
         let mut restore = match first {
@@ -56,7 +63,7 @@ impl Change<'_> {
         if let Some(end) = last {
             // A restore in a single step has stored no drafts, and has nothing to clean up.
             let stored = if is_first { None } else { Some(number) };
-            let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end, until)?;
+            let reply = self.end_restore(&warehouse, &restore, (stored, rewound), &end, limit)?;
             if !is_first {
                 self.forget_restore(number)?;
             }
@@ -117,12 +124,12 @@ impl Change<'_> {
         restore: &Restore,
         (stored, fresh): (Option<u64>, Vec<Rewound>),
         end: &End,
-        until: Option<u64>,
+        limit: Option<UndoLimit>,
     ) -> Result<Reply, Refusal> {
         // The new files were made from the tables as the evaluation saw them. Another digest means
         // that one has changed since, so the request must be evaluated again.
         let outdated = || Refusal::new(Reason::Conflict, "a table has changed meanwhile");
-        let mut plan = Plan::until(self.store, restore, until)?;
+        let mut plan = Plan::limited(self.store, restore, limit)?;
         if plan.digest() != end.plan {
             return Err(outdated());
         }
@@ -155,12 +162,14 @@ impl Change<'_> {
         // Keep the present state first, so that the user can undo the restore.
         let tag = self.keep_before(warehouse.id)?;
         self.verdicts.get_mut().judge.moment = Some(restore.at.lsn);
-        self.edit(warehouse.id, edits::all(&plan, swaps), Mode::Whole)?;
+        let command = CommandId::next(self.store, self.stamp.lsn);
+        self.edit_undoably(warehouse.id, edits::all(&plan, swaps), Mode::Whole, command)?;
 
         let [moment, before] =
             [restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{}:{lsn}", end.generation));
         self.tell_restore(warehouse, restore, &plan, [&moment, &before]);
-        Ok(answer::checked(((self.store, warehouse), &restore.reach, &plan), before, tag, warnings))
+        let after = After { store: self.store, catalog: warehouse, command: command.number };
+        Ok(answer::checked((after, &restore.reach, &plan), before, tag, warnings))
     }
 
     /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the tag, if it takes one.

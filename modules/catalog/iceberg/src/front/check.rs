@@ -28,6 +28,7 @@ use crate::state::model::{
     Commit, Definition, Dropped, DroppedPlace, Entry, Namespace, Object, Recent, Warehouse,
 };
 use crate::state::outcome::Outcome;
+use crate::state::restore::footprints::Footprint;
 use crate::state::restore::model::{RESTORES, Restore, Stored};
 use crate::state::rules::refusals::Kept;
 use crate::state::webhooks::Webhook;
@@ -94,6 +95,9 @@ impl<'a> Check<'a> {
             tag::OUTCOME_TIMES => self.audit.index_key(&OUTCOME_TIMES, &OUTCOMES, stored),
             tag::JOURNALS..=tag::ERASED | tag::RESTORE_TAGS => {
                 self.row_of_moments(tag, stored, value)
+            }
+            tag::FOOTPRINTS => {
+                decoded_key::<(u64, u64, u64)>(key).and(decoded::<Footprint>(value)).map(drop)
             }
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)

@@ -13,6 +13,7 @@ use quorate_sql::quote_ident;
 
 use self::side::ComparedCatalog;
 use super::parts;
+use crate::format::branches::is_within;
 use crate::format::names::dotted;
 use crate::prepare::table_merge::allows_replay;
 use crate::shared::grants::Securable;
@@ -130,6 +131,13 @@ fn nameless() -> Row {
 
 /// Returns whether an object has the same name and the same version on both sides.
 fn is_same(one: &Placed, other: &Placed) -> bool {
+    // Commits to main and to branches can share a log entry, and then have the same stamp and
+    // version. But a document that a branch has written is that branch's alone.
+    let is_on_branch = |side: &Placed| is_within(&side.object.metadata.normal());
+    if (is_on_branch(one) || is_on_branch(other)) && one.object.metadata != other.object.metadata {
+        return false;
+    }
+
     one.is_at(other)
         && one.object.changed == other.object.changed
         && one.object.version == other.object.version

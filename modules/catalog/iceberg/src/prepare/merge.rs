@@ -75,7 +75,7 @@ impl Merger<'_> {
         // written.
         let counted = Layered::new(store, Vec::new());
         let mut draft = Draft::new(&counted);
-        let (reply, refused) = apply::merge::run(context, &mut draft, whole.clone());
+        let (reply, refused) = apply::merge::rehearse_small(context, &mut draft, whole.clone());
         if let Err(why) = reply {
             if let Some(refused) = &refused {
                 refused.announce(store);

@@ -28,9 +28,12 @@ use crate::format::refusal::{Reason, Refusal};
 
 pub mod answer;
 mod changed;
-mod covers;
+pub(crate) mod covers;
 pub mod edits;
 pub mod ending;
+mod fingerprint;
+#[doc(hidden)]
+pub mod footprints;
 pub mod large;
 pub mod plan;
 

@@ -92,7 +92,7 @@ impl RowKind {
             | Provenance | Departures | Restores | RestoreDrafts | Publications | Batches | Layers
             | Merges | RevokedBranches | LockLeases | LakeBranches | BranchIds | CurrentBranch
             | RestoreTags | Maintenance | Plans | Tasks | TaskQueue | EndedTasks | Tallies
-            | Declined | Declines
+            | Declined | Declines | Footprints
             | TaskOrders | Offers | Reach | Littered | Rounds | Webhooks | ChangeParts
             | ChangeWholes | Backups | WarehouseHolds | EndedLives | SavedLives | Refusals
             => Behaviour { has_undo: false, is_published: false, on_branch: Absent },

@@ -123,6 +123,9 @@ kinds! {
     // The table in `iceberg/state/publication.rs`.
     145 = LockLeases, LOCK_LEASES;
 
+    // The table in `iceberg/state/restore/footprints.rs`.
+    146 = Footprints, FOOTPRINTS;
+
     // The tables of `iceberg/state/branches.rs`.
     150 = LakeBranches, LAKE_BRANCHES;
     151 = BranchIds, BRANCH_IDS;

@@ -201,7 +201,8 @@ fn the_answer_names_the_way_back_which_a_tag_keeps_for_seven_days() {
     let (before, lsn) = (client.content("lake"), client.harness.lsn);
     let restored = client.sql(CATALOG);
     let tag = format!("before_restore_{lsn}");
-    let undo = format!("RESTORE CATALOG `lake` TO '{tag}' ONLY CHANGES UNTIL '1:{}'", lsn + 1);
+    let limit = format!("ONLY CHANGES UNTIL '1:{0}' OF COMMAND '{0}'", lsn + 1);
+    let undo = format!("RESTORE CATALOG `lake` TO '{tag}' {limit}");
     let row = &texts(&restored)[0];
     assert_eq!(row[..3], ["1".to_owned(), format!("1:{lsn}"), tag]);
     assert_eq!(row[3].replace('"', "'"), undo);

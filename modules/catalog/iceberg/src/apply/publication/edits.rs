@@ -12,6 +12,7 @@ use crate::state::keys::{self, DROPPED_PLACES, OBJECT_NAMES, OBJECTS, name_key};
 use crate::state::lifecycle::content;
 use crate::state::model::Place;
 use crate::state::publication::{PortableChange, PublicationEdit};
+use crate::state::restore::footprints::{CommandId, Recording};
 use crate::state::webhooks::{next_change, parts};
 
 /// The stage in which edits run, which decides their checks.
@@ -50,6 +51,20 @@ impl Change<'_> {
             let whole = next_change(self.store);
             parts::end(self.store, first, Some(whole));
         }
+        Ok(())
+    }
+
+    /// Works as [`edit`](Self::edit), and leaves the footprints that the undo of `command` needs.
+    pub(in crate::apply) fn edit_undoably(
+        &mut self,
+        warehouse: u64,
+        edits: Vec<PublicationEdit>,
+        mode: Mode,
+        command: CommandId,
+    ) -> Result<(), Refusal> {
+        let recording = Recording::begin(self.store, command, &edits);
+        self.edit(warehouse, edits, mode)?;
+        recording.finish(self.store, warehouse);
         Ok(())
     }
 

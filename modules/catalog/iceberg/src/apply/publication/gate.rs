@@ -123,7 +123,9 @@ impl Gate<'_> {
             }
             Action::Drop { object, .. } => self.covers_named(object),
             // The gate also sees each change of a small restore.
-            Action::Restore(step) | Action::Undo { step, .. } => {
+            Action::Restore(step)
+            | Action::Undo { step, .. }
+            | Action::UndoCommand { step, .. } => {
                 let restore = step.first.clone().or_else(|| RESTORES.get(store, &step.number));
                 self.lock.visible.is_some() && restore.is_some_and(|it| it.warehouse == locked)
             }

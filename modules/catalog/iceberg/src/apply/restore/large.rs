@@ -20,6 +20,7 @@ use crate::state::merge::{MERGES, noun};
 use crate::state::moments::Past;
 use crate::state::publication::lease::{Covers, LEASE_US, LEASES, PublicationLease, Sequel};
 use crate::state::publication::{Lock, PUBLICATIONS, Publication};
+use crate::state::restore::covers::UndoLimit;
 use crate::state::restore::ending::Ending;
 use crate::state::restore::large::{Large, LargeStep, Stage, own};
 use crate::state::restore::model::{RESTORES, Restore};
@@ -54,8 +55,11 @@ pub fn run(
     let result = match stage {
         Stage::Begin(restore) => change.begin_large(number, restore, None, LEASE_US),
         Stage::BeginUndo { restore, until } => {
-            let covers = Covers::of(&restore, Some(until));
+            let covers = Covers::of(&restore, Some(UndoLimit::Until(until)));
             change.begin_large(number, Some(restore), Some(covers), LEASE_US)
+        }
+        Stage::BeginUndoCommand { restore, command } => {
+            change.begin_large(number, Some(restore), Some(Covers::Command(command)), LEASE_US)
         }
         Stage::BeginMerge { merge, levels } => change.begin_merge(number, &merge, levels, LEASE_US),
         Stage::BeginAgain { after } => change.begin_again(number, after),
@@ -161,7 +165,7 @@ impl Change<'_> {
             None => {
                 // An undo keeps the range that its statement names. A restore gets a new range,
                 // which includes the writer's change.
-                let covers = Some(old.covers).filter(|it| matches!(it, Covers::Undone { .. }));
+                let covers = old.covers.limit().map(|limit| Covers::of(&restore, Some(limit)));
                 self.begin_large(number, Some(restore), covers, lease_us)?;
             }
         }

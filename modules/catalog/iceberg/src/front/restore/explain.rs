@@ -32,6 +32,8 @@ use crate::state::moments::{self, Past};
 use crate::state::publication::Lock;
 use crate::state::publication::lease::Covers;
 use crate::state::restore::answer::with_warnings;
+use crate::state::restore::covers::UndoLimit;
+use crate::state::restore::footprints::CommandId;
 use crate::state::restore::model::{End, Reach, Restore, Step};
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{Database, Item, Plan};
@@ -58,12 +60,12 @@ pub fn evaluate(
     limited(scope, warehouse, restore, None)
 }
 
-/// Works as [`evaluate`]. With `until`, leaves out what has changed only after that LSN.
+/// Works as [`evaluate`]. With a `limit`, leaves out what the undo does not cover.
 pub(super) fn limited(
     scope: &Scope<'_>,
     warehouse: &Warehouse,
     restore: Restore,
-    until: Option<u64>,
+    limit: Option<UndoLimit>,
 ) -> Result<Evaluation<Command>, Refusal> {
     if let Some(lock) = Lock::within(scope.store, warehouse.id)
         && lock.visible.is_some()
@@ -74,10 +76,15 @@ pub(super) fn limited(
     let columns =
         Columns::new(["Object", "Type", "Change", "RowsNow", "RowsThen", "Details", "Rules"]);
     let columns = columns.integers(&["RowsNow", "RowsThen"]).0;
-    let mut plan = match Plan::until(scope.store, &restore, until) {
+    let mut plan = match Plan::limited(scope.store, &restore, limit) {
         Err(why) if why.reason == Reason::TooLarge => {
-            let wanted =
-                serde_json::json!([warehouse.id, restore.at.lsn, restore.reach.levels(), until]);
+            let (until, command) = match limit {
+                None => (None, None),
+                Some(UndoLimit::Until(until)) => (Some(until), None),
+                Some(UndoLimit::Command(CommandId { lsn, number })) => (Some(lsn), Some(number)),
+            };
+            let levels = restore.reach.levels();
+            let wanted = serde_json::json!([warehouse.id, restore.at.lsn, levels, until, command]);
             let name = RelationName::new(SHOW, &format!("{LIST}{wanted}"));
             return Ok(Evaluation::Listing(Listing::new(name, columns)));
         }
@@ -91,7 +98,7 @@ pub(super) fn limited(
     let is_large = refusal.take_if(|why| why.reason == Reason::TooLarge).is_some();
 
     let pending: Vec<_> = plan.items.iter().filter(|item| item.rewinds).collect();
-    let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
+    let made = match batch::prepare(scope, warehouse, (&plan, restore.at.lsn), &pending) {
         RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
         RestoreBatch::Made(made) => made,
     };
@@ -119,7 +126,7 @@ pub(super) fn limited(
         let can_grow = matches!(restore.reach, Reach::Below(_));
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
-        refusal = scope.log_action(Client::Sql, Action::restoring(step, until), Vec::new()).err();
+        refusal = scope.log_action(Client::Sql, Action::restoring(step, limit), Vec::new()).err();
         Refused::withdraw(scope.store);
         if refusal.take_if(|why| can_grow && why.reason == Reason::TooLarge).is_some() {
             warnings.insert(0, "The restore is large. Not all rules were checked".to_owned());
@@ -146,18 +153,20 @@ pub fn scan(
     let Access { store, context, .. } = *access;
 
     // The name comes from outside, so the caller's access and the point in time are checked again.
-    let wanted = serde_json::from_str::<(u64, u64, Vec<String>, Option<u64>)>(wanted).ok();
+    let wanted =
+        serde_json::from_str::<(u64, u64, Vec<String>, Option<u64>, Option<u64>)>(wanted).ok();
     let wanted = wanted.filter(|(warehouse, lsn, ..)| {
         access.sees(Securable::catalog(*warehouse)) && moments::is_kept(store, *warehouse, *lsn)
     });
     let cursor = cursor.map_or(Ok(Cursor::default()), Cursor::unpack).ok();
-    let ((warehouse, lsn, levels, until), cursor) =
+    let ((warehouse, lsn, levels, until, command), cursor) =
         wanted.zip(cursor).ok_or_else(|| invalid("Unknown list. Use EXPLAIN RESTORE"))?;
 
     let (reach, at) = (Reach::Below(levels), Stamp { lsn, time_us: 0 });
     let restore = Restore { warehouse, reach, at, user: context.caller.id, repeats: 0 };
+    let limit = until.map(|until| UndoLimit::of(until, command));
     let (mut plan, mut next) =
-        Plan::part(store, &restore, Covers::of(&restore, until), cursor, PAGE_ROWS);
+        Plan::part(store, &restore, Covers::of(&restore, limit), cursor, PAGE_ROWS);
     plan.hide(access);
     // The survey has listed the objects of these passes.
     while matches!(next.pass, RestorePass::InPlace | RestorePass::Arrivals) {

@@ -17,7 +17,7 @@ use quorate_sql::{CatalogStatement, RestoreStatement, RestoreTarget, catalog_sta
 use super::{explain, steps};
 use crate::apply::restore::large::FailedStep;
 use crate::format::refusal::{Reason, Refusal};
-use crate::format::versions::{ONLY_UNTIL, position};
+use crate::format::versions::{OF_COMMAND, ONLY_UNTIL, position};
 use crate::prepare::Scope;
 use crate::prepare::restore::large::{next, tried};
 use crate::shared::refusal::invalid;
@@ -26,8 +26,11 @@ use crate::state::command::Command;
 use crate::state::keys::WAREHOUSES;
 use crate::state::merge::MERGES;
 use crate::state::model::Warehouse;
-use crate::state::publication::lease::{Covers, PublicationLease, latest};
+use crate::state::publication::lease::{PublicationLease, latest};
 use crate::state::publication::{Lock, PUBLICATIONS};
+use crate::state::restore::answer::After;
+use crate::state::restore::covers::UndoLimit;
+use crate::state::restore::footprints::CommandId;
 use crate::state::restore::large::{Large, LargeStep, Stage, own, step_size};
 use crate::state::restore::model::{Reach, Restore};
 use crate::state::restore::plan::Plan;
@@ -64,7 +67,7 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
     let parsed = catalog_statement_in(scope.current().catalog_name(), head);
     let Ok(CatalogStatement::Restore(statement)) = parsed else { return Ok(None) };
     let clause = &text[head.len()..];
-    let until = if clause.is_empty() { None } else { Some(limit(scope, &statement, clause)?) };
+    let limit = if clause.is_empty() { None } else { Some(read_limit(scope, &statement, clause)?) };
 
     Ok(Some(match statement {
         RestoreStatement::Resume(number) if PUBLICATIONS.contains(scope.store, &number) => {
@@ -76,11 +79,14 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
         }
         RestoreStatement::Begin { target, moment, explain } => {
             let (warehouse, restore) = steps::begin(scope, &target, &moment)?;
+            if let Some(UndoLimit::Command(command)) = limit {
+                check_command(prepare, &restore, command)?;
+            }
             match explain {
                 true => RestoreEvaluation::Small(
-                    explain::limited(prepare, &warehouse, restore, until)?.into(),
+                    explain::limited(prepare, &warehouse, restore, limit)?.into(),
                 ),
-                false => choose(prepare, &warehouse, scope.context.lsn, restore, true, until)?,
+                false => choose(prepare, &warehouse, scope.context.lsn, restore, true, limit)?,
             }
         }
     }))
@@ -93,26 +99,46 @@ pub fn without_limit(text: &str) -> &str {
     clause.map_or(text, |token| &text[..token.start])
 }
 
-/// Returns the LSN in the clause [`ONLY_UNTIL`].
-fn limit(
+/// Reads the clause [`ONLY_UNTIL`], and the clause [`OF_COMMAND`] if it follows.
+fn read_limit(
     scope: &sql::Scope<'_>,
     statement: &RestoreStatement,
     clause: &str,
-) -> Result<u64, Failure> {
+) -> Result<UndoLimit, Failure> {
     let mut tokens = Tokens::new(clause);
     let text = tokens.expect(ONLY_UNTIL).and_then(|()| tokens.string())?;
+    let mut command = None;
+    if tokens.accept(OF_COMMAND) {
+        command = Some(tokens.string()?.parse().map_err(|_| unknown_command())?);
+    }
     tokens.end()?;
 
-    let is_wide = matches!(statement, RestoreStatement::Begin { target, .. }
-        if !matches!(target, RestoreTarget::Table(_)));
+    let takes_limit = matches!(statement, RestoreStatement::Begin { target, .. }
+        if command.is_some() || !matches!(target, RestoreTarget::Table(_)));
     let lsn = position(&text).and_then(|(generation, lsn)| lsn_of(scope.store, generation, lsn));
     match lsn {
-        Some(lsn) if is_wide => Ok(lsn),
+        Some(lsn) if takes_limit => Ok(UndoLimit::of(lsn, command)),
         _ => Err(invalid(format!(
             "{ONLY_UNTIL} follows the restore of a database or catalog, and takes an earlier \
              catalog version such as '1:4711'"
         ))),
     }
+}
+
+/// Checks that a restore leads to the moment just before a known merge or restore. From any other
+/// moment, it would also take back other commands.
+fn check_command(scope: &Scope<'_>, restore: &Restore, command: CommandId) -> Result<(), Failure> {
+    if restore.at.lsn + 1 != command.lsn || !command.has_footprints(scope.store) {
+        return Err(unknown_command());
+    }
+    Ok(())
+}
+
+fn unknown_command() -> Failure {
+    invalid(format!(
+        "{OF_COMMAND} names no merge or restore that follows this point in time. Run the \
+         statement in the column Undo as it is"
+    ))
 }
 
 fn warehouse(scope: &Scope<'_>, number: u64, restore: &Restore) -> Result<Warehouse, Refusal> {
@@ -126,18 +152,15 @@ fn choose(
     number: u64,
     restore: Restore,
     is_first: bool,
-    until: Option<u64>,
+    limit: Option<UndoLimit>,
 ) -> Result<RestoreEvaluation, Refusal> {
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
         // A client that has lost its connection knows no number, and sends its statement again.
         // That statement resumes the running restore.
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
-        let limit = match PublicationLease::of(scope.store, lock.number).covers {
-            Covers::Undone { until, .. } => Some(until),
-            Covers::All | Covers::Changed(..) | Covers::Incarnation(_) => None,
-        };
+        let running_limit = PublicationLease::of(scope.store, lock.number).covers.limit();
         if is_first
-            && limit == until
+            && running_limit == limit
             && !MERGES.contains(scope.store, &lock.number)
             && (user, &reach, at.lsn) == (restore.user, &restore.reach, restore.at.lsn)
         {
@@ -150,16 +173,17 @@ fn choose(
     // Try a small restore first. Only that of a database or catalog can grow into a publication.
     let can_grow = matches!(restore.reach, Reach::Below(_));
     let exceeds =
-        |size| Plan::until(scope.store, &restore, until).is_ok_and(|plan| plan.len() > size);
+        |size| Plan::limited(scope.store, &restore, limit).is_ok_and(|plan| plan.len() > size);
     if !can_grow || !step_size(warehouse).is_some_and(exceeds) {
-        match steps::step(scope, warehouse, number, &restore, is_first, until) {
+        match steps::step(scope, warehouse, number, &restore, is_first, limit) {
             Err(why) if can_grow && why.reason == Reason::TooLarge => {}
             result => return result.map(Box::new).map(RestoreEvaluation::Small),
         }
     }
 
-    let stage = match until {
-        Some(until) => Stage::BeginUndo { restore, until },
+    let stage = match limit {
+        Some(UndoLimit::Until(until)) => Stage::BeginUndo { restore, until },
+        Some(UndoLimit::Command(command)) => Stage::BeginUndoCommand { restore, command },
         None => Stage::Begin(is_first.then_some(restore)),
     };
     let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;
@@ -205,7 +229,8 @@ pub(crate) fn proceed(
             }
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
             let Large { restore, tally, before, .. } = large;
-            let place = ((scope.store, &warehouse), &restore.reach);
+            let after = After { store: scope.store, catalog: &warehouse, command: number };
+            let place = (after, &restore.reach);
             let warnings = (tally.warnings, tally.left_out);
             let reply = answer::ended(place, tally.changed, before, warnings);
             return Ok(Evaluation::Reply(publication.warnings.into_iter().fold(reply, warn)));

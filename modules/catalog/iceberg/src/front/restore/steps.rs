@@ -25,6 +25,7 @@ use crate::state::command::{Action, Client, Command};
 use crate::state::keys::WAREHOUSES;
 use crate::state::model::Warehouse;
 use crate::state::moments::{self, Past};
+use crate::state::restore::covers::UndoLimit;
 use crate::state::restore::model::{DRAFTS, End, Reach, Restore, Rewound, Step};
 use crate::state::restore::plan::{Item, Plan};
 use crate::state::restore::{self, CHANGED_MAX, answer, too_large, unknown};
@@ -136,9 +137,9 @@ pub(super) fn step(
     number: u64,
     restore: &Restore,
     is_first: bool,
-    until: Option<u64>,
+    limit: Option<UndoLimit>,
 ) -> Result<Evaluation<Command>, Refusal> {
-    let mut plan = Plan::until(scope.store, restore, until)?;
+    let mut plan = Plan::limited(scope.store, restore, limit)?;
     plan.check(&scope.access())?;
 
     // The plan is made anew in each step, because writers go on meanwhile. An object is pending
@@ -159,7 +160,7 @@ pub(super) fn step(
 
     // Busy tables come last, so that they have the least time to change again.
     pending.sort_by_cached_key(|item| DRAFTS.contains(scope.store, &(number, item.id())));
-    let made = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
+    let made = match batch::prepare(scope, warehouse, (&plan, restore.at.lsn), &pending) {
         RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
         RestoreBatch::Made(made) => made,
     };
@@ -179,7 +180,7 @@ pub(super) fn step(
 
     if !is_last {
         // Only a publication remembers the limit of an undo from step to step.
-        if until.is_some() {
+        if limit.is_some() {
             return Err(too_large(drafts.len(), "have changed"));
         }
         if restore.repeats >= REPEATS_MAX {
@@ -197,7 +198,7 @@ pub(super) fn step(
     let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
     let first = is_first.then(|| restore.clone());
     let rewound = drafts.into_values().collect();
-    let action = Action::restoring(Step { number, first, rewound, last }, until);
+    let action = Action::restoring(Step { number, first, rewound, last }, limit);
     let mut evaluation = scope.log_action(Client::Sql, action, documents)?;
 
     // Even a step without new files may change tables only while this cluster owns the warehouse.

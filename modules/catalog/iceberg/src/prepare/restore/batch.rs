@@ -17,7 +17,7 @@ use crate::state::keys::RECENT;
 use crate::state::model::{Object, Warehouse};
 use crate::state::moments::{Past, newest};
 use crate::state::restore::model::Rewound;
-use crate::state::restore::plan::Item;
+use crate::state::restore::plan::{Item, Plan};
 
 /// The number of reads for the objects in a batch. The host makes no more for a request.
 const READS_MAX: usize = 256;
@@ -48,7 +48,7 @@ pub enum RestoreBatch {
 pub fn prepare(
     scope: &Scope<'_>,
     warehouse: &Warehouse,
-    lsn: u64,
+    (plan, lsn): (&Plan, u64),
     pending: &[&Item],
 ) -> RestoreBatch {
     // Choose the objects that fit, and collect their unread files for one round of reads.
@@ -84,11 +84,14 @@ pub fn prepare(
         let now = &item.now.object;
         let restored = has_files
             .and_then(|()| scope.rewind((warehouse, &past), [now, then, &source], &mut random));
-        let ready = restored.map(|Restored { document, parts, warnings, .. }| {
+        let ready = restored.and_then(|Restored { document, parts, warnings, .. }| {
+            if document.is_some() {
+                plan.check_rewind(item)?;
+            }
             let (swap, document) = document.unzip();
             let location = swap.as_ref().map(|swap| swap.metadata.location.clone());
             let rewound = Rewound { id: now.id, version: now.version, swap, warnings };
-            PreparedRestoreItem { rewound, document: location.zip(document), parts }
+            Ok(PreparedRestoreItem { rewound, document: location.zip(document), parts })
         });
 
         bytes += ready.as_ref().map_or(0, |ready| ready.rewound.pack().len());

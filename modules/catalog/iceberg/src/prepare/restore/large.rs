@@ -85,7 +85,7 @@ pub fn next(
     let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != RestorePass::Survey);
     let pending = Vec::from_iter(pending);
     let mut made = BTreeMap::new();
-    let results = match batch::prepare(scope, warehouse, restore.at.lsn, &pending) {
+    let results = match batch::prepare(scope, warehouse, (&plan, restore.at.lsn), &pending) {
         RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
         RestoreBatch::Made(results) => results,
     };

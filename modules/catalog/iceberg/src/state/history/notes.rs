@@ -87,7 +87,7 @@ fn compacted(snapshot: &SnapshotSummary) -> Option<i64> {
 }
 
 /// Returns [`SnapshotNote::rows_from`] of a compaction, and the id of any other snapshot.
-fn origin_of_rows(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
+pub(crate) fn origin_of_rows(store: &dyn ReadStore, history: u64, id: i64) -> i64 {
     NOTES.get(store, &(history, id)).and_then(|note| note.rows_from).unwrap_or(id)
 }
 

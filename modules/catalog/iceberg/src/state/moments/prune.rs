@@ -17,6 +17,7 @@ use crate::shared::model::Stamp;
 use crate::state::maintenance::{due, reach};
 use crate::state::model::Object;
 use crate::state::removal::{self, Removal};
+use crate::state::restore::footprints;
 
 /// The number of undo rows that one step examines. Each may add two jobs.
 const STEP_ROWS: usize = 256;
@@ -123,6 +124,11 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
     };
     UNDO.delete(store, &own);
     UNDO_ORDER.delete(store, &(warehouse, lsn, Tail(key.to_vec())));
+
+    // Without the undo row, no merge or restore of this entry can be undone for the object.
+    if matches!(key[0], tag::LAKE_OBJECTS | tag::NAMESPACES) {
+        footprints::remove(store, lsn, id_in(key));
+    }
 
     // A held document can go with the last undo row of its line.
     if let Some(object) = record.map(|record| decoded::<Object>(&record)) {

@@ -8,6 +8,7 @@
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
 use crate::shared::keys::tag;
+use crate::state::restore::footprints::CommandId;
 
 /// The leases by the number of their publication, for as long as that is known.
 pub const LEASES: Table<u64, PublicationLease> = Table::new(tag::LOCK_LEASES);
@@ -45,9 +46,12 @@ pub enum Covers {
         after: u64,
         until: u64,
     },
+    /// An undo that names its merge or restore locks the objects which that command has changed.
+    Command(CommandId),
 }
 codec!(enum Covers {
     0 = All, 1 = Changed(after, until), 2 = Incarnation(number), 3 = Undone { after, until },
+    4 = Command(command),
 });
 
 /// The attempt that follows a publication.

@@ -20,6 +20,8 @@ use crate::format::metadata::{Effects, Summary};
 use crate::format::refusal::Refusal;
 use crate::shared::model::{Ref, Stamp};
 use crate::state::model::{Kind, Pointer, Properties};
+use crate::state::restore::covers::UndoLimit;
+use crate::state::restore::footprints::CommandId;
 
 /// A change, and the client that waits for its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -198,6 +200,13 @@ pub enum Action {
         /// The LSN.
         until: u64,
     },
+    /// Runs a whole restore of the objects that one merge or restore has changed.
+    UndoCommand {
+        /// The only step.
+        step: Box<Step>,
+        /// That merge or restore.
+        command: CommandId,
+    },
     /// Changes the tasks of maintenance. It may include the commit of an expiry.
     Maintain(Box<maintenance::Step>),
     /// Creates, changes or drops the binding of a commit rule.
@@ -243,14 +252,16 @@ codec!(enum Action {
     29 = CountConflict { table, refusal },
     32 = Bind { name, edit },
     33 = Undo { step, until },
+    34 = UndoCommand { step, command },
 });
 
 impl Action {
     /// Returns the action for the step of a restore, or of an undo.
-    pub(crate) fn restoring(step: Step, until: Option<u64>) -> Self {
+    pub(crate) fn restoring(step: Step, limit: Option<UndoLimit>) -> Self {
         let step = Box::new(step);
-        match until {
-            Some(until) => Self::Undo { step, until },
+        match limit {
+            Some(UndoLimit::Until(until)) => Self::Undo { step, until },
+            Some(UndoLimit::Command(command)) => Self::UndoCommand { step, command },
             None => Self::Restore(step),
         }
     }

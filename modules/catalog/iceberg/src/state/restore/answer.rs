@@ -10,10 +10,11 @@
 use quorate_guest::{ReadStore, Reply, Value, errors};
 use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
 
+use super::footprints::CommandId;
 use super::model::Reach;
 use super::plan::{Item, Placed, Plan};
 use crate::format::names::dotted;
-use crate::format::versions::{ONLY_UNTIL, position};
+use crate::format::versions::{OF_COMMAND, ONLY_UNTIL, position};
 use crate::shared::sql::answer::Columns;
 use crate::state::model::Warehouse;
 use crate::state::moments::Past;
@@ -28,8 +29,14 @@ pub fn unchanged(warnings: Vec<String>) -> Reply {
     with_warnings(reply(0, [None, None, None]), warnings)
 }
 
-/// The state after a restore or merge, and its catalog.
-type After<'a> = (&'a dyn ReadStore, &'a Warehouse);
+/// The state after a restore or merge.
+#[derive(Clone, Copy)]
+pub(crate) struct After<'a> {
+    pub store: &'a dyn ReadStore,
+    pub catalog: &'a Warehouse,
+    /// The [number](CommandId::number) of the restore or merge.
+    pub command: u64,
+}
 
 /// Returns the answer to a restore. `before` is the position before it, which `tag` may keep.
 pub fn restored(
@@ -38,7 +45,7 @@ pub fn restored(
     tag: Option<String>,
     warnings: Vec<String>,
 ) -> Reply {
-    let texts = statements(catalog, targets(reach, &plan.items), (before, tag));
+    let texts = statements(catalog, targets(reach, &plan.items), (before, tag), "");
     with_warnings(reply(plan.len() as u64, texts), warnings)
 }
 
@@ -67,7 +74,7 @@ pub(crate) fn ended(
 /// Returns the position before a restore, its tag, and the statements that lead there. There are
 /// none if SQL would take the name of a database for another one.
 fn way_back(
-    (store, catalog): After<'_>,
+    After { store, catalog, command }: After<'_>,
     targets: Vec<RestoredName<'_>>,
     (before, tag): (String, Option<String>),
     warnings: &mut Vec<String>,
@@ -100,21 +107,24 @@ fn way_back(
         return [Some(before), tag, None];
     }
 
-    // The undo of a database or catalog must leave the objects that only later work has changed.
+    // The undo must leave what other commands have changed, in the same log entry or later.
     let (generation, lsn) = position(&before).expect("the catalog has written this position");
-    let is_wide = matches!(targets[..], [(_, None)]);
-    let [before, tag, mut undo] = statements(&catalog.name, targets, (before, tag));
-    if is_wide && let Some(undo) = undo.as_mut() {
-        *undo += &format!(" {ONLY_UNTIL} '{generation}:{}'", lsn + 1);
+    let mut limit = format!(" {ONLY_UNTIL} '{generation}:{}'", lsn + 1);
+
+    // Only a publication that release 0.5.0 has made visible lacks footprints.
+    if (CommandId { lsn: lsn + 1, number: command }).has_footprints(store) {
+        limit += &format!(" {OF_COMMAND} '{command}'");
     }
-    [before, tag, undo]
+    statements(&catalog.name, targets, (before, tag), &limit)
 }
 
-/// Returns the cells `Before`, `Tag` and `Undo`, with one `RESTORE` for each target.
+/// Returns the cells `Before`, `Tag` and `Undo`, with one `RESTORE` for each target. `limit` is
+/// the end of each.
 fn statements(
     catalog: &str,
     targets: Vec<RestoredName<'_>>,
     (before, tag): (String, Option<String>),
+    limit: &str,
 ) -> [Option<String>; 3] {
     let moment = tag.as_ref().unwrap_or(&before);
     let statement = |(levels, table): RestoredName<'_>| {
@@ -128,7 +138,8 @@ fn statements(
                 name: name.to_owned(),
             }),
         };
-        RestoreStatement::Begin { target, moment: moment.clone(), explain: false }.to_string()
+        let restore = RestoreStatement::Begin { target, moment: moment.clone(), explain: false };
+        format!("{restore}{limit}")
     };
 
     let undo: Vec<_> = targets.into_iter().map(statement).collect();

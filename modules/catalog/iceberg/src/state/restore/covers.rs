@@ -2,19 +2,51 @@
 //!
 //! The gate of an atomic publish stops the writers of these rows, and the plan of a restore leaves
 //! out all others. A restore covers the rows that have changed in a range of LSNs, which the undo
-//! rows show. A merge covers the rows in its branch's layer.
+//! rows show. An undo covers the objects with the footprints of its command. A merge covers the
+//! rows in its branch's layer.
 
 use quorate_guest::ReadStore;
 
+use super::footprints::CommandId;
 use super::model::Restore;
+use crate::shared::keys::tag;
 use crate::state::branches;
 use crate::state::moments::undo;
 use crate::state::publication::lease::Covers;
 
+/// The clauses that make a restore an undo.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UndoLimit {
+    /// Only the objects that have changed up to this LSN. Release 0.5.0 has written such a limit.
+    Until(u64),
+    /// Only the objects that this command has changed, and only if no other one has.
+    Command(CommandId),
+}
+
+impl UndoLimit {
+    /// Returns the limit for the numbers in the two clauses.
+    pub fn of(until: u64, command: Option<u64>) -> Self {
+        command.map_or(Self::Until(until), |number| Self::Command(CommandId { lsn: until, number }))
+    }
+}
+
 impl Covers {
-    /// Returns the rows of a restore, which may take back only the changes up to an LSN.
-    pub fn of(restore: &Restore, until: Option<u64>) -> Self {
-        until.map_or(Self::All, |until| Self::Undone { after: restore.at.lsn, until })
+    /// Returns the rows of a restore, or of an undo.
+    pub(crate) fn of(restore: &Restore, limit: Option<UndoLimit>) -> Self {
+        match limit {
+            None => Self::All,
+            Some(UndoLimit::Until(until)) => Self::Undone { after: restore.at.lsn, until },
+            Some(UndoLimit::Command(command)) => Self::Command(command),
+        }
+    }
+
+    /// Returns the limit, if these are the rows of an undo.
+    pub(crate) fn limit(self) -> Option<UndoLimit> {
+        match self {
+            Self::Undone { until, .. } => Some(UndoLimit::Until(until)),
+            Self::Command(command) => Some(UndoLimit::Command(command)),
+            Self::All | Self::Changed(..) | Self::Incarnation(_) => None,
+        }
     }
 
     /// Returns whether the publication may change the row with this stored key.
@@ -24,6 +56,13 @@ impl Covers {
             Self::All => true,
             Self::Changed(after, until) | Self::Undone { after, until } => {
                 undo::first_change(store, key, after).is_some_and(|lsn| lsn <= until)
+            }
+            Self::Command(command) if matches!(key[0], tag::LAKE_OBJECTS | tag::NAMESPACES) => {
+                command.footprint(store, undo::id_in(key)).is_some()
+            }
+            // Names have no footprints. Only the lock asks for them, and may stop a few more.
+            Self::Command(CommandId { lsn, .. }) => {
+                undo::first_change(store, key, lsn - 1) == Some(lsn)
             }
             Self::Incarnation(number) => branches::layer::has(store, number, key),
         }

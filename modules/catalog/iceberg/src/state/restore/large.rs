@@ -6,6 +6,7 @@
 
 use quorate_guest::{Codec, Context, ReadStore, codec, versioned};
 
+use super::footprints::CommandId;
 use super::model::{Reach, Restore};
 use super::plan::parts::Cursor;
 use super::unknown;
@@ -78,6 +79,8 @@ pub enum Stage {
     Refuse { why: Refusal, refused: Refused },
     /// Works as `Begin`, for the objects that have changed from the moment up to an LSN.
     BeginUndo { restore: Restore, until: u64 },
+    /// Works as `Begin`, for the objects that one merge or restore has changed.
+    BeginUndoCommand { restore: Restore, command: CommandId },
 }
 codec!(enum Stage {
     0 = Begin(restore),
@@ -89,6 +92,7 @@ codec!(enum Stage {
     6 = BeginAgain { after },
     7 = Refuse { why, refused },
     8 = BeginUndo { restore, until },
+    9 = BeginUndoCommand { restore, command },
 });
 
 impl Large {

@@ -27,6 +27,7 @@ use crate::state::moments::{self, ERASED, Past};
 use crate::state::owners::databases::LOCATION;
 use crate::state::publication::lease::Covers;
 use crate::state::removal;
+use crate::state::restore::covers::UndoLimit;
 use crate::state::rules::lost;
 
 mod left;
@@ -48,6 +49,8 @@ pub struct Plan {
     pub items: Vec<Item>,
     /// The tables that stay as they are or share a folder, each with its warning.
     erased: Vec<(Placed, String)>,
+    /// In an undo: the ids of the tables, views and databases that another command has changed too.
+    overtaken: BTreeSet<u64>,
 }
 
 /// A database that differs from the moment.
@@ -175,14 +178,14 @@ impl Plan {
     /// # Errors
     /// Fails if the moment is no longer kept, or if too much has changed since.
     pub fn of(store: &dyn ReadStore, restore: &Restore) -> Result<Self, Refusal> {
-        Self::until(store, restore, None)
+        Self::limited(store, restore, None)
     }
 
-    /// Works as [`of`](Self::of). With `until`, leaves out what has changed only after that LSN.
-    pub(crate) fn until(
+    /// Works as [`of`](Self::of). With a `limit`, leaves out what the undo does not cover.
+    pub(crate) fn limited(
         store: &dyn ReadStore,
         restore: &Restore,
-        until: Option<u64>,
+        limit: Option<UndoLimit>,
     ) -> Result<Self, Refusal> {
         let warehouse = restore.warehouse;
         if !moments::is_kept(store, warehouse, restore.at.lsn) {
@@ -211,9 +214,9 @@ impl Plan {
         };
 
         // An undo takes back only what its merge or restore has changed.
-        let covers = Covers::of(restore, until);
+        let covers = Covers::of(restore, limit);
         items.retain(|item| covers.row(store, &OBJECTS.stored_key(&item.id())));
-        names.retain(|levels| until.is_none() || sides.covers_database(covers, levels));
+        names.retain(|levels| limit.is_none() || sides.covers_database(covers, levels));
 
         // The databases around something that comes back are brought back, but not changed.
         let mut missing_parents = BTreeSet::new();
@@ -231,7 +234,7 @@ impl Plan {
 
         let new = items.iter().filter(|item| item.then.is_none());
         let new: BTreeSet<_> = new.map(Item::id).collect();
-        let mut plan = Self { warehouse, databases, items, erased };
+        let mut plan = Self { warehouse, databases, items, erased, overtaken: BTreeSet::new() };
         sides.spare(&mut plan, true, |id| new.contains(&id));
         sides.keep_later(&mut plan, covers, true);
         Ok(plan)
@@ -306,6 +309,7 @@ impl Plan {
                 return Err(item.refusal(Reason::Argument, why));
             }
         }
+        self.check_overtaken_databases()?;
 
         let databases = self.databases.iter().filter(|database| database.differs()).count();
         if databases + self.items.iter().filter(|item| item.surely_changes()).count() > CHANGED_MAX

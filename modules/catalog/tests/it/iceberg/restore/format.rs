@@ -12,6 +12,7 @@ use catalog_iceberg::state::publication::{
     PublicationEdit, Warning,
 };
 use catalog_iceberg::state::restore::ending::Ending;
+use catalog_iceberg::state::restore::footprints::{CommandId, FOOTPRINTS, Footprint};
 use catalog_iceberg::state::restore::large::{Large, LargeStep, RestoreTally, Stage};
 use catalog_iceberg::state::restore::model::{End, Reach, Restore, Rewound, Step, Stored};
 use catalog_iceberg::state::restore::plan::parts::{Cursor, RestorePass};
@@ -143,4 +144,19 @@ fn the_lease_of_a_lock_is_stored_in_these_bytes() {
     assert_golden(&vec![Sequel::None, Sequel::Possible], b"\x02\x00\x01");
     assert_golden(&Stage::BeginAgain { after: 8 }, b"\x06\x08");
     assert_eq!(LEASES.stored_key(&4), b"\x91\0\0\0\0\0\0\0\x04");
+}
+
+#[test]
+fn an_undo_of_one_command_is_logged_and_stored_in_these_bytes() {
+    let command = CommandId { lsn: 7, number: 8 };
+    let step = Box::new(Step { number: 11, first: None, rewound: Vec::new(), last: None });
+    assert_golden(&Action::UndoCommand { step, command }, b"\x22\x01\x0b\x00\x00\x00\x07\x08");
+    let (reach, at) = (Reach::Below(Vec::new()), Stamp { lsn: 6, time_us: 7 });
+    let restore = Restore { warehouse: 5, reach, at, user: 8, repeats: 9 };
+    let bytes = [&b"\x09"[..], &restore.pack(), b"\x07\x08"].concat();
+    assert_golden(&Stage::BeginUndoCommand { restore, command }, &bytes);
+    assert_golden(&Covers::Command(command), b"\x04\x07\x08");
+    assert_golden(&Footprint { after: Some([7; 16]) }, &[&b"\x01\x01"[..], &[7; 16]].concat());
+    let numbers = [7_u64, 8, 9].map(u64::to_be_bytes).concat();
+    assert_eq!(FOOTPRINTS.stored_key(&(7, 8, 9)), [&b"\x92"[..], &numbers].concat());
 }

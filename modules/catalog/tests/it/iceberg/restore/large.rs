@@ -365,7 +365,8 @@ fn settling_adds_and_removes_no_row_that_readers_need() {
         let keys = store::range(store, &[tag::WAREHOUSES], &[u8::MAX]).map(|row| row.0[0]);
         let kinds = BTreeSet::from_iter(keys).into_iter().filter(|kind| {
             !matches!(*kind, tag::CHANGES | tag::TAGS..=tag::UNDO_ORDER | tag::RESTORE_TAGS
-                | tag::PLANS..=tag::ROUNDS | tag::LOCKS..=tag::LAYERS | tag::LOCK_LEASES)
+                | tag::PLANS..=tag::ROUNDS | tag::LOCKS..=tag::LAYERS | tag::LOCK_LEASES
+                | tag::FOOTPRINTS)
         });
         let rows = kinds.flat_map(|kind| store::prefix(store, &[kind]));
         BTreeSet::from_iter(rows.map(|row| row.0))

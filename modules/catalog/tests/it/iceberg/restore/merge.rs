@@ -1,6 +1,7 @@
 //! `MERGE BRANCH` and `EXPLAIN MERGE BRANCH`, which run and are undone as restores are.
 
 mod dry_run;
+mod entries;
 mod format;
 mod gate;
 mod large;
@@ -101,8 +102,8 @@ fn one_command_publishes_the_branch_and_a_tag_keeps_the_way_back_for_seven_days(
     assert_eq!(client.harness.lsn, lsn + 1);
     let tag = format!("before_merge_{lsn}");
     let row = texts(&reply)[0].join("|").replace('"', "'");
-    let undo =
-        format!("RESTORE DATABASE `lake`.`shop` TO '{tag}' ONLY CHANGES UNTIL '1:{}'", lsn + 1);
+    let limit = format!("ONLY CHANGES UNTIL '1:{0}' OF COMMAND '{0}'", lsn + 1);
+    let undo = format!("RESTORE DATABASE `lake`.`shop` TO '{tag}' {limit}");
     assert_eq!(row, format!("3|1:{lsn}|{tag}|{undo}"));
     assert_eq!(texts(&client.sql(MERGE)), [["0", "NULL", "NULL", "NULL"]]);
     let [base, last] = [lsn - 3, lsn].map(|lsn| format!("1:{lsn}"));

@@ -96,7 +96,8 @@ impl Plan {
         let past = Past::new(store, warehouse, restore.at.lsn);
         let sides = RestoreSides { now: store, past: &past, warehouse };
         let erased = if cursor == Cursor::default() { sides.erased(top) } else { Vec::new() };
-        let mut plan = Self { warehouse, databases: Vec::new(), items: Vec::new(), erased };
+        let (databases, items, overtaken) = Default::default();
+        let mut plan = Self { warehouse, databases, items, erased, overtaken };
         let is_survey = cursor.pass == RestorePass::Survey;
         let mut bytes = 0;
 

@@ -221,7 +221,8 @@ fn a_writer_expires_only_the_snapshots_of_a_protected_table_that_maintenance_wou
     let mut client = job(PROTECT);
     assert!(client.sql_refused(&expiry("")).contains("rule.merge-only"));
     client.run_for_jack(&[
-        "ALTER CATALOG lake SET ('maintenance' = 'on', 'history.expire.min-snapshots-to-keep' = '5')",
+        "ALTER CATALOG lake SET ('maintenance' = 'on')",
+        "ALTER CATALOG lake SET ('history.expire.min-snapshots-to-keep' = '5')",
     ]);
     for statement in [&at_once, &expiry("retain_last => 1")] {
         assert!(client.sql_refused(statement).contains("rule.merge-only"), "{statement}");
