@@ -58,7 +58,10 @@ pub use shared::model::Ref;
 pub use starrocks::Target;
 
 /// The schema version of the stored state. It is the same in both versions of the module.
-const SCHEMA: u32 = 8;
+const SCHEMA: u32 = 9;
+/// The schema of the catalog 0.5.0. Its rows are read as they are, but it knows neither the
+/// footprints of merges and restores, nor the lock of their undo.
+const EIGHTH_SCHEMA: u32 = 8;
 /// The schema of the catalog 0.4.0. Its rows are read as they are, but it cannot read the lock of
 /// an undo, and would not protect main.
 const SEVENTH_SCHEMA: u32 = 7;
@@ -175,7 +178,7 @@ impl Machine for WholeCatalog {
         from_schema: u32,
         cursor: Option<&[u8]>,
     ) -> Result<Option<Vec<u8>>, Failure> {
-        if matches!(from_schema, SIXTH_SCHEMA | SEVENTH_SCHEMA) {
+        if matches!(from_schema, SIXTH_SCHEMA | SEVENTH_SCHEMA | EIGHTH_SCHEMA) {
             return Ok(None);
         }
         if matches!(from_schema, SECOND_SCHEMA | THIRD_SCHEMA | FOURTH_SCHEMA | FIFTH_SCHEMA) {
