@@ -112,7 +112,7 @@ class History:
         staged = [one.staging for one in self.jobs if one.staging in one.names]
         names = [name for name in staged or (job.staging, *job.tables) if name in self.rows]
         for name in [name for name in names if name.startswith("raw.")][:1]:
-            if name in staged and self.random.random() < 0.5:
+            if name in staged and self.random.random() < 0.5 and self.rows[name]:
                 self.lake.catalog.load_table(name).delete()
                 self._expect({name: []})
             else:
@@ -155,7 +155,9 @@ class History:
         sizes = {}
 
         def note(diff):
-            sizes.update({one.name: one.rows_after for one in diff.tables})
+            # A table that has given its name to another one is listed under that name too.
+            present = [one for one in diff.tables if one.change != "dropped"]
+            sizes.update({one.name: one.rows_after for one in present})
             return True
 
         try:
