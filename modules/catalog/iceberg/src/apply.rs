@@ -50,6 +50,7 @@ mod commit;
 mod creators;
 mod folder_sharing;
 mod folders;
+mod harmful;
 #[doc(hidden)]
 pub mod holds;
 #[doc(hidden)]

@@ -220,6 +220,18 @@ impl Change<'_> {
             None => (before, summary),
         };
 
+        if let Some(before) = before
+            && operation == Operation::Commit
+        {
+            let properties = [&before.properties, &after.properties];
+            self.hear_of_object_guards(
+                (warehouse, namespace, object),
+                &switches,
+                properties,
+                summary,
+            )?;
+        }
+
         let side = |definition| Side::of(&namespace.levels, object, definition);
         let after = Side { format: summary.format_version, location, ..side(after) };
         let case = FullCase::of(self.store, operation, (warehouse, object), after);

@@ -1,11 +1,14 @@
-//! Applies `rule.merge-only` to the creation, change and drop of databases, and to the expiries
-//! that users order.
+//! Applies `rule.merge-only` to the creation, change and drop of databases, to the values of
+//! guards, and to the expiries that users order.
 //!
 //! That rule lets a catalog or database change only by the merge of a branch. The other commit
 //! rules judge only tables and views, so databases need this check of their own. It runs for each
 //! command and each edit, right after the check of privileges.
 
-use super::Change;
+use std::borrow::Cow;
+
+use super::{Change, harmful};
+use crate::format::metadata::Summary;
 use crate::format::metadata::properties::is_guard;
 use crate::format::names::dotted;
 use crate::format::refusal::{Reason, Refusal};
@@ -19,7 +22,7 @@ use crate::state::publication::Warning;
 use crate::state::rules::counts::RefusalCount;
 use crate::state::rules::merge_only::{self, ChangeOrigin};
 use crate::state::rules::refusals::Refused;
-use crate::state::rules::{Objection, Switches, harmful};
+use crate::state::rules::{Objection, Switches};
 
 impl Change<'_> {
     /// Fails if an action changes a database that takes only merges. Says nothing of unknown
@@ -43,7 +46,7 @@ impl Change<'_> {
             Action::SetProperties { namespace, set, remove }
                 if set.keys().chain(remove).all(|name| is_guard(name)) =>
             {
-                self.hear_of_guards(*namespace, set, remove)
+                self.hear_of_database_guards(*namespace, set, remove)
             }
             Action::SetProperties { namespace, .. }
             | Action::DropNamespace { namespace }
@@ -81,7 +84,12 @@ impl Change<'_> {
     }
 
     /// Refuses a harmful change of the guards of a protected database, or warns.
-    fn hear_of_guards(&self, id: u64, set: &Properties, remove: &[String]) -> Result<(), Refusal> {
+    fn hear_of_database_guards(
+        &self,
+        id: u64,
+        set: &Properties,
+        remove: &[String],
+    ) -> Result<(), Refusal> {
         let Some(old) = keys::live_namespace(self.store, id) else { return Ok(()) };
         let lake = self.warehouse(old.warehouse)?;
         if self.is_on_branch(&lake) || self.verdicts.borrow().way() == ChangeOrigin::Merge {
@@ -104,6 +112,37 @@ impl Change<'_> {
         let objection =
             merge_only::to_loss(&self.access(), &switches, (on, &Properties::new()), &deed);
         self.raise(objection, &lake, on, &dotted(&old.levels, None))
+    }
+
+    /// Refuses a commit that changes a guard of a protected table or view harmfully, or warns. The
+    /// judge lets guards pass, whatever their values.
+    pub(super) fn hear_of_object_guards(
+        &self,
+        (lake, namespace, object): (&Warehouse, &Namespace, &Object),
+        switches: &Switches<'_>,
+        [old, new]: [&Properties; 2],
+        summary: &Summary,
+    ) -> Result<(), Refusal> {
+        let names = summary.properties.iter().map(|change| &*change.name);
+        let changed: Vec<_> = names.filter(|name| is_guard(name)).collect();
+        let is_direct = {
+            let verdicts = self.verdicts.borrow();
+            verdicts.way() == ChangeOrigin::Direct && !verdicts.is_exempt
+        };
+        if changed.is_empty() || !is_direct || merge_only::to_direct(switches, old).is_none() {
+            return Ok(());
+        }
+
+        let around = Settings::of(self.store, lake, namespace);
+        let [before, after] = [old, new].map(|own| around.with(object.id, Cow::Borrowed(own)));
+        let Some(property) = harmful::property(self.store, [&before, &after], &changed) else {
+            return Ok(());
+        };
+
+        let on = object.securable(lake.id);
+        let deed = merge_only::changing(property);
+        let objection = merge_only::to_loss(&self.access(), switches, (on, old), &deed);
+        self.raise(objection, lake, on, &dotted(&namespace.levels, Some(&object.name)))
     }
 
     /// Refuses an expiry of a protected table that maintenance would not make anyway, or warns.

@@ -5,6 +5,7 @@
 
 pub mod branches;
 pub mod command;
+pub mod footprints;
 pub mod holds;
 pub mod jobs;
 pub mod maintenance;

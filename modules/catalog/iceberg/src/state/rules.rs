@@ -34,7 +34,6 @@ pub mod counts;
 pub mod expression;
 mod format;
 pub mod guards;
-pub(crate) mod harmful;
 #[doc(hidden)]
 pub mod inherited_bindings;
 pub(crate) mod json;

@@ -16,8 +16,8 @@ use crate::shared::keys::{Tail, tag};
 use crate::shared::model::Stamp;
 use crate::state::maintenance::{due, reach};
 use crate::state::model::Object;
+use crate::state::records::footprints;
 use crate::state::removal::{self, Removal};
-use crate::state::restore::footprints;
 
 /// The number of undo rows that one step examines. Each may add two jobs.
 const STEP_ROWS: usize = 256;

@@ -8,7 +8,7 @@
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
 use crate::shared::keys::tag;
-use crate::state::restore::footprints::CommandId;
+use crate::state::records::footprints::CommandId;
 
 /// The leases by the number of their publication, for as long as that is known.
 pub const LEASES: Table<u64, PublicationLease> = Table::new(tag::LOCK_LEASES);

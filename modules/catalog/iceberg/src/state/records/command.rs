@@ -12,6 +12,7 @@
 
 use quorate_guest::codec;
 
+use super::footprints::{CommandId, UndoLimit};
 use super::maintenance;
 use super::restore::Step;
 use super::rules::Edit;
@@ -20,8 +21,6 @@ use crate::format::metadata::{Effects, Summary};
 use crate::format::refusal::Refusal;
 use crate::shared::model::{Ref, Stamp};
 use crate::state::model::{Kind, Pointer, Properties};
-use crate::state::restore::covers::UndoLimit;
-use crate::state::restore::footprints::CommandId;
 
 /// A change, and the client that waits for its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]

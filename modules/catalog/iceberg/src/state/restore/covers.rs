@@ -13,22 +13,7 @@ use crate::shared::keys::tag;
 use crate::state::branches;
 use crate::state::moments::undo;
 use crate::state::publication::lease::Covers;
-
-/// The clauses that make a restore an undo.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UndoLimit {
-    /// Only the objects that have changed up to this LSN. Release 0.5.0 has written such a limit.
-    Until(u64),
-    /// Only the objects that this command has changed, and only if no other one has.
-    Command(CommandId),
-}
-
-impl UndoLimit {
-    /// Returns the limit for the numbers in the two clauses.
-    pub fn of(until: u64, command: Option<u64>) -> Self {
-        command.map_or(Self::Until(until), |number| Self::Command(CommandId { lsn: until, number }))
-    }
-}
+pub use crate::state::records::footprints::UndoLimit;
 
 impl Covers {
     /// Returns the rows of a restore, or of an undo.

@@ -6,22 +6,18 @@
 //! administrator too.
 //!
 //! The judge calls [`objection`] for tables and views. `apply/protection.rs` calls the other
-//! functions, for databases and for the maintenance that a user orders.
-
-use std::borrow::Cow;
+//! functions, for databases, for the values of guards, and for the expiries that users order.
 
 use quorate_sql::ObjectPrivilege;
 
 use super::{
     FullCase, FullRule, Objection, Operation, RuleFunction, SwitchValues, Switches, append_only,
-    harmful, may_lack_properties,
+    may_lack_properties,
 };
 use crate::format::metadata::Summary;
 use crate::format::metadata::evidence::{Evidence, Move};
 use crate::format::metadata::properties::is_guard;
 use crate::shared::grants::{Access, Securable};
-use crate::state::keys::NAMESPACES;
-use crate::state::maintenance::settings::Settings;
 use crate::state::model::Properties;
 
 /// The rule's own check is empty, because a check does not learn by which way a change comes.
@@ -116,11 +112,8 @@ pub(super) fn objection(
             to_restore(access, switches, case.object.securable(case.warehouse.id), own)
         }
         (_, Operation::Commit) => match case.summary.and_then(|summary| exemption(case, summary)) {
-            Some(Exemption::Guards(changed)) => {
-                let property = harmful_guard(case, &changed)?;
-                let on = case.object.securable(case.warehouse.id);
-                to_loss(access, switches, (on, own), &changing(property))
-            }
+            // `apply/protection.rs` judges the values, because it knows those of maintenance.
+            Some(Exemption::Guards) => None,
 
             // Any writer can call a snapshot a compaction, so only the word of a maintainer counts.
             Some(Exemption::Maintenance) if access.maintains() => None,
@@ -131,14 +124,14 @@ pub(super) fn objection(
 }
 
 /// The reason why a commit may need no merge.
-enum Exemption<'a> {
-    /// It changes only these guards.
-    Guards(Vec<&'a str>),
+enum Exemption {
+    /// It changes only guards.
+    Guards,
     /// It is a compaction or an expiry.
     Maintenance,
 }
 
-fn exemption<'a>(case: &FullCase<'_>, summary: &'a Summary) -> Option<Exemption<'a>> {
+fn exemption(case: &FullCase<'_>, summary: &Summary) -> Option<Exemption> {
     // An update can do more than its name says: the property `format-version` upgrades the table,
     // and is not among the changed properties.
     let (old, new) = case.before.zip(case.after)?;
@@ -156,9 +149,9 @@ fn exemption<'a>(case: &FullCase<'_>, summary: &'a Summary) -> Option<Exemption<
     let keeps_head = summary.current == head && summary.added.is_empty();
 
     if keeps_head && only(&["set-properties", "remove-properties"]) {
-        let changed: Vec<_> = summary.properties.iter().map(|change| &*change.name).collect();
-        let are_guards = !may_lack_properties(summary) && changed.iter().all(|name| is_guard(name));
-        return are_guards.then_some(Exemption::Guards(changed));
+        let are_guards = !may_lack_properties(summary)
+            && summary.properties.iter().all(|change| is_guard(&change.name));
+        return are_guards.then_some(Exemption::Guards);
     }
 
     let compacts = only(&["add-snapshot", "set-snapshot-ref"])
@@ -168,14 +161,4 @@ fn exemption<'a>(case: &FullCase<'_>, summary: &'a Summary) -> Option<Exemption<
     let expires = keeps_head
         && only(&["remove-snapshots", "remove-statistics", "remove-partition-statistics"]);
     (compacts || expires).then_some(Exemption::Maintenance)
-}
-
-/// Returns a harmful one among the guards that a commit changes.
-fn harmful_guard<'a>(case: &FullCase<'_>, changed: &[&'a str]) -> Option<&'a str> {
-    let namespace = NAMESPACES.get(case.store, &case.object.namespace);
-    let namespace = namespace.expect("a table that gets a commit has a database");
-    let around = Settings::of(case.store, case.warehouse, &namespace);
-    let [before, after] = [case.ruling(), case.named()]
-        .map(|side| around.with(case.object.id, Cow::Borrowed(&side.definition.properties)));
-    harmful::property(case.store, [&before, &after], changed)
 }

@@ -6,12 +6,12 @@
 
 use quorate_guest::ReadStore;
 
-use super::PREFIX;
 use crate::format::metadata::properties::{
     CHECK_APPENDS, GC, MERGE_APPENDS, PATHS, may_delete_files,
 };
 use crate::state::maintenance::settings::{SWITCH, Settings};
 use crate::state::owners::databases::LOCATION;
+use crate::state::rules::PREFIX;
 
 /// Returns a harmful one among the `changed` properties of a table, view or database.
 pub fn property<'n>(
