@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use quorate_wire::store_url::without_login;
+
 use crate::ast::{AccountStatement, CatalogStatement, HostStatement, Property};
 use crate::lexer::Lexer;
 use crate::parser::{catalog_statement, host_statement};
@@ -194,12 +196,15 @@ fn has_password(statement: &AccountStatement) -> bool {
     )
 }
 
-/// Replaces the values of a catalog that are not known to be public. Returns whether there are any.
+/// Replaces the values of a catalog that are not known to be public, and logins in the URLs among
+/// the others. Returns whether there are any.
 fn mask(properties: &mut [Property]) -> bool {
     let mut found = false;
-    for property in properties.iter_mut().filter(|property| !is_catalog_property(&property.key)) {
-        MASK.clone_into(&mut property.value);
-        found = true;
+    for Property { key, value } in properties {
+        let is_public = is_catalog_property(key);
+        let safe = if is_public { without_login(value) } else { MASK.to_owned() };
+        found |= !is_public || safe != *value;
+        *value = safe;
     }
     found
 }

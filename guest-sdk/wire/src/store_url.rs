@@ -4,9 +4,13 @@
 //! Each of them refuses other spellings, but a URL that two of them accept has one
 //! [normal form](StoreUrl::normal). Modules store that form, so it never changes.
 
+use crate::percent_decode;
+
 /// Schemes that name the same store, each with the normal one. Hadoop's clients write `s3a`.
 pub const SCHEME_ALIASES: &[(&str, &str)] = &[("s3a", "s3"), ("s3n", "s3"), ("abfs", "abfss")];
 const DISK: &str = "file";
+/// Maximum length of a URL in a message, in characters.
+const SHOWN_CHARS_MAX: usize = 200;
 
 /// The parts of a URL such as `s3://bucket/lake`. Characters are never encoded or decoded.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +77,82 @@ impl<'a> StoreUrl<'a> {
         segments.try_fold(self.is_absolute().then_some(head)?, |url, segment| {
             (segment != "..").then(|| url + "/" + segment)
         })
+    }
+
+    /// Returns whether this folder may be `place` or contain it, however each spells its bucket.
+    /// Clients ignore a login and a port, and `az://c` may be `abfss://c@account.host`.
+    #[doc(hidden)]
+    pub fn may_contain(&self, place: &StoreUrl<'_>) -> bool {
+        let ((bucket, account), (other, other_account)) = (self.names(), place.names());
+        let mut inner = place.segments();
+        (self.scheme == place.scheme || self.is_azure() && place.is_azure())
+            && bucket == other
+            && account.zip(other_account).is_none_or(|(one, other)| one == other)
+            && self.segments().all(|segment| inner.next() == Some(segment))
+    }
+
+    /// Returns the name of the bucket, and that of Azure's account if the URL has one.
+    fn names(&self) -> (Vec<u8>, Option<Vec<u8>>) {
+        let authority = self.bucket().unwrap_or_default();
+        let (bucket, host) = match authority.rsplit_once('@') {
+            Some((container, host)) if self.is_azure() => (container, Some(host)),
+            Some((_login, bucket)) => (bucket, None),
+            None => (authority, None),
+        };
+        let name = |text: &str, ends: &[char]| {
+            let text = text.split(ends).next().unwrap_or_default();
+            percent_decode(text).unwrap_or_else(|| text.into()).to_ascii_lowercase()
+        };
+        (name(bucket, &[':']), host.map(|host| name(host, &[':', '.'])))
+    }
+
+    fn is_azure(&self) -> bool {
+        ["az", "abfss"].contains(&self.scheme.as_str())
+    }
+}
+
+/// Checks that a new location names its bucket in the plain way, so that a comparison of texts
+/// finds its section of keys and its overlaps. Stored locations need not pass.
+///
+/// # Errors
+/// The message for the user, which has no secret of the URL.
+#[doc(hidden)]
+pub fn check_plain_bucket(url: &str) -> Result<(), String> {
+    let Some(parts) = StoreUrl::parse(url).filter(|it| !it.is_on_disk()) else { return Ok(()) };
+    let signs = if parts.is_azure() { "-._@$" } else { "-._" };
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || signs.contains(c);
+    let shown = without_login(url);
+    let fault = if shown != url {
+        "it has a login or a signature. Put the keys into storage_keys_file"
+    } else if !parts.authority.unwrap_or_default().chars().all(is_plain) {
+        "its bucket has a port or a special character. Name only the bucket, and put the endpoint \
+         into storage_keys_file"
+    } else {
+        return Ok(());
+    };
+    let shown: String = shown.chars().take(SHOWN_CHARS_MAX).collect();
+    Err(format!("Invalid location '{}': {fault}", shown.escape_debug()))
+}
+
+/// Returns a URL with `***` in the place of a login and of a query, which may be a signature.
+#[doc(hidden)]
+pub fn without_login(url: &str) -> String {
+    let Some((scheme, rest)) = url.split_once("://") else { return url.to_owned() };
+    let parts = StoreUrl::with_scheme(scheme, &url[scheme.len() + 1..]);
+    let authority = parts.authority.unwrap_or_default();
+    let has_login = match authority.rsplit_once('@') {
+        // In a URL of Azure, the container stands where others have the user.
+        Some((user, _)) => !parts.is_azure() || user.contains(':'),
+        // A secret key of AWS can contain a slash, so the `@` may come later.
+        None => authority.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_err()),
+    };
+    let (login, rest) = match rest.rfind('@') {
+        Some(end) if has_login => ("***", &rest[end..]),
+        _ => ("", rest),
+    };
+    match rest.split_once('?') {
+        Some((place, _query)) => format!("{scheme}://{login}{place}?***"),
+        None => format!("{scheme}://{login}{rest}"),
     }
 }
 

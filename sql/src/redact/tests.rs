@@ -163,3 +163,21 @@ fn debugging_output_has_no_secrets() {
     let statement = catalog_statement("ALTER CATALOG c SET ('secret' = 'hunter2')").unwrap();
     assert!(!format!("{statement:?}").contains(SECRET), "{statement:?}");
 }
+
+#[test]
+fn a_login_or_a_signature_in_the_url_of_a_warehouse_is_replaced() {
+    for (url, safe) in [
+        ("s3a://id:hunter2@b/lake", "s3a://***@b/lake"),
+        ("s3://id:a/hunter2@b/lake", "s3://***@b/lake"),
+        ("gs://hunter2@b/lake", "gs://***@b/lake"),
+        ("abfss://c:hunter2@a.dfs.core.windows.net/x", "abfss://***@a.dfs.core.windows.net/x"),
+        ("az://c/lake?sig=hunter2", "az://c/lake?***"),
+        ("abfs://c@a.dfs.core.windows.net/x", "abfs://c@a.dfs.core.windows.net/x"),
+        ("s3://b:9000/team@home", "s3://b:9000/team@home"),
+        ("file:///a:b/c@d", "file:///a:b/c@d"),
+    ] {
+        let text =
+            format!("CREATE EXTERNAL CATALOG c PROPERTIES ('iceberg.catalog.warehouse' = '{url}')");
+        assert!(told(&text).contains(safe), "{url}");
+    }
+}

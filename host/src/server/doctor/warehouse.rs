@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
+use quorate_wire::store_url::{check_plain_bucket, without_login};
 use tokio::time::timeout;
 
 use super::{Finding, Verdict};
@@ -16,15 +17,17 @@ const CONTENT: Bytes = Bytes::from_static(b"Written by quorate doctor; may be de
 
 /// Writes, reads and deletes a small object in a warehouse, with the keys of a frontend.
 pub async fn check_warehouse(config: &Config, url: &str) -> Finding {
+    let shown = without_login(url);
     match probe(&Stores::of_frontend(config), url).await {
         Ok(()) => {
-            Verdict::Ok.of("warehouse", format!("{url} can be written, read and deleted from"))
+            Verdict::Ok.of("warehouse", format!("{shown} can be written, read and deleted from"))
         }
-        Err(reason) => Verdict::Failed.of("warehouse", format!("{url}: {reason}")),
+        Err(reason) => Verdict::Failed.of("warehouse", format!("{shown}: {reason}")),
     }
 }
 
 async fn probe(stores: &Stores, url: &str) -> Result<(), String> {
+    check_plain_bucket(url)?;
     let folder = Location::parse(url).map_err(|failure| {
         format!("{}; write a URL such as s3://bucket/lake or file:///data/lake", failure.message)
     })?;

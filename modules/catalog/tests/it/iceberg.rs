@@ -44,3 +44,4 @@ mod tables;
 mod unregister;
 mod updates;
 mod views;
+mod warehouse_urls;

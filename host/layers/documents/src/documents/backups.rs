@@ -32,7 +32,7 @@ impl Documents {
         let Some(backups) = backups else { return Ok(()) };
         let folder = Location::parse(url)?;
         let is_inside = match (folder.scheme(), backups.scheme()) {
-            _ if contains(&folder, &backups) => true,
+            _ if folder.may_contain(&backups) => true,
             (Scheme::File, Scheme::File) => {
                 let path = |place: &Location| real(&Path::new("/").join(place.path()));
                 let is_linked = move || path(&backups).starts_with(path(&folder));
@@ -51,22 +51,6 @@ impl Documents {
     }
 }
 
-/// Works as [`Location::is_in`], but knows that `az://c` may be `abfss://c@account.host`.
-fn contains(folder: &Location, place: &Location) -> bool {
-    let names = |at: &Location| {
-        let bucket = at.bucket().rsplit('/').next().unwrap_or_default().to_ascii_lowercase();
-        match bucket.split_once('@') {
-            Some((name, host)) => (name.to_owned(), host.split('.').next().map(str::to_owned)),
-            None => (bucket, None),
-        }
-    };
-    let ((bucket, account), (other, other_account)) = (names(folder), names(place));
-    folder.scheme() == place.scheme()
-        && bucket == other
-        && account.zip(other_account).is_none_or(|(one, other)| one == other)
-        && Path::new(place.path()).starts_with(folder.path())
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -79,12 +63,13 @@ mod tests {
             ("s3://b/saved", "s3://b/saved", true),
             ("az://c/x", "abfss://c@a.dfs.core.windows.net/x/saved", true),
             ("abfss://c@b.dfs.core.windows.net", "abfss://c@a.dfs.core.windows.net/x", false),
+            ("s3://b/lake", "s3://id:key@b:9000/lake/saved", true),
             ("s3://b/save", "s3://b/saved", false),
             ("s3://b/lake", "s3://b", false),
             ("gs://b", "s3://b", false),
         ] {
             let [folder, backups] = [folder, backups].map(|url| Location::parse(url).unwrap());
-            assert_eq!(contains(&folder, &backups), wanted, "{folder} and {backups}");
+            assert_eq!(folder.may_contain(&backups), wanted, "{folder} and {backups}");
         }
     }
 }

@@ -59,12 +59,15 @@ impl Documents {
             }
         }
         self.inner.folders.forget(&folder);
-        let found = match self.inner.folders.find(&folder, deadline).await? {
+        let found = self.inner.folders.find(&folder, deadline).await?;
+        let is_new = found.is_none();
+        let found = match found {
             Some(found) => {
                 self.check_claimed(&found, deadline).await?;
                 found
             }
             None => {
+                check_new(folder.as_str())?;
                 self.probe(&folder, deadline).await?;
                 let content = self.mark(&folder, 1, deadline).await?;
                 let found = self.inner.folders.remember(folder, content);
@@ -73,9 +76,25 @@ impl Documents {
                 found
             }
         };
-        self.check_overwriting(&found, deadline).await?;
+        if self.store_overwrites(&found, deadline).await? {
+            if is_new {
+                self.remove_first_marker(&found.location).await;
+            }
+            return Err(overwrites(&found.location));
+        }
         found.confirm();
         Ok(())
+    }
+
+    /// Deletes the marker that a refused claim has written. No other frontend can rely on this
+    /// marker, because the store fails the same check there.
+    async fn remove_first_marker(&self, folder: &Location) {
+        self.inner.folders.forget(folder);
+        let (marker, calls) = (Marker::location(folder, 1), self.inner.folders.searches(folder));
+        let delete = || self.inner.store.delete(&marker);
+        if let Err(error) = calls.make(Instant::now() + TIDY_TIMEOUT, delete).await {
+            crate::logging::warn!(%marker, "a file that nobody needs stays: {error}");
+        }
     }
 
     async fn check_folder(&self, folder: &Location, deadline: Instant) -> Result<(), Failure> {
@@ -84,20 +103,20 @@ impl Documents {
         checked.map_err(|error| failed(folder, &error))
     }
 
-    /// Checks that an object store refuses to create a document that exists. Some ignore the header
-    /// that asks for this. Writes the last marker again with the same content, which harms nothing.
-    async fn check_overwriting(&self, folder: &Folder, deadline: Instant) -> Result<(), Failure> {
+    /// Returns whether an object store ignores the header that asks it to keep a document that
+    /// exists. Writes the last marker again with the same content, which harms nothing.
+    async fn store_overwrites(&self, folder: &Folder, deadline: Instant) -> Result<bool, Failure> {
         if folder.location.scheme() == Scheme::File {
-            return Ok(());
+            return Ok(false);
         }
         let claim = self.inner.folders.own_claim(folder, OWNER_FRESH, deadline).await?;
         let again = || self.inner.store.create(&claim.marker, claim.content.clone());
         let Err(error) = folder.calls.make(deadline, again).await else {
-            return Err(overwrites(&folder.location));
+            return Ok(true);
         };
         match error.kind {
             // The keys may open only a part of the marked folder.
-            StoreErrorKind::Exists | StoreErrorKind::Refused => Ok(()),
+            StoreErrorKind::Exists | StoreErrorKind::Refused => Ok(false),
             _ => Err(failed(&claim.marker, &error)),
         }
     }
@@ -129,6 +148,7 @@ impl Documents {
     /// Makes the checks of a claim without claiming the folder: writes, reads and deletes a probe.
     #[doc(hidden)]
     pub async fn test_folder(&self, folder: &str, deadline: Instant) -> Result<(), Failure> {
+        check_new(folder)?;
         let (folder, deadline) = (parse(folder)?, limit(deadline));
         self.check_folder(&folder, deadline).await?;
         self.refuse_backups(folder.as_str()).await?;
@@ -323,6 +343,12 @@ fn overwrites(folder: &Location) -> Failure {
          both own the location. Use a store, or a release of it, with conditional writes"
     );
     Failure::of(errors::INVALID_ARGUMENT, message)
+}
+
+/// Checks the spelling of a folder that the cluster begins to use.
+fn check_new(folder: &str) -> Result<(), Failure> {
+    let checked = quorate_wire::store_url::check_plain_bucket(folder);
+    checked.map_err(|message| Failure::of(errors::INVALID_ARGUMENT, message))
 }
 
 fn parse(folder: &str) -> Result<Location, Failure> {

@@ -382,9 +382,10 @@ pub(super) fn unclaimed(place: &Location) -> Failure {
 
 /// Returns the error for a call that has failed after all attempts.
 pub(super) fn failed(location: &Location, error: &StoreError) -> Failure {
+    let shown = quorate_wire::store_url::without_login(location.as_str());
     let (code, advice) = match error.kind {
         StoreErrorKind::Exists => {
-            return Failure::of(errors::CONFLICT, format!("cannot write {location}: {error}"));
+            return Failure::of(errors::CONFLICT, format!("cannot write {shown}: {error}"));
         }
         StoreErrorKind::OutsideFolder | StoreErrorKind::Unsuitable => {
             (errors::INVALID_ARGUMENT, "")
@@ -401,5 +402,5 @@ pub(super) fn failed(location: &Location, error: &StoreError) -> Failure {
              [store URL]. Properties of a catalog are for engines only)",
         ),
     };
-    Failure::of(code, format!("cannot access {location}{advice}: {error}"))
+    Failure::of(code, format!("cannot access {shown}{advice}: {error}"))
 }

@@ -114,6 +114,12 @@ impl Location {
         let rest = self.text.strip_prefix(&folder.text);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     }
+
+    /// Returns whether a place may be in this folder, however each spells its bucket.
+    pub(super) fn may_contain(&self, place: &Self) -> bool {
+        let both = StoreUrl::parse(&self.text).zip(StoreUrl::parse(&place.text));
+        both.is_some_and(|(folder, place)| folder.may_contain(&place))
+    }
 }
 
 impl fmt::Display for Location {

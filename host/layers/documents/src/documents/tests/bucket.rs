@@ -61,12 +61,26 @@ async fn throttling_is_named_and_a_wrong_request_is_not_repeated() {
 /// Answers as a store that accepts every write.
 fn overwriting(asked: &[Asked]) -> (u16, String) {
     let last = asked.last().unwrap();
-    let is_write = |one: &&Asked| one.method == Method::PUT && one.path == last.path;
-    match asked.iter().rfind(is_write) {
-        Some(_) if last.method == Method::PUT => (200, String::new()),
-        Some(written) => (200, written.body.clone()),
-        None => (404, String::new()),
+    match (&last.method, stored(asked, &last.path)) {
+        (&Method::PUT, _) => (200, String::new()),
+        (&Method::POST, _) => {
+            (200, "<DeleteResult><Deleted><Key>k</Key></Deleted></DeleteResult>".to_owned())
+        }
+        (_, Some(content)) => (200, content),
+        (_, None) => (404, String::new()),
     }
+}
+
+/// Returns the content that these requests have left at a path. A `POST` deletes.
+fn stored(asked: &[Asked], path: &str) -> Option<String> {
+    let key = path.splitn(3, '/').last().unwrap();
+    let changes = |one: &&Asked| match one.method {
+        Method::PUT => one.path == path,
+        Method::POST => one.body.contains(key),
+        _ => false,
+    };
+    let last = asked.iter().rfind(changes)?;
+    (last.method == Method::PUT).then(|| last.body.clone())
 }
 
 #[tokio::test]
@@ -76,6 +90,7 @@ async fn a_store_that_ignores_if_none_match_cannot_be_claimed() {
     for _ in 0..2 {
         let refused = documents.claim(LAKE, soon()).await.unwrap_err();
         assert!(refused.message.contains("ignores If-None-Match"), "{refused}");
+        assert_eq!(stored(&server.asked.lock(), "/bucket/lake/.quorate.json"), None);
     }
 }
 

@@ -5,6 +5,7 @@
 //! state calls a catalog a *warehouse*. Most of this file checks properties, because they are
 //! replicated, shown to users and passed on to engines: none may be a secret.
 
+use quorate_guest::store_url::{StoreUrl, check_plain_bucket, without_login};
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{
     CreateCatalog, Property, SystemPrivilege, is_catalog_property, is_secret_property, quote_ident,
@@ -81,6 +82,7 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         let example = "'s3://bucket/folder' or 'file:///folder'";
         refusal::invalid(format!("'{WAREHOUSE}' is missing in PROPERTIES, for example {example}"))
     })?;
+    check_plain_bucket(&location).map_err(refusal::invalid)?;
     let normal = folders::normal(&location).map_err(|mut why| {
         if !location.contains(":/") {
             why.message += ". Write file:///folder for /folder, or s3://bucket/folder";
@@ -98,7 +100,28 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
     check_given(&location, &properties)?;
     properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
     properties.entry(creators::PROPERTY.to_owned()).or_insert_with(|| "true".to_owned());
-    log(scope, Action::CreateWarehouse { name, location, properties })
+
+    // The rehearsal checks the privilege, without which the caller must learn no catalog's name.
+    let logged =
+        log(scope, Action::CreateWarehouse { name, location: location.clone(), properties })?;
+    check_other_spellings(scope, &location)?;
+    Ok(logged)
+}
+
+/// Fails if a new warehouse may overlap with one that spells its bucket in another way. `apply`
+/// compares only texts, so that entries of earlier releases keep their results.
+fn check_other_spellings(scope: &Scope<'_>, location: &str) -> Result<(), Failure> {
+    for (_, other) in keys::WAREHOUSES.iter(scope.store) {
+        let both = StoreUrl::parse(location).zip(StoreUrl::parse(&other.location));
+        if both.is_some_and(|(new, old)| new.may_contain(&old) || old.may_contain(&new)) {
+            return Err(refusal::invalid(format!(
+                "Invalid location: {location} overlaps with the warehouse of catalog '{}', which \
+                 names the bucket in another way. Choose another prefix",
+                other.name
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Checks the name of a new catalog: the rules are those of StarRocks. Clients also use the name in
@@ -190,7 +213,7 @@ impl Lake<'_> {
         let comment =
             comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
 
-        let location = &self.warehouse.spelling().write(location);
+        let location = &without_login(&self.warehouse.spelling().write(location));
         let mut shown = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
         let mut gaps = Gaps::default();
         for (key, value) in
