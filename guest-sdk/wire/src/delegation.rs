@@ -72,6 +72,13 @@ impl KeyScope {
 }
 
 impl Delegation {
+    /// A setting of [`KeysWithDefaults`](Self::KeysWithDefaults) that is meant for the frontend.
+    /// Each line has a folder of the scope, `/*`, and the ending of a name, in which `?` stands for
+    /// one character. Temporary keys of S3 may put such files, but not delete them. A frontend that
+    /// cannot allow that gives the keys without this right.
+    #[doc(hidden)]
+    pub const UPLOADS: &'static str = "quorate.uploads";
+
     /// Returns the delegation in a part of an answer, if the part has a valid one.
     pub fn of(part: &BodyPart) -> Option<Self> {
         let BodyPart::Keys { folders, writes, renewal } = part else { return None };

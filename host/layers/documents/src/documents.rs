@@ -32,6 +32,7 @@ mod outage;
 mod own_places;
 mod parts;
 mod ranges;
+mod reload;
 mod store;
 mod stores;
 mod survey;

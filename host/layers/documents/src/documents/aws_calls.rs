@@ -23,7 +23,7 @@ impl Stores {
         headers: HeaderMap,
         body: &str,
     ) -> anyhow::Result<(Url, HeaderMap)> {
-        let choice = self.choice().await?;
+        let choice = self.choice(None).await?;
         let keys = choice.default.identity(ANY_BUCKET).await?;
         let variables = &choice.default.variables;
         let region = region.or(variables.region());

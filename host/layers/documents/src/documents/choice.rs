@@ -65,7 +65,7 @@ struct Purpose {
 }
 
 impl Choice {
-    pub fn new(Content { default, sections }: &Content) -> Self {
+    pub fn new(Content { default, sections, .. }: &Content) -> Self {
         let entry = |section: &Section| {
             (section.folder.clone(), Arc::new(Store::of_section(section, default)))
         };

@@ -458,10 +458,11 @@ impl Documents {
         Some(format!("it does not see the folder of the documents in {unseen}: mount it there"))
     }
 
-    /// Returns the error of the last access to a store, if that has failed lately.
+    /// Returns the error of the last access to a store, if that has failed lately, or else the
+    /// mistake in the file with keys.
     #[doc(hidden)]
     pub fn outage(&self) -> Option<String> {
-        self.inner.outage.reason()
+        self.inner.outage.reason().or_else(|| self.inner.store.slip_in_keys())
     }
 
     /// Returns the counters of this frontend.

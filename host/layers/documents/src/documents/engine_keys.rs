@@ -31,7 +31,7 @@ use quorate_wire::{Delegation, Failure, KeyScope, S3Request, errors};
 use tokio::time::Instant;
 
 use self::cloud::{CONTAINER, TEMPORARY};
-use self::file::parse;
+use self::file::{UsableSections, parse};
 use self::temporary::{Issuer, ROLE, Wanted, session_name};
 use super::keys::{off_thread, read_file};
 use super::{Location, Scheme, Stores, limit};
@@ -63,7 +63,7 @@ type Version = (u64, i64, i64, u64);
 pub struct EngineKeys {
     file: Option<PathBuf>,
     /// The sections that were read last, and the version of the file that had them.
-    read: Mutex<Option<(Version, Arc<Vec<Section>>)>>,
+    read: Mutex<Option<(Version, Arc<UsableSections>)>>,
     stores: Stores,
     issuer: Issuer,
 }
@@ -122,11 +122,12 @@ impl EngineKeys {
     ) -> Result<Bytes, Failure> {
         match wanted {
             Delegation::Keys(scope) => {
-                Ok(without_braces(&self.vend(scope, users, deadline).await?))
+                Ok(without_braces(&self.vend(scope, "", users, deadline).await?))
             }
             Delegation::KeysWithDefaults(scope, defaults) => {
                 let mut settings = defaults.clone();
-                settings.extend(self.vend(scope, users, deadline).await?);
+                let uploads = settings.remove(Delegation::UPLOADS).unwrap_or_default();
+                settings.extend(self.vend(scope, &uploads, users, deadline).await?);
                 Ok(without_braces(&settings))
             }
             Delegation::Signature(request) => self.sign(request).await,
@@ -136,31 +137,38 @@ impl EngineKeys {
 
     async fn sign(&self, request: &S3Request) -> Result<Bytes, Failure> {
         let folders = locations(&request.folders)?;
-        let sections = self.sections().await.map_err(unavailable)?;
-        let fitting = sections.iter().filter(|section| section.signs && section.opens(&folders));
-        let Some(section) = fitting.max_by_key(|section| section.folder.as_str().len()) else {
-            return Err(unavailable(format!(
+        let usable = self.sections().await.map_err(unavailable)?;
+        let fitting = usable.sections.iter().filter(|it| it.signs && it.opens(&folders));
+        let section = fitting.max_by_key(|section| section.folder.as_str().len());
+        let lack = || {
+            format!(
                 "this frontend has no keys that sign for {}: add a section [sign URL] for the \
                  location or its bucket to the file that engine_keys_file in fe.conf names",
                 folders.first().map_or("", Location::as_str)
-            )));
+            )
         };
+        let section = usable.confirm(section, &folders, lack).map_err(unavailable)?;
         let store = self.store(section, &folders).await?.store;
         Ok(without_braces(&signer::sign(&section.at(&store), request, SystemTime::now())?))
     }
 
+    /// Returns the settings with the keys for a scope. `uploads` is the value of
+    /// [`Delegation::UPLOADS`].
     async fn vend(
         &self,
         scope: &KeyScope,
+        uploads: &str,
         users: &[String],
         deadline: Instant,
     ) -> Result<Settings, Failure> {
         let (folders, written) = (locations(&scope.folders)?, locations(&scope.written)?);
-        let sections = self.sections().await.map_err(unavailable)?;
+        let uploads = policy::parse_uploads(uploads, &folders)?;
+        let usable = self.sections().await.map_err(unavailable)?;
         let writes = !written.is_empty();
         let writes_all = writes && !scope.is_confined;
-        let section = choose(&sections, &folders, writes, writes_all);
-        let section = section.ok_or_else(|| unavailable(missing(&folders, writes_all)))?;
+        let section = choose(&usable.sections, &folders, writes, writes_all);
+        let section = usable.confirm(section, &folders, || missing(&folders, writes_all));
+        let section = section.map_err(unavailable)?;
         let chosen = self.store(section, &folders).await?;
         let section = section.at(&chosen.store);
         let settings = match section.is_temporary() {
@@ -170,6 +178,7 @@ impl EngineKeys {
                 let wanted = Wanted {
                     session: session_name(users),
                     written: if may_write { written } else { Vec::new() },
+                    uploads: if may_write { uploads } else { Vec::new() },
                     is_brief: scope.is_brief,
                     folders,
                     settings: section.settings.clone(),
@@ -183,7 +192,7 @@ impl EngineKeys {
     }
 
     /// Returns the sections of the file. Reads the file only if it has changed.
-    async fn sections(&self) -> Result<Arc<Vec<Section>>, String> {
+    async fn sections(&self) -> Result<Arc<UsableSections>, String> {
         let Some(file) = &self.file else { return Ok(Arc::default()) };
         // Looked up before the file is read, so that a change meanwhile is noticed next time.
         let version = version(file).await;
@@ -194,7 +203,11 @@ impl EngineKeys {
             return Ok(sections);
         }
         let file = file.clone();
+        let parse = |text: &str| Ok((UsableSections::parse(text), Vec::new()));
         let (sections, _) = off_thread(move || read_file(KEY, &file, parse)).await?;
+        for (reason, _) in &sections.slips {
+            crate::logging::warn!("{reason}; the other sections stay in force");
+        }
         let sections = Arc::new(sections);
         *self.read.lock() = version.map(|version| (version, Arc::clone(&sections)));
         Ok(sections)

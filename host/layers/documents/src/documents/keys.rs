@@ -8,7 +8,9 @@ pub(super) mod google;
 mod private;
 pub(super) mod s3;
 pub(super) mod sections;
+pub(super) mod titles;
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use self::sections::{Content, Section};
@@ -65,9 +67,24 @@ impl Keys {
         text.is_ok_and(|text| sections::has_any(&text))
     }
 
+    /// Returns the lines of the file that may be titles, or `None` if the file does not exist.
+    pub async fn titles(&self) -> Option<Vec<String>> {
+        let file = self.file.clone()?;
+        match off_thread(move || Ok(reader::read(&file))).await.ok()? {
+            Ok(text) => Some(titles::candidates(&text).map(str::to_owned).collect()),
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(_) => Some(Vec::new()),
+        }
+    }
+
+    /// Returns whether a file has keys, beside the environment.
+    pub fn has_file(&self) -> bool {
+        self.file.is_some()
+    }
+
     /// Reads the file, and returns warnings about it and about the environment. Blocks.
     pub fn check(&self) -> Result<Vec<String>, String> {
-        let (Content { default, sections }, mut warnings) = self.load()?;
+        let (Content { default, sections, .. }, mut warnings) = self.load()?;
         let mut of_default = doubts(&default);
         if of_default.is_empty() && self.file.is_some() {
             let schemes = [Scheme::S3, Scheme::Google, Scheme::Azure].into_iter();

@@ -117,6 +117,12 @@ pub trait DocumentStore: Send + Sync + 'static {
     fn top_of_store(&self, _place: &Location) -> BoxFuture<'static, Option<Location>> {
         ready(None).boxed()
     }
+
+    /// Returns the mistake that makes the file with keys unusable, as of a few seconds ago.
+    #[doc(hidden)]
+    fn slip_in_keys(&self) -> Option<String> {
+        None
+    }
 }
 
 /// A folder of this cluster, with the markers that a frontend has last seen there.

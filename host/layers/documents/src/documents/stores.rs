@@ -3,7 +3,6 @@
 use std::ops::{Deref, Range};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -18,8 +17,8 @@ use tokio::task::spawn_blocking;
 use super::choice::Choice;
 use super::failure::{lacks_bucket, translated};
 use super::keys::Keys;
-use super::keys::sections::Content;
 use super::own_places::OwnPlaces;
+use super::reload::LoadedKeys;
 use super::{
     Claim, DOCUMENT_BYTES_MAX, DocumentStore, Listed, Location, Scheme, StoreError, StoreErrorKind,
     disk, listing, ranges, survey,
@@ -27,37 +26,43 @@ use super::{
 use crate::config::Config;
 use crate::config::secrets::Secrets;
 
-/// Time after which changed keys are noticed.
-const KEYS_FRESH: Duration = Duration::from_secs(5);
+/// The hint for a bucket that the default store lacks or refuses.
+const NO_SECTION: &str = "no section [store URL] of the file with keys contains this location, so \
+                          the default store was asked: ";
 
 /// The folders and object stores that the keys of this frontend open. Clones share connections.
 #[derive(Clone)]
 pub struct Stores {
     keys: Arc<Keys>,
-    open: Arc<Mutex<Open>>,
+    open: Arc<Mutex<LoadedKeys>>,
+    /// The mistake that the last look at the file has found, for callers that cannot wait.
+    slip: Arc<parking_lot::Mutex<Option<String>>>,
     own: Arc<OwnPlaces>,
-}
-
-/// The keys that were read last, and their stores.
-#[derive(Default)]
-struct Open {
-    checked: Option<Instant>,
-    content: Content,
-    choice: Arc<Choice>,
 }
 
 /// The client of one bucket, and the secrets that its errors may quote.
 #[derive(Clone)]
-pub(super) struct Bucket(Arc<dyn ObjectStore>, Arc<Secrets>);
+pub(super) struct Bucket {
+    client: Arc<dyn ObjectStore>,
+    secrets: Arc<Secrets>,
+    /// True if the default store is asked, although a file could name another one.
+    lacks_section: bool,
+}
 
 impl Bucket {
     pub fn new(client: Arc<dyn ObjectStore>, secrets: Secrets) -> Self {
-        Self(client, Arc::new(secrets))
+        Self { client, secrets: Arc::new(secrets), lacks_section: false }
     }
 
     /// Translates an error of this client.
     pub fn failed(&self, error: Error) -> StoreError {
-        translated(error, &self.1)
+        let may_be_elsewhere = self.lacks_section
+            && (matches!(error, Error::PermissionDenied { .. }) || lacks_bucket(&error));
+        let mut error = translated(error, &self.secrets);
+        if may_be_elsewhere {
+            error.reason.insert_str(0, NO_SECTION);
+        }
+        error
     }
 }
 
@@ -65,7 +70,7 @@ impl Deref for Bucket {
     type Target = Arc<dyn ObjectStore>;
 
     fn deref(&self) -> &Self::Target {
-        &self.0
+        &self.client
     }
 }
 
@@ -78,6 +83,7 @@ impl Stores {
         Self {
             keys: Arc::new(Keys::new(environment, file)),
             open: Arc::default(),
+            slip: Arc::default(),
             own: Arc::default(),
         }
     }
@@ -92,7 +98,12 @@ impl Stores {
         let mut keys = Keys::new(environment(), config.storage_keys_file.clone());
         keys.forbids_metadata = !config.storage_keys_from_metadata;
         let own = Arc::new(OwnPlaces::new(config.own_places()));
-        Self { keys: Arc::new(keys), open: Arc::default(), own }
+        // A mistake may come before the first use of a store.
+        let mut open = LoadedKeys::default();
+        if let Ok((content, _)) = keys.load() {
+            open.take(content);
+        }
+        Self { keys: Arc::new(keys), open: Arc::new(Mutex::new(open)), slip: Arc::default(), own }
     }
 
     /// Reads the keys now, and returns warnings about them. Blocks.
@@ -108,18 +119,17 @@ impl Stores {
         self.keys.load().ok().map(|(content, _)| Choice::new(&content))
     }
 
-    /// Returns the stores. They are new ones, without open clients, if the keys have changed.
-    pub(super) async fn choice(&self) -> Result<Arc<Choice>, StoreError> {
+    /// Returns the stores. After a mistake in the file, they are those of the last usable keys,
+    /// unless a new section may be meant for `place`.
+    pub(super) async fn choice(&self, place: Option<&Location>) -> Result<Arc<Choice>, StoreError> {
         let mut open = self.open.lock().await;
-        if open.checked.is_none_or(|checked| checked.elapsed() >= KEYS_FRESH) {
-            let content = self.keys.read().await.map_err(refused)?;
-            if content != open.content {
-                open.choice = Arc::new(Choice::new(&content));
-                open.content = content;
-            }
-            open.checked = Some(Instant::now());
-        }
-        Ok(Arc::clone(&open.choice))
+        self.refresh(&mut open).await;
+        open.choice_for(place)
+    }
+
+    async fn refresh(&self, open: &mut LoadedKeys) {
+        open.refresh(&self.keys).await;
+        *self.slip.lock() = open.slip.as_ref().map(|slip| slip.reason.clone());
     }
 
     /// Returns the stores of the last usable keys, or an empty default store if there were none.
@@ -162,9 +172,11 @@ impl Stores {
         let path = Path::parse(location.path());
         let path = path.map_err(|error| translated(error.into(), &Secrets::default()))?;
         if location.scheme() == Scheme::File {
-            return Ok((Bucket(Arc::new(LocalFileSystem::new()), Arc::default()), path));
+            return Ok((Bucket::new(Arc::new(LocalFileSystem::new()), Secrets::default()), path));
         }
-        Ok((self.choice().await?.of(location).client(location, retries)?, path))
+        let store = Arc::clone(self.choice(Some(location)).await?.of(location));
+        let lacks_section = store.folder.is_none() && self.keys.has_file();
+        Ok((Bucket { lacks_section, ..store.client(location, retries)? }, path))
     }
 }
 
@@ -281,7 +293,7 @@ impl DocumentStore for Stores {
             if folder.scheme() != Scheme::S3 {
                 return Ok(());
             }
-            let store = Arc::clone(stores.choice().await?.of(&folder));
+            let store = Arc::clone(stores.choice(Some(&folder)).await?.of(&folder));
             if store.variables.mention(Scheme::S3) {
                 return Ok(());
             }
@@ -306,7 +318,20 @@ impl DocumentStore for Stores {
         let stores = self.clone();
         let place = place.clone();
         // If the keys cannot be read, the next request tells why.
-        async move { stores.choice().await.ok()?.top(&place).cloned() }.boxed()
+        async move { stores.choice(Some(&place)).await.ok()?.top(&place).cloned() }.boxed()
+    }
+
+    fn slip_in_keys(&self) -> Option<String> {
+        // An idle frontend must notice a mistake and its repair too. The lock allows one such task.
+        if self.keys.has_file()
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+            && let Ok(mut open) = Arc::clone(&self.open).try_lock_owned()
+            && open.is_stale()
+        {
+            let stores = self.clone();
+            runtime.spawn(async move { stores.refresh(&mut open).await });
+        }
+        self.slip.lock().clone()
     }
 
     fn delete(&self, location: &Location) -> BoxFuture<'static, Result<(), StoreError>> {

@@ -10,6 +10,7 @@ mod scripted;
 pub(super) mod sections;
 pub(super) mod server;
 mod settings;
+mod slips;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -55,7 +55,8 @@ impl EngineKeys {
         folders: &[Location],
     ) -> Result<Chosen, Failure> {
         let place = folders.first().unwrap_or(&section.folder);
-        let present = self.stores.choice().await.map_err(|error| unavailable(error.reason));
+        let present = self.stores.choice(Some(place)).await;
+        let present = present.map_err(|error| unavailable(error.reason));
         let fault = present.as_ref().err().cloned();
         let choice = match present {
             Ok(choice) => choice,

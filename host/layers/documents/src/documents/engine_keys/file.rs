@@ -1,18 +1,31 @@
 //! Parses the file with keys for engines. No message contains a value, which may be a secret.
 
 use super::cloud::{self, TEMPORARY};
-use super::temporary::{EXTERNAL_ID, KEY_ID, KMS_KEY, REGION, ROLE, SECRET, SERVICE, TOKEN};
-use super::{Section, Settings};
+use super::temporary::{
+    DIALECT, EXTERNAL_ID, KEY_ID, KMS_KEY, REGION, ROLE, SEAWEEDFS, SECRET, SERVICE, TOKEN,
+};
+use super::{KEY, Section, Settings};
 use crate::config::reader::{self, Entry};
 use crate::documents::Location;
 use crate::documents::buckets::is_url;
-use crate::documents::keys::{Parsed, taken};
+use crate::documents::keys::{Parsed, taken, titles};
 
 pub(super) const ENDPOINT: &str = "s3.endpoint";
 
 /// The settings that decide which keys engines get, and who is asked for them.
-const PROTECTING: [&str; 10] =
-    [ROLE, KEY_ID, SECRET, TOKEN, REGION, SERVICE, EXTERNAL_ID, KMS_KEY, ENDPOINT, TEMPORARY];
+const PROTECTING: [&str; 11] = [
+    ROLE,
+    KEY_ID,
+    SECRET,
+    TOKEN,
+    REGION,
+    SERVICE,
+    EXTERNAL_ID,
+    KMS_KEY,
+    ENDPOINT,
+    TEMPORARY,
+    DIALECT,
+];
 
 /// The names that AWS has for some of them.
 const OF_AWS: [(&str, &str); 7] = [
@@ -37,10 +50,64 @@ const HALVES: [(&str, &str); 8] = [
     ("adls.client-secret", "adls.client-id"),
 ];
 
+/// The sections of a file, some of which may have mistakes.
+#[derive(Default)]
+pub(super) struct UsableSections {
+    pub sections: Vec<Section>,
+    /// The mistake of each other section, with the lines that may say which places it is for.
+    pub slips: Vec<(String, Vec<String>)>,
+}
+
+impl UsableSections {
+    /// Parses each section on its own, so that a mistake in one does not stop the others.
+    pub fn parse(text: &str) -> Self {
+        // A title that has lost a bracket ends up among the settings of the section before it.
+        let is_broken = |line: &&str| !line.starts_with('[') || !line.contains(']');
+        let broken = Vec::from_iter(titles::candidates(text).filter(is_broken));
+        let mut usable = Self::default();
+        let entries = reader::entries(text);
+        for lines in entries.chunk_by(|_, (_, next)| !matches!(next, Entry::Section(_))) {
+            match parse_entries(lines.to_vec()) {
+                Ok((section, _)) => usable.sections.extend(section),
+                Err(why) => {
+                    let mut titles = Vec::from_iter(broken.iter().map(|line| (*line).to_owned()));
+                    if let Entry::Section(title) = &lines[0].1 {
+                        titles.push(title.clone());
+                    }
+                    usable.slips.push((format!("cannot use a section of {KEY}: {why}"), titles));
+                }
+            }
+        }
+        usable
+    }
+
+    /// Returns the chosen section, unless one with a mistake may be meant for the folders. Without
+    /// a section, the error is any mistake of the file, or else `missing`.
+    pub fn confirm<'a>(
+        &self,
+        chosen: Option<&'a Section>,
+        folders: &[Location],
+        missing: impl FnOnce() -> String,
+    ) -> Result<&'a Section, String> {
+        let covers = |title: &String| {
+            let around = chosen.map(|section| &section.folder);
+            folders.iter().any(|folder| titles::may_cover(title, folder, around))
+        };
+        if let Some((reason, _)) = self.slips.iter().find(|(_, titles)| titles.iter().any(covers)) {
+            return Err(reason.clone());
+        }
+        chosen.ok_or_else(|| self.slips.first().map_or_else(missing, |(reason, _)| reason.clone()))
+    }
+}
+
 /// Parses sections, which begin with a title such as `[read URL]`, and their lines `name = value`.
 pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
+    parse_entries(reader::entries(text))
+}
+
+fn parse_entries(entries: Vec<(usize, Entry)>) -> Result<Parsed<Vec<Section>>, String> {
     let (mut sections, mut warnings) = (Vec::<Section>::new(), Vec::new());
-    for (number, entry) in reader::entries(text) {
+    for (number, entry) in entries {
         let (written, value) = match entry {
             Entry::Section(title) => {
                 sections.push(section(&title).ok_or_else(|| {
@@ -61,6 +128,9 @@ pub(super) fn parse(text: &str) -> Result<Parsed<Vec<Section>>, String> {
         let value = taken(number, &name, value, &mut warnings)?;
         if name == SERVICE && !is_url(&value) {
             return Err(format!("line {number}: {name} must begin with https:// or http://"));
+        }
+        if name == DIALECT && !value.eq_ignore_ascii_case(SEAWEEDFS) {
+            return Err(format!("line {number}: {name} can only be {SEAWEEDFS}; else remove it"));
         }
         section.settings.insert(name, value);
     }

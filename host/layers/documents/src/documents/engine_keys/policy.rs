@@ -10,7 +10,12 @@ use crate::documents::Location;
 /// Maximum length of a policy in characters, at AWS and at MinIO.
 const CHARS_MAX: usize = 2048;
 
+/// The steps of an upload in parts. AWS counts them as `s3:PutObject`, and has no such actions.
+const UPLOAD_STEPS: [&str; 3] =
+    ["s3:CreateMultipartUpload", "s3:UploadPart", "s3:CompleteMultipartUpload"];
+
 /// The rights that an engine needs.
+#[derive(Clone, Copy, Default)]
 pub struct Rights<'a> {
     /// The part of AWS, as ARNs name it. In China, for example, it is `aws-cn`.
     pub partition: &'a str,
@@ -18,8 +23,12 @@ pub struct Rights<'a> {
     pub folders: &'a [Location],
     /// The folders among these in which it may write.
     pub written: &'a [Location],
+    /// The patterns of further files that it may put, but not delete: see [`parse_uploads`].
+    pub uploads: &'a [String],
     /// The ARN of the key with which the bucket encrypts files, if it uses KMS.
     pub kms_key: Option<&'a str>,
+    /// True if the store is SeaweedFS, which needs other statements for uploads and listings.
+    pub is_seaweedfs: bool,
 }
 
 /// The rights beside reading and writing files, from all to the fewest.
@@ -50,6 +59,11 @@ impl Rights<'_> {
         }
         let extents = [Extent::Probes, Extent::Lists, Extent::CurrentList];
         let mut policies = extents.map(|extent| self.policy(extent)).to_vec();
+        if !self.uploads.is_empty() {
+            // Keys without the uploads can still read and append.
+            let reduced = Self { uploads: &[], ..*self };
+            policies.extend(extents.map(|extent| reduced.policy(extent)));
+        }
         policies.dedup();
         let shortest = policies.last().map_or(0, String::len);
         if shortest > CHARS_MAX {
@@ -70,11 +84,17 @@ impl Rights<'_> {
         let arn = |url: &str| url.replacen("s3://", &format!("arn:{}:s3:::", self.partition), 1);
         let bucket = arn(folders.first().map_or("", |first| first.bucket()));
         let read: Vec<_> = folders.iter().copied().filter(|one| !written.contains(one)).collect();
-        let actions =
-            ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"];
+        let files_in = |folders: &[&Location]| {
+            Vec::from_iter(folders.iter().map(|one| arn(one.as_str()) + "/*"))
+        };
+        let steps = if self.is_seaweedfs { &UPLOAD_STEPS[..] } else { &[] };
+        let all = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"];
         let mut statements = Vec::new();
-        for (actions, folders) in [(&actions[..], &written), (&actions[..1], &read)] {
-            let files: Vec<_> = folders.iter().map(|one| arn(one.as_str()) + "/*").collect();
+        for (actions, files) in [
+            ([&all[..], steps].concat(), files_in(&written)),
+            (vec!["s3:GetObject"], files_in(&read)),
+            ([&["s3:PutObject"], steps].concat(), self.uploads.iter().map(|it| arn(it)).collect()),
+        ] {
             if !files.is_empty() {
                 statements.push(json!({ "Effect": "Allow", "Action": actions, "Resource": files }));
             }
@@ -89,6 +109,12 @@ impl Rights<'_> {
             "Resource": bucket,
             "Condition": { "StringLike": { "s3:prefix": prefixes } },
         }));
+        if self.is_seaweedfs {
+            // SeaweedFS takes the listed prefix below a folder for the resource.
+            let below = files_in(&folders[..listed.min(folders.len())]);
+            statements
+                .push(json!({ "Effect": "Allow", "Action": "s3:ListBucket", "Resource": below }));
+        }
         if extent == Extent::Probes {
             let names = folders.iter().map(|one| arn(one.as_str()));
             let places: Vec<_> = names.chain([bucket]).collect();
@@ -102,6 +128,25 @@ impl Rights<'_> {
         }
         ascii(&json!({ "Version": "2012-10-17", "Statement": statements }).to_string())
     }
+}
+
+/// Returns the patterns in a module's setting [`UPLOADS`](quorate_wire::Delegation::UPLOADS).
+///
+/// # Errors
+/// If a pattern reaches beyond `folders`, which are all that the frontend has checked.
+pub fn parse_uploads(setting: &str, folders: &[Location]) -> Result<Vec<String>, Failure> {
+    let is_inside = |pattern: &str| {
+        pattern.split_once("/*").is_some_and(|(folder, ending)| {
+            let is_plain = ending.chars().all(|c| c.is_ascii_alphanumeric() || "-._?".contains(c));
+            is_plain && folders.iter().any(|one| one.as_str() == folder)
+        })
+    };
+    if !setting.lines().all(is_inside) {
+        let message =
+            "the module allows uploads outside of the folders of the keys; mend the module";
+        return Err(Failure::of(errors::INVALID_ARGUMENT, message));
+    }
+    Ok(setting.lines().map(str::to_owned).collect())
 }
 
 /// Returns the folders that lie in no other one, each once. The first has the current one.
@@ -143,14 +188,22 @@ mod tests {
         let folders: Vec<_> =
             folders.iter().map(|folder| Location::parse(folder.as_ref()).unwrap()).collect();
         let written = if writes { &folders[..] } else { &[] };
-        Rights { partition: "aws-cn", folders: &folders, written, kms_key: Some(KEY) }.policies()
+        Rights {
+            partition: "aws-cn",
+            folders: &folders,
+            written,
+            kms_key: Some(KEY),
+            ..Rights::default()
+        }
+        .policies()
     }
 
     #[test]
     fn a_folder_around_a_written_one_is_only_read() {
         let folders = ["s3://b/all/dev", "s3://b/t", "s3://b/all"];
         let folders = &folders.map(|url| Location::parse(url).unwrap());
-        let rights = Rights { partition: "aws", folders, written: &folders[..1], kms_key: None };
+        let rights =
+            Rights { partition: "aws", folders, written: &folders[..1], ..Rights::default() };
         let policy = rights.policies().unwrap().remove(0);
         assert_eq!(policy.matches("s3:DeleteObject").count(), 1);
         let policy: Value = serde_json::from_str(&policy).unwrap();

@@ -5,7 +5,7 @@
 //! folders, and to reading if the engine only reads. Other clouds are in [`cloud`].
 
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::FutureExt;
 use http_body_util::{BodyExt, Limited};
@@ -36,6 +36,9 @@ pub const SERVICE: &str = "sts.endpoint";
 pub const EXTERNAL_ID: &str = "sts.external-id";
 /// The setting with the ARN of the key with which the bucket encrypts files.
 pub const KMS_KEY: &str = "kms.key-arn";
+/// The setting that names a store whose policies differ from those of AWS, and its only value.
+pub const DIALECT: &str = "sts.dialect";
+pub const SEAWEEDFS: &str = "seaweedfs";
 pub const REGION: &str = "client.region";
 pub const KEY_ID: &str = "s3.access-key-id";
 pub const SECRET: &str = "s3.secret-access-key";
@@ -65,6 +68,8 @@ const TOO_LONG: &str = "PackedPolicyTooLarge";
 pub struct Wanted {
     /// The folders among `folders` in which they may write.
     pub written: Vec<Location>,
+    /// The patterns of further files that they may put.
+    pub uploads: Vec<String>,
     /// True if they expire as early as the store allows.
     pub is_brief: bool,
     /// The name under which S3 logs their use: see [`session_name`].
@@ -161,9 +166,12 @@ impl Issuer {
                 Err(error) if error.kind == StoreErrorKind::TooLarge => continue,
                 answer => answer.map_err(failed)?,
             };
-            let settings = issued(wanted.settings.clone(), &answer);
-            let settings = settings.ok_or_else(|| failed("the answer has no keys"))?;
-            return Ok(Issued { settings, at, valid: wanted.lifetime() });
+            let keys = issued(wanted.settings.clone(), &answer);
+            let (settings, expiry) = keys.ok_or_else(|| failed("the answer has no keys"))?;
+
+            // A store may grant less time than it was asked for.
+            let granted = expiry.duration_since(SystemTime::now()).unwrap_or_default();
+            return Ok(Issued { settings, at, valid: granted.min(wanted.lifetime()) });
         }
         let message = format!(
             "AWS refuses the policy for the locations of this table ({TOO_LONG}): copy the table \
@@ -234,8 +242,16 @@ impl Wanted {
         let is_usable = |key: &&str| key.starts_with("arn:");
         let named = self.setting("s3.sse.key").filter(is_usable);
         let named = named.filter(|_| self.setting("s3.endpoint").is_none_or(is_aws));
-        let (folders, kms_key) = (&self.folders, self.setting(KMS_KEY).or(named));
-        Rights { partition: self.partition(), folders, written: &self.written, kms_key }
+        Rights {
+            partition: self.partition(),
+            folders: &self.folders,
+            written: &self.written,
+            uploads: &self.uploads,
+            kms_key: self.setting(KMS_KEY).or(named),
+            is_seaweedfs: self
+                .setting(DIALECT)
+                .is_some_and(|it| it.eq_ignore_ascii_case(SEAWEEDFS)),
+        }
     }
 
     /// Returns the keys of the section, if it has any.
@@ -312,20 +328,21 @@ impl Wanted {
     }
 }
 
-/// Replaces the keys in the settings by those in an answer of the service.
-fn issued(mut settings: Settings, answer: &str) -> Option<Settings> {
+/// Replaces the keys in the settings by those in an answer of the service. Also returns their end.
+fn issued(mut settings: Settings, answer: &str) -> Option<(Settings, SystemTime)> {
     let expiry = humantime::parse_rfc3339(&element(answer, "Expiration")?).ok()?;
-    let expiry = expiry.duration_since(UNIX_EPOCH).ok()?.as_millis().to_string();
+    let expiry_ms = expiry.duration_since(UNIX_EPOCH).ok()?.as_millis().to_string();
     for (name, value) in [
         (KEY_ID, element(answer, "AccessKeyId")?),
         (SECRET, element(answer, "SecretAccessKey")?),
         (TOKEN, element(answer, "SessionToken")?),
-        (EXPIRY, expiry),
+        (EXPIRY, expiry_ms),
     ] {
         settings.insert(name.to_owned(), value);
     }
-    settings.retain(|name, _| ![ROLE, SERVICE, EXTERNAL_ID, KMS_KEY].contains(&name.as_str()));
-    Some(settings)
+    let of_frontend = [ROLE, SERVICE, EXTERNAL_ID, KMS_KEY, DIALECT];
+    settings.retain(|name, _| !of_frontend.contains(&name.as_str()));
+    Some((settings, expiry))
 }
 
 #[cfg(test)]
@@ -336,6 +353,7 @@ mod tests {
     fn wanted(writes: bool, folder: &str) -> Wanted {
         Wanted {
             written: Vec::from_iter(writes.then(|| Location::parse(folder).unwrap())),
+            uploads: Vec::new(),
             is_brief: false,
             session: session_name(&[]),
             folders: vec![Location::parse(folder).unwrap()],
@@ -390,7 +408,7 @@ mod tests {
                       <AccessKeyId>new</AccessKeyId><SecretAccessKey>other</SecretAccessKey>\
                       <SessionToken>token==</SessionToken>\
                       <Expiration>1970-01-01T00:00:01.500Z</Expiration></Credentials>";
-        let settings = issued(wanted(false, "s3://b/lake/t").settings, answer).unwrap();
+        let (settings, _) = issued(wanted(false, "s3://b/lake/t").settings, answer).unwrap();
         let found: Vec<_> = settings.iter().map(|(name, value)| (&**name, &**value)).collect();
         let wanted = [(KEY_ID, "new"), (SECRET, "other"), (TOKEN, "token=="), (EXPIRY, "1500")];
         assert_eq!(found, wanted);

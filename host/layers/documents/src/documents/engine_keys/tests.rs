@@ -8,6 +8,8 @@ use super::*;
 use crate::documents::tests::sections::{lines, seen, stores};
 use crate::documents::tests::server::Server;
 
+mod policies;
+
 const FILE: &str = "
 # Readers of everything
 [read s3://bucket]
@@ -139,7 +141,8 @@ async fn a_confined_writer_gets_no_lasting_keys_that_write() {
     scope.folders.push("s3://bucket/lake/t".to_owned());
     for (is_confined, wanted) in [(true, "reader"), (false, "writer")] {
         scope.is_confined = is_confined;
-        let found = keys.vend(&scope, &[], Instant::now() + Duration::from_secs(10)).await.unwrap();
+        let found =
+            keys.vend(&scope, "", &[], Instant::now() + Duration::from_secs(10)).await.unwrap();
         assert_eq!(found, [("s3.access-key-id".to_owned(), wanted.to_owned())].into());
     }
 }
@@ -279,4 +282,47 @@ fn keys_that_leave_without_the_endpoint_of_a_compatible_store_get_a_warning() {
     let stores = stores(&own_file, "[store s3://own]\nregion=r");
     let warnings = EngineKeys::with_stores(Some(file.path().to_owned()), stores).doubts();
     assert!(matches!(&warnings[..], [only] if only.contains("[read s3://open]")), "{warnings:?}");
+}
+
+#[tokio::test]
+async fn a_slip_in_one_section_stops_only_the_keys_for_the_places_that_it_may_cover() {
+    for slip in [
+        "[write s3://bucket/lake/new]\nassume_role = r",
+        "[wirte s3://bucket/lake/new]\ns3.a = b",
+        "[read s3://other]\ns3.a = b\nwrite s3://bucket/lake/new]\ns3.a = b",
+    ] {
+        let text = format!("{FILE}{slip}");
+        assert_eq!(
+            keys(&text, "s3://bucket/lake/t", true).await.unwrap(),
+            r#""s3.access-key-id":"writer""#
+        );
+        let refused = keys(&text, "s3://bucket/lake/new/t", true).await.unwrap_err();
+        assert!(refused.message.contains("line 1") || refused.message.contains("line 9"));
+    }
+}
+
+#[tokio::test]
+async fn keys_are_renewed_after_half_of_the_time_that_the_store_has_granted() {
+    let server = Server::start(|asked| {
+        let expiry = humantime::format_rfc3339(SystemTime::now() + Duration::from_secs(900));
+        let keys = format!(
+            "<AccessKeyId>key{}</AccessKeyId><SecretAccessKey>other</SecretAccessKey>\
+             <SessionToken>t</SessionToken><Expiration>{expiry}</Expiration>",
+            asked.len()
+        );
+        (200, keys)
+    })
+    .await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "[write s3://b]\nassume-role = r").unwrap();
+    let keys = EngineKeys::with_stores(Some(file.path().to_owned()), server.stores());
+    let scope = KeyScope::new(&["s3://b/t".to_owned()], true, "");
+    for (seconds, wanted) in [(0, "key1"), (300, "key1"), (151, "key2")] {
+        tokio::time::pause();
+        tokio::time::advance(Duration::from_secs(seconds)).await;
+        tokio::time::resume();
+        let found =
+            keys.vend(&scope, "", &[], Instant::now() + Duration::from_secs(10)).await.unwrap();
+        assert_eq!(found["s3.access-key-id"], wanted);
+    }
 }

@@ -96,12 +96,12 @@ pub fn variables(
     }
 }
 
-fn profile_name(title: &str) -> &str {
+pub fn profile_name(title: &str) -> &str {
     title.strip_prefix("profile ").unwrap_or(title).trim()
 }
 
 /// Returns the profile that counts, if the file has profiles.
-fn choose(entries: &[(usize, Entry)], wanted: Option<&str>) -> Result<Option<String>, String> {
+pub fn choose(entries: &[(usize, Entry)], wanted: Option<&str>) -> Result<Option<String>, String> {
     let (mut wanted, mut profiles) = (wanted, Vec::new());
     for (_, entry) in entries {
         match entry {

@@ -3,11 +3,12 @@
 //! A section is read more strictly than the rest of the file, which other programs may share: if a
 //! misspelt endpoint were ignored, the section's requests would go to AWS.
 
+use quorate_wire::store_url::check_plain_bucket;
 use reqwest::Url;
 
 use super::file::{self, HALVES, PROFILE, ROLE, WEB_IDENTITY};
 use super::s3::{self, PATH_STYLE, VIRTUAL_HOSTED};
-use super::{Parsed, taken};
+use super::{Parsed, taken, titles};
 use crate::config::reader::{self, Entry, Value};
 use crate::documents::buckets::{METADATA_DISABLED, Variables, check_variable, prefix};
 use crate::documents::{Location, Scheme};
@@ -44,6 +45,8 @@ pub struct Content {
     /// The variables for all places outside of the sections.
     pub default: Variables,
     pub sections: Vec<Section>,
+    /// The lines with the titles of sections and profiles.
+    pub titles: Vec<String>,
 }
 
 /// Parses the whole file. `profile` is the environment's choice among the profiles of AWS.
@@ -76,6 +79,8 @@ pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Content>, Strin
     if sections.len() == 1 && !mentions_profile(&others, profile) {
         warnings.push(LONE.to_owned());
     }
+    warnings.extend(sections.iter().filter_map(Section::doubt));
+    warnings.extend(unused_stores(&others, profile));
     let slip = slip(&others);
     let parsed = file::variables(text, others, profile);
     match slip {
@@ -84,7 +89,8 @@ pub fn parse(text: &str, profile: Option<&str>) -> Result<Parsed<Content>, Strin
     }
     let (default, about_default) = parsed?;
     warnings.extend(about_default);
-    Ok((Content { default: Variables(default), sections }, warnings))
+    let titles = titles::candidates(text).map(str::to_owned).collect();
+    Ok((Content { default: Variables(default), sections, titles }, warnings))
 }
 
 /// Returns whether a text has the title of a section, whatever mistakes it has.
@@ -116,22 +122,62 @@ fn mentions_profile(entries: &[(usize, Entry)], profile: Option<&str>) -> bool {
 fn slip(entries: &[(usize, Entry)]) -> Option<String> {
     entries.iter().find_map(|(number, entry)| {
         let Entry::Section(title) = entry else { return None };
-        (title.contains(":/") || after_keyword(title).is_some()).then(|| {
-            format!(
-                "line {number} begins a profile of AWS, which is not tied to a bucket; for the \
-                 keys of one bucket or prefix, write [store s3://bucket/folder]"
-            )
-        })
+        is_broken_section(title).then(|| no_section(*number))
     })
 }
 
+fn is_broken_section(title: &str) -> bool {
+    title.contains(":/") || after_keyword(title).is_some()
+}
+
+fn no_section(number: usize) -> String {
+    format!(
+        "line {number} begins a profile of AWS, which is not tied to a bucket; for the keys of one \
+         bucket or prefix, write [store s3://bucket/folder]"
+    )
+}
+
+/// Returns a warning for each unused profile that seems to be meant for a store: its title begins
+/// with the word `store`, or it has an endpoint or a setting of another cloud.
+fn unused_stores(entries: &[(usize, Entry)], profile: Option<&str>) -> Vec<String> {
+    let Ok(chosen) = file::choose(entries, profile) else { return Vec::new() };
+    let is_of_store = |entry: &Entry| match entry {
+        Entry::Section(title) => {
+            let first_word = title.split(|c: char| !c.is_alphabetic()).next().unwrap_or_default();
+            first_word.eq_ignore_ascii_case("store")
+        }
+        Entry::Pair(name, _) => {
+            let name = name.to_ascii_lowercase();
+            name.contains("endpoint") || name.starts_with("google_") || name.starts_with("azure_")
+        }
+        Entry::Other => false,
+    };
+    let mut warnings = Vec::new();
+    for lines in entries.chunk_by(|_, (_, next)| !matches!(next, Entry::Section(_))) {
+        let (number, Entry::Section(title)) = &lines[0] else { continue };
+        let is_used = chosen.as_deref() == Some(file::profile_name(title));
+        if !is_used && !is_broken_section(title) && lines.iter().any(|(_, it)| is_of_store(it)) {
+            warnings.push(no_section(*number));
+        }
+    }
+    warnings
+}
+
 impl Section {
+    /// Returns a warning if the section probably contains no location.
+    fn doubt(&self) -> Option<String> {
+        self.folder.bucket().contains(|c: char| c.is_ascii_uppercase()).then(|| {
+            format!(
+                "[store {}] has capital letters in its bucket, and counts only for locations with \
+                 the same letters; write the bucket as those locations do",
+                self.folder
+            )
+        })
+    }
+
     fn begin(url: &str, earlier: &[Self]) -> Result<Self, String> {
         let is_plain = |folder: &Location| {
-            let bucket = folder.bucket().split_once("://").unwrap_or_default().1;
-            let signs = if folder.scheme() == Scheme::Azure { "-._@$" } else { "-._" };
-            let is_name = bucket.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c));
-            is_name && folder.scheme() != Scheme::File && !url.contains('*')
+            check_plain_bucket(url).is_ok() && folder.scheme() != Scheme::File && !url.contains('*')
         };
         let Some(folder) = Location::parse(url).ok().filter(is_plain) else {
             return Err(

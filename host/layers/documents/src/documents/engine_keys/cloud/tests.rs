@@ -57,7 +57,7 @@ impl Frontend {
 
     async fn vend(&self, scope: &KeyScope) -> Result<Settings, Failure> {
         let deadline = Instant::now() + Duration::from_secs(10);
-        self.keys.vend(scope, &[], deadline).await
+        self.keys.vend(scope, "", &[], deadline).await
     }
 
     /// Returns permissions and kind of the signature for a scope.
