@@ -7,6 +7,17 @@ from clients import Case, duck, rows
 
 
 class DuckDB(Case):
+    def test_a_delete_that_only_duckdb_would_obey_is_refused(self):
+        connection, table = duck(0), f"lake.{self.name('t')}"
+        self.create("t", 1, 2)
+        connection.sql(f"ALTER TABLE {table} SET PARTITIONED BY (bucket(1, id))")
+        connection.sql(f"INSERT INTO {table} VALUES (3, 30), (4, 40)")
+        for change in (f"DELETE FROM {table}", f"UPDATE {table} SET id = 9"):
+            with self.assertRaisesRegex(duckdb.Error, "another partition spec"):
+                connection.sql(f"{change} WHERE id IN (1, 3)")
+        connection.sql(f"DELETE FROM {table} WHERE id = 3")
+        self.assertEqual(self.ids("t"), [1, 2, 4])
+
     def test_duckdb_creates_fills_changes_and_drops_tables(self):
         first, second, _ = self.lakes
         connection, table = duck(0), f"lake.{self.name('t')}"

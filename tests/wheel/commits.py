@@ -1,6 +1,7 @@
 """Commits the files that neither PyIceberg nor DuckDB writes."""
 
 import uuid
+from pathlib import Path
 
 import pyarrow as pa
 import pyarrow.parquet as parquet
@@ -57,3 +58,24 @@ def delete_equal(table, rows, *, columns=None, partition=(), file_format=FileFor
     head = SetSnapshotRefUpdate(ref_name="main", type="branch", snapshot_id=id)
     table.catalog.commit_table(table, (), (AddSnapshotUpdate(snapshot=snapshot), head))
     table.refresh()
+
+
+def commit_refused_delete(table):
+    """Commits the files of DuckDB's refused DELETE, as earlier releases did.
+
+    The catalog checks only a snapshot whose summary counts delete files.
+    """
+    table.refresh()
+    known = {Path(one.manifest_list).name for one in table.snapshots()}
+    folder = Path(table.location().removeprefix("file://"), "metadata")
+    [refused] = [path for path in folder.glob("snap-*.avro") if path.name not in known]
+    snapshot = Snapshot(
+        snapshot_id=int(refused.name.split("-")[1]),
+        parent_snapshot_id=table.metadata.current_snapshot_id,
+        sequence_number=table.metadata.next_sequence_number(),
+        manifest_list=f"file://{refused}",
+        summary=Summary(Operation.DELETE),
+        schema_id=table.schema().schema_id,
+    )
+    head = SetSnapshotRefUpdate(ref_name="main", type="branch", snapshot_id=snapshot.snapshot_id)
+    table.catalog.commit_table(table, (), (AddSnapshotUpdate(snapshot=snapshot), head))

@@ -2,10 +2,11 @@
 
 import sys
 
+import duckdb
 import pyarrow as pa
 import pytest
 from by_hand import HandTable, HandView, ref
-from commits import delete_equal
+from commits import commit_refused_delete, delete_equal
 from quorate import Change, DiffLimits, RowChange
 
 
@@ -94,7 +95,9 @@ def test_deletes_on_which_engines_disagree_make_the_diff_incomplete(lake, db):
     lake.duckdb.sql(f"INSERT INTO lake.{db}.t SELECT range, 1, 2 FROM range(3)")
     lake.duckdb.sql(f"ALTER TABLE lake.{db}.t SET PARTITIONED BY (b)")
     branch = lake.branch(db)
-    branch.duckdb.sql(f"DELETE FROM lake.{db}.t WHERE n > 0")
+    with pytest.raises(duckdb.Error, match="another partition spec"):
+        branch.duckdb.sql(f"DELETE FROM lake.{db}.t WHERE n > 0")
+    commit_refused_delete(branch.catalog.load_table(f"{db}.t"))
     assert "engines disagree" in branch.diff()[f"{db}.t"].problem
 
 

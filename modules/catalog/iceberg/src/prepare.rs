@@ -45,6 +45,7 @@ pub(crate) mod restore;
 mod rows;
 mod source;
 mod staging;
+mod stray_deletes;
 #[doc(hidden)]
 pub mod table_merge;
 mod transaction;

@@ -127,6 +127,12 @@ impl SnapshotFacts {
         ["added-delete-files", "added-position-deletes"].iter().any(|it| self.count(it) > Some(0))
     }
 
+    /// Returns whether the summary says that Iceberg's Java library has written the snapshot.
+    #[doc(hidden)]
+    pub fn is_of_java(&self) -> bool {
+        self.summary.contains_key("iceberg-version")
+    }
+
     /// Returns the kind of change: `append`, `overwrite`, `delete` or `replace`.
     pub fn operation(&self) -> &str {
         self.summary.get("operation").map_or("overwrite", String::as_str)

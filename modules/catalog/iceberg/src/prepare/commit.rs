@@ -31,7 +31,7 @@ use super::finish::{Finished, Results};
 use super::metadata::Metadata;
 use super::rows::RowChange;
 use super::source::SourceMetadata;
-use super::{Documents, Place, Prepared, Scope, meaning, obsolete_documents, vectors};
+use super::{Documents, Place, Prepared, Scope, meaning, obsolete_documents, stray_deletes, vectors};
 use crate::format::folders;
 use crate::format::metadata::outline::Wanted;
 use crate::format::metadata::properties::deletes_old_documents;
@@ -402,6 +402,7 @@ impl<'r> Committing<'r> {
             ..3 => Vec::new(),
             _ => vectors::check(self.scope, &change, self.commit)?,
         };
+        stray_deletes::check(self.scope, &change, self.commit)?;
         let findings = self.scope.check_rows(&change)?;
 
         // Protect files: new delete files from the main catalog's orphan removal, and those of

@@ -20,11 +20,12 @@ use crate::format::rows::condition::Test;
 use crate::format::rows::statistics::{Spread, Statistics};
 use crate::format::rows::{Leaf, Verdict};
 use crate::prepare::appends::Halt;
+use crate::prepare::stray_deletes::DUCKDB_DELETED_PATH;
 
 /// The number of snapshots between two heads up to which one is known to descend from the other.
 const STEPS_MAX: usize = 10_000;
 /// The id of the column in which position deletes name their data file, and DuckDB's id for that.
-const DELETED_PATH: [i64; 2] = [2_147_483_546, 2_147_483_646];
+const DELETED_PATH: [i64; 2] = [2_147_483_546, DUCKDB_DELETED_PATH];
 
 /// The operations of some snapshots by id.
 type SnapshotOperations = BTreeMap<i64, String>;
