@@ -20,6 +20,7 @@ use crate::state::keys::SNAPSHOTS;
 use crate::state::model::{Object, Properties, Warehouse};
 
 pub(super) mod deletes;
+mod uploads;
 
 impl<'a> Scope<'a> {
     /// Works as [`metadata`](Self::metadata), also for a table or view that a branch inherits.

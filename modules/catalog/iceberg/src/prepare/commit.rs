@@ -31,7 +31,9 @@ use super::finish::{Finished, Results};
 use super::metadata::Metadata;
 use super::rows::RowChange;
 use super::source::SourceMetadata;
-use super::{Documents, Place, Prepared, Scope, meaning, obsolete_documents, stray_deletes, vectors};
+use super::{
+    Documents, Place, Prepared, Scope, meaning, obsolete_documents, stray_deletes, vectors,
+};
 use crate::format::folders;
 use crate::format::metadata::outline::Wanted;
 use crate::format::metadata::properties::deletes_old_documents;
@@ -480,7 +482,7 @@ impl<'r> Committing<'r> {
         RowChange { warehouse, namespace, object, old, new, lists, tables }
     }
 
-    /// On a branch, points `new` at copies of misplaced delete files. Returns the files to write.
+    /// Points `new` at copies of misplaced or misnamed delete files. Returns the files to write.
     fn copy_deletes(
         self,
         old: &Table<'_>,
@@ -488,9 +490,8 @@ impl<'r> Committing<'r> {
         random: &mut Random,
     ) -> Passed<Documents> {
         let none = Documents::new();
-        let Some(branch) = self.branch else { return Ok(none) };
         let change = (self.commit, &self.row_change(old, new, &none));
-        let copies = deletes::copy(self.scope, (branch, self.object), change, random)?;
+        let copies = deletes::copy(self.scope, (self.branch, self.object), change, random)?;
         new.replace_lists(&copies.lists)?;
         Ok(copies.files)
     }

@@ -9,9 +9,12 @@
 //! With `SIGNING`, an engine can instead have each of its requests signed. [`Keys`] decides on
 //! both, so a signature allows what temporary keys would allow.
 //!
-//! Keys on a branch read all folders of the table, and write only its location on the branch. Keys
-//! in the main catalog (the *lake*) also write the folders of merged files, beside which DuckDB
-//! puts its delete files. A *policy* is the text that limits temporary keys to those folders.
+//! Keys on a branch read all folders of the table, and write only its location on the branch.
+//! DuckDB puts its delete files beside the data files, so its keys may also *upload* files with
+//! such names into the other folders. Keys in the main catalog (the *lake*) also write the folders
+//! of merged files. A *policy* is the text that limits temporary keys to those folders.
+
+use std::collections::BTreeMap;
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{BodyPart, Codec as _, Delegation, HttpRequest, KeyScope, percent_encode};
@@ -53,6 +56,8 @@ pub struct Keys {
     writes: bool,
     /// The folders among `folders` that even a writer only reads.
     only_read: Vec<String>,
+    /// The patterns of the files that a writer may put into those folders nevertheless.
+    pub(crate) uploads: Vec<String>,
     is_on_branch: bool,
     /// The path of the table in the REST protocol.
     route: String,
@@ -258,6 +263,7 @@ impl Keys {
             writes,
             route,
             only_read: Vec::new(),
+            uploads: Vec::new(),
             is_on_branch,
             spelling: Spelling::default(),
             ways: Ways::offered(warehouse),
@@ -316,6 +322,11 @@ impl Keys {
         scope
     }
 
+    /// Returns the folders that a writer with temporary keys only reads.
+    pub(crate) fn closed_to_writer(&self) -> &[String] {
+        if self.writes && self.ways.keys { &self.only_read } else { &[] }
+    }
+
     /// Returns the folder of the table.
     pub fn folder(&self) -> &str {
         self.folders.first().map_or("", String::as_str)
@@ -344,11 +355,18 @@ impl Keys {
 
     /// Returns the part of an answer in whose place the client gets the keys.
     pub fn part(&self) -> BodyPart {
-        let Some(path_style) = self.path_style.clone() else {
+        let mut defaults = BTreeMap::new();
+        if let Some(path_style) = &self.path_style {
+            defaults.insert(PATH_STYLE.1.to_owned(), path_style.clone());
+        }
+        if !self.uploads.is_empty() {
+            defaults.insert(Delegation::UPLOADS.to_owned(), self.uploads.join("\n"));
+        }
+
+        if defaults.is_empty() {
             return Delegation::Keys(self.scope()).part();
-        };
-        let defaults = [(PATH_STYLE.1.to_owned(), path_style)];
-        Delegation::KeysWithDefaults(self.scope(), defaults.into()).part()
+        }
+        Delegation::KeysWithDefaults(self.scope(), defaults).part()
     }
 }
 

@@ -86,8 +86,12 @@ impl Call<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
 
+        let mut keys = self.wanted_keys(object);
+        if let Some(read) = self.allow_uploads(object, keys.as_mut()) {
+            return Ok(read);
+        }
+
         let mut copy = copy_of_base(object, json.into_owned());
-        let keys = self.wanted_keys(object);
         // An engine writes its files before the first commit, and DuckDB creates no directories.
         if object.kind == Kind::Table && branched.check_open().is_ok() {
             copy.folders = empty_folders(&object.location);

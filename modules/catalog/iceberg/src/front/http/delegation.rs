@@ -3,12 +3,12 @@
 //! There are two *ways*: vended credentials (*keys*), which come with a load or from
 //! `GET ../tables/{table}/credentials`, and the signature of one S3 request, from
 //! `POST ../tables/{table}/sign`. The module only names the allowed locations (*folders*); the
-//! frontend inserts the secrets into the answer. Neither request reads a metadata file or writes a
-//! log entry.
+//! frontend inserts the secrets into the answer. Neither request writes a log entry, and only the
+//! keys for DuckDB on a branch need a look at files.
 
 use std::collections::BTreeSet;
 
-use quorate_guest::{KeyScope, S3Request};
+use quorate_guest::{Evaluation, KeyScope, S3Request};
 use quorate_sql::ObjectPrivilege;
 
 use super::{Call, Evaluated, reply};
@@ -16,7 +16,9 @@ use crate::format::folders::is_in;
 use crate::format::names::is_possible;
 use crate::format::refusal::{Reason, Refusal};
 use crate::format::signing::{self, Touch};
+use crate::prepare::Scope;
 use crate::state::answer;
+use crate::state::command::Command;
 use crate::state::delegation::{Keys, PROPERTY, SIGNING, Ways, is_wanted};
 use crate::state::model::{Kind, Object};
 
@@ -30,9 +32,29 @@ impl Call<'_> {
         self.keys(object)?.by(Ways::asked(self.request))
     }
 
+    /// Lets the keys of a branch put delete files beside the data files of main, if the client is
+    /// DuckDB, which has no other place for them. Returns the documents to read first, if any.
+    pub(super) fn allow_uploads(
+        &self,
+        table: &Object,
+        keys: Option<&mut Keys>,
+    ) -> Option<Evaluation<Command>> {
+        let (branched, keys) = self.branch.zip(keys)?;
+        let agent = self.request.header("user-agent").unwrap_or_default();
+        if self.request.method != "GET" || !agent.to_ascii_lowercase().starts_with("duckdb") {
+            return None;
+        }
+        let main = Scope { store: branched.past.present, ..self.scope };
+        match main.upload_patterns(table.id, keys.closed_to_writer()) {
+            Ok(patterns) => keys.uploads = patterns,
+            Err(documents) => return Some(Evaluation::Read(documents)),
+        }
+        None
+    }
+
     /// Answers with new keys of the storage.
     pub(super) fn load_credentials(&self) -> Evaluated {
-        let Some(keys) = self.keys_of_path()?.and_then(|keys| keys.by(Ways::KEYS)) else {
+        let Some(mut keys) = self.keys_of_path()?.and_then(|keys| keys.by(Ways::KEYS)) else {
             let message = format!(
                 "The catalog {} gives no keys of the storage to engines: its property '{PROPERTY}' \
                  is not true, or its warehouse is a directory on a disk",
@@ -40,6 +62,11 @@ impl Call<'_> {
             );
             return Err(Refusal::new(Reason::Unsupported, message));
         };
+        if let Ok(table) = self.object(Kind::Table)
+            && let Some(read) = self.allow_uploads(&table, Some(&mut keys))
+        {
+            return Ok(read);
+        }
         Ok(reply(answer::credentials(&keys)))
     }
 

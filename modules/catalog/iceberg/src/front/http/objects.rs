@@ -77,7 +77,10 @@ impl Call<'_> {
             return self.load_at(shown, &object, is_partial);
         }
 
-        let keys = self.wanted_keys(&object);
+        let mut keys = self.wanted_keys(&object);
+        if let Some(read) = self.allow_uploads(&object, keys.as_mut()) {
+            return Ok(read);
+        }
         if let Some(evaluation) = self.unchecked(&object, keys.as_ref())? {
             return Ok(evaluation);
         }

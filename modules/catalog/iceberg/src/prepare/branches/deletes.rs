@@ -4,6 +4,9 @@
 //! names that delete file, so a clean or an engine would remove the file as an orphan. The catalog
 //! therefore gives the snapshot copies of its list, of its manifests and of these files.
 //!
+//! If a catalog vends keys of S3, it also copies each new delete file with a name of DuckDB's, in
+//! the lake too. The keys of a branch can overwrite such a file: see [`uploads`].
+//!
 //! The stage `copy_deletes` of a commit calls [`copy`]. The *lake* is the main catalog, and a
 //! *clean* is the catalog's cleanup of unused files.
 
@@ -13,6 +16,7 @@ use std::convert::Infallible;
 use quorate_avro::lists::{self, Entry, Writer};
 use quorate_avro::manifests::ADDED;
 
+use super::uploads;
 use crate::format::branches::incarnation_of;
 use crate::format::folders::{self, is_in};
 use crate::format::metadata::{Commit, SnapshotFacts};
@@ -45,10 +49,14 @@ pub struct Copies {
 /// Returns the copies that a commit to `table` needs. Reads no file unless the commit adds deletes.
 pub(in crate::prepare) fn copy(
     scope: &Scope<'_>,
-    (branch, table): (&Branch, &Object),
+    (branch, table): (Option<&Branch>, &Object),
     (commit, change): (&Commit<'_>, &RowChange<'_>),
     random: &mut Random,
 ) -> Result<Copies, Halt> {
+    if branch.is_none() && !uploads::are_offered(change.warehouse) {
+        return Ok(Copies::default());
+    }
+
     // The later snapshots of a transaction list the manifests of the earlier snapshots.
     let added = commit.valid_snapshots().into_iter().skip_while(|(one, _)| !one.adds_deletes());
     let added: Vec<_> = added.filter_map(|(one, list)| Some((one, list?))).collect();
@@ -56,17 +64,36 @@ pub(in crate::prepare) fn copy(
         return Ok(Copies::default());
     }
 
-    let manifest_reader = ManifestReader::for_copies(scope, change);
-    let format = change.new.format_version;
-    let mut copier =
-        Copier { scope, manifest_reader, branch, table, format, random, made: Copies::default() };
+    let mut attempt = |renames: bool| {
+        let mut copier = Copier {
+            scope,
+            manifest_reader: ManifestReader::for_copies(scope, change),
+            warehouse: change.warehouse.id,
+            branch,
+            table,
+            renames,
+            format: change.new.format_version,
+            random,
+            made: Copies::default(),
+        };
+        let (manifests, files) = copier.find(&added)?;
+        if files.is_empty() {
+            return Ok(Copies::default());
+        }
+        copier.fetch(&files)?;
+        copier.run(&added, &manifests, &files).map_err(|why| refused(&why))
+    };
 
-    let (manifests, files) = copier.find(&added)?;
-    if files.is_empty() {
-        return Ok(Copies::default());
+    // Java's library names its files in another way, so its commits need no reads for this.
+    let is_of_java = added.iter().all(|(one, _)| one.is_of_java());
+    if uploads::are_offered(change.warehouse) && !is_of_java {
+        match attempt(true) {
+            // New names are no reason to refuse a commit. Without them, branches get no uploads.
+            Err(Halt::Refused(_)) => {}
+            renamed => return renamed,
+        }
     }
-    copier.fetch(&files)?;
-    copier.run(&added, &manifests, &files).map_err(|why| refused(&why))
+    if branch.is_some() { attempt(false) } else { Ok(Copies::default()) }
 }
 
 fn refused(why: &str) -> Halt {
@@ -82,8 +109,11 @@ fn refused(why: &str) -> Halt {
 struct Copier<'a> {
     scope: &'a Scope<'a>,
     manifest_reader: ManifestReader<'a>,
-    branch: &'a Branch,
+    warehouse: u64,
+    branch: Option<&'a Branch>,
     table: &'a Object,
+    /// True if files with DuckDB's names are copied even if they lie in a safe place.
+    renames: bool,
     format: u8,
     random: &'a mut Random,
     made: Copies,
@@ -93,13 +123,13 @@ impl Copier<'_> {
     /// Stops until the host has read these files. The caller can read a copy, and so needs the
     /// right to read each original.
     fn fetch(&mut self, files: &Sizes) -> Result<(), Halt> {
-        let (access, branch, table) = (self.scope.access(), self.branch, self.table);
+        let (access, warehouse, table) = (self.scope.access(), self.warehouse, self.table);
         for path in files.keys() {
             let is_open = self.manifest_reader.path_owners.locate(path).is_some_and(|file| {
                 match file.owner {
                     PathOwner::Exclusive => true,
                     PathOwner::Inherited => {
-                        may_inherit(&access, branch.warehouse, table, folders::parent(&file.url))
+                        may_inherit(&access, warehouse, table, folders::parent(&file.url))
                     }
                     PathOwner::Claimed
                     | PathOwner::Shared
@@ -119,7 +149,7 @@ impl Copier<'_> {
         self.manifest_reader.fetch(files.iter().map(|(path, bytes)| (path, *bytes)))
     }
 
-    /// Returns the delete manifests of these snapshots, and their new files in the lake's folders.
+    /// Returns the delete manifests of these snapshots, and their new files that need a copy.
     fn find(&mut self, added: &[(&SnapshotFacts, String)]) -> Result<(Vec<Entry>, Sizes), Halt> {
         let is_new = |id: Option<i64>| added.iter().any(|(one, _)| Some(one.id) == id);
         self.fetch(&added.iter().map(|(_, list)| (list.clone(), None)).collect())?;
@@ -134,10 +164,13 @@ impl Copier<'_> {
         // A file is safe from a cleanup in any incarnation of the open branch, where young files
         // are spared, and outside of the warehouse, where no cleanup looks.
         let is_safe = |path: &str| {
-            incarnation_of(&self.branch.name, path).is_some()
-                || folders::resolve(path)
-                    .is_ok_and(|url| !is_in(&url, &self.branch.warehouse_location))
+            self.branch.is_none_or(|branch| {
+                incarnation_of(&branch.name, path).is_some()
+                    || folders::resolve(path)
+                        .is_ok_and(|url| !is_in(&url, &branch.warehouse_location))
+            })
         };
+        let needs_copy = |path: &str| !is_safe(path) || self.renames && uploads::covers(path);
 
         // A file is new by its status or its sequence number. Its snapshot id tells nothing,
         // because DuckDB gives the id of the new snapshot also to old files.
@@ -146,7 +179,8 @@ impl Copier<'_> {
         let (mut files, mut bytes) = (Sizes::new(), 0);
         for manifest in manifests.values() {
             let read = self.manifest_reader.files(manifest, &BTreeSet::new(), |file| {
-                if (file.status == Some(ADDED) || file.sequence >= first) && !is_safe(&file.path) {
+                if (file.status == Some(ADDED) || file.sequence >= first) && needs_copy(&file.path)
+                {
                     bytes += size_of_val(&file) + file.path.len();
                     if bytes <= KEPT_BYTES_MAX {
                         files.insert(file.path, file.bytes);
@@ -223,7 +257,7 @@ impl Copier<'_> {
     /// Adds the copy of a file, and returns its location. A clean compares only names, so the copy
     /// needs a new name to let the original go.
     fn add(&mut self, folder: &str, original: &str, content: Vec<u8>) -> String {
-        let name = original.rsplit('/').next().unwrap_or_default();
+        let name = uploads::uncovered(original.rsplit('/').next().unwrap_or_default());
         let url = format!("{}/{folder}/{}-{name}", self.table.location, self.random.id());
         let location = self.table.metadata.spelling().write(&url);
         self.made.files.push((url, content));

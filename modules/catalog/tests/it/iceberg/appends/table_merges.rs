@@ -15,6 +15,7 @@ mod gates;
 mod missing;
 mod parts;
 mod reviewed;
+mod uploads;
 
 const MERGE: &str = "MERGE BRANCH dev INTO lake";
 const WITH_APPENDS: &str = "MERGE BRANCH dev INTO lake WITH APPENDS";

@@ -7,12 +7,17 @@ use crate::iceberg::client::placed;
 
 impl Lake {
     /// Writes delete files whose content is their path, and returns their commit on the branch.
-    fn deleting(&mut self, paths: &[String]) -> Value {
+    pub(super) fn deleting(&mut self, paths: &[String]) -> Value {
         let draft = self.dev().draft(1);
         self.deleting_as(draft, &file(1), paths)
     }
 
-    fn deleting_as(&mut self, mut draft: Draft, entry: &File, paths: &[String]) -> Value {
+    pub(super) fn deleting_as(
+        &mut self,
+        mut draft: Draft,
+        entry: &File,
+        paths: &[String],
+    ) -> Value {
         draft.entries[0].content = Some(1);
         draft.snapshot["summary"] = json!({ "operation": "delete", "added-delete-files": "1" });
         let (commit, mut files) = (self.write(&draft), vec![entry.clone(); paths.len()]);
