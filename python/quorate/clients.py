@@ -13,7 +13,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorate import _extensions
+from quorate import _extensions, _stale_secrets
 from quorate.errors import QuorateError
 from quorate.login import Login
 from quorate.quoting import duckdb_name, duckdb_text
@@ -45,7 +45,7 @@ class Clients:
 
     def pyiceberg(self, warehouse: str) -> Catalog:
         require("pyiceberg")
-        from pyiceberg.catalog.rest import RestCatalog
+        from quorate._renewing_catalog import RenewingCatalog
 
         login = self.login
         settings: dict[str, Any] = {**self.properties, "uri": self.uri, "warehouse": warehouse}
@@ -62,9 +62,9 @@ class Clients:
         if login.cert_file:
             settings["ssl"] = {"client": {"cert": str(login.cert_file), "key": str(login.key_file)}}
         if not login.ca_file:
-            return RestCatalog(warehouse, **settings)
+            return RenewingCatalog(warehouse, **settings)
 
-        class WithOwnCa(RestCatalog):
+        class WithOwnCa(RenewingCatalog):
             """The variable REQUESTS_CA_BUNDLE would override the property `ssl.cabundle`."""
 
             def _create_session(self) -> Session:
@@ -87,10 +87,11 @@ class Clients:
         if self.login.ca_file:
             trusted = _with_public_cas(self.login.ca_file, connection)
             connection.execute(f"SET GLOBAL ca_cert_file = {duckdb_text(trusted)}")
+        ending.callback(_stale_secrets.keep_dropping(connection))
         return connection.execute(
             f"ATTACH {duckdb_text(warehouse)} AS {duckdb_name(self.name)} (TYPE iceberg, "
             f"ENDPOINT {duckdb_text(self.uri)}, {self._log_in(connection)}, "
-            "REMOVE_FILES_ON_DELETE false)"
+            "REMOVE_FILES_ON_DELETE false, SUPPORT_NESTED_NAMESPACES true)"
         )
 
     def _log_in(self, connection: DuckDBPyConnection) -> str:
