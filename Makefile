@@ -230,7 +230,7 @@ ifneq ($(call wanted,batch),)
 ifeq ($(has_micromamba),)
 	@echo 'The tests of batch engines did not run: they need micromamba, which installs Trino and MinIO'
 else
-	@xtask/setup.sh lake lake-clients iceberg-go engines spark hive provider >/dev/null
+	@xtask/setup.sh lake lake-clients iceberg-go engines seaweedfs spark hive provider >/dev/null
 	@$(call run_tests,engines)
 	@tests/kit/run.sh $(quorate)
 endif

@@ -45,6 +45,7 @@
 #   provider   an OpenID Connect provider, for tests of logins. Prints the path of its script
 #   engines    Trino with Java, and MinIO, from conda-forge (1.5 GB installed). Needs micromamba.
 #              Prints their folder
+#   seaweedfs  the object store SeaweedFS, from conda-forge. Needs micromamba. Prints its path
 #   spark      Spark with Iceberg's libraries, and Java and Maven (600 MB installed). Prints its
 #              folder
 #   flink      the libraries of tests/clients/flink, and Java and Maven. Prints their folder
@@ -123,6 +124,7 @@ for part in "${parts[@]}"; do
     lake-clients) show '' install_beside_lake clients "Polars, Sail and dlt" ;;
     dagster) show '' install_beside_lake dagster "Dagster and its libraries" ;;
     iceberg-go) show /iceberg-go install_iceberg_go ;;
+    seaweedfs) show /bin/weed install_seaweedfs ;;
     provider) show /provider.mjs install_provider ;;
     lake | s3fs | generators | azurite | engines | spark | flink | kit | hive | rivals)
         show '' "install_$part"

@@ -117,6 +117,7 @@ mod traps;
 mod trino;
 mod trips;
 mod turns;
+mod vending;
 mod verify;
 mod visible;
 mod webhooks;

@@ -22,6 +22,7 @@ const QUICKSTART: &str = "docs/start/quickstart.md";
 fn a_team_works_as_the_manual_says() {
     let mut team = Team::set_up();
     team.play("the tasks of the quickstart", rows_are_read_deleted_restored_and_compacted);
+    team.play("the example of the README", a_row_is_changed_on_a_branch_as_the_readme_shows);
     team.play("a pipeline", only_reviewed_runs_change_a_protected_database);
     team.play("dbt and Dagster", wrong_and_overlapping_builds_leave_main_as_it_was);
     team.play("a killed leader", writes_go_on_after_the_leader_is_killed);
@@ -58,8 +59,15 @@ fn rows_are_read_deleted_restored_and_compacted(team: &mut Team) {
     }
 }
 
-fn only_reviewed_runs_change_a_protected_database(team: &mut Team) {
+/// Also gives the job its protected database and the right to create branches.
+fn a_row_is_changed_on_a_branch_as_the_readme_shows(team: &mut Team) {
     setting::follow(&team.machines, &block("docs/use/branches.md", "rule.merge-only"));
+    let shown = run_as_job(team, "readme.py");
+    let wanted = block("README.md", "1 table merged").text;
+    compare(&wanted, &shown).expect("the output is that of the README");
+}
+
+fn only_reviewed_runs_change_a_protected_database(team: &mut Team) {
     run_as_job(team, "pipeline.py");
 }
 
@@ -75,9 +83,9 @@ fn wrong_and_overlapping_builds_leave_main_as_it_was(team: &mut Team) {
     run_as_job(team, "builds.py");
 }
 
-fn run_as_job(team: &Team, script: &str) {
+fn run_as_job(team: &Team, script: &str) -> String {
     let login = format!("env -u QUORATE_PASSWORD QUORATE_TOKEN={}", team.token);
-    team.machines.shell(JOBS, &format!("{login} python -B {}", setting::script(script)));
+    team.machines.shell(JOBS, &format!("{login} python -B {}", setting::script(script)))
 }
 
 fn writes_go_on_after_the_leader_is_killed(team: &mut Team) {

@@ -157,6 +157,11 @@ install_engines() {
         fill_with_conda "trino-server=$trino" "minio-server=$minio"
 }
 
+install_seaweedfs() {
+    local version=4.18
+    install_once "seaweedfs-$version" "SeaweedFS $version" fill_with_conda "seaweedfs=$version"
+}
+
 # Installs Java with its compiler, and Maven.
 setup_java() {
     command -v javac >/dev/null || install_packages default-jdk-headless

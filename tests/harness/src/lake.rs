@@ -8,6 +8,7 @@ pub mod http;
 mod manifests;
 mod python;
 mod s3;
+mod seaweedfs;
 
 use std::path::Path;
 
@@ -16,6 +17,7 @@ pub use engines::{Minio, Trino};
 pub use manifests::Rows;
 pub use python::Python;
 pub use s3::{BUCKET, S3};
+pub use seaweedfs::SeaweedFs;
 
 use crate::{Cluster, Frontend};
 

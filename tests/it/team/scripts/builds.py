@@ -13,7 +13,7 @@ lake = quorate.connect(CONSOLE, ca_file=CA_FILE)
 PAGE = "use/pipelines.md"
 FILES = {
     "profiles.yml": block(PAGE, "secrets:"),
-    "dbt_project.yml": block(PAGE, "+full_refresh"),
+    "dbt_project.yml": block(PAGE, "# dbt_project.yml"),
     "nightly.py": block(PAGE, "# nightly.py"),
     "nightly.sh": block(PAGE, "--gate"),
     "dagster.yaml": block(PAGE, "# dagster.yaml"),

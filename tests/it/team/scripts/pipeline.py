@@ -19,9 +19,7 @@ def failure(work):
 
 
 PAGE = "use/branches.md"
-example = block(PAGE, "UPDATE lake.shop.products").splitlines()
-without_update = ["    " + line for line in block(PAGE, ".overwrite(").splitlines()]
-exec("\n".join("\n".join(without_update) if "UPDATE" in line else line for line in example), {})
+exec(block(PAGE, "UPDATE lake.shop.products"), {})
 assert lake.diff("old_prices")["shop.products"].added == 2
 exec(block(PAGE, "lake.restore("), {})
 assert "shop.products" not in lake.diff("old_prices")
