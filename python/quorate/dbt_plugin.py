@@ -4,16 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from dbt.adapters.duckdb.plugins import BasePlugin
-
 from quorate import _stale_secrets
 
 if TYPE_CHECKING:
     from duckdb import DuckDBPyConnection
 
 
-class Plugin(BasePlugin):  # type: ignore[misc]
-    """dbt looks for this name in the module that a profile lists under `plugins`."""
+def __getattr__(name: str) -> type:
+    """Makes the class that dbt looks for. Each module of the package must import without dbt."""
+    if name != "Plugin":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from dbt.adapters.duckdb.plugins import BasePlugin
 
-    def configure_connection(self, conn: DuckDBPyConnection) -> None:
-        _stale_secrets.keep_dropping(conn)
+    class Plugin(BasePlugin):  # type: ignore[misc]
+        def configure_connection(self, conn: DuckDBPyConnection) -> None:
+            _stale_secrets.keep_dropping(conn)
+
+    return Plugin
