@@ -27,10 +27,11 @@ STOP_SECONDS = 10
 
 # A secret stays while it lasts as long as new keys of main surely would.
 FRESH_SECONDS = 30 * 60
-# It also stays for a while after its statement, unless it is about to expire: if a table has
-# changed since a transaction began, DuckDB reads an older metadata file before it makes a secret.
-GRACE_SECONDS = 60
-EXPIRING_SECONDS = 5 * 60
+# It also stays for longer than a commit takes, unless it expires before the next looks. Others see
+# the secret of a transaction as soon as its commit begins. If the secret is dropped before that
+# commit ends, DuckDB reports a failure although the catalog has the change.
+GRACE_SECONDS = 5 * 60
+EXPIRING_SECONDS = 2 * PAUSE_SECONDS
 
 # Static keys of S3 have no end. The secrets of other clouds do not tell theirs.
 SECRETS = """

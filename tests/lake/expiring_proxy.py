@@ -7,7 +7,7 @@ import time
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-GRANTED_SECONDS = 14
+GRANTED_SECONDS = 20
 # The end of each key that the store has issued, and the paths that came with expired keys.
 expiries, refused = {}, []
 
