@@ -144,6 +144,8 @@ test("a merge publishes no renamed table that main has changed", async () => {
   await cluster.sql("ALTER TABLE `lake@dev`.shop.customers RENAME buyers");
   await duckdb("lake", "DELETE FROM customers");
   await tab.go("lake", "lake@dev");
+  // The page before has a link Compare too.
+  await tab.sees("This is the branch dev of lake");
   await follow("Compare");
   await tab.sees("main has changed it", tab.card("Changed on lake@dev"));
   await tab.press("Merge…");
