@@ -118,6 +118,7 @@ fn observed(
         }
         _ => false,
     };
+    // A *swap* points one table or view at a new document.
     let is_commit = command.action.only_swap().is_some();
 
     let run =
@@ -171,7 +172,8 @@ pub(crate) fn rehearse_with(
     seen: &Observed,
 ) -> Rehearsal {
     // Nothing reads the draft after a single commit, so its upkeep can be skipped. With several
-    // changes, a later one could read the rows that the upkeep writes.
+    // changes, a later one could read the rows that the upkeep writes. *Upkeep* is the last steps
+    // of a commit, for expired snapshots and maintenance. They refuse nothing.
     let is_single_commit = command.action.only_swap().is_some();
     let upkeep = if is_single_commit { Upkeep::Skipped } else { Upkeep::Done };
     let store = &mut Recorder::new(draft, Stamp::of(context));
@@ -202,15 +204,19 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
     };
 
     // A client may repeat a request with the same `Idempotency-Key`. If another attempt was applied
-    // since the evaluation, this one must not take effect a second time.
+    // since the evaluation, this one must not take effect a second time. `OUTCOMES` has the stored
+    // answers by key. `further` gives the *companions*: other requests whose appends this commit
+    // carries.
     let keys: Vec<_> =
         action.further().iter().filter_map(|companion| companion.key).chain(key).collect();
     if keys.iter().any(|key| OUTCOMES.contains(change.store, key)) {
         return Err(Refusal::new(Reason::Conflict, "the request was answered meanwhile"));
     }
 
+    // An *engine* is an HTTP client that goes on to use the table's files, and may get credentials.
     let is_engine = matches!(client, Client::Engine { .. });
     change.check_privileges(&action)?;
+    // Then `rule.merge-only` for databases, and the *gate*: the lock of a running publication.
     change.check_unprotected(&action)?;
     change.pass_gate(&action)?;
 
@@ -298,6 +304,8 @@ impl<'a> Change<'a> {
 
     /// Dispatches an action that has passed the checks of privileges and locks.
     fn run(&mut self, action: Action, is_engine: bool) -> Result<Done, Refusal> {
+        // The ways in which the client wants to reach the storage: credentials (*keys*), or
+        // signatures.
         let asked = self.seen.asked.unwrap_or(Ways::KEYS);
         match action {
             Action::CreateWarehouse { name, location, properties } => {
@@ -322,6 +330,7 @@ impl<'a> Change<'a> {
             Action::DropNamespace { namespace } => self.drop_namespace(namespace, false)?,
             Action::ForceDropNamespace { namespace } => self.drop_namespace(namespace, true)?,
             Action::Commit(swap) => {
+                // The names of the properties that the evaluation has taken out of the document.
                 let left_out = swap.summary.carried().map_or(Vec::new(), |it: Checked| it.left_out);
                 let object = self.commit_for_caller(*swap)?;
                 let keys = if is_engine {
@@ -334,6 +343,7 @@ impl<'a> Change<'a> {
                 return Ok(Done { answer, object: Some(object.id), with_keys });
             }
             Action::Stage { swap, metadata } => {
+                // Only reserve the folders of a table that a later commit creates.
                 let keys = self.stage(&swap)?;
                 let keys = if is_engine { keys.and_then(|keys| keys.by(asked)) } else { None };
                 let keys = keys.map(|keys| keys.spelled(swap.metadata.spelling()));
@@ -373,6 +383,8 @@ impl<'a> Change<'a> {
             }
             Action::Maintain(step) => drop(self.maintain(*step)?),
             Action::Bind { name, edit } => self.bind(name, *edit)?,
+            // The commit has lost a race. It is logged only so that the table's conflicts are
+            // counted.
             Action::CountConflict { table, refusal } => {
                 count_conflict(self.store, table, self.stamp.time_us);
                 return Ok(answer::refused(&refusal).into());
@@ -395,6 +407,8 @@ impl<'a> Change<'a> {
     fn place(&self, namespace: u64) -> Result<Place, Refusal> {
         let missing = || Refusal::new(Reason::NoNamespace, "Namespace does not exist");
         let namespace = NAMESPACES.get(self.store, &namespace);
+        // The row of a namespace can outlast the drop of its catalog or parent, until a job removes
+        // it.
         let namespace = namespace.filter(|found| keys::is_attached(self.store, found));
         let namespace = namespace.ok_or_else(missing)?;
         Ok(Place { warehouse: self.warehouse(namespace.warehouse)?, namespace })

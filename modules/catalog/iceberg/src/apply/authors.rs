@@ -3,6 +3,9 @@
 //! Each change of properties or bindings calls this file. The *author* is recorded (`provenance`)
 //! so that a writer cannot stop the restore of a table by setting a rule afterwards. The author
 //! gets a warning if the rule has no effect on a branch, or if other users can end it.
+//!
+//! A *binding* attaches a user's rule to an object. *Switches* are the rule properties of the
+//! catalog and databases around an object.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -49,6 +52,7 @@ impl Change<'_> {
                 && let Some(new) = new
                 && Switches::above(self.store, warehouse, on).lacks(rule, new)
             {
+                // The rule forbids more than those around the object, so ending it would matter.
                 self.note_exposure(on, rule);
             }
         }
@@ -67,6 +71,7 @@ impl Change<'_> {
             ObjectType::Database => ("database", "the catalog"),
             _ => ("table or view", "its database or the catalog"),
         };
+        // `sets` has the object and the sets that contain it, such as all tables of its database.
         if on.sets().iter().any(has_others) {
             self.notes.push(format!(
                 "Other users have ALTER on this {kind}, and so can end the commit rule {rule}. Put \
@@ -78,6 +83,8 @@ impl Change<'_> {
     /// Records that the caller has set a rule, or has ended it. An administrator is recorded as no
     /// author.
     pub(super) fn note_author(&mut self, on: Securable, rule: &str, is_set: bool) {
+        // A rule that a merge brings may be from any writer of the branch, for whom `BRANCH`
+        // stands.
         let user = match self.verdicts.borrow().is_merge {
             true => Some(provenance::BRANCH),
             false if self.access().may(ObjectPrivilege::Alter, Securable::catalog(on.catalog)) => {

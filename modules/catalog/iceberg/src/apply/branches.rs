@@ -6,6 +6,9 @@
 //! empty layer and new locations. The `id` stays.
 //!
 //! [`run`] runs an ordinary command, such as a commit, on a branch.
+//!
+//! A branch is *frozen* while a merge in several steps relies on it. `at` is the moment at which an
+//! incarnation begins.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Context, Job, Key, ReadStore, Reply, WriteStore, errors};
@@ -69,6 +72,7 @@ pub fn apply(
         }
         BranchCommand::DropAt(version) => {
             let branch = change.own_branch(version.branch())?;
+            // `DropAt` names the version of the branch that the user has seen.
             if branch.state() != version {
                 return Err(Refusal::new(Reason::Conflict, "the branch has changed meanwhile"));
             }
@@ -79,6 +83,7 @@ pub fn apply(
             let branch = in_incarnation(store, id, number)?;
             return run::logged(context, store, branch, *command, None);
         }
+        // The same, for a client that asks the catalog to sign its requests to the storage.
         BranchCommand::RunSigned { id, number, command, asked } => {
             let branch = in_incarnation(store, id, number)?;
             return run::logged(context, store, branch, *command, Some(asked));
@@ -101,6 +106,7 @@ fn returning(
     };
     let warnings = apply(context, store, creation)?.warnings;
     let branch = branches::find(store, warehouse, &name).expect("the command has created it");
+    // A pinned name includes the id, and so finds no later branch with the same name.
     let row = vec![branch.pinned(&name).into(), branch.state().to_string().into()];
     Ok(Reply { warnings, ..Reply::rows(Columns::new(["PinnedName", "Version"]).0, vec![row]) })
 }
@@ -115,6 +121,7 @@ pub fn redate(
 ) -> Result<(), Refusal> {
     let (branch, seen) = (in_incarnation(store, id, number)?, Observed::default());
     run::on_layer(store, branch, |branched| {
+        // `past.present` is the lake's store as it is now.
         branched.branch.check_unfrozen(branched.past.present, context.time_us)?;
         let mut draft = Draft::new(&branched);
         Change::new(context, &mut draft, &seen).commit(swap)?;
@@ -237,6 +244,7 @@ impl Change<'_> {
             let message = format!("A catalog can have {BRANCHES_MAX} branches. Drop one first");
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+        // The search below needs the complete index of folders.
         migration::finish(self.store)?;
 
         // Earlier releases let clients choose this folder.
@@ -289,6 +297,7 @@ impl Change<'_> {
 
     /// Gives up the moment of an incarnation. A job removes the layer at `due_us`.
     fn end_incarnation(&mut self, branch: &Branch, due_us: u64) {
+        // Keep the incarnation's files for a backup, or hand them to the cleanup.
         self.outlive(branch);
         TAGS.delete(self.store, &branch.key());
         self.give_up_moment(branch.warehouse, &branch.name, branch.at.lsn);
@@ -307,6 +316,7 @@ impl Change<'_> {
     pub(super) fn end_branch(&mut self, branch: &Branch) {
         self.end_incarnation(branch, 0);
         BRANCHES.delete(self.store, &branch.key());
+        // `REVOKED` has the time at which a user last lost the right on the branch.
         REVOKED.delete(self.store, &branch.id);
         grants::removal::begin(self.store, &branch.securable().content());
     }

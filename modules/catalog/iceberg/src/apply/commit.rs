@@ -8,6 +8,9 @@
 //!
 //! This file decides whether the commit may happen; `state::lifecycle` writes its rows. To *stage*
 //! a table is to reserve its locations before the commit that creates the table.
+//!
+//! *Switches* are the rule properties of the catalog and the databases around a table. A *client
+//! setting*, such as `s3.endpoint`, is a property that steers the clients which load the table.
 
 use std::borrow::Cow;
 
@@ -37,6 +40,7 @@ const PROPERTIES_BYTES_MAX: usize = 300_000;
 impl Change<'_> {
     /// Sets the pointer of a table or view to a new document. Returns the object as it is then.
     pub(super) fn commit(&mut self, swap: Swap) -> Result<Object, Refusal> {
+        // The dropped table, if any, whose file this swap registers again.
         let returning = self.returning(&swap);
         let Swap { target, metadata, uuid, location, summary } = swap;
         let mut is_replaced = matches!(target, Target::Replaced { .. });
@@ -59,6 +63,7 @@ impl Change<'_> {
             (&summary, &location, is_replaced),
         )?;
         if settings::is_registered(&summary) {
+            // A running cleanup may be deleting the files that a registered document names.
             let at = (self.stamp.time_us, place.warehouse.id);
             registration::check(self.store, at, &object.metadata, &location)?;
         }
@@ -79,6 +84,7 @@ impl Change<'_> {
         }
 
         let Self { context, seen, upkeep, .. } = *self;
+        // *Effects* are further facts from the evaluation, such as the paths and the warnings.
         let effects = summary.effects.clone().unwrap_or_default();
         let is_registered = settings::is_registered(&summary) && !self.verdicts.borrow().is_restore;
         let (format, current) = (summary.format_version, summary.current);
@@ -169,6 +175,7 @@ impl Change<'_> {
         let who = Claimant { id, kind, place, name: &name, uuid, effects, is_empty: true };
         let holder = Holder::Staged { namespace, name: name.clone(), uuid: uuid.clone(), user };
         self.hold(&who, holder, location)?;
+        // `STAGED` finds the reservation by name and user.
         STAGED.put(self.store, &(namespace, name.clone(), user, id), &id);
 
         // The client may never create the table, so a job frees the folders later.
@@ -237,6 +244,7 @@ impl Change<'_> {
         let case = FullCase::of(self.store, operation, (warehouse, object), after);
         let case =
             FullCase { before: before.map(side), summary: Some(summary), is_replaced, ..case };
+        // The evaluation has checked the rows. Fail if the table has inherited other checks since.
         rules::rows::check_fresh(&case, &switches)?;
         self.hear(&case, (&switches, None))
     }
@@ -257,6 +265,7 @@ impl Change<'_> {
                 })?;
 
                 // `commit` fills in the UUID, the location and the format after the rules have run.
+                // `left` are the earlier locations. The new history is stored under the table's id.
                 let id = keys::new_id(self.store);
                 let object = Object {
                     id,
@@ -296,6 +305,7 @@ impl Change<'_> {
 
 /// Returns the summary of each request that a commit serves.
 fn summaries_per_request<'s>(summary: &'s Summary, effects: &Effects) -> Vec<Cow<'s, Summary>> {
+    // `further` has the other requests whose appends a rebase has put into this commit.
     if effects.further().is_empty() {
         return vec![Cow::Borrowed(summary)];
     }

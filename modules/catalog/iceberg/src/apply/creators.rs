@@ -10,6 +10,9 @@
 //!
 //! Each commit of a client passes through `commit_for_caller` here, and each new database through
 //! `grant_database`. A *folder* is a location in the warehouse.
+//!
+//! `OWNERS` has the folders of each table and view. A *swap* points a table or view at a new
+//! metadata file.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -55,6 +58,8 @@ impl Change<'_> {
     /// Gives the caller the privileges on a new database.
     pub(super) fn grant_database(&mut self, namespace: &Namespace) -> Result<(), Refusal> {
         let on = Securable::database(namespace.warehouse, namespace.id);
+        // `is_entitled`: the catalog has `creator-privileges` on, and the caller has an account
+        // here.
         if self.is_plain_request()
             && is_entitled(&self.access(), &self.warehouse(on.catalog)?)
             && !self.has_all(on)
@@ -108,6 +113,8 @@ impl Change<'_> {
         if !access.may_only_as_creator(ObjectPrivilege::Alter, on) {
             return Ok(());
         }
+        // Check each removal as if the property were set. `SWITCH` is `maintenance`, whose
+        // inherited value may be `on`.
         let inherited = |name: &str| (name.into(), if name == SWITCH { "on" } else { "" }.into());
         check_database(&access, warehouse, &names.iter().copied().map(inherited).collect())
     }
@@ -115,6 +122,7 @@ impl Change<'_> {
     /// Works as [`commit`](Self::commit), for the request of a client. The creator of a new table
     /// or view also gets its privileges.
     pub(super) fn commit_for_caller(&mut self, swap: Swap) -> Result<Object, Refusal> {
+        // A new name may bring a dropped table back, if the swap registers that table's file.
         let known = match swap.target {
             Target::New { .. } => self.returning(&swap).map(|(_, dropped)| dropped.object.id),
             Target::Existing { id, .. } | Target::Replaced { id, .. } => Some(id),
@@ -127,6 +135,7 @@ impl Change<'_> {
                 // A registered table has data that existed before, so it gives no privileges.
                 let grants = self.is_plain_request() && !is_registered(&swap.summary);
                 let object = self.commit(swap)?;
+                // Let the rules compare it with a table of the same name that was dropped lately.
                 self.hear_of_namesake(&object)?;
                 if grants {
                     self.grant_object(&object)?;
@@ -176,6 +185,8 @@ impl Change<'_> {
         }
 
         let Place { warehouse, namespace } = self.place(object.namespace)?;
+        // `PROPERTY` is `creator-privileges`. `uses_tables` means `SELECT` and `INSERT` on all
+        // tables.
         if warehouse.properties.contains_key(PROPERTY)
             && !self.uses_tables(warehouse.id, namespace.id)
             && let Some(url) = occupied_folder(self.store, id, before.as_ref(), is_registered)
@@ -200,6 +211,8 @@ impl Change<'_> {
     }
 
     fn grant_all(&mut self, on: Securable) {
+        // The *marks* say that the user has these privileges only as the creator, so they do not
+        // reach the tables of others.
         let privileges = match on.object_type {
             ObjectType::Database => all_privileges(on).with(all_privileges(on).marks()),
             _ => all_privileges(on),

@@ -6,6 +6,10 @@
 //!
 //! [`fit_keys`] limits the folders of a table to those that one policy of vended credentials
 //! (*keys*) can name.
+//!
+//! An `Owner` lists the folders of one table: its location, its *paths* (folders that
+//! `write.*.path` properties name), and the earlier ones of both. `who` is the table that wants a
+//! folder.
 
 use std::collections::BTreeMap;
 
@@ -33,6 +37,8 @@ impl Change<'_> {
         let mut gained = BTreeMap::new();
         let urls = [location].into_iter().chain(who.effects.paths.iter().map(|path| &*path.url));
         for url in urls.filter(|url| owner.folders.iter().all(|folder| folder.url != *url)) {
+            // A location that the catalog has assigned has a random name, so it is empty.
+            // `seen.empty` has the other folders that the evaluation has found empty.
             let is_assigned = url == location && who.effects.origin == Origin::Assigned;
             let is_empty = is_assigned || self.seen.empty.iter().any(|empty| empty == url);
             let sharing = if is_empty {
@@ -57,6 +63,7 @@ impl Change<'_> {
 
     /// Returns whether the caller may make the files in a folder those of a table.
     fn may_adopt(&self, who: &Claimant<'_>, url: &str) -> bool {
+        // This takes `SELECT` and `INSERT` on all tables of the catalog that contains the folder.
         let containing_warehouse =
             WAREHOUSES.iter(self.store).find(|(_, warehouse)| is_in(url, &warehouse.location));
         self.uses_tables(containing_warehouse.map_or(who.place.warehouse.id, |(id, _)| id), ALL)
@@ -89,6 +96,7 @@ impl Change<'_> {
     /// Returns [`Folder::chosen_us`] for a folder that an owner is about to get. A folder keeps its
     /// time when it passes from a staged, dropped or sharing table to another one.
     pub(super) fn chosen_us(&self, owner: &Owner, url: &str, is_chosen: bool) -> Option<u64> {
+        // `chosen_us` is the time at which a client chose the folder, or `None` if no client did.
         let has =
             |folder: &&Folder| folder.url == url || !folder.is_path() && is_in(url, &folder.url);
         let around = owner.folders.iter().filter(has);
@@ -107,6 +115,8 @@ impl Change<'_> {
 pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Result<(), Refusal> {
     let warehouse = &who.place.warehouse;
     let fits = |owner: &Owner| {
+        // Keys open each present or earlier location. They open a path only within the warehouse,
+        // and only if the catalog has checked that the table may have it.
         let is_opened = |folder: &&Folder| {
             !folder.is_path() || folder.is_checked && is_in(&folder.url, &warehouse.location)
         };
@@ -116,6 +126,7 @@ pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Resu
     };
 
     let is_left = |folder: &Folder| matches!(folder.role, Role::Earlier | Role::EarlierPath);
+    // `is_empty` means that the table has no snapshots.
     while who.is_empty
         && Ways::offered(warehouse).keys
         && let Some(oldest) = new.folders.iter().position(is_left)

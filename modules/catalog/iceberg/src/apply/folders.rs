@@ -12,6 +12,11 @@
 //!
 //! In a state of schema 1, a `migration` fills the index in steps. A check that needs the whole
 //! index calls `migration::finish`, which fails until the index is complete.
+//!
+//! The index has three `Part`s: the folders of databases, the locations, and the paths. The
+//! `Holder` of an owner says what it is: a database, or a live, dropped or *staged* table, which a
+//! later commit creates. The `Origin` of a location says whether a client chose it, a registered
+//! file has it, or the catalog *assigned* it with a random name.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -78,6 +83,7 @@ impl Change<'_> {
             && let Some(object) = OBJECTS.get(self.store, &who.id)
         {
             assert_eq!(object.location, location, "no commit on a branch moves a table");
+            // `left` has the earlier locations.
             return Ok(object.left);
         }
 
@@ -85,6 +91,7 @@ impl Change<'_> {
         let old = OWNERS.get(self.store, &who.id);
         let new = Owner { warehouse: who.place.warehouse.id, holder, folders: Vec::new() };
         let mut owner = old.clone().unwrap_or(new);
+        // The *sharing* of a folder says whether other programs may have files there.
         let gained = self.sharing_of_new(who, &owner, location);
 
         if owner.location() != location {
@@ -141,7 +148,8 @@ impl Change<'_> {
             other.is_some_and(|other| self.is_own_staging(who, &other.holder))
         });
         if !is_complete {
-            // A folder with a random name can only collide with one around it.
+            // A folder with a random name can only collide with one around it. `FOLDERS` is the
+            // index of schema 1, which the migration has not emptied yet.
             let mut outer = url.match_indices('/').map(|(at, _)| Tail(url[..=at].into()));
             let is_plain = is_assigned && !namespace.properties.contains_key(LOCATION);
             if !(is_plain || is_staged) || outer.any(|key| FOLDERS.contains(self.store, &key)) {
@@ -154,6 +162,7 @@ impl Change<'_> {
         }
 
         self.check_no_database(url)?;
+        // The last argument is the folder at which the search outwards stops; `""` sets no limit.
         let mut others = owners::overlapping(self.store, Part::Locations, url, "");
         let floor = self.floor(warehouse, url);
         others.extend(owners::overlapping(self.store, Part::Paths, url, floor));
@@ -329,6 +338,7 @@ impl Change<'_> {
                     let is_registered = who.effects.origin == Origin::Registered;
                     let is_back = is_registered
                         && self.may_take(who.place, who.kind, who.uuid, (&key, &dropped));
+                    // A dropped table loses its definition when it can no longer be recovered.
                     let is_purged = !DEFINITIONS.contains(self.store, &id);
                     let is_trusted = uses(dropped.object.namespace)
                         || is_namesake && !is_registered && !gives_keys(warehouse);
@@ -340,8 +350,10 @@ impl Change<'_> {
                         is_alone &=
                             lifecycle::registered_again(self.store, &key, &dropped, who.id, owner);
                     } else if UNREGISTERED.contains(self.store, &id) {
+                        // Another catalog may have taken the table, and may still write there.
                         return Err(self.taken(url, id));
                     } else if is_namesake && !is_purged && is_trusted {
+                        // Both tables share the folder, and the dropped one will not be purged.
                         lifecycle::superseded(self.store, &key, dropped);
                         is_alone = false;
                     } else if is_purged && is_trusted {

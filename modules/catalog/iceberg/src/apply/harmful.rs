@@ -3,6 +3,9 @@
 //! No merge carries a guard, so `rule.merge-only` must let guards change in main. It lets a mere
 //! writer change only those that keep as much as before. The settings in force decide, so the
 //! removal of a property counts as the value that the table then inherits.
+//!
+//! `Settings` has the properties of an object together with those that it inherits; `own` gives
+//! only the object's. `is_on` means that maintenance is on.
 
 use quorate_guest::ReadStore;
 
@@ -23,6 +26,8 @@ pub fn property<'n>(
         let [old, new] = [before, after].map(|side| side.is_true(name).unwrap_or(default));
         old != value && new == value
     };
+    // The names are `gc.enabled`, the switches for the check and the rebase of appends, and
+    // `maintenance`.
     let is_harmful = |name: &str| match name {
         GC => !may_delete_files(before.own()) && may_delete_files(after.own()),
         CHECK_APPENDS => becomes(name, false, true),
@@ -41,7 +46,8 @@ pub fn property<'n>(
         return Some(name);
     }
 
-    // Any other name may have an effect on maintenance, even a misspelt one.
+    // Any other name may have an effect on maintenance, even a misspelt one. The policy says how
+    // many snapshots an expiry keeps, and for how long.
     let [old, new] = [before, after].map(Settings::policy);
     let keeps_less = new.age_ms < old.age_ms
         || new.keep < old.keep
@@ -51,5 +57,6 @@ pub fn property<'n>(
     if !keeps_less {
         return None;
     }
+    // Blame a property that is no commit rule (`rule.*`).
     changed.iter().copied().find(|name| !name.starts_with(PREFIX))
 }

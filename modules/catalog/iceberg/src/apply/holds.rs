@@ -8,6 +8,9 @@
 //!
 //! [`PinCommand`] also carries reports of maintenance workers, and ordinary commands with the facts
 //! that their evaluation has observed.
+//!
+//! A *worker* runs maintenance tasks, and names its task by a *lease*. `Work::Clean` is the cleanup
+//! of unused files, and `Work::Merge` is a compaction.
 
 use std::collections::BTreeSet;
 
@@ -61,12 +64,15 @@ pub fn apply(
         PinCommand::Share { object, sharing } => change.share_folders(object, sharing)?,
         PinCommand::Note { lease, note } => change.note_finding(lease, note)?,
         PinCommand::Decline { lease } => change.note_decline(lease)?,
+        // A worker tells for which catalogs it has an engine that can compact.
         PinCommand::Offer { worker, offer } => {
             check_worker(&change.access())?;
             if offers::save(change.store, context.time_us, &worker, offer) {
                 jobs::offered(change.store);
             }
         }
+        // Decides whether folders of earlier releases with a random name count as their tables'
+        // own.
         PinCommand::TrustNames { warehouse, trusts } => {
             change.check_administrator()?;
             let action = if trusts { "own folders" } else { "share folders" };
@@ -149,7 +155,8 @@ impl Change<'_> {
             BACKUPS.delete(self.store, lsn);
             self.store.delete_job(&BACKUPS.stored_key(lsn));
             for id in &warehouses {
-                // A catalog that was created after the backup has no such pin.
+                // A catalog that was created after the backup has no such pin. `TAG_ORDER` lists
+                // all kept moments. Those of backups have the name `BACKUP_MOMENT`.
                 if TAG_ORDER.contains(self.store, &(*id, *lsn, BACKUP_MOMENT.to_owned())) {
                     self.give_up_moment(*id, BACKUP_MOMENT, *lsn);
                     released.insert(*id);
@@ -195,6 +202,7 @@ impl Change<'_> {
         if task.work != Work::Clean {
             return Err(Refusal::new(Reason::Argument, "NOTE TASK is only for clean"));
         }
+        // Record what the worker has read, so that later cleanups can leave tables unread.
         reach::note(self.store, &warehouse, &task, note);
         Ok(())
     }
@@ -228,6 +236,8 @@ impl Change<'_> {
 
         if new != old {
             WAREHOUSE_HOLDS.put(self.store, &id, &new);
+            // The next cleanup searches the warehouse for unknown tables again, and visits all
+            // tables.
             reach::search_again(self.store, id);
             due::littered(self.store, self.stamp.time_us, id);
             self.tell_of_catalog(&warehouse, action);
@@ -242,6 +252,7 @@ impl Change<'_> {
         let dropped = || Refusal::new(Reason::NoTable, "The table was dropped");
         let (namespace, object) = queue::live(self.store, id).ok_or_else(dropped)?;
         let warehouse = self.warehouse(namespace.warehouse)?;
+        // Fail while a publication has locked the catalog.
         self.pass_lock_of(warehouse.id)?;
 
         let folders = OWNERS.get(self.store, &id).expect("a table has folders").folders;

@@ -4,6 +4,9 @@
 //! `apply::branches` reports its end here. While a backup has the incarnation, it is *saved*, and
 //! its files stay. Then it is *ended*: its files are garbage, unless a table names them. After 90
 //! days a job [forgets](incarnations) it.
+//!
+//! The tables `SAVED` and `ENDED` have these two kinds, by warehouse and number of the incarnation.
+//! Their tags call an incarnation a *life*.
 
 use std::collections::BTreeSet;
 
@@ -67,6 +70,7 @@ impl Change<'_> {
     /// point in time and its layer.
     pub(super) fn outlive(&mut self, branch: &Branch) {
         let key = (branch.warehouse, branch.number);
+        // A backup has the incarnation if its LSN lies in this range.
         let lsns = (branch.began.lsn, self.stamp.lsn);
         let lake = WAREHOUSES.get(self.store, &branch.warehouse);
         let lake = match lake {
@@ -78,6 +82,7 @@ impl Change<'_> {
         let incarnation = Incarnation::of(self.store, &lake, branch);
         let saved = Saved { incarnation, branch: branch.name.clone(), moment: branch.at.lsn, lsns };
         SAVED.put(self.store, &key, &saved);
+        // The branch's tag ends now, so keep its moment under a name that no tag can have.
         self.keep_moment(lake.id, &incarnations::moment(branch.number), branch.at);
     }
 
@@ -128,18 +133,23 @@ impl Change<'_> {
     }
 
     /// Gives up the files that branches have written for a table which is being erased. A branch
-    /// shows no fork of a table that its moment has lost.
+    /// shows no fork of a table that its moment has lost. To *erase* a table is to remove it from
+    /// all earlier moments.
     pub(super) fn erase_forks(&mut self, warehouse: &Warehouse, id: u64) {
         let (store, warehouse_location) = (&*self.store, &warehouse.location);
         let live = OBJECTS.get(store, &id);
         let is_dropped = live.is_none();
         let last = live.or_else(|| Some(removal::dropped(store, id)?.1.object));
+        // Merges have added folders of branches, which lie below `root`, to the table's earlier
+        // locations (`left`).
         let merged =
             last.iter().flat_map(|it| &it.left).filter(|url| is_in(url, &root(warehouse_location)));
         let mut folders: BTreeSet<_> = merged.cloned().collect();
 
-        // A table that was registered again has passed its merged folders on to the new id.
+        // A table that was registered again has passed its merged folders on to the new id. Its old
+        // record is then in `HELD`, which has the records that only moments need.
         let last = last.or_else(|| Some(HELD.scan_prefix(store, &id).next()?.1.object));
+        // `of_table` is the folder around all forks of the table.
         folders.extend(last.map(|table| of_table(warehouse_location, id, &table.uuid)));
 
         if incarnations::exist(store, warehouse.id) {

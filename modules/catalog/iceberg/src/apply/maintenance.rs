@@ -4,6 +4,9 @@
 //! the result. A user can also *order* a task for one table. An expiry of snapshots runs in
 //! *rounds*, each of which may commit a metadata file. `state::maintenance` keeps the queue; this
 //! file checks the privileges. Of the commit rules, only `rule.merge-only` judges an order.
+//!
+//! A *clean* is the task that deletes files which no table needs. An order's `before_us` is the
+//! statement's `older_than`.
 
 use quorate_guest::Reply;
 use quorate_sql::ObjectPrivilege;
@@ -32,6 +35,7 @@ impl Change<'_> {
             Step::Renew(lease) => leases::renew(self.store, now_us, lease)?,
             Step::Finish(lease, report) => {
                 if let Some(task) = leases::held(self.store, lease)? {
+                    // The lease is still this worker's, so record the result of its attempt.
                     leases::settle(self.store, now_us, (lease.task, task), &report);
                 }
             }
@@ -43,6 +47,7 @@ impl Change<'_> {
                     (Some(_), Some(table)) => drop(self.altered(table.id)?),
                     _ => check_worker(&self.access())?,
                 }
+                // Fails if maintenance is paused or off, or if the table was dropped.
                 leases::going_on(self.store, &task)?;
                 self.expire((lease.task, task), &round)?;
             }
@@ -82,6 +87,8 @@ impl Change<'_> {
         order: &Order,
     ) -> Result<(), Refusal> {
         let warehouse = self.warehouse(namespace.warehouse)?;
+        // The settings of maintenance: `around` for database and catalog, `own` with those of the
+        // table.
         let around = Settings::of(self.store, &warehouse, namespace);
         let own = around.table(self.store, table.id);
         if order.before_us.is_none() && own.is_unclear() {
@@ -106,6 +113,7 @@ impl Change<'_> {
 
     /// Commits one round of an expiry, and records its progress in the task.
     fn expire(&mut self, task: (u64, Task), round: &Round) -> Result<(), Refusal> {
+        // The swap points the table at its new metadata file. There is none if nothing expires.
         if let Some(swap) = &round.swap {
             self.commit((**swap).clone())?;
         }

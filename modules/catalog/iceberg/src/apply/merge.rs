@@ -9,6 +9,10 @@
 //! - [`rehearse`] and [`rehearse_frame`] try a merge on a draft, and store nothing.
 //!
 //! Each merge ends by *renewing* the branch: the branch begins again at the merged state.
+//!
+//! *Footprints* are the rows that say which objects a merge has changed, for its undo. A *frozen*
+//! branch accepts no change. `generation` is the cluster's epoch, the first part of a catalog
+//! version.
 
 use quorate_guest::{Context, ReadStore, Reply, WriteStore};
 
@@ -106,6 +110,7 @@ pub fn rehearse(
         Ok(warnings.into_iter().map(|warning| warning.message).collect())
     };
 
+    // `Checked` runs privileges and rules, and `Unchecked` skips them.
     let result = attempt(Mode::Checked);
     if result.is_err() {
         // Later edits may depend on these, and would otherwise fail only for their absence.
@@ -129,6 +134,7 @@ pub fn rehearse_frame(
     let nothing = Observed::default();
     let mut change = Change::new(context, &mut draft, &nothing);
     change.verdicts.get_mut().is_merge = true;
+    // No tag is needed if the catalog's retention keeps the state before the merge long enough.
     if !change.retains_undo(branch.warehouse) {
         change.check_undo_room(branch.warehouse)?;
     }
@@ -193,6 +199,8 @@ impl Change<'_> {
         let Some(CommandId { number, .. }) = command else {
             return Ok(self.warned(Reply::done(), true));
         };
+        // The *reach* is the innermost database around all changes; without levels, the whole
+        // catalog.
         let reach = Reach::Below(plan.reach().unwrap_or_default());
         let after = After { store: self.store, catalog: &warehouse, command: number };
         let reply = restore::answer::ended((after, &reach), changed, before, warnings);
@@ -221,6 +229,7 @@ impl Change<'_> {
             Some(Covers::Incarnation(branch.number)),
             lease_us,
         )?;
+        // This row marks the publication as a merge.
         MERGES.put(self.store, &number, merge);
 
         // Freeze the branch: each later step plans its part from the branch, which must not change.
@@ -317,6 +326,8 @@ impl Change<'_> {
             return Ok(());
         }
 
+        // The owner and the record (`left`) both list the earlier locations, and get these at the
+        // front.
         let earlier = |url| Folder { url, role: Role::Earlier, is_checked: true, chosen_us: None };
         let mut owner = old.clone();
         owner.folders.splice(0..0, urls.iter().cloned().map(earlier));

@@ -5,6 +5,9 @@
 //! says which of them are needed: its *floor* is the oldest moment that the retention keeps. When
 //! less is needed, a *sweep* plans the job that removes the rest. Branches and backups keep their
 //! moments through `keep_moment` too.
+//!
+//! `TAGS` has the tags by name. `TAG_ORDER` has all kept moments by LSN, also those of backups.
+//! `RESTORE_TAGS` marks the tags that restores and merges have created.
 
 use quorate_guest::Key;
 use quorate_guest::store::prefix_end;
@@ -55,6 +58,8 @@ impl Change<'_> {
 
     /// Stores a journal that keeps less now. A job examines the undo rows from this LSN on.
     fn sweep(&mut self, warehouse: u64, mut journal: Journal, from: u64) {
+        // `swept` is the LSN and key of the next undo row that the job examines. It only moves back
+        // here.
         journal.swept = journal.swept.clone().min((if journal.is_on() { from } else { 0 }, vec![]));
         prune::plan(self.store, (warehouse, &mut journal), 0);
         due::released(self.store, self.stamp.time_us, warehouse);
@@ -67,7 +72,8 @@ impl Change<'_> {
         warehouse: &Warehouse,
         names: &[String],
     ) -> Result<(), Refusal> {
-        // A user who misspells the property would believe that the old retention has ended.
+        // A user who misspells the property would believe that the old retention has ended. A
+        // `Doubt` is a property that looks like a setting, but that the catalog cannot follow.
         let is_misspelt = |name: &&String| {
             let doubt = warehouse.properties.get(*name).and_then(|it| Doubt::of(name, it, true));
             *name != RETENTION && doubt.is_some_and(|doubt| doubt.is_about(RETENTION))
@@ -114,6 +120,7 @@ impl Change<'_> {
                 // Without a retention, earlier changes have left no undo rows for it.
                 journal.floor = self.stamp;
             }
+            // `u64::MAX` leaves the job's position as it is while any moment is kept.
             self.sweep(warehouse.id, Journal { retention_us, ..journal }, u64::MAX);
         }
         Ok(())
@@ -235,6 +242,7 @@ impl Change<'_> {
         let stored = JOURNALS.get(self.store, &warehouse);
         let mut journal = stored.unwrap_or_else(|| self.journal(warehouse));
         TAG_ORDER.put(self.store, &(warehouse, at.lsn, name.to_owned()), &at.time_us);
+        // The moments of backups have names that begin with `@`, and do not count as tags.
         journal.tags += u64::from(is_tagged(name));
         (journal.last_tag, journal.version) = (journal.last_tag.max(Some(at.lsn)), self.stamp.lsn);
         JOURNALS.put(self.store, &warehouse, &journal);
@@ -290,10 +298,12 @@ impl Change<'_> {
             self.hear_of_erasure(&warehouse, *id)?;
             self.erase_forks(&warehouse, *id);
             if has_history {
+                // No moment before this LSN shows the table.
                 ERASED.put(self.store, &(warehouse.id, *id), &self.stamp.lsn);
                 self.mark(warehouse.id, *id);
             }
 
+            // `HELD` has the table's metadata files that only moments need.
             let held: Vec<_> = HELD.scan_prefix(self.store, id).take(RELEASED_MAX).collect();
             for (key, _) in &held {
                 prune::release(self.store, key);
@@ -307,6 +317,7 @@ impl Change<'_> {
                 // If a successor shares the folder, a purge would delete its files too. The erased
                 // files are then left to the successor's cleanup.
                 let is_alone = others.iter().all(|other| other == id);
+                // An unregistered table may belong to another catalog now.
                 let has_left = UNREGISTERED.contains(self.store, id);
                 if has_left {
                     let folder = &dropped.object.location;

@@ -3,6 +3,9 @@
 //!
 //! A drop removes the name at once, and records the place in `DROPPED_PLACES`. The content may be
 //! too large for one command, so `content::remove` drops a first part, and jobs drop the rest.
+//!
+//! `levels` are the names of a namespace and its parents, outermost first. A top-level namespace
+//! has the id of its warehouse as its parent, which gives the pairs `(warehouse.id, warehouse.id)`.
 
 use quorate_guest::{HttpAnswer, ReadStore};
 
@@ -50,7 +53,8 @@ impl Change<'_> {
         };
         let names: Vec<_> = warehouse.properties.keys().cloned().collect();
         self.set_retention(&warehouse, &names)?;
-        // In a new state, this records that there is nothing to migrate.
+        // In a new state, this records that there is nothing to migrate. The migration is the one
+        // that fills the index of folders.
         migration::advance(self.store);
 
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
@@ -92,11 +96,13 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::NotEmpty, message));
         }
 
+        // The commit rules judge the drop of each table and view. Then branches and tags end.
         self.hear_of_content(&warehouse, None)?;
         self.end_history(&warehouse, force)?;
 
         bindings::forget(self.store, warehouse.id, warehouse.id);
         WAREHOUSES.delete(self.store, &warehouse.id);
+        // Remove the catalog's rows of maintenance.
         due::forgotten(self.store, warehouse.id, warehouse.id);
         WAREHOUSE_NAMES.delete(self.store, &(fold(&warehouse.name), warehouse.name.clone()));
         grants::removal::begin(self.store, &Securable::catalog(warehouse.id).content());
@@ -133,6 +139,7 @@ impl Change<'_> {
             Namespace { id, warehouse: warehouse.id, parent, levels, properties, created };
         self.check_exceptions(&warehouse, &namespace, None)?;
         settings::check_database(&self.access(), &warehouse, &namespace.properties)?;
+        // Give the database a folder. On a branch, its parent may need one first.
         self.inherit_database(&warehouse, parent);
         self.place_database(&warehouse, &namespace)?;
 
@@ -156,6 +163,7 @@ impl Change<'_> {
         due::configured(self.store, self.stamp.time_us, ids, (set, removed));
     }
 
+    /// Updates the index of the namespaces whose own properties forbid drops.
     fn note_guards(&mut self, Namespace { id, warehouse, levels, properties, .. }: &Namespace) {
         guards::note(self.store, (*warehouse, levels, *id), Some(properties));
     }
@@ -197,6 +205,7 @@ impl Change<'_> {
 
         rules::check_changes(&before, &set)?;
         settings::check_database(&self.access(), &warehouse, &set)?;
+        // A creator must not remove a setting of maintenance that the creator could not set.
         self.check_removed(&warehouse, namespace.id, &removed)?;
         let is_moved = set.contains_key(LOCATION) || removed.contains(&LOCATION);
         namespace.properties.extend(set.clone());

@@ -4,6 +4,9 @@
 //! the commit rules judge the change (`hear`), and has `state::lifecycle` write the rows.
 //! *Switches* are the rule properties of a catalog and its databases. To *unregister* a table is to
 //! drop it for another catalog to take, so its files are never deleted.
+//!
+//! A *case* describes a change for the rules, with a `Side` for the state before and after.
+//! *Findings* are the verdicts of the row checks, which the evaluation has made from manifests.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -51,6 +54,8 @@ impl Change<'_> {
         let [old_switches, switches] = [&old_place, &place]
             .map(|it| Switches::of(self.store, &it.warehouse, Some(it.namespace.clone())));
         if old.namespace != namespace {
+            // The table's own properties may be an exception from the rules of the new database,
+            // and the move may escape a ban on drops. Both need a privilege.
             switches.check_object(&self.access(), None, &definition.properties)?;
             old_switches.check_departure(&self.access(), &definition.properties, &switches)?;
         }
@@ -69,6 +74,7 @@ impl Change<'_> {
                 None => self.findings_on(&old, &switches)?,
             };
             self.verdicts.get_mut().judge.further.rows = findings;
+            // Record that no check of this database has seen the table's earlier snapshots.
             provenance::note_arrival(self.store, old.id, self.stamp.lsn);
         }
 
@@ -77,6 +83,7 @@ impl Change<'_> {
 
         lifecycle::renamed(self.store, &old_place, &old, &place, &object, &definition);
         if old.namespace != namespace && !self.is_on_branch(&place.warehouse) {
+            // If the table was in this database before, the rules judge its changes since then.
             self.hear_of_return(&old, [&old_switches, &switches])?;
         }
 
@@ -112,7 +119,8 @@ impl Change<'_> {
         }
 
         // Only the evaluation can read rows. Its findings count while table and checks are the
-        // same.
+        // same. `inherited` is a digest of the checks that tables get from their database and
+        // catalog.
         let is_fresh = |it: &&Inspected| {
             it.version == table.version && it.findings.inherited == inherited(switches)
         };
@@ -156,6 +164,8 @@ impl Change<'_> {
 
         UNREGISTERED.put(self.store, &object.id, &self.stamp.time_us);
         self.drop(wanted, false)?;
+        // The other catalog may write into the table's folders, so a cleanup must spare unknown
+        // files.
         self.open_to_others(object.id);
         Ok(object)
     }
@@ -195,6 +205,7 @@ impl Change<'_> {
 
         // The plan of a restore warns of a shared folder.
         if !(self.verdicts.get_mut().is_restore && self.uses_tables(warehouse.id, ALL)) {
+            // Fail if a live table has taken one of its locations.
             self.check_recovery(id)?;
         }
 

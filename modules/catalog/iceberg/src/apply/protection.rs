@@ -4,6 +4,11 @@
 //! That rule lets a catalog or database change only by the merge of a branch. The other commit
 //! rules judge only tables and views, so databases need this check of their own. It runs for each
 //! command and each edit, right after the check of privileges.
+//!
+//! *Switches* are the rule properties of a catalog and its databases. The functions of `merge_only`
+//! return the rule's *objection*, if it has one: `to_direct` to any change outside of a merge,
+//! `to_restore` to a restore, and `to_loss` to a change that needs no merge but can lose something,
+//! which only maintainers and users who may restore can make.
 
 use std::borrow::Cow;
 
@@ -73,6 +78,7 @@ impl Change<'_> {
         let on = on.unwrap_or(Securable::catalog(warehouse));
         let switches = Switches::of(self.store, &lake, nearest);
 
+        // The empty properties stand for those of a table, which a database does not have.
         let objection = match self.verdicts.borrow().way() {
             ChangeOrigin::Merge => None,
             ChangeOrigin::Restore => {
@@ -125,6 +131,7 @@ impl Change<'_> {
     ) -> Result<(), Refusal> {
         let names = summary.properties.iter().map(|change| &*change.name);
         let changed: Vec<_> = names.filter(|name| is_guard(name)).collect();
+        // `is_exempt` is set for maintenance, and for changes that were judged before.
         let is_direct = {
             let verdicts = self.verdicts.borrow();
             verdicts.way() == ChangeOrigin::Direct && !verdicts.is_exempt
@@ -155,6 +162,7 @@ impl Change<'_> {
         let lake = self.warehouse(namespace.warehouse)?;
         let around = Settings::of(self.store, &lake, namespace);
         let own = around.table(self.store, table.id);
+        // The order names no time, and keeps at least as many snapshots as the table's settings do.
         let keeps_as_much =
             order.before_us.is_none() && order.keep.is_none_or(|keep| keep >= own.policy().keep);
         if keeps_as_much && own.is_on(self.store) {
@@ -180,6 +188,7 @@ impl Change<'_> {
         let verdicts = &mut *self.verdicts.borrow_mut();
         let message = objection.message_about(name);
         let object = format!("{}.{name}", lake.name);
+        // `has_failed` means that the rule gave no verdict.
         let Objection { rule, reason, warns, has_failed } = objection;
         if warns {
             verdicts.warnings.push(Warning { on, object, rule, message });

@@ -11,6 +11,12 @@
 //!
 //! `give_up` ends a publication before step 3. Each publication has one job ([`run_job`]), which
 //! gives up or settles if the client is gone, and removes the rows afterwards.
+//!
+//! An *edit* is one ordinary change, such as a commit or a rename. `Lock::visible` is `None` until
+//! step 3, and then has the LSN and time of the publish. The lock has a *lease*: if no step comes
+//! in that time, the lock has *lapsed* and gives way to the next writer. `MERGES` has the
+//! publications that are merges. *Footprints* are the rows that tell an undo which objects were
+//! changed.
 
 use quorate_guest::store::{JOB_CHANGES_MAX, prefix_end};
 use quorate_guest::{Context, Failure, Job, Key, ReadStore, Reply, WriteStore};
@@ -89,6 +95,7 @@ impl Change<'_> {
         let caller = self.context.caller.clone();
         let began_us = self.stamp.time_us;
         let user = (caller.id, caller.name, caller.roles);
+        // `tried` and `settled` count batches.
         let (tried, settled, warnings, refusal) = Default::default();
         let new = Publication { user, began_us, tag, tried, settled, warnings, refusal, work };
         self.save_publication(lock.number, &new, began_us + IDLE_US);
@@ -143,6 +150,7 @@ impl Change<'_> {
         let recorder = &mut Recorder::new(&mut draft, pending);
         let mut change = Change::new(&context, recorder, self.seen);
         change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
+        // The rules learn to which moment a restore leads.
         change.verdicts.get_mut().judge.moment = self.verdicts.borrow().judge.moment;
         let result = change.edit(lock.warehouse, edits.clone(), Mode::Checked);
 
@@ -185,6 +193,8 @@ impl Change<'_> {
 
         let lock = Lock { visible: Some(self.stamp), ..lock };
         Lock::save(self.store, lock.number, Some(lock.clone()));
+        // Remember the newest event as that of the *whole*. The events of the batches are its
+        // *parts*, which a webhook that sends the whole skips.
         parts::publish(self.store, lock.number);
         self.settle_batch(&lock, publication, TAKE_UP_US)
     }
@@ -269,6 +279,7 @@ impl Change<'_> {
                 return Err(lock.refusal());
             }
 
+            // `Sequel::Possible` allows the new attempt.
             let lease = PublicationLease {
                 sequel: Sequel::Possible,
                 ..PublicationLease::of(self.store, lock.number)
@@ -301,6 +312,7 @@ pub(crate) fn is_too_large(
     draft: &Draft<'_>,
     edits: &[PublicationEdit],
 ) -> bool {
+    // Estimate the fuel from the writes and the reads. *Notices* are events and jobs.
     let work = draft.sizes().map(|bytes| CALL_WORK + bytes * BYTE_WORK);
     let work = work.fold(store.work(), usize::saturating_add);
     let (notices, event_bytes) = draft.notices();

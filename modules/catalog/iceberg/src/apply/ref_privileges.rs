@@ -31,6 +31,7 @@ impl Change<'_> {
 
     /// Checks that the caller may create a branch or tag with this name.
     pub(super) fn check_naming(&self, lake: &Warehouse, name: &str) -> Result<(), Refusal> {
+        // Needs `CREATE BRANCH` or `ALTER` on the catalog.
         self.access().check_branching(lake.id, &lake.name)?;
         if name != MAIN || self.administers(lake) {
             return Ok(());
@@ -87,6 +88,7 @@ impl Change<'_> {
     pub(super) fn check_new_tag(&self, warehouse: u64, name: &str) -> Result<(), Refusal> {
         let lake = self.warehouse(warehouse)?;
         self.check_naming(&lake, name)?;
+        // The journal is the catalog's record of the moments that it keeps, and counts the tags.
         let tags = JOURNALS.get(self.store, &warehouse).map_or(0, |journal| journal.tags);
         if tags < USERS_TAGS_MAX || self.administers(&lake) {
             return Ok(());
@@ -107,6 +109,7 @@ impl Change<'_> {
         let what = format!("tag {name}");
 
         // The user who has merged or restored must not be able to take away the undo.
+        // `RESTORE_TAGS` marks the tags that merges and restores have created.
         if RESTORE_TAGS.contains(self.store, &(warehouse, tag.user.clone(), name.to_owned())) {
             self.check_foreign(&lake, &what, "a merge or restore")?;
         } else if tag.user != self.context.caller.name {

@@ -9,6 +9,10 @@
 //!   the facts about the table from when it left.
 //!
 //! *Switches* are the rule properties of a catalog and its databases.
+//!
+//! `ObjectFacts` is a table or view at one time, as far as rules can see it. `DEPARTURES` has these
+//! facts by the ids of the object and of the database that it has left. A *binding* attaches a
+//! user's rule to a catalog, database or table.
 
 use super::{Change, Place};
 use crate::format::refusal::{Reason, Refusal};
@@ -29,6 +33,7 @@ impl Change<'_> {
     /// Judges the table or view that a merge has given the name of `predecessor`, which is the
     /// record from before the merge. The successor has just been judged, by no fewer rules.
     pub(super) fn hear_of_successor(&self, predecessor: &Object) -> Result<(), Refusal> {
+        // `has_rules` tells whether any rule held for the last change that was judged.
         if !self.verdicts.borrow().judge.has_rules {
             return Ok(());
         }
@@ -81,6 +86,7 @@ impl Change<'_> {
 
         // Remember the departure only if the object escapes a rule by it.
         let warehouse = self.place(new.namespace)?.warehouse.id;
+        // The places whose bindings hold in the old database, and not in the new one.
         let own = left.ids().filter(|id| switches.ids().all(|other| other != *id));
         if bindings::of(self.store, warehouse, own).is_empty() && !left.is_stricter_than(switches) {
             return Ok(());
@@ -114,6 +120,8 @@ impl Change<'_> {
         let levels = &namespace.levels.clone();
         let switches = Switches::of(self.store, &warehouse, Some(namespace));
         let after = ObjectFacts::of(self.store, new);
+        // Describe the step as a commit: the object with its earlier head, and a summary of the
+        // difference.
         let Object { current, history, .. } = before.object;
         let (object, summary) =
             (&Object { current, history, ..new.clone() }, before.summary(&after));
@@ -134,7 +142,8 @@ impl Change<'_> {
             ..FullCase::of(self.store, operation, (&warehouse, object), side)
         };
 
-        // A row check cannot hold for a table that lacks a column of its condition.
+        // A row check cannot hold for a table that lacks a column of its condition. `ROWS` is
+        // `rule.rows`. The totals are those of `main` before and after.
         let totals = [before, &after].map(|it| it.totals[..].try_into().unwrap_or_default());
         let condition = ROWS.value_for(&switches, &after.definition.properties);
         let lost = match condition {

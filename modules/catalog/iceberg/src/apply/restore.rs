@@ -9,6 +9,10 @@
 //! A restore owns up to two tags. `running_restore_<number>` keeps the moment between the steps.
 //! `before_restore_<lsn>` keeps the state before the restore for seven days, so that the restore
 //! can be undone. Merges get their tags from this file too.
+//!
+//! A draft is a `Rewound`, stored in `DRAFTS`: the *swap* that will point one table at its new
+//! file. An `Ending` is the job that drops one of the two tags. The *reach* of a restore is its
+//! table, database or catalog.
 
 use std::collections::BTreeMap;
 
@@ -51,6 +55,7 @@ impl Change<'_> {
         step: Step,
         limit: Option<UndoLimit>,
     ) -> Result<Reply, Refusal> {
+        // Only the first step has `first`, and only the last one has `last`. One step can be both.
         let Step { number, first, rewound, last } = step;
         let is_first = first.is_some();
         let mut restore = match first {
@@ -162,6 +167,7 @@ impl Change<'_> {
         // Keep the present state first, so that the user can undo the restore.
         let tag = self.keep_before(warehouse.id)?;
         self.verdicts.get_mut().judge.moment = Some(restore.at.lsn);
+        // One log entry can have several restores and merges. This id names the one for an undo.
         let command = CommandId::next(self.store, self.stamp.lsn);
         self.edit_undoably(warehouse.id, edits::all(&plan, swaps), Mode::Whole, command)?;
 
@@ -193,6 +199,7 @@ impl Change<'_> {
 
     /// Returns whether the retention keeps the moment before this log entry for [`UNDO_US`].
     pub(super) fn retains_undo(&self, warehouse: u64) -> bool {
+        // The journal's floor is the oldest moment that the retention keeps.
         let journal = JOURNALS.get(self.store, &warehouse);
         journal.is_some_and(|journal| {
             journal.retention_us >= UNDO_US && journal.floor.lsn < self.stamp.lsn
@@ -233,6 +240,7 @@ impl Change<'_> {
         parts::end(self.store, first, None);
 
         let key = (warehouse, self.context.caller.name.clone(), name);
+        // Count the tag for its user. The value says whether it is a tag for undo.
         RESTORE_TAGS.put(self.store, &key, &matches!(of, Ending::Undo { .. }));
         let (_, _, name) = key;
         Ok(name)

@@ -4,6 +4,9 @@
 //! location of a dropped one. The table then comes back under its old id, as by `RECOVER`, and the
 //! file replaces its history, as a registration with `overwrite` does. So the table's rules judge
 //! the file, and a restore to an earlier point in time still finds the table.
+//!
+//! A *swap* is the part of a command that points a table or view at a metadata file. A `DroppedKey`
+//! has the warehouse, the levels of the namespace, the name and the id of a dropped object.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -28,6 +31,8 @@ impl Change<'_> {
         }
 
         let place = self.place(namespace).ok()?;
+        // Look among the dropped owners of this location. Only one that still has its definition
+        // can be recovered.
         let owners = owners::overlapping(self.store, Part::Locations, &swap.location, "");
         let dropped = owners.into_iter().filter_map(|id| removal::dropped(self.store, id));
         let same = dropped.filter(|(key, dropped)| {
@@ -47,6 +52,7 @@ impl Change<'_> {
         uuid: &str,
         ((warehouse_id, levels, ..), Dropped { object, .. }): (&DroppedKey, &Dropped),
     ) -> bool {
+        // Into another database, only a user who may read and write all tables can bring the table.
         let access = self.access();
         *warehouse_id == warehouse.id
             && object.uuid.eq_ignore_ascii_case(uuid)
@@ -62,6 +68,7 @@ impl Change<'_> {
         place: &Place,
         new: &Object,
     ) -> Result<Object, Refusal> {
+        // Fail if a live table has taken one of its locations.
         self.check_recovery(old.id)?;
         let (namespace, name) = (new.namespace, new.name.clone());
         let back = Object { namespace, name, changed: self.stamp, ..old.clone() };

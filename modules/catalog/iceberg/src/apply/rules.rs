@@ -8,6 +8,10 @@
 //! `state::rules` returns the *objections*, and this file turns them into a refusal or into
 //! warnings. [`RuleVerdicts`] collects these for the command, and `warned` records the warnings at
 //! its end.
+//!
+//! The *judge* asks the rules. Its `further` has extra facts about the next change, such as the
+//! *findings* of the row checks. An objection `has_failed` if its rule gave no verdict. The *place*
+//! of a binding is the id of its catalog, database or table.
 
 use quorate_guest::{Failure, Reply, WriteStore, errors};
 use quorate_sql::ObjectPrivilege;
@@ -112,6 +116,8 @@ impl Change<'_> {
 
         verdicts.judge.further.way = verdicts.way();
         let objections = verdicts.judge.objections_to(self.context, case, switches);
+        // The evaluation can put this consent into the command, so that expressions need not run
+        // again.
         self.accepted.set(verdicts.judge.accepted);
 
         for mut objection in objections {
@@ -123,7 +129,8 @@ impl Change<'_> {
                 return Err(Refusal::new(Reason::Conflict, message));
             }
             if !objection.warns {
-                // A restore or merge then goes on in smaller commands.
+                // A restore or merge then goes on in smaller commands. The judge is *exhausted*
+                // when this command has used up the input that rules may get.
                 if (verdicts.is_restore || verdicts.is_merge)
                     && objection.has_failed
                     && verdicts.judge.is_exhausted()
@@ -206,6 +213,7 @@ impl Change<'_> {
             return true;
         }
 
+        // A new table owns folders only if the caller has staged it.
         let is_staging = |owner: &Owner| {
             matches!(owner.holder, Holder::Staged { namespace, user, .. }
                 if (namespace, user) == (case.object.namespace, self.context.caller.id))
@@ -217,6 +225,8 @@ impl Change<'_> {
         let owner = id.and_then(|id| OWNERS.get(self.store, &id));
 
         let path_owners = PathOwners::of_owner(self.store, id, owner.clone());
+        // Only these two are reserved for the table: its own folders, and on a branch those in
+        // main.
         let is_own = |url: &str| match path_owners.of_folder(url) {
             PathOwner::Exclusive | PathOwner::Inherited => true,
             PathOwner::Claimed
@@ -445,6 +455,7 @@ pub(super) fn retaining(
     let old = BINDINGS.get(store, name).map(|binding| binding.rule);
     let reply = command(store)?;
     let new = BINDINGS.get(store, name).map(|binding| binding.rule);
+    // Expressions run in the catalog itself. Any other rule is a component that the host keeps.
     if new != old
         && let Some(new) = &new
         && new != expression::RULE

@@ -3,6 +3,9 @@
 //! After a clock has jumped, jobs would delete things too early, and stored times are wrong. While
 //! deletion is paused, [`deletes_by_age`] says which jobs must wait. `MEND TIMES` then corrects the
 //! times: [`mend`] those in a row of the state, and [`commit`] those in a metadata file.
+//!
+//! The first byte of a stored key is its *tag*, which tells the kind of row. `Redating` maps a
+//! wrong time to the right one.
 
 use quorate_guest::{Codec, Context, WriteStore};
 
@@ -27,6 +30,7 @@ use crate::state::times::mended;
 pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
     // The key of these jobs is a tag of one byte and a number of eight.
     let is_of = |tag: u8| key.len() == 9 && key[0] == tag;
+    // The jobs that drop an unused branch, and that forget ended incarnations (*lives*).
     if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_LIVES) {
         return true;
     }
@@ -35,6 +39,8 @@ pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
         return false;
     }
 
+    // The other jobs are known by their payloads: the end of a dropped table, of a staged table, of
+    // old moments, of a tag for undo, and of a backup's hold.
     use Removal::{Dropped, Moments, Staged};
     matches!(Removal::unpack(payload), Ok(Dropped { .. } | Staged { .. } | Moments { .. }))
         || matches!(Ending::unpack(payload), Ok(Ending::Undo { .. }))
@@ -64,6 +70,7 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
         tag::LAKE_BRANCHES => branches::plan_expiry(store, &decoded(value)),
         tag::BACKUPS => holds::plan_release(store, number(), decoded::<BackupHold>(value).until_us),
         tag::JOURNALS => {
+            // A journal says which moments a catalog keeps. Its job removes the others.
             let mut journal = JOURNALS.get(store, &number()).expect("the row was just read");
             if journal.has_job {
                 prune::plan(store, (number(), &mut journal), 0);
@@ -71,6 +78,7 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
         }
         tag::DROPPED => {
             let (warehouse, Levels(levels), name, id) = decoded_key(&key[1..]).expect(DECODE);
+            // A dropped table has its definition for as long as it can be recovered.
             if DEFINITIONS.contains(store, &id) {
                 let due_us = decoded::<Dropped>(value).at.time_us + RECOVERABLE_US;
                 removal::begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
@@ -84,6 +92,7 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
 pub fn commit(context: &Context, store: &mut dyn WriteStore, swap: Swap) -> Result<(), Refusal> {
     let (store, seen) = (&mut Recorder::new(store, Stamp::of(context)), Observed::default());
     let mut change = Change::new(context, store, &seen);
+    // Fail if a publication has locked the table.
     change.pass_gate(&Action::Commit(Box::new(swap.clone())))?;
     change.verdicts.get_mut().is_exempt = true;
     change.commit(swap).map(drop)

@@ -3,6 +3,9 @@
 //! The catalog stores any property, so a misspelt one would silently have no effect. `run_in` adds
 //! these warnings to the reply. For example, `rule.merge_only` gets "did you mean
 //! `rule.merge-only`?". HTTP clients show no warnings, and get none.
+//!
+//! A `Doubt` is a property that looks like a setting of maintenance, but has a misspelt name, an
+//! unreadable value or a wrong place. The last argument of `Doubt::of` is true for a catalog.
 
 use quorate_sql::is_catalog_property;
 use quorate_sql::limits::NEAR_CHARS_MAX;
@@ -36,10 +39,12 @@ pub(super) fn of(action: &Action) -> Vec<String> {
             doubts.chain(place).take(WARNINGS_MAX).collect()
         }
         Action::Commit(swap) => {
+            // The evaluation's own warnings travel in the summary of the commit.
             let found = swap.summary.effects.iter().flat_map(|effects| effects.warnings.clone());
             let set = swap.summary.properties.iter();
             let doubts =
                 set.filter_map(|change| of_object_property(&change.name, change.value.as_deref()?));
+            // So do the names of the properties that the evaluation has taken out of the metadata.
             let removed = swap.summary.carried().into_iter().flat_map(Checked::warnings);
             found.chain(doubts.take(WARNINGS_MAX)).chain(removed).collect()
         }
@@ -56,6 +61,7 @@ fn of_object_property(name: &str, value: &str) -> Option<String> {
 /// beginning is refused.
 fn misspelt_rule(name: &str, value: &str) -> Option<String> {
     let plain = name.trim().to_ascii_lowercase().replace(['_', ' '], "-");
+    // A name means a rule if it has a few wrong letters, something before it, or no `rule.`.
     let is_meant = |rule: &&str| {
         let own = &rule[rules::PREFIX.len()..];
         is_near(plain.as_bytes(), rule.as_bytes(), SLIPS_MAX)
@@ -78,12 +84,15 @@ fn misspelt_rule(name: &str, value: &str) -> Option<String> {
 
 /// Returns the warning for a property of a catalog.
 fn of_catalog_property(key: &str, value: &str) -> Option<String> {
+    // `for_tables` gives the name without `table-default.` or `table-override.`, if it has one of
+    // these.
     if let Some(warning) = misspelt_rule(for_tables(key).unwrap_or(key), value) {
         return Some(warning);
     } else if let Some(doubt) = Doubt::of(key, value, true) {
         return Some(doubt.warning(key));
     }
 
+    // `switches_on` finds `maintenance = on`, which new tables never get as a default.
     let why = match for_tables(key) {
         _ if !is_catalog_property(key) => "docs/reference/sql.md lists the properties of a catalog",
         Some(name) if switches_on(name, value) => "set maintenance, which all tables inherit",

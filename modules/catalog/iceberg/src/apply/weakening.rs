@@ -4,6 +4,9 @@
 //! metrics of a column; that needs the privilege to end the rule, and gets a warning. A metadata
 //! path that tables share also limits the checks, and only gets a warning. `commit` calls this file
 //! after it has written the table's rows.
+//!
+//! The row checks are `rule.rows` (`ROWS`) and `rule.not-null` (`NOT_NULL`). *Switches* are the
+//! rule properties of the catalog and the databases around the table.
 
 use super::Change;
 use crate::format::metadata::Summary;
@@ -28,6 +31,7 @@ impl Change<'_> {
         summary: &Summary,
     ) -> Result<(), Refusal> {
         let changes = |start| summary.properties.iter().any(|it| it.name.starts_with(start));
+        // `is_exempt` is set for maintenance, and for changes that were judged before.
         let verdicts = self.verdicts.get_mut();
         if verdicts.is_exempt || verdicts.is_restore || !changes(METRICS) && !changes(METADATA_PATH)
         {
@@ -48,6 +52,7 @@ impl Change<'_> {
         // Only an administrator can choose a folder that other tables may use.
         let folders = OWNERS.get(self.store, &table.id).map(|it| it.folders).unwrap_or_default();
         let path_owners = PathOwners::of_table(self.store, table);
+        // `Shared` means that other tables may write into this metadata path too.
         let is_shared = folders.iter().any(|it| {
             it.role == Role::Metadata && path_owners.of_folder(&it.url) == PathOwner::Shared
         });

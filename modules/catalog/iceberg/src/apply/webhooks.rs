@@ -6,6 +6,10 @@
 //!
 //! A lease only saves duplicates. Each worker sends an event only after the receiver has accepted
 //! all earlier ones, so events first arrive in order even if two workers send.
+//!
+//! A webhook's `version` is the LSN of its last change, and so the number of its lease after a
+//! claim. `free_us` is the end of the lease, or of the pause after a failure. `generation` is the
+//! last epoch of the cluster that the receiver knows of.
 
 use quorate_guest::{Context, Failure, Reply, WriteStore, errors};
 
@@ -70,6 +74,8 @@ pub fn apply(
             if report.cursor > next_change(store) {
                 return Err(invalid("AT is after the last change. Take it from READ WEBHOOK"));
             }
+            // The receiver learns of a new epoch only by an event that tells of a *gap* in the
+            // changes.
             let generation = if report.gaps > 0 { generation } else { old.generation };
             (finished(Webhook { generation, ..old }, report, now_us), Reply::done())
         }

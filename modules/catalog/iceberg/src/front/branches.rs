@@ -28,6 +28,8 @@ pub fn confined(
 ) -> Result<Evaluation<BranchCommand>, Refusal> {
     let Branch { id, number, ref warehouse_location, .. } = branched.branch;
     let wrap = |command: Command| {
+        // `id` stays the same through merges. `number` is that of the incarnation: the branch from
+        // its creation or last merge until its next merge or its drop.
         admit(branched, &command.action)?;
         let command = Box::new(command);
         Ok::<_, Refusal>(match asked {
@@ -49,6 +51,7 @@ pub fn confined(
                 Then::Command(command) => Then::Command(wrap(command)?),
             };
             // The host knows only the warehouse of the main catalog, and no branch location.
+            // `owned` lists the locations that must not belong to another cluster.
             owned.fill(warehouse_location.clone());
             Evaluation::Write(Writing { claims, owned, documents, then })
         }

@@ -8,6 +8,11 @@
 //! This file checks catalogs, namespaces, tables, views and snapshots. Each submodule checks the
 //! rows of one feature. All reads go through `Audit`, because the SDK's `Table` panics on damaged
 //! data.
+//!
+//! A *warehouse* is a catalog, and an *object* a table or view. Its *definition* is the summary of
+//! its columns and properties. A *history* is the numbered list of a table's snapshots. `audit.id`
+//! checks that an id was assigned, and `owned` that the index of locations (*folders*) has the id.
+//! `switches` checks that the commit rules which properties turn on exist.
 
 use quorate_guest::Table;
 
@@ -77,6 +82,7 @@ impl<'a> Check<'a> {
             tag::FOLDERS | tag::OWNERS | tag::FOLDER_OWNERS | tag::STAGED | tag::MIGRATION => {
                 self.row_of_folders(tag, key, value)
             }
+            // Facts about the last commits of a table, and below, the counts of its appends.
             tag::RECENT => decoded_key::<u64>(key).and_then(|_| decoded::<Recent>(value)).map(drop),
             tag::APPENDS => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Counts>(value)).map(drop)
@@ -86,22 +92,27 @@ impl<'a> Check<'a> {
                 dropped(&decoded_key(key)?, &row)?;
                 self.owned(row.object.id, &row.object.name)
             }
+            // A dropped catalog or namespace whose content jobs still remove.
             tag::DROPPED_PLACES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<DroppedPlace>(value)).map(drop)
             }
+            // The recorded answers for `Idempotency-Key`, and their index by time.
             tag::OUTCOMES => {
                 self.audit.indexed(&OUTCOME_TIMES, &decoded_key(key)?, &decoded(value)?)
             }
             tag::OUTCOME_TIMES => self.audit.index_key(&OUTCOME_TIMES, &OUTCOMES, stored),
+            // Points in time.
             tag::JOURNALS..=tag::ERASED | tag::RESTORE_TAGS => {
                 self.row_of_moments(tag, stored, value)
             }
+            // The trace of a merge or restore on one object, by which it can be undone.
             tag::FOOTPRINTS => {
                 decoded_key::<(u64, u64, u64)>(key).and(decoded::<Footprint>(value)).map(drop)
             }
             tag::RESTORES => {
                 decoded_key::<u64>(key).and_then(|_| decoded::<Restore>(value)).map(drop)
             }
+            // Atomic publishes, by which large restores and merges become visible at one LSN.
             tag::LOCKS..=tag::LOCK_LEASES => self.row_of_publications(tag, key, value),
             tag::LAKE_BRANCHES..=tag::BRANCH_LAYERS => self.row_of_branches(tag, stored, value),
             tag::RESTORE_DRAFTS => self.draft(decoded_key(key)?, &decoded(value)?),
@@ -110,17 +121,24 @@ impl<'a> Check<'a> {
             }
             tag::BINDINGS..=tag::DEPARTURES => self.row_of_rules(tag, stored, value),
             tag::WEBHOOKS => decoded_key::<String>(key).and(decoded::<Webhook>(value)).map(drop),
+            // The number of the change that tells webhooks of a whole atomic publish; the time at
+            // which a user lost the right on branches.
             tag::CHANGE_WHOLES | tag::REVOKED_BRANCHES => {
                 decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop)
             }
+            // A run of changes that belong to one merge or restore.
             tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<PartRange>(value)).map(drop),
+            // For commit rules: a table's schema, partitioning and order; their last refusals.
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::REFUSALS => decoded_key::<u64>(key).and(decoded::<Kept>(value)).map(drop),
+            // For compactions that left a table as it was: the reason, and their count.
             tag::DECLINED => decoded::<String>(value).map(drop),
             tag::DECLINES => decoded::<Declines>(value).map(drop),
+            // The mark that a metadata file was checked for properties that configure clients.
             tag::CHECKED => decoded_key::<u64>(key).and(decoded::<Mark>(value)).map(drop),
             tag::SNAPSHOT_NOTES => decoded::<SnapshotNote>(value).and(self.note(decoded_key(key)?)),
             tag::TABLE_REFS => decoded_key::<u64>(key).and(decoded::<Branches>(value)).map(drop),
+            // Pins (*holds*): the reasons to keep snapshots or files.
             tag::BACKUPS..=tag::RETIRED
             | tag::UNREGISTERED
             | tag::ENDED_LIVES
@@ -192,6 +210,7 @@ impl<'a> Check<'a> {
 
         let entry = self.audit.read(&OBJECT_NAMES.stored_key(&name_key(object.namespace, name)))?;
         ensure(
+            // An atomic publish writes its rows in batches, so the name may come with a later one.
             entry == Some(Entry { id, kind: object.kind }) || self.is_being_settled(id)?,
             || format!("the index of names lacks object '{name}'"),
         )?;
@@ -237,6 +256,7 @@ impl<'a> Check<'a> {
     /// Checks that the metadata which a restore has prepared for a table belongs to that restore.
     fn draft(&self, (number, id): (u64, u64), draft: &Stored) -> Verdict {
         let restore: Option<Restore> = self.audit.read(&RESTORES.stored_key(&number))?;
+        // `rewound` is the metadata file that gives the object its earlier content.
         let matches = restore.is_some() && draft.rewound.id == id;
         ensure(matches, || format!("the draft for object {id} does not belong to restore {number}"))
     }

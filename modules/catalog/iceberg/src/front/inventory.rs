@@ -11,6 +11,10 @@
 //!   dropped tables and views, and of those that only points in time (*moments*) need
 //! - `warehouse_folders`: each location (*folder*) with its *owner*, a database, table or view
 //! - `warehouse_ages`: the time for which files must stay
+//!
+//! An owner's `Holder` tells whether it is a database, or a live, dropped or *staged* table: one
+//! whose creation is not committed yet. *Levels* are the parts of a namespace's name. The workers
+//! of maintenance get some of these rows too, through `maintenance/parts.rs`.
 
 use quorate_guest::contract;
 use quorate_guest::{
@@ -65,10 +69,17 @@ const RELATIONS: [(&str, InventoryColumns, InventoryPageReader); 4] = [
             ("Name", ColumnType::Text),
             ("Type", ColumnType::Text),
             ("State", ColumnType::Text),
+            // The use of the location: the present one, a path for data or metadata, or an earlier
+            // one.
             ("Role", ColumnType::Text),
             ("Location", ColumnType::Text),
+            // The time at which a client chose the location. `NULL` if the catalog made it up, or
+            // if it came with the table's files.
             ("ChosenMs", ColumnType::Int),
+            // 1 if the cleanup that is running may delete there.
             ("Cleaned", ColumnType::Int),
+            // What a cleanup may delete there. `OWN`: orphans too. `SHARED`: only the files of
+            // removed snapshots. `FOREIGN`: nothing.
             ("Sharing", ColumnType::Text),
         ],
         folders,
@@ -101,6 +112,7 @@ const RELATIONS: [(&str, InventoryColumns, InventoryPageReader); 4] = [
 pub fn describe() -> impl Iterator<Item = Relation> {
     RELATIONS.iter().map(|(name, columns, _)| {
         let columns = columns.iter().enumerate().map(|(at, (column, kind))| RelationColumn {
+            // The scan uses a query's filter on such a column.
             constrainable: filtered::narrows(name, at),
             ..RelationColumn::new(column, *kind)
         });
@@ -150,9 +162,11 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
 /// Returns the row of `warehouse_folders` for the folder of all branches of a catalog. The row is
 /// that of a staged table, so a clean that knows no branches deletes nothing there.
 pub(crate) fn folder_of_branches(store: &dyn ReadStore, of: &Warehouse) -> Option<Vec<Value>> {
+    // An *incarnation* is a branch between two merges. Without any, there are no such files.
     if !incarnations::exist(store, of.id) {
         return None;
     }
+    // The columns up to `Location`, and then `ChosenMs`, `Cleaned` and `Sharing`.
     let names = [&*of.name, &of.name, "TABLE", "STAGED", "BRANCHES", &root(&of.location)];
     let rest = [Value::Null, Value::Int(cleans_catalog(store, of).into()), "OWN".into()];
     Some(names.into_iter().map(Value::from).chain(rest).collect())
@@ -203,11 +217,14 @@ fn describe_owner(
             let (_, levels, state) = place(store, object.namespace)?;
             (dotted(&levels, Some(&object.name)), object.kind.name(), state)
         }
+        // The table was handed over, so another catalog may have it now.
         Holder::Dropped { levels, name } if UNREGISTERED.contains(store, &id) => {
             (dotted(levels, Some(name)), "table", "UNREGISTERED")
         }
         Holder::Dropped { levels, name } => {
             let key = (owner.warehouse, Levels(levels.clone()), name.clone(), id);
+            // The definition, with columns and properties, is removed when the time for recovery is
+            // over.
             let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
             (dotted(levels, Some(name)), DROPPED.get(store, &key)?.object.kind.name(), state)
         }
@@ -277,6 +294,7 @@ pub(crate) fn tables_of(store: &dyn ReadStore, id: u64) -> Vec<Vec<Value>> {
 /// these ids, so a cleanup knows a file both before and after it is published.
 fn prepared_rows(store: &dyn ReadStore, ids: impl IntoIterator<Item = u64>) -> Vec<Vec<Value>> {
     let mut locks = Lock::all(store);
+    // Each running restore or merge of that size has a lock. `visible` is set once it is published.
     locks.retain(|lock| lock.visible.is_none());
     let of_id = |id| {
         let object = locks.iter().find_map(|lock| layer::prepared(store, lock, id))?;
@@ -313,6 +331,7 @@ fn held_row(store: &dyn ReadStore, Held { warehouse, levels, object }: Held) -> 
 fn place(store: &dyn ReadStore, id: u64) -> Option<(u64, Vec<String>, &'static str)> {
     match NAMESPACES.get(store, &id) {
         Some(namespace) => {
+            // A namespace also counts as dropped if it is no longer attached to its catalog.
             let state = if is_attached(store, &namespace) { "LIVE" } else { "DROPPED" };
             Some((namespace.warehouse, namespace.levels, state))
         }
@@ -339,6 +358,7 @@ fn row(
     let name = format!("{catalog}.{name}");
     let kind = object.kind.name().to_uppercase();
     let location = object.location;
+    // The URL of the metadata file, in the normal form in which URLs are compared.
     let metadata = object.metadata.normal();
     Some(vec![
         catalog.into(),

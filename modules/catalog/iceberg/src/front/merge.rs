@@ -5,6 +5,11 @@
 //! the catalog, prepares its changes in many commands, and shows them all at one LSN. Each of its
 //! steps names `RESUME MERGE <number>` as the *follow-up*, the statement that the host runs next.
 //! Large restores take the same steps, so `restore/large.rs` drives both.
+//!
+//! A *warehouse* is the main catalog. `with_appends` lets the merge rebase appends even where a
+//! table does not allow that. `review` is what `IF VERSION` demands of the main catalog: that the
+//! reviewed changes, or also the totals of rows, still hold. `branch.state()` is the branch's
+//! version.
 
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
@@ -60,6 +65,7 @@ pub fn evaluate(
     let resumes = tokens.accept("RESUME MERGE");
     if resumes || tokens.accept("CANCEL MERGE") {
         let number = tokens.number()?;
+        // `ALONE` repeats a step whose first table had no room beside the files of others.
         let is_alone = resumes && tokens.accept("ALONE");
         tokens.end()?;
 
@@ -70,6 +76,7 @@ pub fn evaluate(
             resume(scope, number, &merge, is_alone)?
         } else {
             let cancel = LargeStep { number, stage: Stage::Cancel(None) };
+            // `tried` runs the command on a draft first, so that a refusal reaches the client.
             Evaluation::Write(tried(scope, None, cancel)?)
         };
         return Ok(Some(MergeEvaluation::Large(Box::new(evaluation))));
@@ -92,6 +99,7 @@ pub fn evaluate(
     let branch = &wanted.existing(scope.store, warehouse)?;
 
     let review = match progress {
+        // Each follow-up of `EXPLAIN` has `IF VERSION`, even if the user's statement had none.
         Some(progress) if progress.lacks_review => None,
         _ => wanted.review,
     };
@@ -122,9 +130,11 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
                 && running.review >= review
         });
         // A branch can have changed since the lock has lapsed.
+        // `visible` is set once readers see the merge.
         let same = same.filter(|it| lock.visible.is_some() || it.branch(scope.store).is_ok());
         if let Some(merge) = same {
             // A merge that is visible has given the branch its next version.
+            // So the condition is compared with `state.1`, the version that the merge began with.
             wanted.check(BranchVersion { changes: merge.state.1, ..branch.state() })?;
             return resume(scope, lock.number, &merge, false)
                 .map(Box::new)
@@ -147,6 +157,7 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
         }
     }
 
+    // A publication is numbered by the LSN at which its statement was evaluated.
     let number = scope.context.lsn;
     let stage = Stage::BeginMerge { merge: Merge::of(branch, with_appends, review), levels };
     let writing = tried(scope, Some(warehouse), LargeStep { number, stage })?;

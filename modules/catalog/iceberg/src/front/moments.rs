@@ -3,6 +3,9 @@
 //! A catalog keeps points in time (*moments*) for its retention and for its tags. Such a catalog
 //! has a *journal* in the state, from which its row is made. The router calls `filtered` for each
 //! page of a `SELECT`.
+//!
+//! The *retention* is the time for which all points in time are kept. A *tag* names and keeps one
+//! of them. `id` is that of a catalog (*warehouse*).
 
 use quorate_guest::{
     ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, Value,
@@ -52,6 +55,8 @@ pub fn filtered(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let store = access.store;
+    // The three functions find the wanted catalogs by name, make the row of one, and read a page
+    // without a filter.
     narrowed(
         (Wanted::of(&describe(), constraints), cursor),
         |wanted, budget| Search { store, wanted, budget }.catalogs(),
@@ -65,9 +70,12 @@ fn row(access: &Access<'_>, id: u64, journal: &Journal) -> Option<Row> {
     let store = access.store;
     let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
     // The index also has the points in time that only backups keep.
+    // It is ordered by LSN, so the first tag is the oldest.
     let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|((_, _, name), _)| is_tagged(name));
     let is_shown =
         (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
+    // The time up to which ages count. It stands still while deletion is paused after a leap of the
+    // clocks.
     let age_us = clock::age_us(access.store, access.context.time_us);
     let since = (journal.retention_us > 0).then(|| journal.earliest_us(age_us));
 

@@ -7,6 +7,9 @@
 //! The diffs of the Python package and of the console send this statement, and then compare the two
 //! objects that each row *pairs*: for a renamed table its old and its new name, and for a replaced
 //! one the two tables with that name. A long answer takes several evaluations (`parts.rs`).
+//!
+//! `Placed` is the record of a table or view with the levels of its namespace; `is_at` compares the
+//! full names of two. A *document* is a metadata file.
 
 use quorate_guest::{Failure, Reply, Tokens, Value};
 use quorate_sql::quote_ident;
@@ -133,6 +136,8 @@ fn nameless() -> Row {
 fn is_same(one: &Placed, other: &Placed) -> bool {
     // Commits to main and to branches can share a log entry, and then have the same stamp and
     // version. But a document that a branch has written is that branch's alone.
+    // `is_within` tells whether the file lies in a location of branches. The *stamp* `changed` has
+    // the LSN and the time of the last change.
     let is_on_branch = |side: &Placed| is_within(&side.object.metadata.normal());
     if (is_on_branch(one) || is_on_branch(other)) && one.object.metadata != other.object.metadata {
         return false;
@@ -147,6 +152,7 @@ impl Comparison<'_> {
     /// Returns the lowest id after the cursor that may differ: one that a branch has written, or
     /// that the main catalog may have changed between the two sides.
     fn next_id(&self, cursor: Cursor) -> Option<u64> {
+        // `base` is the LSN as of which a side reads the main catalog.
         let in_lake = if self.before.base() == self.after.base() {
             None
         } else {
@@ -165,6 +171,7 @@ impl Comparison<'_> {
         let Self { before, after, .. } = self;
         let was = before.find(id);
         let new = after.find(id);
+        // `namesake` is the object with the same name and kind on that side.
         let replaced =
             new.as_ref().and_then(|at| before.namesake(at)).filter(|placed| placed.object.id != id);
         let change = match (&was, &new) {
@@ -196,6 +203,7 @@ impl Comparison<'_> {
                 now.is_none_or(|now| !is_same(then, &now))
             });
 
+        // `Kind` and `Change`, then the new and the old name, `RenamedFrom`, and the flags.
         let mut row: Row = vec![known.object.kind.name().into(), change.into()];
         for side in [seen_new, seen_old] {
             row.extend([
@@ -227,6 +235,8 @@ impl Comparison<'_> {
     /// main catalog has.
     fn is_compacted(&self, old: &Placed, new: &Placed) -> bool {
         let [old, new] = [&old.object, &new.object];
+        // `history.0` identifies a table's list of snapshots. The *origin* is the oldest snapshot
+        // for which the catalog vouches that it has the same rows as the head.
         let origin =
             |head: Option<i64>| head.map(|id| proven_origin(self.scope.store, old.history.0, id));
         !self.before.is_branch()
@@ -239,6 +249,7 @@ impl Comparison<'_> {
     /// Pairs a database by its name, because one that is created again has another id.
     fn database(&self, id: u64) -> Option<Row> {
         let sides = [&self.after, &self.before];
+        // `whole` is the store of a side with all objects, also those hidden from the caller.
         let record = sides.iter().find_map(|side| keys::live_namespace(side.whole(), id))?;
         let found = sides.map(|side| keys::namespace(side.whole(), side.warehouse, &record.levels));
 

@@ -4,6 +4,8 @@
 //! Each evaluation returns some rows, and names a *follow-up*: the same statement with
 //! `RESUME '1-0-42'`, where the numbers are the bytes of its progress. The host runs the follow-up,
 //! and joins the rows and warnings of all parts.
+//!
+//! The *progress* `P` is any value by which the calling statement knows where to go on.
 
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Codec, Failure, ReadStore, Reply, Tokens, errors};

@@ -9,6 +9,10 @@
 //! The *budget* limits the reads of one search. After `None`, the caller reads the whole system
 //! table instead. A *spelling* of a name is the same name in any case, such as `Orders` for
 //! `orders`.
+//!
+//! `Name::Any` means no filter, and `Name::Folded` a name in lower case. `narrow` extends the key
+//! prefix of an index by such a name. A `Securable` has the ids of an object and of the database
+//! and catalog around it.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Key, ReadStore};
@@ -22,6 +26,7 @@ use crate::state::keys::{
 };
 
 /// A row of [`NAMESPACE_NAMES`].
+/// The key has the catalog, the parent and the name, and the value is the id.
 pub(crate) type NamedNamespace = ((u64, u64, String), u64);
 
 /// A search in the indexes of names.
@@ -51,6 +56,7 @@ impl Search<'_> {
             return self.budget.all(NAMESPACE_NAMES.scan_prefix(self.store, &catalog));
         };
 
+        // The parent of a first level is the catalog itself.
         let parent = |levels: &[String]| keys::below(self.store, (catalog, catalog), levels);
         let below = |levels: &[String]| Some(NAMESPACE_NAMES.prefix(&(catalog, parent(levels)?)));
         let named = |levels: &Vec<String>| {
@@ -98,6 +104,8 @@ impl Search<'_> {
     pub fn dropped(&self, catalog: u64) -> Option<Vec<u64>> {
         let mut found = Vec::new();
         for levels in self.databases_of_dropped(catalog)? {
+            // The keys of `DROPPED` have the catalog, the levels of the namespace, the name and the
+            // id.
             let place = (catalog, Levels(levels));
             let ranges = match &self.wanted.table {
                 Name::Folded(name) => {
@@ -177,6 +185,7 @@ impl Search<'_> {
             let page = self.store.scan(&low, &high, false, 1);
             from = page.next;
             // A page of a moment may be empty although more follow.
+            // A *moment* is a point in time, whose store leaves out rows that did not exist then.
             let Some((key, _)) = page.pairs.first() else { continue };
 
             let stored = String::decode_key(&mut &key[prefix.len()..]).expect("stored keys decode");

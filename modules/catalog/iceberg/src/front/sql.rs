@@ -110,6 +110,7 @@ impl Catalog for Lake<'_> {
                     "SHOW DATA is not supported for Iceberg tables: use SHOW TABLE STATUS";
                 Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message))
             }
+            // Lists of the jobs of `ALTER`. The database is only checked.
             Show::Alter { job, database, tail } => {
                 let name = database.as_ref().map(|name| name.name.as_str());
                 self.use_database(&self.scope.database_name(name)?)?;
@@ -122,6 +123,8 @@ impl Catalog for Lake<'_> {
     fn describe(&self, name: &ObjectName) -> Result<Described, Failure> {
         Ok(match self.system_relation(name)? {
             Some(relation) => relation.described(),
+            // Describes the object from its definition, or from its document if that lacks
+            // something.
             None => self.whole(self.find(name)?)?,
         })
     }
@@ -150,6 +153,7 @@ impl<'a> Lake<'a> {
     /// # Errors
     /// Fails if there is none.
     pub fn open(scope: &'a Scope<'a>, name: &str) -> Result<Self, Failure> {
+        // The name of a branch or a point in time is refused: `LakeOn` and `LakeAt` open those.
         if let Some(refusal) = read_only(scope.store, name) {
             return Err(refusal.into());
         }
@@ -181,6 +185,7 @@ impl<'a> Lake<'a> {
         let content = match self.document(&pointer.location)?.content.as_deref() {
             None => Err("gone"),
             Some(content) if !has_digest(content, &pointer.digest) => Err("damaged"),
+            // `plain` decompresses the file if it is compressed.
             Some(content) => metadata::plain(content, DOCUMENT_BYTES_MAX).map_err(|_| "damaged"),
         };
 
@@ -191,6 +196,7 @@ impl<'a> Lake<'a> {
                 let json = shown.table(object, &content).and_then(|table| Ok(table.to_json()?));
                 json.map(Cow::Owned).map_err(|why| why.message)
             }
+            // On a branch that has not written the object, this derives the branch's version of it.
             _ => shown(self.store(), (&self.warehouse, object), content).map_err(|why| why.message),
         }))
     }

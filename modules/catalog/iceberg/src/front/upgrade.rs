@@ -4,6 +4,9 @@
 //! reads this list with [`scan`]. Each table gets an imagined append of one row. The *effect* in a
 //! row is `refused` if a commit rule forbids the append, `changed` if the append removes a
 //! property, and `not checked` if only the table's files could tell.
+//!
+//! A *definition* is the state's summary of a table's columns and properties. A *client setting* is
+//! a property that an engine could take for a setting of its own, and that commits remove.
 
 use quorate_guest::{RelationPage, Value};
 
@@ -75,6 +78,7 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
     let mut bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
     // The state keeps only a limited part of the properties.
     let may_have_more = properties.len() >= CHANGED_MAX || bytes >= CHANGED_BYTES_MAX;
+    // `CHECKED` marks the tables whose metadata file was already checked for client settings.
     if may_have_more && !CHECKED.contains(store, &table.id) {
         add("not checked", "only its metadata file has all its properties");
     }
@@ -83,15 +87,20 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
     }
 
     let append = example::append(store, table);
+    // The *case* is the input of the rules. Its *sides* are the table before and after the append,
+    // which are the same here.
     let side = Side::of(&levels, table, &definition);
     let case = FullCase::of(store, Operation::Commit, (&warehouse, table), side);
     let case = FullCase { before: Some(side), summary: Some(&append), ..case };
+    // The properties of the databases and the catalog around the table, which turn rules on.
     let switches = Switches::of(store, &warehouse, Some(namespace));
     let mut judge = Judge::default();
     let objections = judge.objections_to(access.context, &case, (&switches, None));
 
     // The imagined append has no files, so a rule that needs their statistics cannot be tried.
     let is_on = |rule: &FullRule| rule.value_for(&switches, &definition.properties).is_some();
+    // `STATISTICS` gives attached rules the statistics of new rows. `ROWS` and `NOT_NULL` are
+    // checks of rows; they are *strict* if an unknown verdict refuses the change.
     let reads_rows = judge.has_rules && is_on(&rows::STATISTICS);
     let is_strict = rows::is_strict(&switches, &definition.properties);
     if reads_rows || is_strict && [rows::ROWS, rows::NOT_NULL].iter().any(is_on) {
@@ -103,6 +112,7 @@ fn try_append(access: &Access<'_>, table: &Object) -> Option<TrialAppend> {
         if objection.has_failed {
             bytes += PAGE_BYTES_MAX;
         }
+        // With `warns`, the append would pass despite the objection.
         if !objection.warns && !reads_rows {
             let verb = if objection.has_failed { "cannot evaluate" } else { "forbids" };
             let reason = format!(

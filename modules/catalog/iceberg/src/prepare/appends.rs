@@ -53,7 +53,7 @@ const COUNTED_FROM: u64 = 5;
 pub enum Halt {
     /// These documents must be read first.
     Read(Vec<String>),
-    /// The whole metadata is needed.
+    /// The whole metadata is needed. A thin table lacks something that the commit needs.
     Cold,
     /// The commit is refused.
     Refused(Refusal),
@@ -70,7 +70,9 @@ pub struct Appends<'a> {
     scope: &'a Scope<'a>,
     warehouse: &'a Warehouse,
     object: &'a Object,
+    /// The other commits of the transaction, or those that wait for the same turn.
     company: &'a Company<'a>,
+    /// The table's stored counts of conflicts, and the rows of its last list.
     counts: Counts,
     /// True if appends are checked for lost rows.
     is_checking: bool,
@@ -94,7 +96,8 @@ pub fn take_turn(scope: &Scope<'_>, object: &Object) -> Result<(), Refusal> {
 }
 
 fn gets_turn(scope: &Scope<'_>, object: &Object) -> bool {
-    // A table has the same id on a branch, whose writers must not delay those of the lake.
+    // A table has the same id on a branch, whose writers must not delay those of the lake. So a
+    // table in a folder of a branch names its turn by its location.
     match is_within(&object.location) {
         true => turns::take(scope.store, &digest(object.location.as_bytes())),
         false => turns::take(scope.store, &object.id.to_be_bytes()),

@@ -29,6 +29,7 @@ impl<'a> Scope<'a> {
         warehouse: &Warehouse,
         object: &Object,
     ) -> Result<Option<Cow<'a, [u8]>>, Refusal> {
+        // Until its first commit on the branch, a table's metadata is derived from the lake's file.
         let shown = |document| branches::shown(self.store, (warehouse, object), document);
         self.metadata(&object.metadata)?.map(shown).transpose()
     }
@@ -43,6 +44,7 @@ impl<'a> Scope<'a> {
     ) {
         let Some(branch) = branches::of(self.store, warehouse) else { return };
         location.take_if(|location| branch.is_of_lake(location));
+        // `PATHS` are the properties `write.*.path`.
         properties.retain(|name, url| !(PATHS.contains(&&**name) && branch.is_of_lake(url)));
     }
 
@@ -51,6 +53,7 @@ impl<'a> Scope<'a> {
     pub(super) fn was_merged(&self, branch: &Branch, table: &Object, commit: &Commit<'_>) -> bool {
         let added = commit.valid_snapshots();
         let is_known = |id| SNAPSHOTS.contains(self.store, &(table.history.0, id));
+        // `branch.incarnation` is the name of the present incarnation's folders.
         let is_earlier = |list: &String| !list.contains(&branch.incarnation);
 
         // The location of a manifest list tells in which incarnation its writer has worked.
@@ -65,7 +68,8 @@ impl<'a> Scope<'a> {
             return true;
         }
 
-        // Otherwise the merge has kept the ids, so the table's history has them.
+        // Otherwise the merge has kept the ids, so the table's history has them. `previous` is set
+        // once the branch has been merged.
         branch.previous.or(incarnation).is_some()
             && !added.is_empty()
             && added

@@ -17,6 +17,10 @@
 //! - `keep` puts back the removed snapshots that points in time and backups need.
 //! - `write` makes the document and the swap. Only a `write` that succeeds asks the host to splice
 //!   or delete a file, so the stages from `rebase` on can run again.
+//!
+//! The *company* of a commit is the other commits of its transaction, or those that wait for its
+//! turn. A *fingerprint* is a digest of a commit and its user. `RECENT` has those of a table's last
+//! commits. A `Need` is a privilege that an update needs. `Merged` is the result of a rebase.
 
 use std::collections::BTreeSet;
 
@@ -194,6 +198,8 @@ impl Scope<'_> {
         own.push(object.location.clone());
         let mut obsolete = obsolete_documents((old, &object.metadata.location), new, &own);
 
+        // Spare the files that a hold keeps. `pinned` gives those that must stay in the metadata
+        // log.
         let mut holds = holds::list::of_object(self.store, self.context.time_us, warehouse, object);
         // A registered log may have them in another spelling.
         holds.extend(pinned(self.store, warehouse, object).into_iter().map(Hold::Document));
@@ -257,6 +263,7 @@ impl<'r> Committing<'r> {
         // main catalog needs. An expiry by a client that deletes no files succeeds, and does
         // nothing.
         if self.branch.is_some() && commit.removes_snapshots() {
+            // `cleanup` says which files this kind of client deletes after its expiry.
             let is_harmless = commit.cleanup == Cleanup::Nothing && commit.only_expires();
             return Err(if is_harmless {
                 CommitStop::Unchanged
@@ -282,6 +289,8 @@ impl<'r> Committing<'r> {
     /// Tries the commit on the thin table: first without cold items, then with the recent
     /// snapshots. Stops with [`CommitStop::Cold`] if only the whole metadata can decide.
     fn on_thin(self, random: &mut Random) -> Passed<Prepared> {
+        // The *outline* has the byte ranges of the cold items. `held` reads ranges of the file,
+        // which stays with the host.
         let Some((outline, held)) = self.scope.outlined(self.object) else {
             return Err(CommitStop::Cold);
         };
@@ -297,6 +306,7 @@ impl<'r> Committing<'r> {
             let metadata = &Metadata::Table(table);
             let thin = Some((&thin, &held));
             let source = SourceMetadata { metadata, outline: Some(&outline), thin };
+            // Stops with `Cold` if the result could depend on a cold item.
             source.decides(self.commit)?;
 
             match self.rebase(&source, random) {
@@ -440,6 +450,7 @@ impl<'r> Committing<'r> {
         let mut needs = commit.needs(table)?;
 
         let recent = RECENT.get(scope.store, &object.id).unwrap_or_default();
+        // The time of the last change of the partitioning, or else of the table's creation.
         let since_ms = recent.partitioned_us.max(object.created.time_us) / 1000;
         let since_ms = since_ms.cast_signed();
         let location = &object.metadata.location;
@@ -517,6 +528,7 @@ impl<'r> Committing<'r> {
         random: &mut Random,
     ) -> Passed<Finished> {
         let Self { scope, warehouse, object, commit, .. } = self;
+        // `next` is the new document with its swap.
         let mut next = scope.exchange((warehouse, object), source, new, random)?;
         if let (Metadata::Table(old), Metadata::Table(new)) = (source.metadata, new) {
             scope.delete_obsolete(warehouse, object, old, new, self.company.deletions_max);
@@ -539,6 +551,7 @@ impl<'r> Committing<'r> {
     /// may repeat all properties with each snapshot.
     fn switch_again(self, all: &Properties, changes: &mut Vec<PropertyChange>) {
         let Self { scope, warehouse, object, commit, .. } = self;
+        // `SWITCH` is the property `maintenance`.
         if all.contains_key(SWITCH)
             && !commit.adds_snapshots()
             && settings::switch(scope.store, (warehouse.id, object.id), all).is_none()

@@ -3,6 +3,10 @@
 //!
 //! A *staged* table, as for `CREATE TABLE AS`, only gets its location here. The client writes data
 //! there, and then creates the table with a commit (`staging.rs`).
+//!
+//! `Effects` are the facts of the request that `apply` needs, such as who has chosen the location.
+//! A *client setting*, such as `s3.endpoint`, is a property that steers the clients which load the
+//! table.
 
 use super::evidence::Cause;
 use super::metadata::{Before, Metadata, NextDocument};
@@ -34,6 +38,7 @@ impl Scope<'_> {
         place: &Place,
         mut request: NewTable,
     ) -> Result<Prepared, Refusal> {
+        // On a branch, drop the locations that point into the main catalog.
         self.keep_to_branch(&place.warehouse, &mut request.location, &mut request.properties);
         let name = request.name.clone();
         let is_staged = request.is_staged;
@@ -52,6 +57,7 @@ impl Scope<'_> {
         let Some(json) = staged else { return Ok(next.commit(effects, documents)) };
 
         // The metadata of a staged table travels in the command, unless it is too long for that.
+        // Only the swap is needed, because a staged table gets no metadata file yet.
         let mut swap = Box::new(next.finish(effects).0);
         let mut metadata = None;
         if json.len() <= LOGGED_BYTES_MAX {
@@ -110,6 +116,7 @@ impl Scope<'_> {
         self.check_free(place, &request.name)?;
         let location = self.new_location(place, request.location.take(), &request.name, random)?;
 
+        // Add the catalog's `table-default.*` and `table-override.*` properties.
         request.properties = with_given(given(&place.warehouse), request.properties);
         let mut table = request.build(&location, &random.uuid(), self.now_ms())?;
         client_settings::check(&place.warehouse, None, &table.properties)?;
@@ -131,6 +138,7 @@ impl Scope<'_> {
         check_name(name)?;
         let Some(location) = wanted else {
             let database = databases::folder(self.store, warehouse, namespace);
+            // The *spelling* is the way in which clients write the beginning of the URL.
             let spelling = databases::spelling(self.store, warehouse, namespace);
             return Ok(spelling.write(&folders::new_folder(&database, name, random)));
         };

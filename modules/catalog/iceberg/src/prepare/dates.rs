@@ -32,6 +32,7 @@ impl Scope<'_> {
         let document = self.metadata(&object.metadata)?.expect("the host has read the document");
         let old = Table::parse(&document).map_err(|why| damaged(object, &why.into()))?;
         let Some(mended) = old.redated(self.now_ms())? else { return Ok(None) };
+        // `new` is the successor of `mended` with the same content.
         let mut new = mended.repeated(&object.metadata.location, self.now_ms())?;
 
         // As in any commit, what points in time and pins need must stay.
@@ -39,9 +40,12 @@ impl Scope<'_> {
         new.keep_documents(&mended, || pinned(self.store, warehouse, object));
 
         let (metadata, new) = (&Metadata::Table(old), Metadata::Table(new));
+        // A large file has an *outline* of its old items, which the next file builds on. The table
+        // is parsed whole here, so it is not `thin`.
         let outline = self.outlined(object).map(|(outline, _)| outline);
         let source = SourceMetadata { metadata, outline: outline.as_ref(), thin: None };
         let effects = Effects { needs: vec![Need::Alter], earlier, ..Effects::default() };
+        // The *swap* is the part of the command that points the table at the new document.
         let (swap, document) =
             match self.exchange((warehouse, object), &source, &new, &mut self.random()) {
                 Ok(next) => next.finish(effects),
@@ -50,7 +54,9 @@ impl Scope<'_> {
             };
 
         let mut documents = vec![(swap.metadata.location.clone(), document)];
+        // Pass a large document to the host at once, which saves a copy.
         self.hand_over(&mut documents);
+        // The host checks the owner of the warehouse when it writes the document.
         let (claims, owned) = (Vec::new(), Vec::new());
         Ok(Some(Evaluation::Write(Writing { claims, owned, documents, then: Then::Command(swap) })))
     }

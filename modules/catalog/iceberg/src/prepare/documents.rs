@@ -18,6 +18,7 @@ pub(super) fn location(
     properties: &Properties,
     name: &str,
 ) -> String {
+    // `resolve` gives a URL in *normal form*, in which locations can be compared.
     let path = properties.get(METADATA_PATH).and_then(|path| folders::resolve(path).ok());
     let path = path.filter(|path| is_in(&format!("{path}/"), &warehouse.location));
     let path = path.unwrap_or_else(|| format!("{folder}/metadata"));
@@ -42,6 +43,7 @@ pub fn obsolete_documents(
     };
     let (before, after) = (logged(old), logged(new));
 
+    // The pointer has the URL as the client writes it. Bring it into normal form too.
     let replaced = Spelling::undo(replaced);
     let may_go = |url: &&String| {
         **url != replaced

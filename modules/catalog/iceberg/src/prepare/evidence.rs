@@ -4,6 +4,9 @@
 //! passes through [`Scope::add_rule_facts`], which copies the facts into the swap's summary: the
 //! *structure* (schema, partitioning and order), and the [`Evidence`] of what has changed. A
 //! *binding* attaches a user's rule to a catalog, database or table.
+//!
+//! `summary.carry` adds one such fact to the summary. *Switches* are the rule properties of the
+//! catalog and the databases around a table.
 
 use quorate_guest::Codec;
 
@@ -77,6 +80,8 @@ impl Scope<'_> {
                 }
                 (_, Metadata::Table(new)) => {
                     let found = Evidence::of_table(None, new, summary);
+                    // `moves` are the branches and tags that change. Without the old table, they
+                    // are known only for a new one.
                     let moves = if existing.is_none() { found.moves } else { None };
                     Evidence { moves, ..found }
                 }
@@ -107,6 +112,7 @@ impl Scope<'_> {
         let namespace = namespace.and_then(|id| NAMESPACES.get(self.store, &id));
         let switches = Switches::of(self.store, warehouse, namespace);
         let has_binding = |id| bindings::BY_PLACE.first(self.store, &(warehouse.id, id)).is_some();
+        // Look at the catalog, each database around the object, and the object itself.
         switches.ids().chain(object).any(has_binding)
     }
 }
@@ -122,6 +128,7 @@ pub(super) fn fit(action: &mut Action) {
     for swap in swaps {
         if bytes > SWAPS_BYTES_MAX {
             bytes -= swap.pack().len();
+            // Rules then lack the large facts, and the next commit brings the structure again.
             swap.summary.lighten();
             bytes += swap.pack().len();
         }

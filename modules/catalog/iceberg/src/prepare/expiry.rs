@@ -5,6 +5,9 @@
 //!
 //! A snapshot is *needed* while a point in time (*moment*) or a backup has it. A *hold* is the
 //! reserved Iceberg tag that marks such a snapshot.
+//!
+//! `Needed::snapshots` has for each needed snapshot the time until which the retention keeps it, or
+//! `None` if a tag does. An `Expiry` lists the snapshots, branches and tags to remove.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -46,6 +49,7 @@ pub(super) fn retained_snapshots(
     let retained_snapshots = RetainedSnapshots::of(commit, new);
     let Some(id) = retained_snapshots.ids.first() else { return Ok(None) };
 
+    // `Named` is a client that may delete the files of every snapshot that its request names.
     if commit.cleanup != Cleanup::Named {
         return Ok(Some(retained_snapshots));
     }
@@ -72,6 +76,7 @@ impl Scope<'_> {
         order: &Order,
     ) -> Result<Option<Planned>, Refusal> {
         let around = Settings::of(self.store, warehouse, namespace);
+        // In a table that rebases appends, each commit needs the advisory lock (the *turn*).
         if appends::is_merging(&around.table(self.store, object.id)) {
             appends::take_turn(self, object)?;
         }
@@ -85,6 +90,7 @@ impl Scope<'_> {
         // Choose the snapshots by the table's settings, which the order may override.
         let settings = around.with(object.id, Cow::Borrowed(&old.properties));
         let (mut policy, now_ms) = (settings.policy(), self.now_ms());
+        // The time for which a replaced metadata file stays in the metadata log.
         let kept_ms = policy.age_ms.max((settings.file_age_us() / 1000).cast_signed());
         policy.keep = order.keep.unwrap_or(policy.keep);
         if let Some(before_us) = order.before_us {
@@ -93,6 +99,7 @@ impl Scope<'_> {
 
         let table = (warehouse.id, object);
         let needed = moments::needed(self.store, table, &old, self.context.time_us);
+        // The ledger tells when each snapshot last stopped being a head, or else was added.
         let used_us = Ledger::of(self.store, object).uses(self.store, object.history.0);
         let used_ms = |id| (used_us(id) / 1000).cast_signed();
         // A person who names a time means the creation of the snapshots, as in all engines.
@@ -123,10 +130,13 @@ impl Scope<'_> {
         }
 
         new.forget_documents(now_ms.saturating_sub(kept_ms));
+        // Put back the entries of the metadata log that backups and moments still need.
         new.keep_documents(&old, || pinned(self.store, warehouse, object));
         self.delete_obsolete(warehouse, object, &old, &new, DELETIONS_MAX);
 
         let (metadata, new) = (&Metadata::Table(old.clone()), Metadata::Table(new));
+        // Make the next file and its *swap*, the change of the table's pointer. A large file has an
+        // *outline* of its old items, which the next file builds on.
         let outline = self.outlined(object).map(|(outline, _)| outline);
         let source = SourceMetadata { metadata, outline: outline.as_ref(), thin: None };
         let effects = Effects { needs: vec![Need::Alter], earlier, ..Effects::default() };

@@ -17,7 +17,9 @@ use crate::state::model::Warehouse;
 /// The results of the earlier stages, which `apply` needs.
 #[derive(Default)]
 pub(super) struct Results {
+    /// The facts on which `apply` decides, such as the privileges that the change needs.
     pub effects: Effects,
+    /// The verdicts of the commit rules' checks of rows.
     pub findings: Findings,
     /// By snapshot, the entries of its live delete files, if its manifest list was read.
     pub deletes: BTreeMap<i64, u64>,
@@ -47,6 +49,8 @@ impl Scope<'_> {
         mut next: NextDocument,
         mut results: Results,
     ) -> Finished {
+        // Commit rules run in `apply` too, so the swap gets what they need to know of both
+        // documents.
         self.add_rule_facts(warehouse, (Some(old), new), cause, &mut next.swap);
         if let (Metadata::Table(old), Metadata::Table(new)) = (old, new) {
             results.effects.is_repartitioned = is_repartitioned(old, new);

@@ -19,10 +19,12 @@ impl Scope<'_> {
         table: &Table<'_>,
         commit: &Commit<'_>,
     ) -> Result<(), Refusal> {
+        // `PathOwners` tells for a file whose folder it lies in, from the view of this table.
         let mut path_owners = PathOwners::of_id(self.store, id);
         // `apply` decides whether the table gets the folders that this commit names.
         for folder in named_folders(table) {
-            // Only a merge tells the forks of one table apart.
+            // Only a merge tells the forks of one table apart. So for a fork, the parent folder
+            // counts, which has the table's forks of all branches.
             path_owners.add(if branches::is_in_fork(&folder) {
                 folders::parent(&folder)
             } else {
@@ -31,6 +33,8 @@ impl Scope<'_> {
         }
 
         for (snapshot, _, file) in commit.named_files() {
+            // The first five are folders that the table has or names, or that no table has.
+            // `Unknown` means that the limit of searches was reached.
             let place = match path_owners.of_file(&file) {
                 PathOwner::Exclusive
                 | PathOwner::Inherited

@@ -5,6 +5,8 @@
 //!   host's listing of a location.
 //! - The wish of a table's creator for remote signing.
 //! - The streaming writers, such as Flink jobs, that have written the snapshots.
+//!
+//! A *swap* is the part of a command that points one table or view at a new metadata file.
 
 use std::collections::BTreeSet;
 
@@ -40,11 +42,13 @@ pub(super) fn new_folders<'a>(store: &dyn ReadStore, action: &'a Action) -> BTre
             Target::Existing { id, .. } | Target::Replaced { id, .. } => OBJECTS.get(store, &id),
         };
 
+        // A location that the catalog has assigned has a random name, and so needs no survey.
         let is_chosen = effects.origin != Origin::Assigned
             && old.as_ref().is_none_or(|old| old.location != swap.location);
         let paths = effects.paths.iter().filter(|path| path.is_new).map(|path| &path.url);
         let urls = paths.chain(is_chosen.then_some(&swap.location));
         let id = old.map(|old| old.id);
+        // Neither does a folder of which the state knows already whether others have files there.
         new.extend(
             urls.filter(|url| sharing::known(store, id, &swap.uuid, effects, url).is_none()),
         );
@@ -79,6 +83,7 @@ pub fn observe(
         seen.asked = Some(Ways::asked(request)).filter(|ways| ways.signatures);
     }
 
+    // A streaming writer names itself in the summaries of its snapshots.
     if let [swap] = swaps
         && is_registered(&swap.summary)
     {

@@ -4,6 +4,9 @@
 //! A large metadata file has an *outline*, which tells the byte ranges (*runs*) of its old, or
 //! *cold*, items. With an outline, the answer is made without parsing those. Without one, the whole
 //! file is parsed.
+//!
+//! A *thin* table is the metadata parsed without the cold items. `held` reads byte ranges of the
+//! file, whose content stays with the host. `keys` are the storage credentials for the answer.
 
 use quorate_guest::{Evaluation, Reply};
 
@@ -49,6 +52,7 @@ impl Scope<'_> {
         };
 
         let metadata = String::from_utf8(json).unwrap_or_default();
+        // `true` asks for the tag of the short form, which differs from that of the whole file.
         let etag = answer::etag(object, true);
         let answer = answer::shown(Some(location), &metadata, Some(etag), keys);
         Ok(Evaluation::Reply(Reply::http(answer)))
@@ -59,10 +63,12 @@ impl Scope<'_> {
 /// other cold items are copied unparsed. Returns `None` if the whole document must be read.
 fn without_cold(outline: &Outline, held: &dyn Held) -> Option<Option<Vec<u8>>> {
     let thin = outline.thin(held, Wanted::default())?;
+    // The thin table must have the snapshots of all branches and tags.
     let table = thin.table().filter(|table| table.has_heads(true))?;
 
     let runs: Vec<_> =
         thin.runs.iter().filter(|run| run.list != List::Snapshots).copied().collect();
+    // This `Draft` is the new JSON as a sequence of new text and runs of the old file.
     let draft = Draft::new(&table, &table.clone().without_history(), &runs).ok()??;
     if draft.bytes() > SHOWN_BYTES_MAX as u64 {
         return Some(None);

@@ -24,6 +24,7 @@ pub(super) fn check_defaults(old: &Table<'_>, new: &Table<'_>) -> Result<(), Hal
         return Ok(());
     }
 
+    // True if the new head has no parent. `snapshot` stops the commit if a thin table cannot tell.
     let is_first = new
         .snapshot(head)?
         .is_some_and(|snapshot| snapshot.facts().is_ok_and(|facts| facts.parent().is_none()));
@@ -51,6 +52,7 @@ pub(super) fn check_defaults(old: &Table<'_>, new: &Table<'_>) -> Result<(), Hal
 
 /// Returns whether a column loses a name under which files without field ids have its values.
 pub(super) fn remaps(old: &Table<'_>, new: &Table<'_>) -> bool {
+    // `MAPPING` is the property `schema.name-mapping.default`.
     let texts = [old, new].map(|table| table.properties.get(MAPPING));
     let have_rows = old.current_snapshot_id.is_some() && new.current_snapshot_id.is_some();
     if texts[0] == texts[1] || !have_rows {

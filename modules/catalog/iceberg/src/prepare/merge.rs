@@ -4,6 +4,10 @@
 //! prepares the *edits* (changes of the catalog) and the files of each step. [`Merger::whole`] puts
 //! all edits into one command. If they do not fit, the merge is an atomic publish, and
 //! [`Merger::next`] makes one command for each part of the plan.
+//!
+//! A large merge walks through its plan in *passes* (`RestorePass`). The first, `Survey`, only
+//! counts and checks the objects; `End` publishes. `Large` is the stored progress, with the
+//! *cursor* of the next part and a *tally* of counts and warnings.
 
 use quorate_guest::requests::generation;
 use quorate_guest::{Codec, Evaluation, Then, Writing};
@@ -48,6 +52,7 @@ impl Merger<'_> {
         let &Scope { context, store, .. } = self.scope;
         let steps = &plan.steps;
         let too_large = || Refusal::new(Reason::TooLarge, "The merge is too large for one command");
+        // Each object has one last step, so this counts objects.
         if steps.iter().filter(|step| step.is_last()).count() > self.step_size() {
             return Err(too_large());
         }
@@ -66,18 +71,20 @@ impl Merger<'_> {
         let (edits, RestoreTally { changed, warnings, left_out, .. }) =
             sum(steps, &made, self.warning(plan));
         let merge = Merge::of(self.branch, self.with_appends, self.review);
+        // The cluster's epoch, for the catalog versions in the answer.
         let generation = generation(store);
         let plan = plan.digest();
         let warnings = (warnings, left_out);
         let whole = SmallMerge { merge, plan, edits, changed, warnings, generation };
 
         // Run the command on a draft, to learn of a refusal and of its size before any file is
-        // written.
+        // written. Without any layer, this store only counts the work of the reads.
         let counted = Layered::new(store, Vec::new());
         let mut draft = Draft::new(&counted);
         let (reply, refused) = apply::merge::rehearse_small(context, &mut draft, whole.clone());
         if let Err(why) = reply {
             if let Some(refused) = &refused {
+                // Have the refusal of the commit rule recorded, although no merge is logged.
                 refused.announce(store);
             }
             return Err(why);
@@ -88,6 +95,7 @@ impl Merger<'_> {
             return Err(too_large());
         }
 
+        // The host refuses the command if the warehouse belongs to another cluster.
         let owned = vec![self.warehouse.location.clone()];
         let documents = self.documents(made);
         let then = Then::Command(whole);
@@ -105,6 +113,7 @@ impl Merger<'_> {
         is_alone: bool,
     ) -> Result<Evaluation<LargeStep>, FailedStep> {
         let store = self.scope.store;
+        // `judged` tries the command on a draft, with the commit rules.
         let attempt = |stage| judged(self.scope, Some(self.warehouse), LargeStep { number, stage });
         let size = match from.pass {
             RestorePass::End => {
@@ -181,6 +190,7 @@ impl Merger<'_> {
     /// Collects the files that the host must write.
     fn documents(&self, made: Vec<PreparedMergeStep>) -> Documents {
         let mut documents: Documents = made.into_iter().flat_map(|it| it.documents).collect();
+        // Pass large files to the host at once, which saves a copy.
         self.scope.hand_over(&mut documents);
         documents
     }

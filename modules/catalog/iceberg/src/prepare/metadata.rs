@@ -7,6 +7,10 @@
 //! - [`Metadata::swap`] names the file and makes its content.
 //! - [`Metadata::announce`] only names the file, for a caller that makes the content itself.
 //! - [`Metadata::swap_to`] points at a file that exists, as a registration does.
+//!
+//! `Effects` are the facts in the summary on which `apply` decides. A *client setting*, such as
+//! `s3.endpoint`, is a property that steers the clients which load the table. `Checked` is the
+//! proof that a document has none.
 
 use super::finish::Results;
 use super::{DOCUMENT_BYTES_MAX, Documents, Prepared, documents, in_warehouse};
@@ -54,8 +58,12 @@ pub struct NextDocument {
     pub swap: Swap,
     /// Empty if the host splices the document, or if it exists.
     pub content: Vec<u8>,
+    /// The folders that the properties `write.*.path` name.
     pub paths: Vec<Path>,
+    /// The facts about a table's file, for maintenance.
     pub size: Option<Size>,
+    /// The byte ranges of the old items in a large file. The host *splices* the next file from
+    /// them.
     pub outline: Option<Outline>,
 }
 
@@ -69,6 +77,7 @@ impl NextDocument {
     /// Returns the complete swap, and the content. `asked` has what only the request knows.
     pub fn finish(self, asked: Effects) -> (Swap, Vec<u8>) {
         let Self { mut swap, content, paths, size, outline } = self;
+        // `announce` leaves a digest of zeros, which its caller must replace.
         assert_ne!(swap.metadata.digest, [0; 16], "an announced document was written");
         let Effects { irregular_names, snapshots, .. } =
             swap.summary.effects.expect("only summaries in old logs lack effects");
@@ -205,6 +214,8 @@ impl<'a> Metadata<'a> {
     fn summary(&self, old: Option<&Self>) -> Result<Summary, Refusal> {
         let of_table = |old, new| {
             let mut summary = Summary::of_table(old, new)?;
+            // Add the summary's extension. `false` assumes that the state has had one for this
+            // table.
             summary.attach(old, new, false);
             Ok::<_, Refusal>(summary)
         };
@@ -314,6 +325,7 @@ impl<'a> Metadata<'a> {
             summary.carry(&Checked::without(&[]));
         }
 
+        // Engines compare locations as texts, so write the URL's beginning as the table does.
         let location = Spelling::of(self.location()).write(&metadata.normal());
         let metadata = Pointer { location, ..metadata };
         let swap = Swap { target, metadata, uuid, location: folder, summary };

@@ -56,6 +56,7 @@ impl Probe<'_> {
                 return Ok(None);
             }
             return match is_empty(scope.documents, &self.probe_location()) {
+                // A *survey* is the host's listing of a folder, which is asked for like a file.
                 None => Ok(Some(survey(scope.store, &self.probe_location()))),
                 Some(true) => Err(gone(document)),
                 Some(false) => Ok(None),
@@ -83,6 +84,7 @@ impl Probe<'_> {
             (_, Some(second)) if second.content.is_none() => return Err(gone(&manifest)),
             _ => return Ok(None),
         };
+        // `is_held` leaves the content with the host. A size limit makes the read optional.
         parts::read_as(scope.store, &manifest, Reading { is_held: true, optional_bytes_max });
         Ok(Some(manifest))
     }
@@ -107,6 +109,8 @@ impl Probe<'_> {
         let mut path_owners = PathOwners::of_table(scope.store, self.source);
         path_owners.add(&self.probe_location());
         let LocatedFile { url, owner } = path_owners.locate(location)?;
+        // Only these two are reserved for the table: its own folders, and on a branch those in
+        // main.
         match owner {
             PathOwner::Exclusive | PathOwner::Inherited => Some(url),
             PathOwner::Claimed

@@ -4,6 +4,9 @@
 //! The file is checked like a request. If it can be used as it is, the catalog points at it.
 //! Otherwise the table gets a corrected copy. With `overwrite`, the file replaces the whole history
 //! of an existing table.
+//!
+//! A *swap* is the part of the command that points the table at its file. A *client setting*, such
+//! as `s3.endpoint`, is a property that steers the clients which load the table.
 
 use std::borrow::Cow;
 
@@ -73,7 +76,7 @@ impl Scope<'_> {
         };
 
         // Rules compare the new metadata with the old, so the old file is read too if a rule
-        // applies.
+        // applies. `is_bound`: a rule of `CREATE COMMIT RULE` judges this object.
         let is_bound = self.is_bound(warehouse, &target);
         let ruled =
             existing.as_ref().filter(|object| is_bound || self.keeps_columns(place, object));
@@ -84,6 +87,7 @@ impl Scope<'_> {
         wanted.retain(|url| read(url).is_none());
         if !wanted.is_empty() {
             for url in &wanted {
+                // Leave the content with the host until it is needed.
                 self.hold(url);
             }
             // A frontend may remember a file that was deleted or replaced.
@@ -99,6 +103,7 @@ impl Scope<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
 
+        // `plain` decompresses a file, and borrows one that is not compressed.
         let json = plain(document, DOCUMENT_BYTES_MAX)?;
         // As in requests, a deeply nested value would make the table unreadable for some clients.
         limited(&json, VALUES_MAX)?;
@@ -118,6 +123,7 @@ impl Scope<'_> {
         // A new table gets the rules that the catalog forces on all tables. If that changes a
         // value, the file must be copied.
         if let (Metadata::Table(table), None) = (&mut metadata, &existing) {
+            // `given` has the catalog's `table-default.*` and `table-override.*` properties.
             let [_, overrides] = given(warehouse);
             for (name, value) in
                 overrides.into_iter().filter(|(one, _)| one.starts_with(rules::PREFIX))
@@ -156,6 +162,8 @@ impl Scope<'_> {
         }
 
         let effects = Effects { origin: Origin::Registered, ..Effects::default() };
+        // `Checked` tells `apply` that the file has no client setting, and which properties were
+        // left out.
         let (swap, copy) = next.carrying(&Checked::without(&left_out)).finish(effects);
         let documents =
             if is_usable { Vec::new() } else { vec![(swap.metadata.location.clone(), copy)] };
@@ -190,6 +198,7 @@ impl Scope<'_> {
     /// Returns whether a commit rule keeps the columns of a table or view.
     fn keeps_columns(&self, Place { warehouse, namespace }: &Place, object: &Object) -> bool {
         let own = keys::definition(self.store, object).properties;
+        // `inherited` is the namespace with the rule properties that it has from its parents.
         let around = Switches::of(self.store, warehouse, Some(namespace.clone())).inherited();
         let around = around.as_ref().unwrap_or(namespace);
         rules::keeps_columns(&[&own, &around.properties, &warehouse.properties])

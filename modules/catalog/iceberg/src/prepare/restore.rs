@@ -4,6 +4,10 @@
 //! A restore does not point back at an old file, which may be gone. [`Scope::rewind`] makes a new
 //! version from the newest metadata, with the heads of that time. `batch.rs` calls it for as many
 //! objects as one request can handle, and `large.rs` makes the commands of an atomic publish.
+//!
+//! The *heads* of a table are the snapshots of its branches and tags, and the ids of its schema,
+//! partitioning and order. `table_at` gives metadata the heads of the moment, which it reads from
+//! `past`. A `Restored` has the new document, if any, and the privileges that the change `needs`.
 
 use std::borrow::Cow;
 
@@ -88,11 +92,14 @@ impl<'a> Scope<'a> {
         // The usual case: the present metadata still has the snapshots of that time.
         let then = table_at(past, then, old.clone())?;
         old.restored(&then, &now.metadata.location, now_ms)?.try_map(|mut new, needs: &[Need]| {
+            // The metadata log keeps the files that backups and moments need. A held snapshot that
+            // is a head again no longer counts as expired.
             new.keep_documents(&old, || pinned(self.store, warehouse, now));
             new.revive_heads();
 
             // The new document removes no snapshot, so a tag that is created before the command is
-            // applied cannot miss one.
+            // applied cannot miss one. `Earlier` has the values that this change replaces, for time
+            // travel.
             let earlier = Some(Box::new(Earlier::of(&old, &new)));
             let is_repartitioned = old.default_spec_id != new.default_spec_id;
 

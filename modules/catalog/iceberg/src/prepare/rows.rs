@@ -7,6 +7,10 @@
 //! Commits, creations, registrations, merges and moves call [`Scope::check_rows`]. A rule's
 //! condition consists of *terms*, each about one column. A term becomes a *test* once its column is
 //! found in the schema. A *verdict* says that the tests hold, are broken, or cannot be decided.
+//!
+//! The rules are `rule.rows` (`ROWS`), `rule.not-null` (`NOT_NULL`) and `STATISTICS`, which
+//! *describes* the new rows to users' rules. *Switches* are the rule properties of the catalog and
+//! the databases around the table. A *leaf* is a column or struct field that has statistics.
 
 use std::collections::BTreeSet;
 
@@ -101,12 +105,14 @@ impl Scope<'_> {
         });
         let [not_null, next_not_null] = sides.map(|it| NOT_NULL.value_for(&switches, it).is_some());
         let describes = STATISTICS.value_for(&switches, sides[0]).is_some();
+        // `inherited` is a digest of the checks from database and catalog. `apply` compares it.
         let mut found = Findings { inherited: inherited(&switches), ..Findings::default() };
         if terms.is_empty() && next_terms.is_empty() && !(not_null || next_not_null || describes) {
             return Ok(found);
         }
 
         let adds_several = old.is_some_and(|old| new.snapshot_count() > old.snapshot_count() + 1);
+        // The catalog has made lists for several snapshots, so a rebase has joined several appends.
         if describes && adds_several && !change.lists.is_empty() {
             // A sum would hide one writer's rows. The first append is now evaluated alone.
             let message = "Rules get the statistics of each append alone";
@@ -143,6 +149,7 @@ impl Scope<'_> {
 
         // Check the rows that the change adds.
         let manifest_reader = &mut ManifestReader::new(self, change);
+        // True for a snapshot that a commit has made current while the table was under these rules.
         let is_known = |id| change.object.is_some_and(|it| was_logged_here(self.store, it, id));
         if let Some(arrivals) = Inspection::of_arrivals(old, new, is_known)? {
             let (tests, misfit) = tests_of(&terms, &schema);
@@ -156,6 +163,7 @@ impl Scope<'_> {
             found.statistics = describes.then(|| statistics.json(bytes_max));
         }
 
+        // Another name mapping can change the values in files without field ids.
         if old.is_some_and(|old| super::meaning::remaps(old, new)) {
             let unknown = || Verdict::Unknown(REMAPPED.to_owned());
             if terms.iter().any(|term| term.field(&schema).is_some()) {

@@ -5,6 +5,9 @@
 //! is parsed without those. For the next version, the host *splices* the new text and the runs of
 //! the old file together. [`Scope::exchange`] makes that next version, for commits, merges and
 //! expiry.
+//!
+//! `RECENT` has the size and the outline of each table's present document. `parts` has the calls to
+//! the host. A stage stops with `CommitStop::Cold` if it needs the whole document.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -114,6 +117,7 @@ impl<'a> Scope<'a> {
     /// those that columns get. Returns `None` if the whole document must be read.
     pub fn thin_for_columns(&self, object: &Object, names: &[&str]) -> Option<Thin> {
         let (outline, held) = self.outlined(object)?;
+        // The old schemas are needed only if a column may have had one of these names before.
         let schemas = names.iter().any(|name| outline.fields.may_be_former(name));
         outline.thin(&held, Wanted { schemas, ..Wanted::default() })
     }
@@ -127,6 +131,7 @@ impl<'a> Scope<'a> {
         new: &Metadata<'m>,
         random: &mut Random,
     ) -> Passed<NextDocument> {
+        // Leave out the properties that steer clients, such as `s3.endpoint`, and tell `apply` so.
         if let Some((new, proof)) = new.without_client_settings(warehouse) {
             return Ok(self.exchange((warehouse, object), source, &new, random)?.carrying(&proof));
         }
@@ -168,6 +173,7 @@ impl<'a> Scope<'a> {
         let mut next = new.announce(warehouse, target, version + 1, before, random)?;
         assert_eq!(table.is_thin(), source.thin.is_some(), "a thin table gets its cold items back");
         let runs = source.thin.map_or(&[][..], |(thin, _)| &thin.runs);
+        // This `Draft` is the new file as a sequence of new text and runs of the old file.
         let draft = Draft::new(old, table, runs)?.ok_or(CommitStop::Cold)?;
         let bytes = usize::try_from(draft.bytes()).unwrap_or(usize::MAX);
         check_size(bytes)?;
@@ -176,6 +182,7 @@ impl<'a> Scope<'a> {
         // A spliced file gets its digest from its outline, because the module never has all its
         // bytes.
         let pointer = &mut next.swap.metadata;
+        // An outline needs a *closed* snapshot log: one that names only snapshots of the table.
         if draft.bytes() >= LARGE_BYTES && table.has_closed_log() {
             let fields = Fields::after(source.outline.map(|outline| &outline.fields), old, table);
             let outline = draft.outline(table, &pointer.location, fields);

@@ -39,9 +39,11 @@ impl Scope<'_> {
         // succeed, or the client would delete the table's files.
         let existing = keys::object(self.store, place.namespace.id, name);
         if let Some(object) = existing.filter(|object| object.kind == Kind::Table) {
-            // The creator may lack SELECT, so it gets the answer only for a while.
+            // The creator may lack SELECT, so it gets the answer only for a while. That is the time
+            // for which the catalog keeps answers to repeated requests.
             let is_young = clock::age_us(self.store, self.context.time_us)
                 < object.created.time_us + LIFETIME_US;
+            // A retry is among the table's last requests, or assigns the UUID that the table has.
             let is_recent = self.is_recent(&object, commit);
             let is_retry = is_recent || commit.assigns(&object.uuid);
             if !is_retry {
@@ -57,8 +59,10 @@ impl Scope<'_> {
 
         self.check_free(place, name)?;
         let location = self.new_location(place, None, name, random)?;
+        // The catalog's `table-default.*` and `table-override.*` properties.
         let given = given(&place.warehouse);
         let mut table = commit.create_with(&location, &random.uuid(), self.now_ms(), given)?;
+        // Refuse properties that would steer other clients, such as `s3.endpoint`.
         client_settings::check(&place.warehouse, None, &table.properties)?;
 
         // The files of a snapshot are written already, and cannot move to a branch.
@@ -74,6 +78,7 @@ impl Scope<'_> {
             Err(halt) => return halt.into_step(),
         };
 
+        // `last` stores the counts of the table's newest manifest list.
         let appended = match self.first_list(&RowChange::creating(place, &table, company.tables)) {
             Ok(last) => last.map(|last| Appended { last: Some(last), ..Appended::default() }),
             Err(halt) => return halt.into_step(),
@@ -81,6 +86,7 @@ impl Scope<'_> {
 
         let origin = if table.location == location { Origin::Assigned } else { Origin::Chosen };
         let is_long = table.to_json()?.len() > LOGGED_BYTES_MAX;
+        // `next` is the first metadata file, with the *swap* that points the catalog at it.
         let mut next = created(
             self,
             place,

@@ -31,6 +31,7 @@ pub(super) fn check(
         return Ok(());
     }
     let added = commit.valid_snapshots().into_iter();
+    // Snapshots of Iceberg's Java library are trusted, and need no reads.
     let deleting = added.filter(|(one, _)| one.adds_deletes() && !one.is_of_java());
     let lists = BTreeMap::from_iter(deleting.filter_map(|(one, list)| Some((one.id, list?))));
     if lists.is_empty() {
@@ -74,6 +75,8 @@ fn find_stray(
     deletes: &[Entry],
     data: &[Entry],
 ) -> Option<String> {
+    // The spec of each new delete file, by the digest (`name_of`) of its data file's path. DuckDB
+    // has that path as the lower bound of a column. A `target` names the data file explicitly.
     let mut specs = BTreeMap::new();
     for manifest in deletes {
         _ = reader.files(manifest, &[DUCKDB_DELETED_PATH].into(), |file| {

@@ -11,6 +11,10 @@
 //! - `replay` writes the files for a rebase of the branch's appends.
 //! - `files`, `missing` and `counts` check the files that the table gains.
 //! - `review` has the further conflicts of a merge with `IF VERSION`.
+//!
+//! A *swap* is the part of a command that points an object at a new metadata file. The *base* is
+//! the metadata of `then`. The *route* says where `main` goes: it stays, *follows* the fork, or
+//! gets a *replay*, which is the rebase of the branch's appends.
 
 use std::collections::BTreeMap;
 
@@ -152,6 +156,7 @@ pub(crate) fn allows_replay(store: &dyn ReadStore, warehouse: &Warehouse, table:
 }
 
 impl TableMerge<'_> {
+    /// Returns the branch as the summaries of merged snapshots name it.
     fn donor(&self) -> Donor<'_> {
         Donor { name: &self.branch.name, incarnation: self.branch.number }
     }
@@ -164,6 +169,7 @@ impl TableMerge<'_> {
         }
 
         let branched = Branched::new(store, self.branch);
+        // `origin` is the lake's record from when the branch began. A new table has none.
         let then = branched.origin(self.fork.id);
         let mut properties = keys::definition(&branched, self.fork).properties;
         let (namespace, present) = match self.onto {
@@ -173,6 +179,7 @@ impl TableMerge<'_> {
         properties
             .extend(present.into_iter().flat_map(|it| keys::definition(store, it).properties));
         let switches = Switches::of(store, self.warehouse, NAMESPACES.get(store, &namespace));
+        // `RULES` are the rules about rows.
         let is_checked = RULES.iter().any(|rule| rule.value_for(&switches, &properties).is_some());
 
         // Manifests of both sides are read if a rule checks rows, or if the lake has changed the
@@ -316,7 +323,8 @@ impl Scope<'_> {
         }
 
         // The merged table will own the parent of its forks' locations. The checks must already be
-        // allowed to read manifests there.
+        // allowed to read manifests there. So add it to the earlier locations (`left`) of a copy of
+        // the record.
         let mut owner = now.clone();
         owner.left.push(folders::parent(&table_merge.fork.location).to_owned());
         let (namespace, object) = (now.namespace, Some(&owner));
@@ -342,10 +350,12 @@ impl Scope<'_> {
         merged_table.warnings.extend(self.check_files(table_merge, &change)?);
         let findings = self.check_rows(&change)?;
 
+        // The metadata log keeps the files that backups and moments need.
         new.keep_documents(lake, || pinned(self.store, warehouse, now));
 
         // The new document removes no snapshot, so a tag that is created before the command is
-        // applied cannot miss one.
+        // applied cannot miss one. `Earlier` has the values that this change replaces, for time
+        // travel.
         let earlier = Some(Box::new(Earlier::of(lake, &new)));
         let effects = Effects { needs, earlier, ..Effects::default() };
         let results = Results { effects, findings, ..Results::default() };
@@ -422,6 +432,7 @@ impl Scope<'_> {
         results: Results,
         random: &mut Random,
     ) -> Result<Finished, MergeInterruption> {
+        // A large file has an *outline* of its old items, which the next file builds on.
         let outline = self.outlined(now).map(|(outline, _)| outline);
         let source = SourceMetadata { metadata: &old, outline: outline.as_ref(), thin: None };
         let next = self.exchange((table_merge.warehouse, now), &source, &new, random);
@@ -439,6 +450,7 @@ impl Scope<'_> {
     ) -> BTreeMap<i64, u64> {
         let branched = Branched::new(self.store, table_merge.branch);
         let history = table_merge.fork.history.0;
+        // The branch has stored each such number in its note on the snapshot.
         let snapshots = next.swap.summary.summary_extension().deletes.into_iter();
         let listed = snapshots.filter_map(|(id, _)| {
             let note = NOTES.get(&branched, &(history, id))?;

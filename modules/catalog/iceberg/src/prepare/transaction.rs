@@ -2,6 +2,8 @@
 //!
 //! Each commit is prepared as if it came alone (`commit.rs`). The resulting *swaps*, one for each
 //! table that gets a new metadata file, then go into one command.
+//!
+//! The `Company` tells each commit how many tables share the limits of the request.
 
 use super::appends::Company;
 use super::{Prepared, Scope};
@@ -45,6 +47,8 @@ impl Scope<'_> {
             expires |= !is_done && commit.removes_snapshots();
             match prepared {
                 Ok(Prepared::Read(locations)) => missing.extend(locations),
+                // The answer tells whether its requirements hold, so the caller must be allowed to
+                // load the table. `apply` checks that it still has this version.
                 Ok(Prepared::Unchanged(object)) => match self.check_load(&object) {
                     Ok(()) => unchanged.push((object.id, object.version)),
                     Err(why) => refusal = refusal.or(Some(why)),
@@ -64,6 +68,7 @@ impl Scope<'_> {
             }
         }
 
+        // The command carries the new columns of each table, and has a limit on its size.
         let lists = swaps.iter().filter_map(|swap| swap.summary.columns.as_deref());
         if lists.map(columns::bytes).sum::<usize>() > columns::BYTES_MAX {
             let message = "The tables of the transaction have too many columns; split it";

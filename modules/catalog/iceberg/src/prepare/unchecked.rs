@@ -35,22 +35,30 @@ impl Scope<'_> {
     /// The name of a copy follows from its content, so all loads share one file. It is an orphan
     /// to a clean, and the next load writes it again.
     pub(crate) fn served(&self, catalog: &str, object: &Object) -> Result<Served, Refusal> {
-        // The credentials of a sandbox can replace the file that its reviewer loads.
+        // The credentials of a sandbox can replace the file that its reviewer loads. A *sandbox* is
+        // a branch, whose writer has credentials for its folders. A *reviewer* reads the branch
+        // before a merge. So read the file past the host's cache; `metadata` checks its digest.
         if branches::is_within(&object.location) && self.metadata(&object.metadata)?.is_none() {
             parts::read_anew(self.store, &object.metadata.location);
             return Ok(Served::Read(self.to_read(object)));
         }
 
         // Try the cheap proofs that the file is harmless first: the state, then the thin table.
+        // `CHECKED` marks the files that were checked when they were committed. A `Plain` one has
+        // no such property. Any other may have those that the catalog had then, and may have lost
+        // since.
         let mark = CHECKED.get(self.store, &object.id);
         if mark == Some(Mark::Plain) {
             return Ok(Served::Stored);
         }
         let catalog = &self.warehouse(catalog)?;
+        // The definition is the state's copy of the properties. It may lack some, so it counts only
+        // for a marked file.
         let defined = mark.and_then(|_| DEFINITIONS.get(self.store, &object.id));
         if defined.is_some_and(|it| client_settings::found(catalog, &it.properties).is_empty()) {
             return Ok(Served::Stored);
         }
+        // A large file with an *outline* can be parsed without its old items, as a thin table.
         let outlined = self.outlined(object);
         let thin = outlined.and_then(|(outline, held)| outline.thin(&held, Wanted::default()));
         let thin = thin.as_ref().and_then(|thin| thin.table());
@@ -84,6 +92,8 @@ impl Scope<'_> {
 
         let mut documents = Vec::new();
         let Some(read) = self.documents.iter().find(|read| read.location == location) else {
+            // Look whether the store has the copy. The limit makes the read optional, so a missing
+            // file is no error. `is_held` leaves the content with the host.
             let optional_bytes_max = Some(DOCUMENT_BYTES_MAX as u64);
             parts::read_as(self.store, &location, Reading { is_held: true, optional_bytes_max });
             parts::read_anew(self.store, &location);
@@ -92,6 +102,7 @@ impl Scope<'_> {
         // The host refuses the write if somebody has put other content under this name.
         if self.bytes_of(read).is_none_or(|found| *found != *content) {
             documents.push((location.clone(), content));
+            // Pass a large copy to the host at once, which saves memory.
             self.hand_over(&mut documents);
         }
         Ok(Served::Copy(Pointer { location, digest }, documents))

@@ -5,6 +5,9 @@
 //!
 //! A *deletion vector* marks the deleted rows of one data file. Each commit to a table of format 3
 //! calls [`check`], which compares the manifests of each new snapshot with those of its parent.
+//!
+//! `name_of` gives a digest of a path. The `target` of a delete file is the one data file to which
+//! it applies. `Halt` stops the commit, for example until the host has read a file.
 
 use std::collections::BTreeSet;
 

@@ -4,6 +4,9 @@
 //! be a placeholder, for which the host inserts a metadata file (a *document*) or credentials for
 //! the storage (*keys*). So neither passes through the catalog, and some braces are written by hand
 //! around those parts.
+//!
+//! A *moment* is a point in time. A *staged* table is one that a client will create with a later
+//! commit. An `Object` is the record of a table or view.
 
 use quorate_guest::{BodyPart, Delegation, HttpAnswer, S3Request};
 
@@ -18,6 +21,7 @@ const CREDENTIALS_END: &[u8] = b"}}]}";
 
 /// Returns the answer to a refused request.
 pub fn refused(refusal: &Refusal) -> HttpAnswer {
+    // The third form is the error code for SQL clients.
     let (status, exception, _) = refusal.reason.forms();
     let answer = error(status, exception, &refusal.message);
     if refusal.reason == Reason::Busy { answer.with_header("retry-after", "1") } else { answer }
@@ -86,6 +90,7 @@ pub(crate) fn of_moment(
     keys: Option<&Keys>,
 ) -> HttpAnswer {
     let mut answer = shown(Some(location), json, Some(etag), keys);
+    // A client with a signer has its requests signed, and gets no list of credentials.
     if keys.is_some_and(|keys| keys.signer().is_none()) {
         // Open the list of credentials again, and add one whose prefix matches no file.
         let end = answer.body.pop();

@@ -3,6 +3,8 @@
 //! A *conflict* is an append that was refused because another commit came first. The catalog can
 //! instead *rebase* such an append onto the new head (`merged` in the code), and advises that for a
 //! table with many conflicts. `apply` writes the counts.
+//!
+//! A *list* is the manifest list of a snapshot, and a `Tally` has counts from such a list.
 
 use quorate_guest::{Table, WriteStore, versioned};
 

@@ -12,6 +12,8 @@
 //! | 152 | number of an incarnation, changed key | the value on the branch, if any |
 //! | 153 | `0` | never stored: [`Branched`] answers with its [`Branch`] |
 //! | 159 | `0` | only within a layer: its size in bytes |
+//!
+//! A *document* is a metadata file, and a *folder* is a directory or a prefix in a bucket.
 
 use quorate_guest::{ReadStore, Table};
 use quorate_sql::ObjectPrivilege;
@@ -83,6 +85,7 @@ impl Branch {
 
     /// Returns whether a client names a folder that only the lake could give out.
     pub fn is_of_lake(&self, location: &str) -> bool {
+        // A free URL lies outside of the folder that the warehouse reserves for branches.
         let is_free = |url: &str| folders::check_outside(&self.warehouse_location, url).is_ok();
         resolve(location).is_ok_and(|url| is_in(&url, &self.warehouse_location) && is_free(&url))
     }
@@ -101,10 +104,12 @@ impl Branch {
     /// Returns whether the caller may write on the branch. `USAGE` on all catalogs does not count,
     /// because mere readers have that privilege.
     pub fn is_open_to(&self, access: &Access<'_>) -> bool {
+        // A caller with full access may do everything, without any grant.
         if access.is_full() {
             return true;
         }
 
+        // The grantees are the caller and the caller's roles.
         let keys = access.grantees().map(|grantee| (self.securable(), grantee));
         let mut grants = GRANTS.get_many(access.store, keys).into_iter().flatten();
         grants.any(|grant| grant.privileges.has(ObjectPrivilege::Usage))
@@ -113,6 +118,7 @@ impl Branch {
     /// Fails while a merge in steps relies on the branch. A merge whose lock has lapsed finds the
     /// change of the branch at its next step.
     pub fn check_unfrozen(&self, store: &dyn ReadStore, now_us: u64) -> Result<(), Refusal> {
+        // A merge in steps is an atomic publish, and `merging` is the number of its lock.
         let lock = self.merging.and_then(|number| Lock::of(store, number));
         match lock {
             Some(lock) if !lock.has_lapsed(store, now_us) => Err(lock.refusal()),

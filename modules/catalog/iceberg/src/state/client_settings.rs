@@ -48,6 +48,7 @@ pub fn found(catalog: &Warehouse, properties: &Properties) -> Vec<String> {
     let mut settings: Vec<_> =
         properties.iter().filter(|(name, value)| is_client_setting(name, value)).collect();
     if !settings.is_empty() {
+        // The properties that the catalog gives to new tables: its defaults and its overrides.
         let given = given(catalog);
         settings.retain(|(name, value)| {
             let alias = if *name == "s3.region" { "client.region" } else { name };
@@ -102,6 +103,7 @@ pub(crate) fn writers_change(
     before: &Definition,
     summary: &Summary,
 ) -> Option<WritersChange> {
+    // A command carries `Checked` if its evaluation has checked the new document.
     let Checked { left_out } = summary.carried().filter(|it: &Checked| !it.left_out.is_empty())?;
     // `left_out` has only the first names, and a definition may lack properties. So both count.
     let stored = found(catalog, &before.properties);
@@ -117,6 +119,7 @@ pub(crate) fn writers_change(
 /// Notes after a commit whether its document was checked. An earlier release may have made it.
 pub fn record(store: &mut dyn WriteStore, id: u64, summary: &Summary, after: &Definition) {
     let old = CHECKED.get(store, &id);
+    // `summary.properties` has only the properties that the commit changes.
     let stays_plain = old == Some(Mark::Plain) && summary.properties.is_empty();
     let is_plain =
         stays_plain || !after.properties.iter().any(|(name, value)| is_client_setting(name, value));

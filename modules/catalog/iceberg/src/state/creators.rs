@@ -3,6 +3,10 @@
 //! `apply/creators.rs` asks this file. Privileges on a table also open its folders, through vended
 //! credentials (*keys*). So it matters whether a folder is *occupied*: otherwise a user could
 //! create a table on top of the files of others, and so read them.
+//!
+//! `state/delegation.rs` asks too, for the keys of a staged table. A *folder* is a directory or a
+//! prefix in a bucket. An `Owner` lists the folders of a table: its present and earlier
+//! *locations*, and its *paths*, which properties such as `write.data.path` name.
 
 use quorate_guest::ReadStore;
 
@@ -19,6 +23,7 @@ pub const PROPERTY: &str = "creator-privileges";
 /// none. A user of an identity provider has no account, so no `REVOKE` could take them away again.
 /// On a branch, the privileges end with the right on the branch.
 pub fn is_entitled(access: &Access<'_>, warehouse: &Warehouse) -> bool {
+    // A caller with full access is an administrator.
     if super::branches::of(access.store, warehouse).is_some() {
         return !access.is_full();
     }
@@ -37,6 +42,8 @@ pub fn occupied_folder(
     is_registered: bool,
 ) -> Option<String> {
     let owner = OWNERS.get(store, &id)?;
+    // Keys open each location, but a path only if the catalog has checked that the table may have
+    // it.
     let is_open = |folder: &Folder| !folder.is_path() || folder.is_checked;
     let is_occupied = |(folder, sharing): &(&Folder, Sharing)| {
         let earlier =
@@ -44,6 +51,7 @@ pub fn occupied_folder(
         let was_open =
             earlier().any(is_open) || before.is_some_and(|owner| owner.contains(&folder.url));
         // Other tables may have written to a path while it was closed.
+        // `Sharing::Own` records that the folder was empty when the table got it.
         let was_empty = *sharing == Sharing::Own && !is_registered && earlier().next().is_none();
         is_open(folder) && !was_open && !was_empty
     };

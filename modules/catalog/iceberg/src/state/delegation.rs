@@ -13,6 +13,11 @@
 //! DuckDB puts its delete files beside the data files, so its keys may also *upload* files with
 //! such names into the other folders. Keys in the main catalog (the *lake*) also write the folders
 //! of merged files. A *policy* is the text that limits temporary keys to those folders.
+//!
+//! A table's *folders* are its present and earlier locations, and its *paths*, which properties
+//! such as `write.data.path` name. A *staged* table is one that a later commit will create. A
+//! *spelling* is the way in which a client writes a URL, such as `s3a://` for `s3://`. In an object
+//! of privileges, the id `ALL` stands for all databases or tables.
 
 use std::collections::BTreeMap;
 
@@ -125,6 +130,7 @@ pub(crate) fn may_inherit(access: &Access<'_>, warehouse: u64, table: &Object, u
     if access.may(ObjectPrivilege::Select, Securable::object(warehouse, ALL, Kind::Table, ALL)) {
         return true;
     }
+    // An unregistered table has left this catalog, and another catalog may have its files now.
     if UNREGISTERED.contains(access.store, &table.id) {
         return false;
     }
@@ -157,6 +163,7 @@ impl Keys {
         let namespace = NAMESPACES.get(access.store, &object.namespace)?;
         let warehouse = WAREHOUSES.get(access.store, &namespace.warehouse)?;
         let on = object.securable(warehouse.id);
+        // `left` has the earlier locations.
         let folders = [&object.location].into_iter().chain(&object.left).cloned().collect();
         let place = Place { warehouse, namespace };
         let mut keys = Self::on(access, on, &place, &object.name, folders)?;
@@ -292,6 +299,7 @@ impl Keys {
         let owner = OWNERS.get(access.store, &then.id)?;
         let is_alone = |url: &str| {
             let others = owners::overlapping(access.store, Part::Locations, url, "");
+            // `Live` means that the table still exists, and is not dropped.
             owner.holder == Holder::Live || others.iter().all(|id| *id == then.id)
         };
         self.folders
@@ -373,6 +381,8 @@ impl Keys {
 /// Returns whether a table takes the caller's changes only by merge. Keys that write its files
 /// would be a way around that.
 fn is_protected(access: &Access<'_>, place: &Place, table: &Object) -> bool {
+    // Administrators and workers of maintenance are exempt. For others, the nearest value of
+    // `rule.merge-only` counts, unless that only warns.
     if access.maintains() {
         return false;
     }

@@ -3,6 +3,8 @@
 //! With `table-default.x = 1` in the catalog, a new table gets `x = 1` unless its creator states
 //! another value. With `table-override.x = 1` it gets that value in any case. `prepare/create.rs`
 //! calls [`given`] and [`with_given`].
+//!
+//! Other code that sets or copies properties uses the checks here too.
 
 use quorate_sql::is_catalog_property;
 
@@ -22,6 +24,7 @@ pub(crate) fn for_tables(key: &str) -> Option<&str> {
 /// Returns whether a property switches maintenance on. New tables never get that from the catalog:
 /// the catalog's property may be older than maintenance, and the creator may lack the privilege.
 pub(crate) fn switches_on(name: &str, value: &str) -> bool {
+    // `SWITCH` is the property `maintenance`.
     name == SWITCH && value.eq_ignore_ascii_case("on")
 }
 
@@ -31,6 +34,7 @@ pub(crate) fn switches_on(name: &str, value: &str) -> bool {
 /// Fails if no table could have it.
 pub fn check_given(warehouse: &str, key: &str, value: &str) -> Result<(), Refusal> {
     let Some(name) = for_tables(key) else { return Ok(()) };
+    // Such a property names a folder. Only that of the metadata must be in the warehouse.
     if PATHS.contains(&name) {
         let url = folders::resolve(value)?;
         if name == METADATA_PATH && !folders::is_in(&url, warehouse) {

@@ -20,6 +20,9 @@
 //! | 104 | history id, snapshot id | the time at which the snapshot was last a head |
 //! | 105 | object id | its [`Retired`] documents |
 //! | 108 | id of an [unregistered](UNREGISTERED) table | the time at which it left |
+//!
+//! The *owner* of a folder is a database, table or view. A *history* is the list of a table's
+//! snapshots in the state, and a *head* is the newest snapshot of a branch or tag.
 
 use quorate_guest::{Table, WriteStore, codec, versioned};
 
@@ -161,6 +164,7 @@ pub fn hand_on(store: &mut dyn WriteStore, warehouse: u64, dropped: &Dropped, id
 
     let earlier = || Ledger::with_forks(store, warehouse, object);
     let mut ledger = LEDGERS.get(store, &id).unwrap_or_else(earlier);
+    // `former` remembers the ids and documents by which backups know the dropped table.
     ledger.former.add(store, warehouse, dropped, id);
     LEDGERS.put(store, &id, &ledger);
 }

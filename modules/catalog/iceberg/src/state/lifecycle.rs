@@ -7,6 +7,11 @@
 //!
 //! A dropped table can be recovered for a day. Then it has [`lapsed`], and loses its definition. It
 //! is forgotten at once, unless its files wait to be purged.
+//!
+//! A *document* is a metadata file, and a *folder* is a directory or a prefix. A *definition* has
+//! the columns and properties. A *history* is the list of a table's snapshots in the state:
+//! `history.0` is its id, and `history.1` the number of its next snapshot. A *moment* is a point in
+//! time.
 
 use std::borrow::Cow;
 
@@ -85,6 +90,7 @@ pub fn committed(
 
     if let Some(old) = old {
         assert!(old.id == id && old.version != new.version, "a commit outdates the version");
+        // An object from schema 1 may not be in the index of locations yet.
         migration::adopt(store, warehouse, Holder::Live, old);
     } else {
         assert!(!DEFINITIONS.contains(store, &id), "an id is used once");
@@ -110,6 +116,7 @@ pub fn committed(
         moments::record_commit(store, now, (warehouse, new), effects.earlier.as_deref())?;
     }
 
+    // `left` has the earlier locations.
     let mut object = Object { left: take_folders(store)?, ..new.clone() };
     remember(store, now, id, effects, is_replaced);
     if let Some(appended) = &effects.appended {
@@ -145,6 +152,7 @@ pub fn committed(
     let (first, later) = summary.removed.split_at(summary.removed.len().min(REMOVED_MAX));
     history::remove(store, object.history.0, first, object.history.1);
     removal::expire(store, object.history, later);
+    // The table may name other files now, and its maintenance may have become due.
     reach::changed(store, id);
     due::committed(store, place, (&object, &after.properties), summary);
     Ok(object)
@@ -168,6 +176,7 @@ fn remember(store: &mut dyn WriteStore, now: Stamp, id: u64, effects: &Effects, 
     let mut recent = RECENT.get(store, &id).unwrap_or_default();
     recent.snapshots = effects.snapshots;
     recent.size.clone_from(&effects.size);
+    // The outline has the byte ranges of a large document that the next commit need not parse.
     recent.outline.clone_from(&effects.outline);
 
     // The digests let the catalog recognise a request that a client repeats.
@@ -272,6 +281,7 @@ pub fn recovered(
     DROPPED.delete(store, key);
     removal::cancel(store, old.id);
     arrive(store, to, new, definition);
+    // A merge may have passed its commit rules on to the table that replaced it.
     inherited_bindings::take_back(store, to.warehouse.id, old.id);
     grants::relocate(store, old.securable(to.warehouse.id), new.securable(to.warehouse.id));
 }
@@ -340,6 +350,7 @@ pub fn lapsed(store: &mut dyn WriteStore, now: Stamp, key: DroppedKey, dropped: 
     let due_us = (dropped.at.time_us + PURGED_US).max(now.time_us + PURGED_US / 3);
     removal::begin_at(store, due_us, &Removal::Dropped { warehouse, levels, name, id });
     end_recovery(store, warehouse, dropped);
+    // Schedule the cleanup that deletes the files.
     due::table_littered(store, now.time_us, warehouse, id);
 }
 
@@ -360,6 +371,7 @@ fn end_recovery(store: &mut dyn WriteStore, warehouse: u64, Dropped { object, ..
     assert!(!OBJECTS.contains(store, &object.id), "a dropped table does not exist");
     DEFINITIONS.delete(store, &object.id);
     STRUCTURES.delete(store, &object.id);
+    // The states in which it has left databases with commit rules.
     DEPARTURES.delete_prefix(store, &object.id);
     client_settings::CHECKED.delete(store, &object.id);
     RECENT.delete(store, &object.id);

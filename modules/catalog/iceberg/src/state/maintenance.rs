@@ -16,6 +16,9 @@
 //! A catalog has at most one scheduled `clean`, and a table one scheduled `expire` and one `merge`.
 //! `ALTER TABLE .. EXECUTE` adds *ordered* tasks beside them. Time passes without a write: a worker
 //! that asks finds the tasks whose time has come, or whose lease has ended.
+//!
+//! A *dead* file is one of a snapshot whose removal the catalog has recorded. A *relation* is a
+//! system table.
 
 pub(crate) mod declines;
 pub mod due;

@@ -11,6 +11,9 @@
 //! The *lake* is the main catalog, the *base* is its state when the branch began, and a *document*
 //! is a metadata file. This file has the command and the checks that evaluation and `apply::merge`
 //! share.
+//!
+//! An *incarnation* is a branch up to its next merge or drop. A `Review` is the condition of `IF
+//! VERSION`.
 
 use quorate_guest::{ReadStore, versioned};
 use quorate_sql::ObjectPrivilege;
@@ -44,6 +47,7 @@ versioned!(struct SmallMerge { 1 = { merge, plan, edits, changed, warnings, gene
 impl Merge {
     /// Returns the merge of a branch in its present state.
     pub fn of(branch: &Branch, with_appends: bool, review: Option<Review>) -> Self {
+        // `number` names the incarnation, and `version` grows with each change in it.
         let (name, state) = (branch.name.clone(), (branch.number, branch.version));
         Self { warehouse: branch.warehouse, name, state, with_appends, review }
     }

@@ -22,6 +22,10 @@
 //! | 37 | object id, [`line`](Held::line) | [`Held`] |
 //! | 38 | warehouse id, object id | LSN before which the table is erased |
 //! | 39 | object id, history id, part | none: only a changed key, for the parts of a document |
+//!
+//! An *object* is a table or view, and its *definition* has its columns and properties. A *history
+//! id* (`history.0`) names a table's list of snapshots. A table is *erased* if `ERASE TABLE` has
+//! removed it from earlier moments. A `Stamp` is an LSN with its time.
 
 use quorate_guest::{Table, versioned};
 

@@ -3,6 +3,9 @@
 //! A *layer* is a numbered set of changed rows that is stored apart from the catalog's own rows.
 //! Branches and atomic publishes have layers, and their stores scan through this file. If the store
 //! has `a` and `b`, and a layer deletes `b` and adds `c`, a scan returns `a` and `c`.
+//!
+//! A `Tail` is the last part of a stored key, as plain bytes. The *tag* is the first byte, which
+//! names the kind of row.
 
 use std::collections::BTreeMap;
 

@@ -12,6 +12,9 @@
 //! `apply` decides who may take a folder. Several owners can still have the
 //! same one: tables may share a data path, a table may be created again in the folder of its
 //! dropped namesake, and the catalog 1.0.0 allowed more.
+//!
+//! The index has three *parts*: the folders of databases, the locations of tables and views, and
+//! their paths. A *staged* table is one that a later commit will create.
 
 use std::collections::BTreeSet;
 
@@ -117,6 +120,7 @@ pub fn own_paths(store: &dyn ReadStore, id: u64, warehouse: &str) -> Vec<String>
         overlapping(store, Part::Paths, url, floor).iter().all(|other| *other == id)
     };
 
+    // `is_checked` says that the catalog has checked that the table may have the path.
     let paths = owner.folders.iter().filter(|folder| folder.is_path() && folder.is_checked);
     let paths = paths.map(|folder| &folder.url);
     let paths = paths.filter(|url| is_in(url, warehouse) && !owner.contains(url) && is_alone(url));

@@ -15,6 +15,9 @@
 //! | 142 | number, index | [`PublicationBatch`] |
 //! | 143 | number, key of a row | its value in the layer, or none if it is deleted |
 //! | 145 | number | [`PublicationLease`] |
+//!
+//! A *layer* is a set of changed rows that is stored apart from the state. A *position* is an LSN.
+//! A *document* is a metadata file, and a `Swap` points a table to a new one.
 
 use quorate_guest::{Caller, ReadStore, Table, WriteStore, codec, versioned};
 
@@ -165,6 +168,7 @@ impl Lock {
     pub fn has_lapsed(&self, store: &dyn ReadStore, now_us: u64) -> bool {
         let PublicationLease { stepped_us, length_us, .. } =
             PublicationLease::of(store, self.number);
+        // `stepped_us` is the time of the last step, which has renewed the lease.
         self.visible.is_none() && now_us >= stepped_us + length_us
     }
 
@@ -175,6 +179,7 @@ impl Lock {
             "Restore or merge {number} is changing this catalog, so nothing was changed. Try again \
              when it has ended: see quorate.restores"
         );
+        // Before step 3 of the list above, the publication can still be given up.
         if self.visible.is_none() {
             message += &format!(
                 ". If its client is gone, it gives way soon. Its user can run RESUME RESTORE \

@@ -8,6 +8,10 @@
 //! [keys](super::delegation) of the table open. But a catalog without keys lets a table take a
 //! folder with files of others, such as that of its dropped namesake. Such a folder is open only to
 //! the readers of all tables.
+//!
+//! A *folder* is a directory or a prefix. A table has *locations*, and may have *paths*, which
+//! properties such as `write.data.path` name. *Keys* are vended credentials, and a *moment* is a
+//! point in time.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -53,6 +57,8 @@ pub(crate) fn check(
     around.extend(owners::around(store, Part::Paths, file, floor));
     let others = around.iter().filter(|(_, id)| *id != table.id);
     let mut others = others.filter_map(|(_, id)| owners::find(store, *id));
+    // Only these two classes are folders that the table has for itself, here or in the main
+    // catalog.
     let is_opened_by_keys = match path_owners.of_folder(folders::parent(file)) {
         PathOwner::Exclusive | PathOwner::Inherited => true,
         PathOwner::Claimed
@@ -106,5 +112,6 @@ fn has_own_past(access: &Access<'_>, id: u64, owner: &Owner, file: &str) -> bool
     let folders = sharing::of(access.store, id, owner).into_iter();
     let around = folders.filter(|(folder, _)| is_in(file, &folder.url));
     let innermost = around.max_by_key(|(folder, _)| folder.url.len());
+    // `Foreign` marks a folder that had files of others when the table got it.
     innermost.is_some_and(|(_, sharing)| sharing != Sharing::Foreign)
 }

@@ -9,6 +9,10 @@
 //! thousands of them, and removing them at once would stop all other commands. A table that was
 //! dropped with `purge` leaves one row, which says that its folder can be deleted. All this
 //! waits as long as a moment needs the table.
+//!
+//! A *staged* table has folders reserved for a commit that will create it. An *undo row* has a
+//! value from before a change. A *binding* attaches a commit rule to an object. In a record,
+//! `history.0` is the id of the history.
 
 use quorate_guest::{Codec, Job, Key, ReadStore, WriteStore, codec};
 
@@ -147,6 +151,7 @@ pub(crate) type DroppedKey = (u64, Levels, String, u64);
 
 /// Returns the dropped table or view with this id.
 pub fn dropped(store: &dyn ReadStore, id: u64) -> Option<(DroppedKey, Dropped)> {
+    // The row with a dropped object's folders also has its name, which the key needs.
     let owner = OWNERS.get(store, &id)?;
     let Holder::Dropped { levels, name } = owner.holder else { return None };
     let key = (owner.warehouse, Levels(levels), name, id);

@@ -13,6 +13,9 @@
 //! A *moment* is a point in time, and a *document* is a metadata file. A *draft* here is the stored
 //! pointer to a new document. This file has the limits and the lookups that the evaluation and
 //! `apply::restore` share.
+//!
+//! A *publication* is an atomic publish, which makes the changes of many commands visible at once.
+//! A *swap* points a table to a new document.
 
 use quorate_guest::{Context, ReadStore};
 
@@ -84,6 +87,7 @@ pub(crate) fn draft(
     item: &Item,
 ) -> Option<Rewound> {
     let Stored { time_us, rewound } = DRAFTS.get(store, &(number, item.id()))?;
+    // Half of the time after which a cleanup may delete the file, or the restore is given up.
     let age_max_us = Settings::of_catalog(warehouse).longest_write_us().min(IDLE_US) / 2;
     let is_young = context.time_us.saturating_sub(time_us) <= age_max_us;
 

@@ -16,6 +16,11 @@
 //! To add a built-in rule, write a file like `columns` and add its constant to `RULES`. One that
 //! has a parameter or judges drops is written like `format` or `no_drop`, and goes to `FULL_RULES`.
 //! A rule must depend on its case only, because every frontend must come to the same result.
+//!
+//! A *document* is a metadata file. A `Summary` is what a command tells about the change of a
+//! document, and a `Definition` has a table's columns and properties. A *binding* attaches an
+//! installed rule to a catalog, database or table. The *levels* of a namespace are its nested
+//! names.
 
 use quorate_guest::ReadStore;
 

@@ -5,6 +5,9 @@
 //!
 //! For example, `a.b` can mean the namespace `b` inside `a`, or one namespace with the name `a.b`.
 //! The first meaning wins. Statements resolve their names with [`meanings`].
+//!
+//! The *levels* of a namespace are the names of its parents and its own. A *moment* is a point in
+//! time, which clients read as a catalog with a name such as `lake@before-load`.
 
 use quorate_guest::ReadStore;
 
@@ -65,6 +68,7 @@ pub fn in_grant(store: &dyn ReadStore, on: Securable) -> Option<Names> {
 
 /// Returns the present names of an object of privileges, or `None` if it was dropped.
 pub fn names_of(store: &dyn ReadStore, on: Securable) -> Option<Names> {
+    // In a grant on a branch, the id of the branch takes the place of a catalog's.
     let of_branch = || Some(super::records::branches::by_id(store, on.catalog)?.full_name(store));
     on.names(
         || WAREHOUSES.get(store, &on.catalog).map(|warehouse| warehouse.name).or_else(of_branch),

@@ -7,6 +7,10 @@
 //! Most times are those of past events. They are *redated* to the time to which the clock was set
 //! back. That is later than the truth, so nothing ends early. A time before which files may be
 //! deleted is *forgotten* instead: it becomes 0.
+//!
+//! The first byte of a key is its *tag*, which names the kind of row. An *undo row* keeps a value
+//! from before a change, and a *layer* has the changed rows of a branch or an atomic publish. A
+//! *clean* is the task that deletes unused files.
 
 use quorate_guest::Codec;
 
@@ -51,6 +55,7 @@ pub fn mended(key: &[u8], value: &[u8], to: Redating) -> Option<Vec<u8>> {
         tag::TAGS => Redating::row::<Tag>,
         tag::TAG_ORDER | tag::UNDO_ORDER | tag::USED | tag::UNREGISTERED => Redating::row::<u64>,
         tag::HELD => Redating::row::<Held>,
+        // Of the parts of a metadata file that undo rows keep, only the heads are mended.
         tag::DOCUMENT_PARTS if key.last() == Some(&HEADS) => Redating::row::<Heads>,
         tag::BINDINGS => Redating::row::<Binding>,
         tag::OBJECTIONS => Redating::row::<Objections>,
@@ -143,6 +148,7 @@ impl Dated for Offered {
 
 impl Dated for Counts {
     fn redate(&mut self, to: Redating) {
+        // The second of the last conflict between appends.
         self.second.0 = self.second.0.min(to.now_us / 1_000_000);
     }
 }
@@ -196,6 +202,7 @@ impl Dated for Task {
     fn redate(&mut self, to: Redating) {
         let due = [&mut self.due_us, &mut self.rest_us].into_iter().chain(&mut self.again_us);
         due.filter(|due_us| **due_us != NEVER).for_each(|due_us| *due_us = to.now_us.min(*due_us));
+        // `lease_us` has the length of the lease, and then its end.
         self.lease_us.1 = self.lease_us.1.min(to.now_us.saturating_add(self.lease_us.0));
         if let Some(Order { before_us: Some(before_us), .. }) = &mut self.order {
             to.forget(before_us);

@@ -4,6 +4,9 @@
 //! for webhooks. A worker claims the webhook, reads its [`backlog`], sends the events, and moves
 //! the cursor after the receiver has accepted them. A *gap* tells the receiver that it may have
 //! missed changes. `apply/webhooks.rs` applies the commands.
+//!
+//! The *generation* is the epoch of the cluster, which a restore or recovery of the cluster raises.
+//! A *lease* is the time for which one worker has the webhook.
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 

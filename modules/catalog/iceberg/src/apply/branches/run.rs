@@ -4,6 +4,9 @@
 //! above the branch, which only collects its writes. Then the rows that belong to a branch go into
 //! the branch's *layer*. So the command cannot change the lake's tables, and gives the lake no job
 //! and no event.
+//!
+//! `Branched` is the store as the branch sees it: the layer above the lake at the branch's moment.
+//! Its `past.present` is the lake as it is now.
 
 use quorate_guest::{Context, Reply, WriteStore};
 
@@ -35,6 +38,8 @@ pub(super) fn logged(
     asked: Option<Ways>,
 ) -> Result<Reply, Refusal> {
     let mut seen = creators::presumed(&command.action);
+    // `seen` has the facts that only an evaluation can find. `asked` is the client's wish for
+    // signed requests to the storage.
     seen.asked = asked;
     // No other program has files in the folders of a branch.
     if let Action::Stage { swap, .. } = &command.action {
@@ -62,6 +67,8 @@ pub(super) fn on_layer<T>(
         publication::layer::read(store, |lake| change(Branched::new(lake, &branch)))?;
 
     // A merge compares the version, so that it cannot lose a change made after its evaluation.
+    // `is_recorded` picks the kinds of rows that time travel covers. The salt comes from the clock,
+    // so a cluster that is restored from a backup counts other versions.
     if writes.keys().any(|key| is_recorded(key)) {
         branch.version += 1 + BranchVersion::salt(branch.used_us);
     }
@@ -92,6 +99,8 @@ pub fn admit(branched: &Branched<'_>, action: &Action) -> Result<(), Refusal> {
         return Err(branches::only_in_lake(&branched.warehouse.name));
     }
 
+    // The caller must have the right to write, the layer must have room, and no large merge may be
+    // running.
     branched.check_open()?;
     layer::check_room(branched.past.present, &branched.branch)?;
     branched.check_unfrozen()
@@ -99,6 +108,7 @@ pub fn admit(branched: &Branched<'_>, action: &Action) -> Result<(), Refusal> {
 
 /// Refuses the properties with which an engine on a branch could write or delete the lake's files.
 pub fn check_properties(kind: Kind, properties: &Properties) -> Result<(), Refusal> {
+    // `PATHS` are the properties `write.*.path`, and `GC` is `gc.enabled`.
     let paths = if kind == Kind::Table { &PATHS[..] } else { &[METADATA_PATH] };
     let path = paths.iter().copied().find(|name| properties.contains_key(*name));
     let deletes = kind == Kind::Table && may_delete_files(properties);

@@ -4,6 +4,9 @@
 //! need no second implementation. An edit is *portable*: it names a database by its levels, because
 //! an earlier edit may create that database. This file resolves such names, and runs the checks
 //! that the [`Mode`] asks for.
+//!
+//! The *gate* stops a change that a publication's lock covers. *Footprints* are the rows that say
+//! which objects a command has changed.
 
 use crate::apply::Change;
 use crate::format::refusal::Refusal;
@@ -41,6 +44,7 @@ impl Change<'_> {
         verdicts.is_exempt = mode == Mode::Unchecked;
 
         let first = parts::begin(self.store);
+        // The heading names the object in an error.
         for PublicationEdit { heading, portable } in edits {
             self.run_change(warehouse, portable, mode)
                 .map_err(|why| Refusal::new(why.reason, format!("{heading}: {}", why.message)))?;
@@ -78,7 +82,10 @@ impl Change<'_> {
         let action = match portable {
             PortableChange::Run(action) => action,
             PortableChange::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
+            // The rules compare this record from before the merge with the object that has its name
+            // now.
             PortableChange::Compare(predecessor) => return self.hear_of_successor(&predecessor),
+            // The results of the row checks, for the rename in the next edit.
             PortableChange::Inspected(findings) => {
                 self.verdicts.get_mut().inspected = Some(*findings);
                 return Ok(());
@@ -92,10 +99,12 @@ impl Change<'_> {
                 }
                 Action::Commit(swap)
             }
+            // Free the name of an object that is renamed later, so that objects can exchange names.
             PortableChange::Vacate(object) => {
                 OBJECT_NAMES.delete(self.store, &name_key(object.namespace, &object.name));
                 return Ok(());
             }
+            // Rename or recover an object into the database that has these levels by now.
             PortableChange::Enter { levels, mut action } => {
                 if let Action::Rename { namespace, .. }
                 | Action::Recover { to: (namespace, _), .. } = &mut action
@@ -134,6 +143,7 @@ impl Change<'_> {
 
         let dropped = self.dropped(warehouse, namespace.levels);
         content::detach(self.store, self.stamp, id, &dropped);
+        // This table lists the places whose content jobs must still drop. This one has none.
         DROPPED_PLACES.delete(self.store, &id);
         Ok(())
     }

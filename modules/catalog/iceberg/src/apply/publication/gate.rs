@@ -10,6 +10,10 @@
 //!
 //! For example, during the merge of a branch that has changed only `orders`, a commit to `orders`
 //! waits, and a commit to `customers` passes.
+//!
+//! `lock.levels` names the database around all changes, and is empty for the whole catalog.
+//! `lock.visible` is set once readers see the publication. A *swap* points one table or view at a
+//! new metadata file.
 
 use quorate_guest::{Context, ReadStore, WriteStore};
 
@@ -65,6 +69,7 @@ pub fn granted(
     loser: Option<u64>,
 ) -> Result<(), Refusal> {
     for lock in Lock::all(store).iter().filter(|lock| [lock.warehouse, ALL].contains(&on.catalog)) {
+        // The batches run with the privileges of the user who began the publication.
         let owner = Context { caller: lock.publication(store).caller(), ..context.clone() };
         let access = access_of(&owner, store);
         if !access.is_full() && access.grantees().any(|grantee| Some(grantee) == loser) {
@@ -74,6 +79,7 @@ pub fn granted(
             .is_some_and(|new| lock.visible.is_some() || new.namespace != on.database)
             || MERGES.contains(store, &lock.number) && layer::has_changed(store, lock, on.object)
         {
+            // The layer moves or shows the object, or a merge has changed it. The grant must wait.
             Change::new(context, store, &Observed::default()).pass_lock_of(lock.warehouse)?;
         }
     }
@@ -95,6 +101,7 @@ impl Gate<'_> {
             | Action::CreateTag { .. }
             | Action::Refuse(_)
             | Action::CountConflict { .. } => false,
+            // The publication's own tag keeps the moment from which it works.
             Action::DropTag { warehouse, name } => {
                 *warehouse == locked && *name == self.lock.publication(store).tag
             }
@@ -126,6 +133,7 @@ impl Gate<'_> {
             Action::Restore(step)
             | Action::Undo { step, .. }
             | Action::UndoCommand { step, .. } => {
+                // Only the first step carries the restore. Later steps find it by its number.
                 let restore = step.first.clone().or_else(|| RESTORES.get(store, &step.number));
                 self.lock.visible.is_some() && restore.is_some_and(|it| it.warehouse == locked)
             }
@@ -171,6 +179,7 @@ impl Gate<'_> {
     /// Returns whether the catalog has made up a folder for a staged table. The commit that creates
     /// the table names this folder.
     fn was_assigned(&self, url: &str) -> bool {
+        // A folder has no `chosen_us` if no client has chosen it.
         let ids = owners::at(self.store, Part::Locations, url);
         ids.filter_map(|id| OWNERS.get(self.store, &id)).any(|owner| {
             matches!(owner.holder, Holder::Staged { .. })
@@ -215,6 +224,7 @@ impl Gate<'_> {
 
     /// Returns whether the publication may change a name, or a database around the name.
     fn covers_name(&self, namespace: u64, name: &str) -> bool {
+        // `is_possible` is false for a name that is too long to be looked up.
         let database = NAMESPACES.get(self.store, &namespace);
         self.is_below(namespace, &self.lock.levels)
             && database.is_some_and(|it| {

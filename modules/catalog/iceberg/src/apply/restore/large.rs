@@ -6,6 +6,11 @@
 //! the mechanism; this file adds the privileges, the tags and the progress of a restore or merge.
 //!
 //! `Cancel` is here too, and also ends a restore that is no publication.
+//!
+//! `Large` is the stored progress: the *cursor* at which the next part of the plan begins, and a
+//! *tally* of counts and warnings. `lock.visible` is `None` until `Publish`. A lock without a step
+//! during its *lease* gives way to a writer; its `Sequel` then says whether a new attempt may
+//! follow. `MERGES` has the publications that are merges.
 
 use quorate_guest::{Codec, Context, WriteStore};
 use quorate_sql::ObjectPrivilege;
@@ -54,6 +59,7 @@ pub fn run(
     let mut change = Change::new(context, store, &nothing);
     let result = match stage {
         Stage::Begin(restore) => change.begin_large(number, restore, None, LEASE_US),
+        // An undo locks only the objects that have changed up to an LSN, or by one command.
         Stage::BeginUndo { restore, until } => {
             let covers = Covers::of(&restore, Some(UndoLimit::Until(until)));
             change.begin_large(number, Some(restore), Some(covers), LEASE_US)
@@ -76,6 +82,7 @@ pub fn run(
         Stage::Publish { generation } => change.publish_large(number, generation),
         Stage::Settle => change.settle(number),
         Stage::Cancel(refusal) => change.cancel_restore(number, refusal),
+        // A commit rule has refused a step. Give up, and record the refusal for that rule.
         Stage::Refuse { why, refused } => {
             let refused = match MERGES.get(change.store, &number) {
                 Some(merge) => refused.of_merge(&merge.name).shortened(),
@@ -119,7 +126,8 @@ impl Change<'_> {
             self.check_undo_room(warehouse)?;
         }
 
-        // The database may have been dropped since the moment. Its old id then decides.
+        // The database may have been dropped since the moment. Its old id then decides. `past` is
+        // the state at the moment.
         let past = Past::new(self.store, warehouse, restore.at.lsn);
         let database = keys::namespace_id(self.store, warehouse, &levels)
             .or_else(|| keys::namespace_id(&past, warehouse, &levels));
@@ -225,6 +233,7 @@ impl Change<'_> {
         } else if publication.tried > 0 {
             let (warehouse, levels) = (self.warehouse(lock.warehouse)?, &lock.levels);
             let tag = self.keep_before(warehouse.id)?;
+            // A catalog version is the cluster's epoch (`generation`) with an LSN.
             let [moment, before] =
                 [large.restore.at.lsn, self.stamp.lsn - 1].map(|lsn| format!("{generation}:{lsn}"));
             let action = if levels.is_empty() { "restore catalog" } else { "restore database" };

@@ -4,6 +4,9 @@
 //! it. So a statement can carry two conditions. A *pinned* name such as `dev~17` has the id of the
 //! branch, and `IF VERSION '..'` has the column `Version` of `SHOW BRANCHES`. For a merge, a
 //! version also makes demands on the main catalog: see `state/merge/plan/review.rs`.
+//!
+//! `lake` is the main catalog, from which the branch was made. A `BranchVersion`, written as
+//! `4711.3`, has an id of the branch and a number that grows with each change.
 
 use quorate_guest::{Failure, ReadStore, Tokens};
 
@@ -33,6 +36,8 @@ impl WantedBranch {
             return Ok(Self { name, version: None, review: None });
         }
         let text = tokens.string()?;
+        // The reviewer relies on the changes of the diff, and with the ending also on the totals of
+        // rows, which an append in the main catalog would outdate.
         let (version, review) = match text.trim_end().strip_suffix(SAME_ROWS) {
             Some(version) => (version, Review::ChangesAndRows),
             None => (&*text, Review::Changes),

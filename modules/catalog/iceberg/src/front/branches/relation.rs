@@ -3,6 +3,9 @@
 //!
 //! The host gets the columns from [`describe`], and calls [`scan`] for each page of a `SELECT`.
 //! With `WHERE Catalog = 'lake'`, only the branches of that catalog are read.
+//!
+//! `warehouse` is the id of a catalog, and `lake` the main catalog of a branch. The `budget` limits
+//! the reads of a search by name; if it does not suffice, all branches are read.
 
 use quorate_guest::ColumnType::{self, Text, Timestamp};
 use quorate_guest::{
@@ -87,13 +90,17 @@ pub(super) fn show(store: &dyn ReadStore, warehouse: u64) -> Result<Reply, Failu
 fn row(store: &dyn ReadStore, branch: &Branch) -> Row {
     vec![
         branch.name.as_str().into(),
+        // `at` is the point in time of the main catalog at which the branch begins. Its position is
+        // the cluster's epoch (`generation`) and the LSN.
         format!("{}:{}", requests::generation(store), branch.at.lsn).into(),
         timestamp_text(branch.at.time_us).into(),
         branch.user.as_str().into(),
+        // The branch expires `expiry_us` after its last command, which was at `used_us`.
         timestamp_text(branch.used_us).into(),
         branch.expires_us().map(timestamp_text).into(),
         branch.expiry_us.map_or(NEVER.to_owned(), duration::text).into(),
         timestamp_text(branch.created.time_us).into(),
+        // The version, such as `4711.3`, which `IF VERSION` takes.
         branch.state().to_string().into(),
     ]
 }

@@ -3,6 +3,8 @@
 //! The router calls [`evaluate`] for a statement with these keywords, such as
 //! `CREATE BRANCH dev ON CATALOG lake`. A change becomes a `BranchCommand`, which `apply::branches`
 //! runs. `lake` is the main catalog, from which the branch is made.
+//!
+//! A *draft* is a view of the state that collects writes without storing them.
 
 use quorate_guest::{Evaluation, Failure, Tokens, errors};
 
@@ -60,9 +62,11 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>, replaces: bool) -> BranchE
 
     if may_exist && branches::find(scope.store, lake.id, &name).is_some() {
         let note = Failure::of(errors::ALREADY_EXISTS, format!("Branch '{name}' already exists"));
+        // The statement succeeds, with `note` as a warning.
         return noted_if(true, note).map(Evaluation::Reply);
     }
 
+    // The point in time of the main catalog at which the branch begins.
     let at = moments::as_of(scope.context, scope.store, &lake, as_of)?;
     let warehouse = lake.id;
     let command = match replaces {
@@ -89,6 +93,8 @@ fn alter(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
 fn drop(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> BranchEvaluation {
     let may_lack = tokens.accept("IF EXISTS");
     let (name, lake) = names(scope, tokens)?;
+    // The name may carry the branch's id (`dev~17`), and `IF VERSION` may follow. `namesake`
+    // ignores these conditions, and `check` compares them with the branch's version (`state`).
     let wanted = WantedBranch::parse(name, tokens)?;
     tokens.end()?;
 
@@ -126,6 +132,7 @@ fn names(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<(String, Warehous
 
 /// Returns a catalog that can have branches, and that the caller sees.
 pub fn lake(scope: &Scope<'_>, name: &str) -> Result<Warehouse, Failure> {
+    // `CATALOG` is the internal catalog, which is no Iceberg catalog.
     if name.eq_ignore_ascii_case(CATALOG) {
         let message = format!("{CATALOG} has no branches: name an Iceberg catalog");
         return Err(Failure::of(errors::UNSUPPORTED, message));

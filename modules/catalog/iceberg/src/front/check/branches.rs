@@ -4,6 +4,10 @@
 //! branch began. The rows that a branch has changed are its *layer*. A row of a layer has the
 //! layer's number and an ordinary key. Its value is the ordinary value, or `None` if the branch has
 //! deleted that row.
+//!
+//! `tag::..` is the first byte of a key, which tells the kind of the row. `audit` reads rows
+//! without a panic on damaged data, and checks indexes against their tables. A `Verdict` is `Ok`,
+//! or the description of a contradiction.
 
 use quorate_guest::{Codec, Table};
 
@@ -28,8 +32,10 @@ impl Check<'_> {
             tag::BRANCH_IDS => self.audit.index_key(&BY_ID, &BRANCHES, stored),
             // The remaining rows are those of layers.
             _ => {
+                // `Tail` is the rest of a key, unchanged: here the ordinary key with its tag.
                 let (number, Tail(key)) = decoded_key(&stored[1..])?;
                 self.audit.id(number)?;
+                // Only some kinds of rows can be changed on a branch.
                 let is_possible = OnBranch::of(&key).is_layered();
                 ensure(is_possible, || format!("layer {number} has a row that none can have"))?;
 
@@ -43,12 +49,14 @@ impl Check<'_> {
     fn branch(&self, key: &(u64, String), branch: &Branch) -> Verdict {
         let Branch { name, warehouse, .. } = branch;
         ensure(*key == branch.key(), || format!("branch {name} has the key of another"))?;
+        // The number of the branch's layer comes from the counter of ids.
         self.audit.id(branch.number)?;
 
         let lake: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(warehouse))?;
         let has_location = lake.is_some_and(|lake| lake.location == branch.warehouse_location);
         ensure(has_location, || format!("branch {name} lacks its warehouse"))?;
 
+        // The catalog tag has the branch's name, and so the same key. `at` is the point in time.
         let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(key))?;
         let is_held = tag.is_some_and(|tag| tag.at == branch.at);
         ensure(is_held, || format!("no tag pins the point in time of branch {name}"))?;

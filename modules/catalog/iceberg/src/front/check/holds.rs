@@ -4,6 +4,9 @@
 //! Each pin must decode, and the thing that it keeps must exist: a catalog, a snapshot, or an
 //! *owner*, which is a database, table or view in the index of locations. An *incarnation* is a
 //! branch from its creation or last merge until its next merge or its drop.
+//!
+//! `tag` is the first byte of a key, which tells the kind of the row. A *warehouse* is a catalog. A
+//! `Verdict` is `Ok`, or the description of a contradiction.
 
 use std::collections::BTreeMap;
 
@@ -40,6 +43,7 @@ impl Check<'_> {
                 self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&decoded_key(key)?))?.is_some()
             }
             // Jobs remove the incarnations of a dropped warehouse.
+            // A *life* is an incarnation. This row says that the files of one have become garbage.
             tag::ENDED_LIVES => {
                 decoded_key::<(u64, u64)>(key)?;
                 decoded::<Ended>(value)?;
@@ -56,9 +60,13 @@ impl Check<'_> {
                     || self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&id))?.is_none()
             }
             // The keys of these four kinds begin with the id of an owner.
+            // For each location of a table: which files a cleanup may delete there.
             tag::TENURES => decoded::<BTreeMap<String, Sharing>>(value).and(has_owner())?,
+            // The streaming writers and take-overs of a table.
             tag::LEDGERS => decoded::<Ledger>(value).and(has_owner())?,
+            // A dropped table that another catalog may have now.
             tag::UNREGISTERED => decoded::<u64>(value).and(has_owner())?,
+            // The metadata files from before commits that have removed snapshots.
             tag::RETIRED => {
                 decoded::<Vec<Retired>>(value).and(is_owner(decoded_key::<(u64, u8)>(key)?.0))?
             }

@@ -5,6 +5,9 @@
 //! `ALTER TABLE .. EXECUTE`. A *tally* counts the tasks of one kind in a catalog.
 //!
 //! `state/maintenance/reach.rs` explains the rows that tell a cleanup which tables to read.
+//!
+//! `tag` is the first byte of a key, which tells the kind of the row. A *warehouse* is a catalog,
+//! and an *owner* is a database, table or view in the index of locations.
 
 use quorate_guest::Table;
 
@@ -28,11 +31,15 @@ impl Check<'_> {
     pub(super) fn row_of_tasks(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
         let key = &stored[1..];
         match tag {
+            // The one row, under the key 0, with the pause and the highest number of a task.
             tag::MAINTENANCE => decoded_key::<u8>(key).and(decoded::<Control>(value)).map(drop),
+            // A *switch* turns maintenance on or off. The key has the ids of the catalog and of the
+            // thing that is switched; `audit.id` checks that an id was assigned.
             tag::SWITCHES => {
                 decoded::<Switch>(value)?;
                 self.audit.id(decoded_key::<(u64, u64)>(key)?.1)
             }
+            // The catalogs for which a worker has a compaction engine.
             tag::OFFERS => decoded_key::<String>(key).and(decoded::<(u64, Offer)>(value)).map(drop),
             tag::PLANS => self.plan(decoded_key(key)?, &decoded(value)?),
             tag::TASKS => self.task(decoded_key(key)?, &decoded(value)?),
@@ -54,6 +61,7 @@ impl Check<'_> {
                 let exists = owner.is_some_and(|owner| owner.warehouse == warehouse);
                 ensure(exists, || format!("a cleanup is to visit {id}, which does not exist"))
             }
+            // The last cleanups that covered a whole catalog.
             tag::ROUNDS => {
                 let id = decoded::<Rounds>(value).and(decoded_key(key))?;
                 let catalog: Option<Warehouse> = self.audit.read(&WAREHOUSES.stored_key(&id))?;
@@ -66,6 +74,7 @@ impl Check<'_> {
     /// Checks a row about *unconfined* tables, which may name files outside of their locations. All
     /// ids from the *frontier* on count as unconfined, so only lower ids are listed.
     fn reach(&self, key @ (part, id): (u8, u64), value: u64) -> Verdict {
+        // The row with this key stores the frontier, which may be the next unassigned id.
         if key == FRONTIER {
             return self.audit.id(value.saturating_sub(1));
         }

@@ -7,6 +7,9 @@
 //!
 //! "Tag" has two meanings here: `tag::..` is the first byte of a key, and `Tag` is a named point in
 //! time.
+//!
+//! `audit` reads rows without a panic on damaged data. A `Verdict` is `Ok`, or the description of a
+//! contradiction. `id` and `warehouse` are ids of catalogs.
 
 use super::Check;
 use crate::format::metadata::{Heads, Refs, Values};
@@ -32,11 +35,13 @@ impl Check<'_> {
                         ["@", "A"].map(|name| TAG_ORDER.stored_key(&(id, lsn, name.to_owned())));
                     self.audit.has_row(&low, &high)
                 };
+                // `last_tag` is the highest LSN that a tag or a backup keeps.
                 let has_moments = journal.tags > 0 || journal.last_tag.is_some_and(is_saved);
                 ensure(has_moments == journal.last_tag.is_some(), || {
                     format!("the history of catalog {id} has a wrong number of tags")
                 })?;
 
+                // A journal that keeps nothing may exist only while a job removes its rows.
                 ensure(journal.is_on() || journal.has_job, || {
                     format!("no job removes the history of catalog {id}")
                 })
@@ -57,6 +62,9 @@ impl Check<'_> {
                     let is_known = backup.is_some() && self.keeps_up_to(id, lsn)?;
                     return ensure(is_known, || format!("no backup pins the point in time {lsn}"));
                 } else if let Some(number) = incarnations::of_moment(&name) {
+                    // The name has the number of an *incarnation*: a branch between two merges.
+                    // `SAVED` has the ended ones that a backup still needs, each with the LSN at
+                    // which it began (`moment`).
                     let saved: Option<Saved> = self.audit.read(&SAVED.stored_key(&(id, number)))?;
                     let is_known = saved.is_some_and(|saved| saved.moment == lsn)
                         && self.keeps_up_to(id, lsn)?;
@@ -78,6 +86,7 @@ impl Check<'_> {
                 ensure(matches, || format!("tag '{name}' counts for '{user}', who has no such tag"))
             }
             tag::UNDO => {
+                // The key of an undo row is the changed key, followed by the LSN of the change.
                 let (changed, _) = undo::split(stored).ok_or("an undo row without an LSN")?;
                 let Some(value) = decoded::<Undo>(value)?.value else { return Ok(()) };
                 earlier_value(changed, &value)
@@ -95,6 +104,9 @@ impl Check<'_> {
                 let (key, held): ((u64, u64), Held) = (decoded_key(key)?, decoded(value)?);
                 self.journal(held.warehouse)?;
                 let live: Option<Object> = self.audit.read(&OBJECTS.stored_key(&key.0))?;
+                // Records of one *line* can all be read from that line's newest metadata file. A
+                // table begins a new line when it gets another history, and a view with each
+                // version. So the line of the live record needs no row here.
                 let fits = key == (held.object.id, Held::line(&held.object))
                     && live.is_none_or(|live| Held::line(&live) != key.1);
                 ensure(fits, || format!("'{}' is held under a wrong key", held.object.name))

@@ -6,6 +6,9 @@
 //! index from a location to its owner. Owners, index and the records of the objects must agree.
 //!
 //! Schema 1 of the catalog had no owners. They may be missing until the *migration* has built them.
+//!
+//! A *staged* table is one whose creation a client has begun, but not yet committed. `tag` is the
+//! first byte of a key. A `Verdict` is `Ok`, or the description of a contradiction.
 
 use super::Check;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
@@ -23,6 +26,7 @@ impl Check<'_> {
         match tag {
             tag::OWNERS => self.owner(decoded_key(key)?, &decoded(value)?),
             tag::FOLDER_OWNERS => {
+                // `Tail` is the rest of a key as plain bytes. `Owner::key` makes it for a location.
                 let (key, id): (Tail, u64) = (decoded_key(key)?, decoded(value)?);
                 let has_location =
                     |owner: Owner| owner.folders.iter().any(|folder| owner.key(id, folder) == key);
@@ -47,6 +51,7 @@ impl Check<'_> {
                     "the migration has left a location of schema 1".to_owned()
                 })
             }
+            // `tag::MIGRATION`: the progress of the migration, under the key 0.
             _ => decoded::<Progress>(value).map(drop),
         }
     }
@@ -71,6 +76,7 @@ impl Check<'_> {
         self.audit.id(id)?;
         let location = owner.location();
         let fits = |object: Object| {
+            // `left` has the locations from which the object was moved away.
             let earlier = owner.folders.iter().filter(|folder| folder.role == Role::Earlier);
             object.location == location && earlier.map(|folder| &folder.url).eq(&object.left)
         };
@@ -103,10 +109,13 @@ impl Check<'_> {
 
         // A database contains its tables. The `write.*.path` of tables may overlap. So may the
         // unchecked locations, of schema 1 and of a table that was created again.
+        // A *path* is a location that such a property names or named. `is_checked` says that the
+        // catalog has checked that the owner may have the location.
         if owner.holder == Holder::Database || folder.is_path() || !folder.is_checked {
             return Ok(());
         }
 
+        // The index keys that follow this location's own key and lie inside the location.
         let (low, high) = owners::after(owner, id, folder);
         let next: Option<u64> = self.audit.first(&low, &high).map(|id| decoded(&id)).transpose()?;
         let Some(next) = next.filter(|next| *next != id) else { return Ok(()) };

@@ -5,6 +5,8 @@
 //! (`docs/internals/moments.md`). Meanwhile it holds a *lock*. A batch is first *tried*, which
 //! writes its rows into a *layer* above the state, and later *settled*, which writes them into the
 //! state itself. So exactly the batches from `settled` up to `tried` are stored.
+//!
+//! `tag` is the first byte of a key. A `Verdict` is `Ok`, or the description of a contradiction.
 
 use super::Check;
 use crate::shared::check::{Verdict, decoded, decoded_key, ensure};
@@ -26,8 +28,11 @@ impl Check<'_> {
             tag::LOCKS => decoded::<Vec<Lock>>(value)?.iter().try_for_each(|lock| self.lock(lock)),
             tag::PUBLICATIONS => {
                 decoded_key::<u64>(key)?;
+                // `work` has the encoded progress of the restore or merge.
                 decoded::<Large>(&decoded::<Publication>(value)?.work).map(drop)
             }
+            // The branch of a large merge, and below, the lease of a lock. Both have the number of
+            // their publication as the key.
             tag::MERGES => {
                 decoded::<Merge>(value).and(self.publication(decoded_key(key)?)).map(drop)
             }
@@ -43,6 +48,8 @@ impl Check<'_> {
             }
             // The remaining rows are those of layers.
             _ => {
+                // `row` is an ordinary key. Only some kinds of rows go into a layer, and the value
+                // `None` stands for a deletion.
                 let (number, Tail(row)): (u64, Tail) = decoded_key(key)?;
                 decoded::<Option<Vec<u8>>>(value).and(self.publication(number))?;
                 ensure(is_layered(&row), || format!("layer {number} has a row that none can have"))
@@ -53,6 +60,7 @@ impl Check<'_> {
     /// Returns whether a published layer has the record of an object. Between two batches, the
     /// state itself may lack the name of such an object.
     pub(super) fn is_being_settled(&self, id: u64) -> Result<bool, String> {
+        // All locks are in one row, under the key 0. `visible` is set once readers see the layer.
         let locks: Vec<Lock> = self.audit.read(&LOCKS.stored_key(&0))?.unwrap_or_default();
         for lock in locks.iter().filter(|lock| lock.visible.is_some()) {
             let key = LAYERS.stored_key(&(lock.number, Tail(OBJECTS.stored_key(&id))));
@@ -66,6 +74,7 @@ impl Check<'_> {
     /// Checks that the publication of a lock has its catalog tag and its next batch.
     fn lock(&self, &Lock { number, warehouse, .. }: &Lock) -> Verdict {
         let Publication { tag, settled, tried, .. } = self.publication(number)?;
+        // This catalog tag keeps the point in time that the changes need, and ends with the lock.
         let tag: Option<Tag> = self.audit.read(&TAGS.stored_key(&(warehouse, tag)))?;
         let next: Option<PublicationBatch> =
             self.audit.read(&BATCHES.stored_key(&(number, settled)))?;

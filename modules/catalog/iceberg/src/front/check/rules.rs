@@ -4,6 +4,9 @@
 //! table. A *switch* is a property that turns a built-in rule on, such as `rule.naming`. Each row
 //! must belong to a place or binding that exists, and no switch may name a rule that this build of
 //! the catalog lacks.
+//!
+//! `tag` is the first byte of a key. `warehouse` is the id of a catalog. A `Verdict` is `Ok`, or
+//! the description of a contradiction.
 
 use quorate_guest::Table;
 
@@ -35,10 +38,13 @@ impl Check<'_> {
                     format!("the unknown id {id} is or has an heir")
                 })
             }
+            // The origin of an object's rules: who has set each, and when the table came under
+            // them.
             tag::PROVENANCE => {
                 let (id, _): (u64, Provenance) = (decoded_key(&stored[1..])?, decoded(value)?);
                 ensure(self.properties(id)?.is_some(), || format!("the unknown id {id} has rules"))
             }
+            // A table or view that has moved out of the reach of rules.
             tag::DEPARTURES => {
                 let ((id, _), _): ((u64, u64), ObjectFacts) =
                     (decoded_key(&stored[1..])?, decoded(value)?);
@@ -53,6 +59,8 @@ impl Check<'_> {
             // `tag::GUARDS`: the objects that a rule keeps. Their properties must still say so.
             _ => {
                 let (_, _, id): (u64, Levels, u64) = decoded_key(&stored[1..])?;
+                // A rule *keeps* an object by forbidding its drop. The key has the catalog, the
+                // levels of the namespace and the id.
                 let is_guarded = self.properties(id)?.is_some_and(|own| guards::is_guarded(&own));
                 ensure(is_guarded, || format!("id {id} is listed as kept by a rule, but is not"))
             }
@@ -81,6 +89,7 @@ impl Check<'_> {
 
     /// Checks the switches of a table or view, unless it is dropped.
     pub(super) fn switches_of(&self, id: u64, properties: &Properties) -> Verdict {
+        // `unknown` yields the switches of rules that this build lacks.
         if rules::unknown(properties).next().is_none() {
             return Ok(());
         }

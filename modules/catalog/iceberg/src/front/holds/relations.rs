@@ -7,6 +7,11 @@
 //!   the caller may see.
 //! - `quorate.warehouse_holds` is for a cleanup (*clean*), which deletes the files that nothing
 //!   keeps. A missing row could cost files, so the caller gets all rows or an error.
+//!
+//! A `Holding` is a catalog (*warehouse*), table or view with its pins; `object` is `None` for a
+//! catalog. A *document* is a metadata file, and a *folder* a location. In a *take-over*, this
+//! cluster has become the owner of a warehouse to which another one may have committed. An
+//! *incarnation* is a branch from its creation or last merge until its next merge or its drop.
 
 use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
@@ -61,6 +66,7 @@ pub fn describe() -> [Relation; 2] {
 
     let (names, times) = (("Catalog Database Table Kind Name", Text), ("Since Until", Timestamp));
     let mut for_people = relation(FOR_PEOPLE, [names, times, ("Reason Scope", Text)]);
+    // The scan uses the filters of a query on the columns that are `constrainable`.
     for_people.columns[SCOPE_AT].constrainable = true;
 
     let mut for_clean =
@@ -85,7 +91,10 @@ pub fn scan(
     let mut first = 0;
     if name == FOR_CLEAN {
         check_worker(access)?;
+        // The pins need the index of locations. A migration that still builds it is finished on the
+        // draft, which stores nothing.
         migration::finish(&mut store)?;
+        // Column 0 is `Id`: a filter on it lets the scan begin later.
         first = lower_bound(constraints, 0);
     }
 
@@ -160,6 +169,7 @@ pub fn named(
     check_worker(access)?;
     let store = access.store;
     let name = filter::text(constraints, Some(NAME_AT));
+    // The search by name needs the index of locations, which the first schema lacks.
     let is_narrowed = name != Name::Any && access.context.schema >= OWNERS_SCHEMA;
 
     narrowed(
@@ -204,16 +214,20 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
 /// `location` and `uuid` are those of the pinned catalog, table or view.
 fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
     let ms = |time_us: u64| time_us.div_ceil(1000).cast_signed();
+    // The location that contains those of all branches of the warehouse.
     let root = || root(location);
     let location = location.to_owned();
     Some(match hold {
         Hold::TakeOver { time_us } => Kept::TakeOver { warehouse: location, time_ms: ms(time_us) },
+        // Files from this time on may belong to a streaming writer that has not committed yet.
         Hold::Pause { since_us } => Kept::Pause { location, since_ms: ms(since_us) },
         Hold::Document(url) | Hold::Displaced(url) => Kept::Document { url },
+        // Metadata files that continue `base` are commits which this catalog lacks.
         Hold::TakeOverBase { base, first, time_us } => {
             Kept::TakeOverBase { base, uuid: uuid.to_owned(), first, time_ms: ms(time_us) }
         }
         Hold::Registered(document) => Kept::Registered { document },
+        // The metadata file from before a commit that has removed snapshots.
         Hold::Retired { document, used_us, .. } => Kept::Retired { document, used_ms: ms(used_us) },
         Hold::Writer { name, pending_us, until_us } => {
             Kept::Writer { location, name, pending_ms: ms(pending_us), is_last: until_us.is_none() }
@@ -234,6 +248,7 @@ fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
                 Kept::Erasure { folder, number, is_dropped, time_ms: ms(time_us) }
             }
         },
+        // The list had no room for the incarnations from `number` on. Their files stay too.
         Hold::LaterIncarnations { number, earlier_us } => {
             Kept::LaterIncarnations { root: root(), number, earlier_ms: ms(earlier_us) }
         }
@@ -255,6 +270,7 @@ fn rows_for_people(
         Some((_, object)) => access.may(ObjectPrivilege::Select, object.securable(warehouse.id)),
         None => access.sees(Securable::catalog(warehouse.id)),
     };
+    // A *worker* is a caller with all privileges on the objects, or with `OPERATE`.
     if !is_seen && check_worker(access).is_err() {
         return Vec::new();
     }

@@ -7,6 +7,9 @@
 //!   files of commits that this cluster may lack, until a user runs `RELEASE WAREHOUSE`.
 //! - `EXECUTE own_folders()` and `share_folders()` declare whether other programs may have files in
 //!   the locations of a table or catalog.
+//!
+//! A *warehouse* is the location of a catalog's files. A *worker* is a caller with all privileges
+//! on the objects, or with `OPERATE`. A *draft* collects writes without storing them.
 
 use quorate_guest::contract::HostStatement;
 use quorate_guest::requests::continue_with;
@@ -102,6 +105,7 @@ fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<PinCommand, Fai
     }
 
     if tokens.accept("BACKUP") {
+        // A backup is known by its last LSN.
         let lsn = tokens.number()?;
         check_backups(&scope.access())?;
         return match BACKUPS.contains(scope.store, &lsn) {
@@ -157,6 +161,8 @@ impl Procedure {
         }
 
         let sharing = if tokens.accept("EXECUTE own_folders ( )") {
+            // A cleanup may delete orphans too. With `Shared`, it deletes only the files of
+            // snapshots whose removal the catalog has recorded.
             Sharing::Own
         } else if tokens.accept("EXECUTE share_folders ( )") {
             Sharing::Shared

@@ -6,6 +6,9 @@
 //!
 //! So when such an engine loads a view, `objects.rs` asks this file first, and the answer lacks
 //! that property.
+//!
+//! A `Call` is one REST request with the state that it reads. `branch` is set if the request is on
+//! a branch.
 
 use quorate_guest::Evaluation;
 use quorate_guest::roles::actor;
@@ -26,6 +29,7 @@ impl Call<'_> {
     /// Answers the load of a view by an acting engine. Returns `None` for a table, and for other
     /// clients.
     pub(super) fn view_for_actor(&self, object: &Object) -> Option<Evaluated> {
+        // The roles of the request tell whether an engine acts for the caller.
         let acts = actor(&self.scope.context.caller.roles).is_some();
         if !acts || object.kind != Kind::View {
             return None;
@@ -35,6 +39,8 @@ impl Call<'_> {
 
     fn load_without_owner(&self, object: &Object) -> Evaluated {
         let location = &object.metadata.location;
+        // The view's metadata file, or `None` until the host has read it. `Evaluation::Read` asks
+        // for the file, and for another evaluation.
         let document = match self.branch {
             Some(branched) => self.scope.shown_metadata(&branched.warehouse, object)?,
             None => self.scope.metadata(&object.metadata)?,
@@ -43,6 +49,7 @@ impl Call<'_> {
 
         let mut view = View::parse(&document)?;
         view.properties.remove(OWNER);
+        // Also remove the properties that a client could take for settings of its own.
         client_settings::remove(&self.scope.warehouse(self.warehouse())?, &mut view.properties);
 
         let json = String::from_utf8(view.to_json()).expect("metadata is written as UTF-8");
@@ -58,6 +65,8 @@ impl Call<'_> {
         // The record of a view that the branch has not written names a file of the main catalog,
         // which no engine on the branch must get.
         if self.branch.is_some_and(|branched| !branched.branch.has_written(object)) {
+            // So the answer names a copy in the branch's own location, which is written if it is
+            // missing.
             return self.with_copy(copy_of_base(object, json.into_bytes()), |copy| {
                 answer::shown(Some(&copy.location), &copy.json, None, None)
             });

@@ -4,6 +4,8 @@
 //! (*turn*), and the others wait. `objects.rs` evaluates each commit to a single table through this
 //! file, which offers the waiting requests to `prepare` as the commit's *company*. Their appends
 //! can then share one metadata file and one command, and the host sends them the same answer.
+//!
+//! A `Call` is one REST request with the state that it reads.
 
 use std::collections::BTreeSet;
 
@@ -29,6 +31,8 @@ impl Call<'_> {
         parse: impl Fn(&[u8]) -> Option<Commit<'_>>,
         run: impl Fn(&Company<'_>) -> Evaluated,
     ) -> Evaluated {
+        // `tentatively` lets checks put off their reads, so that the host can write the new files
+        // while it reads the missing ones.
         let run = |company: &Company<'_>| self.scope.tentatively(company, &run);
         let store = self.scope.store;
         let requests = turns::waiting(store);
@@ -36,6 +40,7 @@ impl Call<'_> {
         // One command must not record two answers under the same `Idempotency-Key`.
         let mut keys = BTreeSet::new();
         if let Client::Http { key: Some(own) } = self.client {
+            // A stored key is a pair: the digest of the header, and that of the request.
             keys.insert(own.0);
         }
 
@@ -52,16 +57,20 @@ impl Call<'_> {
             {
                 let request = commit.fingerprint(self.scope.context.caller.id);
                 let key = key.map(|key| key.stored);
+                // `Further` is what the command records of such a request: the fingerprint by which
+                // a repetition is recognised, and the key for its answer.
                 waiting.push(Waiting { index, commit, further: Further { request, key } });
             }
         }
         if waiting.is_empty() {
+            // A request for one table, without company.
             return run(&Company::of(1));
         }
 
         // A refusal may be due to one of the other requests. So it does not count, and the commit
         // is evaluated again alone.
         let evaluation = run(&Company::with(&waiting)).or_else(|_| {
+            // Otherwise a refusal by a commit rule would be recorded, although no client gets it.
             Refused::withdraw(store);
             run(&Company::with(&[]))
         })?;

@@ -4,6 +4,9 @@
 //! ordinary code answers from the store of the branch. Only a table or view that the branch has not
 //! written yet needs more: it is served as its *base*, which is the object as it was in the main
 //! catalog (*lake*) when the branch began.
+//!
+//! `Branched` is that store, with the branch's record. A `Call` is one REST request with the state
+//! that it reads. *Keys* are vended credentials for the storage.
 
 use quorate_guest::{Evaluation, HttpAnswer, HttpRequest, Reply};
 
@@ -33,10 +36,13 @@ pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<B
             return Err(branches::only_in_lake(&branched.warehouse.name));
         }
         if !operation.reads() {
+            // Fails unless the caller may write on the branch.
             branched.check_open()?;
         }
 
         let scope = Scope { store: &branched, ..*scope };
+        // `confined` wraps a command so that it changes only the branch. `Ways` tells whether the
+        // client asks for keys or for signed requests.
         confined(&branched, answered(scope, request, Some(&branched))?, Some(Ways::asked(request)))
     });
     Some(evaluated.unwrap_or_else(|why| Evaluation::Reply(Reply::http(answer::refused(&why)))))
@@ -74,6 +80,7 @@ impl Call<'_> {
     }
 
     fn load_base(&self, branched: &Branched<'_>, object: &Object) -> Evaluated {
+        // The base is derived from a metadata file, which the host must read first.
         let Some(json) = self.scope.shown_metadata(&branched.warehouse, object)? else {
             return Ok(Evaluation::Read(vec![object.metadata.location.clone()]));
         };
@@ -87,6 +94,8 @@ impl Call<'_> {
         }
 
         let mut keys = self.wanted_keys(object);
+        // DuckDB's keys must also let it put delete files beside inherited data files. That may
+        // need a read.
         if let Some(read) = self.allow_uploads(object, keys.as_mut()) {
             return Ok(read);
         }
@@ -97,6 +106,7 @@ impl Call<'_> {
             copy.folders = empty_folders(&object.location);
         }
 
+        // Some clients read only the file that the answer names, so the base is written to one.
         self.with_copy(copy, |copy| {
             let etag = copy.etag.clone();
             // The keys that the client knows may have expired, although the metadata is the same.
@@ -110,5 +120,6 @@ impl Call<'_> {
 
 /// Returns the base `json` of a table or view with the name of its file (see `copies.rs`).
 pub(super) fn copy_of_base(object: &Object, json: Vec<u8>) -> MetadataCopy {
+    // The `spelling` is the form of the URL's beginning that the client has chosen.
     MetadataCopy::new(object, &object.metadata.spelling().write(&object.location), json)
 }

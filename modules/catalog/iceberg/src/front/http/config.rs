@@ -3,6 +3,10 @@
 //! The parameter names a catalog by its name or URL, a branch (`lake@dev`) or a point in time
 //! (*moment*). The answer has the *prefix* that the client puts into all later paths, the
 //! properties for the client and its new tables, and the offered endpoints.
+//!
+//! A *warehouse* is a catalog. `Branched` is the store of a branch, and `Shown` that of a point in
+//! time; `open` returns `None` for any other name. A caller *sees* a catalog in which it has any
+//! privilege.
 
 use quorate_guest::{HttpAnswer, percent_encode};
 
@@ -30,6 +34,7 @@ impl Call<'_> {
         if let Some(Branched { warehouse, branch, .. }) = Branched::open(context, store, wanted)? {
             // A client that has named the branch with its id (`dev~17`) keeps the id in the prefix,
             // and so never reaches a later branch with the same name.
+            // `pinned` appends the branch's id to a name, so `pinned("")` is the ending `~17`.
             let name = match unescaped(wanted).ends_with(&branch.pinned("")) {
                 true => branches::prefix(&branch.pinned(&warehouse.name)),
                 false => branches::prefix(&warehouse.name),
@@ -96,6 +101,8 @@ fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
     let prefixed = |start: &str, given: Properties| -> Properties {
         given.into_iter().map(|(name, value)| (format!("{start}{name}"), value)).collect()
     };
+    // The properties that the catalog gives to new tables: those that a client may replace, and
+    // those that it may not.
     let [defaults, overrides] = given(warehouse);
     let mut defaults = prefixed(TABLE_DEFAULT, defaults);
 
@@ -115,6 +122,7 @@ fn config(warehouse: &Warehouse, moment: Option<String>) -> HttpAnswer {
     out.field("defaults").map(&defaults);
     out.field("overrides").map(&overrides);
     out.field("endpoints").strings(routes::endpoints(moment.is_some()));
+    // The time for which the catalog answers a repeated request with its recorded answer.
     out.field("idempotency-key-lifetime").string(outcome::LIFETIME);
     out.close('}');
     HttpAnswer::json(200, out.into_bytes())

@@ -6,6 +6,10 @@
 //! frontends agree on it without a command, and anybody may delete a copy.
 //!
 //! The loads in `moments.rs`, `branches.rs` and `acting.rs` end here.
+//!
+//! *Store* means the storage of the files here, while `scope.store` is the replicated state. A
+//! *clean* is the cleanup that deletes unneeded files. A *spelling* is the form in which a client
+//! wrote the beginning of a URL, such as its scheme.
 
 use quorate_guest::parts::{self, Reading};
 use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
@@ -55,9 +59,12 @@ impl Call<'_> {
         answer: impl FnOnce(&MetadataCopy) -> HttpAnswer,
     ) -> Evaluated {
         let scope = &self.scope;
+        // The host gets the URL in its normal form.
         let url = Spelling::undo(&copy.location);
         let Some(read) = scope.documents.iter().find(|read| read.location == url) else {
             let optional_bytes_max = Some(SHOWN_BYTES_MAX as u64);
+            // `is_held` leaves the content with the host. With `optional_bytes_max`, a file that is
+            // larger or cannot be read counts as absent, and fails no request.
             parts::read_as(scope.store, &url, Reading { is_held: true, optional_bytes_max });
             // A frontend may remember a file that was deleted.
             parts::read_anew(scope.store, &url);
@@ -86,7 +93,9 @@ impl Call<'_> {
             return Ok(reply(answer));
         }
 
+        // Passes large files to the host at once, which saves their copy in the result.
         scope.hand_over(&mut documents);
+        // No location is claimed for this cluster, and none is checked for its owner.
         let (claims, owned) = Default::default();
         let then = Then::Reply(Reply::http(answer));
         Ok(Evaluation::Write(Writing { claims, owned, documents, then }))

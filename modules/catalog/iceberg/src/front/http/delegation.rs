@@ -5,6 +5,10 @@
 //! `POST ../tables/{table}/sign`. The module only names the allowed locations (*folders*); the
 //! frontend inserts the secrets into the answer. Neither request writes a log entry, and only the
 //! keys for DuckDB on a branch need a look at files.
+//!
+//! A `Call` is one REST request with the state that it reads. Its `branch` or `moment` is set if
+//! the prefix names a branch or a point in time. *Main* is the catalog from which a branch was
+//! made, and *documents* are files of metadata.
 
 use std::collections::BTreeSet;
 
@@ -29,6 +33,7 @@ impl Call<'_> {
         if !is_wanted(self.request) {
             return None;
         }
+        // `by` returns `None` unless the catalog offers one of the ways that the client can use.
         self.keys(object)?.by(Ways::asked(self.request))
     }
 
@@ -44,7 +49,10 @@ impl Call<'_> {
         if self.request.method != "GET" || !agent.to_ascii_lowercase().starts_with("duckdb") {
             return None;
         }
+        // `past.present` is the main catalog as it is today.
         let main = Scope { store: branched.past.present, ..self.scope };
+        // `closed_to_writer` has the locations that a writer otherwise only reads. The patterns
+        // name the files that it may put there nevertheless.
         match main.upload_patterns(table.id, keys.closed_to_writer()) {
             Ok(patterns) => keys.uploads = patterns,
             Err(documents) => return Some(Evaluation::Read(documents)),
@@ -82,6 +90,7 @@ impl Call<'_> {
         };
 
         // The folder is `s3://bucket/..`.
+        // The *scope* lists the locations that the caller may read, and those that it may write.
         let scope = keys.scope();
         let bucket = keys.folder().split('/').nth(2).unwrap_or_default();
         let mut request = signing::parse(&self.request.body)?;
@@ -107,6 +116,8 @@ impl Call<'_> {
                 // An engine writes the files of a staged table before the table exists.
                 let name = self.name();
                 let user = self.scope.context.caller.id;
+                // A staged table is one whose creation is begun, but not committed. `is_possible`
+                // excludes names that no table can have, and that cannot be looked up.
                 if let Ok(place) = self.place_to_create(Kind::Table)
                     && is_possible(&[], name)
                     && let Some(keys) = Keys::of_stagings(&access, &place, name, user)

@@ -4,6 +4,9 @@
 //! file, the host sends `GET ../tables/{table}/file-access?location=..`, which is no part of
 //! Iceberg's specification. The caller needs `SELECT`, and the file must lie in a location of the
 //! table (`state/readable.rs`).
+//!
+//! A `Call` is one REST request with the state that it reads. Its `branch` or `moment` is set if
+//! the prefix names a branch or a point in time. A *warehouse* is the record of a catalog.
 
 use quorate_guest::{HttpAnswer, percent_encode};
 use quorate_sql::ObjectPrivilege;
@@ -24,9 +27,11 @@ impl Call<'_> {
         let id = self.warehouse_id()?;
         let table = scope.object(Kind::Table, self.warehouse(), &self.levels(), self.name())?;
         scope.access().check(ObjectPrivilege::Select, table.securable(id), &table.name)?;
+        // The URL in the normal form in which locations are compared.
         let file = folders::resolve(&parameter(self.request, "location")?.unwrap_or_default())?;
 
         // At a point in time or on a branch, the warehouse is still that of the main catalog today.
+        // `past.present` is the state of today, from which that past is derived.
         let present = self.moment.map_or(scope.store, |shown| shown.past.present);
         let present = self.branch.map_or(present, |branched| branched.past.present);
         let warehouse = WAREHOUSES.get(present, &id).expect("a name leads to a warehouse");
@@ -41,6 +46,7 @@ impl Call<'_> {
             // A branch wrote the file. The parent of the table's location there has only files of
             // this table.
             Some(_) if folders::is_in(&file, folders::parent(&table.location)) => {
+                // Only kinds of files that have rows, or lead to rows, may be read.
                 readable::check_ending(&file)?;
             }
             // The table has inherited the file from the main catalog.

@@ -4,6 +4,9 @@
 //! writes are refused, and the ordinary code answers reads from a store that shows the past
 //! (`Shown`). Only the load of a table needs more: its metadata is derived from a newer file, and
 //! gets the safeguards (`fence`) that keep an engine from deleting the table's files.
+//!
+//! A `Call` is one REST request with the state that it reads; its `variables` are the names in the
+//! path. *Keys* are vended credentials for the storage.
 
 use quorate_guest::{Evaluation, HttpAnswer};
 
@@ -24,6 +27,7 @@ impl Call<'_> {
         let Scope { context, store, .. } = self.scope;
         let Some(shown) = Shown::open(context, store, self.warehouse())? else { return Ok(None) };
         if !operation.reads() {
+            // `read_only` makes the refusal for a change at a point in time.
             return Ok(read_only(store, self.warehouse()).map(Err));
         }
 
@@ -46,6 +50,8 @@ impl Call<'_> {
     /// Answers with a table at a point in time. `then` is its record of that time. With
     /// `is_partial`, the table has only the snapshots of its branches and tags.
     pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
+        // The metadata file from which the table of that time is derived. It is `then.metadata`
+        // only if the table has not changed since.
         let source = shown.source(then);
         let unreadable = |why: Refusal| {
             let message =
@@ -58,6 +64,8 @@ impl Call<'_> {
 
         let mut table = shown.table(then, &document)?;
         fence(&mut table);
+        // The answer has `<location>/quorate-moment` as the location, with the table's own form of
+        // the URL. An engine finds none of the table's files there.
         let folder = Spelling::of(&table.location).write(&fence_folder(&then.location));
 
         let whole = if is_partial { None } else { Some(table.to_json()?) };
@@ -77,6 +85,7 @@ impl Call<'_> {
         }
 
         let keys = self.wanted_keys(then);
+        // Some clients read only the file that the answer names, so the metadata is written to one.
         self.with_copy(MetadataCopy::new(then, &folder, json), |copy| {
             let etag = copy.etag.clone();
             // The keys that the client knows may have expired, although the metadata is the same.

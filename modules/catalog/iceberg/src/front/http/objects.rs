@@ -5,6 +5,10 @@
 //! /v1/{prefix}/namespaces/{namespace}/tables/{table}`. Reads are answered from the state. Writes
 //! go to `prepare`, which makes the new metadata file (*document*) and the command.
 //! `Evaluation::Read` asks the host to read files, and then to evaluate the request again.
+//!
+//! A `Call` is one request with the state that it reads. *Levels* are the parts of a namespace's
+//! name, a *warehouse* is a catalog, and *keys* are vended credentials for the storage. A
+//! *securable* is an object in the form that privileges name.
 
 use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
 use quorate_sql::ObjectPrivilege;
@@ -78,6 +82,8 @@ impl Call<'_> {
         }
 
         let mut keys = self.wanted_keys(&object);
+        // On a branch, DuckDB's keys must also let it put delete files beside inherited data files.
+        // That may need a read.
         if let Some(read) = self.allow_uploads(&object, keys.as_mut()) {
             return Ok(read);
         }
@@ -109,6 +115,7 @@ impl Call<'_> {
             Served::Read(location) => Some(Evaluation::Read(vec![location])),
             Served::Copy(metadata, documents) => {
                 let answer = answer::loaded(&Object { metadata, ..object.clone() }, keys);
+                // The copy claims no location for this cluster, and none is checked for its owner.
                 let (claims, owned) = Default::default();
                 let then = Then::Reply(Reply::http(answer));
                 Some(Evaluation::Write(Writing { claims, owned, documents, then }))
@@ -165,6 +172,7 @@ impl Call<'_> {
         let mut commit = Commit::parse(&self.request.body)?;
         commit.cleanup = self.cleanup();
         let object = (self.warehouse(), &self.levels()[..], self.name());
+        // Appends that wait for the same table can join this commit, as its `company`.
         self.with_waiting(
             |body| Commit::parse(body).ok(),
             |company| self.proceed(self.scope.prepare_commit(kind, object, &commit, company)?),
@@ -208,6 +216,8 @@ impl Call<'_> {
         // DuckDB sends each commit as a transaction. So a transaction of one table takes waiting
         // appends along, as a plain commit does.
         let [(table, _)] = &commits[..] else {
+            // `tentatively` lets checks put off their reads, so that the host can write the new
+            // files while it reads the missing ones.
             return self.scope.tentatively(&Company::of(commits.len()), run);
         };
         self.with_waiting(
@@ -295,10 +305,13 @@ impl Call<'_> {
         }
 
         let unchanged = |object: &Object| Reply::http(answer::loaded(object, None));
+        // Asks for a read, or tries the command and returns it with its files. If nothing changes,
+        // `unchanged` makes the answer.
         self.scope.take_step(self.client, prepared, unchanged)
     }
 }
 
+/// Returns the id, namespace and name by which a command refers to an object.
 fn named(object: Object) -> Named {
     Named { id: object.id, namespace: object.namespace, name: object.name }
 }

@@ -7,6 +7,8 @@
 //! An answer is recorded under a pair of digests: that of the key, and that of the request with its
 //! user. So no other request can find the answer, and the first digest alone shows that the key is
 //! taken.
+//!
+//! A *schema* is a version of the layout of the catalog's stored rows.
 
 use quorate_guest::{Codec, HttpRequest, clock};
 use serde_json::Value;
@@ -57,9 +59,12 @@ impl Key {
 
         // The key may still be taken: by an answer that an old schema has recorded under the UUID,
         // or by another request with the same first digest. Expired answers do not count.
+        // The time up to which ages count. It stands still while deletion is paused after a leap of
+        // the clocks.
         let age_us = clock::age_us(store, context.time_us);
         let is_unexpired =
             |outcome: &Outcome| outcome.time_us.saturating_add(LIFETIME_US) >= age_us;
+        // `OUTCOMES` has the recorded answers. These are the ones with the same digest of the UUID.
         let mut others = OUTCOMES.scan_prefix(store, &self.stored.0);
         match OUTCOMES.get(store, &self.sent).filter(is_unexpired) {
             Some(outcome) if outcome.caller == context.caller.id => Ok(Some(outcome)),

@@ -6,6 +6,9 @@
 //!
 //! For example, `../tables/a+b` can mean the table `a b` or `a+b`. A *reading* is one way to decode
 //! such a text. `http.rs` calls `Call::names` once for each request, before it runs the operation.
+//!
+//! A *warehouse* is a catalog, and the *prefix* is the part of the path that names it. `Shown` is
+//! the store of a point in time (*moment*), such as `lake@month_end`.
 
 use quorate_guest::{HttpRequest, ReadStore};
 
@@ -66,6 +69,7 @@ impl Call<'_> {
     pub(super) fn names(&self, operation: Operation) -> Result<Vec<String>, Refusal> {
         let parameter = |name| path::raw_parameter(self.request, name).unwrap_or_default();
         let (in_path, in_parent) = readings(self.request, operation.reads());
+        // The parts of the path that are names, still encoded. Only `GET /v1/config` has none.
         let variables = routes::variables(self.request);
         let (warehouse, rest, ways) = match (operation, variables.split_first()) {
             (_, None) => (parameter("warehouse"), Vec::new(), in_path),
@@ -107,11 +111,13 @@ impl Call<'_> {
         let id = id.and_then(|id| keys::namespace_id(store, id, &path::levels(&names[0])));
         let Some(namespace) = id else { return 0 };
 
+        // A name that no table can have cannot be looked up.
         let Some(name) = names.get(1).filter(|name| is_possible(&[], name)) else { return 1 };
         // The path is `/v1/{prefix}/namespaces/{namespace}/views/..`.
         let is_view = self.request.path.split('/').nth(5) == Some("views");
         let kind = if is_view { Kind::View } else { Kind::Table };
         // A table that the caller has staged counts too.
+        // The creation of such a table is begun, but not committed.
         let staging = (namespace, name.clone(), context.caller.id);
         let exists = keys::entry(store, namespace, name).is_some_and(|entry| entry.kind == kind)
             || !is_view && shown.is_none() && STAGED.scan_prefix(store, &staging).next().is_some();

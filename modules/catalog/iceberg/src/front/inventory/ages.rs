@@ -19,6 +19,7 @@ pub(super) const COLUMNS: InventoryColumns = &[
     ("Name", ColumnType::Text),
     ("Location", ColumnType::Text),
     ("MinAgeMs", ColumnType::Int),
+    // While deletion is paused after a leap of the clocks: the last time that can be trusted.
     ("PausedAtMs", ColumnType::Int),
 ];
 
@@ -28,6 +29,8 @@ pub(super) fn page(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage
     if cursor.is_none() {
         rows.extend(WAREHOUSES.iter(store).map(|(_, warehouse)| of_catalog(store, &warehouse)));
     }
+    // An *owner* is a database, table or view with its locations. Its `Holder` tells which, and
+    // whether a table is live.
     let owners = OWNERS.page(store, cursor, PAGE_OWNERS);
     rows.extend(
         owners.entries.iter().filter_map(|(id, owner)| of_owner(store, *id, owner)).flatten(),
@@ -61,9 +64,12 @@ fn of_owner(store: &dyn ReadStore, id: u64, owner: &Owner) -> Option<Vec<Vec<Val
     let (name, ..) = describe_owner(store, id, owner)?;
     let name = format!("{}.{name}", warehouse.name);
     // A property can name any folder, so only a checked path counts as the table's.
+    // A *path* is a location that a property such as `write.data.path` names or named. It is
+    // *checked* if the catalog has made sure that the table may have it.
     let folders = owner.folders.iter().filter(|folder| !folder.is_path() || folder.is_checked);
     let row = |url: &str| {
         let texts = [name.as_str(), url].map(Value::from);
+        // Neither `MinAgeMs` nor `PausedAtMs` has a value.
         texts.into_iter().chain([Value::Null, Value::Null]).collect()
     };
     Some(folders.map(|folder| row(&folder.url)).collect())

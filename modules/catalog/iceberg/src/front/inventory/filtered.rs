@@ -4,6 +4,10 @@
 //! The router calls [`scan`] for each page of the inventory. A filter *narrows* the scan: a
 //! `Search` finds the ids that may match, and only their rows are made. Without a usable filter, or
 //! if the search gives up (`None`), `inventory.rs` reads all rows.
+//!
+//! An *owner* is a database, table or view with its locations (*folders*). A *staged* table is one
+//! whose creation is not committed yet. The `budget` limits the reads of a search. `Name::Any`
+//! means no filter, and `Name::Folded` a name in lower case.
 
 use quorate_guest::{Constraint, Failure, RelationPage};
 
@@ -47,6 +51,7 @@ pub fn scan(
         && access.context.schema >= OWNERS_SCHEMA
         && check_worker(access).is_ok();
 
+    // The three functions find the ids, make the rows of one id, and read a page without a filter.
     narrowed(
         (is_narrowed.then(|| Wanted { catalog, ..Wanted::default() }), cursor),
         |wanted, budget| {
@@ -58,6 +63,7 @@ pub fn scan(
                     [search.catalogs()?, budget.all(STAGED.iter(store).map(|(_, id)| id))?].concat()
                 }
                 _ if name == FOLDERS || !state.admits("DROPPED") => Vec::new(),
+                // `HELD` has the records that only points in time need. Its keys begin with the id.
                 _ => budget.all(HELD.iter(store).map(|((id, _), _)| id))?,
             };
             ids.extend(search.in_catalogs(|catalog| owners(&search, catalog, &full_name))?);

@@ -4,6 +4,9 @@
 //! An *engine* is the program that compacts files for a worker. With `OFFER ENGINE`, the worker
 //! tells for which catalogs it has one, so that a user's compaction does not wait in vain. With
 //! `APPLY TASK`, the worker commits the result for an engine that has no login of its own.
+//!
+//! A *worker* is a client that claims tasks of maintenance. Its *lease* is the right to work on one
+//! attempt of a task. A *draft* collects writes without storing them.
 
 use quorate_guest::{Evaluation, Failure, Reply, Tokens};
 
@@ -52,6 +55,7 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinComma
     }
     tokens.end()?;
 
+    // The offer travels in the command type of pins, although it keeps no file.
     let pin_command = PinCommand::Offer { worker, offer };
     let mut store = Draft::new(scope.store);
     apply(scope.context, &mut store, pin_command.clone())?;
@@ -83,7 +87,9 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
     tokens.end()?;
 
     let (task, warehouse) = leases::running(scope.store, lease)?;
+    // Fails if maintenance is paused or off, or if the table was dropped.
     let table = leases::going_on(scope.store, &task)?.table;
+    // `Work::Merge` is compaction, and has nothing to do with branches.
     let (Some((namespace, object)), Work::Merge) = (table, task.work) else {
         return Err(invalid("APPLY TASK is only for compaction"));
     };
@@ -102,11 +108,13 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
 
     let prepare = prepare::Scope::of(scope);
     let name = (warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
+    // `Company::of(1)` is a commit of one table, which no waiting append joins.
     let mut prepared = prepare.prepare_commit(Kind::Table, name, &commit, &Company::of(1))?;
 
     // This marks the snapshot as a proven compaction, for which a diff need not compare rows.
     if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
         swap.summary.carry(&Proven { task: lease.task });
     }
+    // Asks for a read, or tries the command and returns it with its files.
     Ok(Some(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?))
 }

@@ -5,6 +5,10 @@
 //! as its follow-up, which the host repeats until the task has ended. Workers do compactions
 //! (`Work::Merge`) and cleanups (`Work::Clean`). An expiry needs no worker: it runs in *rounds*
 //! within the user's statements.
+//!
+//! A *follow-up* is the statement that the host runs next. A *lease* names one attempt of a task. A
+//! `Step` is the part of a command that changes tasks, and *documents* are the new metadata files
+//! that the host writes before it.
 
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, errors};
@@ -38,12 +42,14 @@ type Evaluated = Result<Evaluation<Command>, Failure>;
 pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Evaluated {
     let scope = lake.scope;
     let warehouse = lake.warehouse.clone();
+    // The definition is the state's summary of the table's columns and properties.
     let Found { object, definition } = lake.find(name)?;
     if object.kind != Kind::Table {
         return Err(refusal::wrong_object(&name.to_string(), "BASE TABLE"));
     }
     scope.access().check(ObjectPrivilege::Alter, object.securable(warehouse.id), &object.name)?;
 
+    // The state of all maintenance: the pause, and the highest number of a task.
     let control = queue::control(scope.store);
     if control.is_paused {
         return Err(leases::paused().into());
@@ -94,6 +100,7 @@ fn order(
                 return Err(Failure::of(errors::UNSUPPORTED, message));
             }
 
+            // The longest time that a writer may take between writing a file and committing it.
             let write_us = Settings::of_catalog(&place.warehouse).longest_write_us();
             let before_us = time_us(older_than)?;
             let latest_us = now_us.saturating_sub(write_us);
@@ -156,6 +163,7 @@ fn cutoff_us(cutoff: &Cutoff, now_us: u64) -> Result<u64, Failure> {
 
 /// Evaluates the next round of a running expiry.
 pub(super) fn go_on(scope: &Scope<'_>, lease: Lease, task: &Task) -> Evaluated {
+    // Fails if maintenance is paused or off, or if the table was dropped.
     let leases::Target { warehouse, table } = leases::going_on(scope.store, task)?;
     let (namespace, object) = table.ok_or_else(|| invalid("The task has no table"))?;
     // The user may have lost the privilege since the last round.
@@ -197,6 +205,7 @@ fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Eval
 pub(super) fn wait(scope: &Scope<'_>, number: u64) -> Evaluated {
     let store = scope.store;
     let caller = scope.context.caller.id;
+    // A task without an order was scheduled by the catalog.
     let is_own = |task: &Task| task.order.as_ref().is_some_and(|order| order.user == caller);
     let task = TASKS.get(store, &number).filter(|task| is_own(task) || sees(&scope.access(), task));
     let Some(task) = task else {

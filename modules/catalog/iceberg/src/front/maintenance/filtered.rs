@@ -4,6 +4,9 @@
 //! The router calls [`scan`] for each page. Each call of `narrowed` gets three functions: one
 //! searches the keys that may match the filter, one makes the rows of a key, and `whole` reads a
 //! page without a filter. `whole` also serves if the search gives up and returns `None`.
+//!
+//! `wanted` has the names in the filter, and the `budget` limits the reads of a search. `live`
+//! returns the ids of the wanted tables and views that are not dropped.
 
 use quorate_guest::{Constraint, Failure, RelationPage};
 
@@ -44,6 +47,7 @@ pub fn scan(
             asked,
             |wanted, budget| Search { store, wanted, budget }.catalogs(),
             |id| {
+                // A *tally* counts the tasks of one kind in a catalog.
                 let tallies = TALLIES.scan_prefix(store, id);
                 tallies.filter_map(|(key, tally)| relations::count(access, key, &tally))
             },
@@ -72,6 +76,8 @@ pub fn scan(
 /// that has scheduled it, among the open orders of users, or among the ended tasks.
 fn tasks(search: &Search<'_>) -> Option<Vec<u64>> {
     let Search { store, wanted, budget } = *search;
+    // A *plan* schedules one kind of work for a table or catalog, and names its open task. Its key
+    // begins with their ids. `ENDED` and `ORDERS` list the tasks that no plan names.
     let ended = ENDED.iter(store).map(|(_, number)| number);
     let unplanned = budget.all(ended.chain(ORDERS.all(store)).filter_map(|number| {
         TASKS.get(store, &number).map(|task| (number, task.warehouse, task.table))

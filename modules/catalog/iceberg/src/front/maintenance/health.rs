@@ -4,6 +4,9 @@
 //! `relations.rs` has the columns, and it and `filtered.rs` call this file for the rows. All
 //! numbers come from the state, so no metadata file is read. A number that the state lacks is
 //! `NULL`.
+//!
+//! A *warehouse* is a catalog. `Settings` are the properties of maintenance that hold for a table,
+//! with those of its databases and its catalog.
 
 use quorate_guest::{ReadStore, RelationPage, Value};
 
@@ -48,6 +51,7 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let of_database = Settings::of(store, &warehouse, &namespace);
     let settings = of_database.table(store, object.id);
 
+    // The facts about the table's last commit. Earlier releases did not record `size`.
     let recent = RECENT.get(store, &object.id);
     let snapshots = recent.as_ref().map(|recent| recent.snapshots);
     // `history.1` counts the snapshots that were ever added to the table.
@@ -56,6 +60,7 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let (files, bytes, deletes) = match object.current {
         None => (Some(0), None, Some(0)),
         Some(id) => {
+            // `history.0` is the id under which the state lists the table's snapshots.
             let current = history::find(store, object.history.0, id).map(|commit| commit.snapshot);
             let current = current.unwrap_or_default();
             (current.total_files, current.total_bytes, size.as_ref().and_then(|s| s.delete_files))
@@ -72,15 +77,20 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let is_long = snapshots.is_some_and(|count| count >= SNAPSHOTS_MANY)
         || metadata.is_some_and(|bytes| bytes >= METADATA_LARGE);
     let counts = COUNTS.get(store, &object.id).unwrap_or_default();
+    // `is_merging` says that the catalog rebases conflicting appends already.
     let is_contended = counts.is_contended(access.time_us()) && !is_merging(&settings);
     let advice = advice(store, &settings, object, (is_long, is_contended));
 
     let names = [warehouse.name.clone(), dotted(&namespace.levels, None), object.name.clone()];
+    // The columns from `Snapshots` to `MetadataBytes`. `Maintenance` and `Advice` follow.
     let numbers = [snapshots, files, mean, deletes, metadata];
     let cells = names.map(Value::from).into_iter();
     let cells = cells.chain(numbers.map(|number| number.map_or(Value::Null, int)));
     let cells = cells.chain([state.into(), Some(advice).filter(|text| !text.is_empty()).into()]);
+    // The appends that were refused for a conflict, that were rebased, and that were accepted
+    // without a read of their manifest lists.
     let cells = cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int));
+    // `MergeWorker` tells of the workers that offer a compaction engine for the catalog.
     let cells = cells.chain([offers::worker(store, &warehouse).into()]);
     let TableTotals { rows, is_exact, bytes } = TableTotals::of(store, object);
     let totals = [rows, is_exact.map(u64::from), bytes];
@@ -96,6 +106,7 @@ fn advice(
     object: &Object,
     (is_long, is_contended): (bool, bool),
 ) -> String {
+    // A *plan* has what one scheduled task leaves for the next of its kind, and the open task.
     let plan = |work: Work| {
         PLANS.get(store, &(settings.warehouse.id, object.id, work as u8)).unwrap_or_default()
     };
@@ -103,6 +114,7 @@ fn advice(
     let is_on = settings.is_on(store);
     let mut sentences = Vec::new();
 
+    // `load` describes the table's files, which are compared with those after the last compaction.
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
         let lacks_engine = offers::lacks_engine(store, settings.warehouse);
         sentences.push(match task(Work::Merge) {
@@ -123,6 +135,7 @@ fn advice(
         sentences.push("Its files pile up: compact it with another engine.");
     }
 
+    // The state's copy of the partition spec. Two of its fields on one column stop some writers.
     let spec = STRUCTURES.get(store, &object.id).and_then(|structure| structure.spec);
     let spec = spec.and_then(|json| PartitionSpec::parse(&json).ok());
     let redundant = spec.as_ref().and_then(unwritable::of_redundant_partitions);
@@ -134,6 +147,7 @@ fn advice(
             _ if !may_delete_files(settings.own()) => {
                 "Its metadata is large, and no snapshot expires because gc.enabled is false."
             }
+            // The last expiry had to keep snapshots for points in time.
             true if plan(Work::Expire).is_held => {
                 "Its metadata is large: tags or the history of the catalog keep snapshots."
             }
@@ -155,6 +169,7 @@ fn advice(
         );
     }
 
+    // The warning for the first setting that is in doubt.
     let doubt = settings.doubts().next().map(|(name, doubt)| doubt.warning(name));
     sentences.extend(doubt.as_deref());
     sentences.join(" ")

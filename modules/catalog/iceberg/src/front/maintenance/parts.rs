@@ -13,6 +13,9 @@
 //! - *stray*: an unknown table in the warehouse that may name files outside of its location
 //! - *search*: a listing of the whole warehouse, which finds strays. *visit*: a cleanup of all
 //!   tables
+//!
+//! The *lease* names the worker's attempt of the task. A *pin* (*hold*) is a reason to keep files.
+//! The *sharing* of a location tells which files a cleanup may delete there.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,6 +78,7 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
 
     if !reads {
         let pin_command = if tokens.accept("DECLINED") {
+            // This note comes from a compaction, which has left its table as it was.
             PinCommand::Decline { lease }
         } else {
             PinCommand::Note { lease, note: note(tokens)? }
@@ -104,21 +108,26 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
 /// Reads the rest of `NOTE TASK n LEASE k`.
 fn note(tokens: &mut Tokens<'_>) -> Result<CleanupFinding, Failure> {
     Ok(if tokens.accept("CONFINED") {
+        // The worker has read these ids. Those with `AT` were confined at that version.
         let id_and_version = |tokens: &mut Tokens<'_>| {
             let id = tokens.number()?;
+            // This number changes with each commit. The worker returns it with `CONFINED .. AT`.
             let version = if tokens.accept("AT") { Some(tokens.number()?) } else { None };
             Ok((id, version))
         };
         CleanupFinding::Confined(items(tokens, IDS_MAX, id_and_version)?)
     } else if tokens.accept("CLEANED") {
+        // `AGAIN` marks a table that needs a further visit.
         CleanupFinding::Cleaned(items(tokens, IDS_MAX, |tokens| {
             Ok((tokens.number()?, tokens.accept("AGAIN")))
         })?)
     } else if tokens.accept("STRAYS") {
+        // Here `AGAIN` marks a location whose metadata may name files anywhere.
         CleanupFinding::Strays(items(tokens, ITEMS_MAX, |tokens| {
             Ok((tokens.string()?, tokens.accept("AGAIN")))
         })?)
     } else if tokens.accept("SWEPT") {
+        // The numbers of ended branches and of erasures whose garbage the worker has deleted.
         CleanupFinding::Swept(
             items(tokens, IDS_MAX, |tokens| Ok((tokens.number()?, ())))?.into_keys().collect(),
         )
@@ -195,6 +204,7 @@ impl TaskReader<'_> {
         } else if tokens.accept("NEAR") {
             self.near(items(tokens, ITEMS_MAX, |tokens| Ok((tokens.string()?, ())))?.into_keys())
         } else if tokens.accept("NAMESAKES") {
+            // The tables and views of all catalogs that may have this name.
             namesakes::find(store, &tokens.string()?)
         } else if tokens.accept("UNCONFINED FROM") {
             Some(reach::unconfined(store, tokens.number()?))
@@ -219,6 +229,7 @@ impl TaskReader<'_> {
         let branches = inventory::folder_of_branches(self.store, &self.warehouse);
         rows.extend(branches.map(|folder| self.folder(self.warehouse.id, folder)));
 
+        // The last search, the last visit and the known strays of the catalog.
         let rounds = ROUNDS.get(self.store, &self.warehouse.id).unwrap_or_default();
         rows.extend(rounds.strays.keys().map(|url| fact("STRAY", 0, url)));
 
@@ -229,6 +240,7 @@ impl TaskReader<'_> {
         };
         let settings = Settings::of_catalog(&self.warehouse);
         let is_within = |period_us| left_us(rounds.search.time_us, period_us) > 0;
+        // The last search is trusted while it is within the catalog's interval of searches.
         let is_trusted = settings.search_interval_us().is_some_and(is_within);
         if is_trusted {
             rows.push(fact("TRUSTED", 0, ""));
@@ -243,6 +255,8 @@ impl TaskReader<'_> {
 
         let interval_us = settings.clean_interval_us();
         let visit_us = left_us(rounds.visit.time_us, interval_us.saturating_mul(VISIT_INTERVALS));
+        // A task for one table names it. Otherwise the row has the milliseconds until the next
+        // visit is due.
         rows.push(match &self.task.table {
             Some(table) => fact("ID", table.id, ""),
             None => fact("VISIT", 0, &visit_us.div_ceil(1000).to_string()),
@@ -259,6 +273,7 @@ impl TaskReader<'_> {
             if url.len() > reach::URL_BYTES_MAX {
                 return None;
             }
+            // The index has three sections: databases, locations of tables, and their paths.
             for part in PARTS {
                 let found = owners::overlapping(self.store, part, &url, "");
                 read += found.len();
@@ -294,6 +309,7 @@ impl TaskReader<'_> {
     /// Converts a row of `warehouse_folders`.
     fn folder(&self, id: u64, folder: Row) -> Row {
         let [catalog, name, kind, state, role, url, _, cleaned, sharing] = texts(folder);
+        // `cleaned` says that the running cleanup of the location's catalog may delete there.
         let is_cleaned = cleaned == "1" && catalog == self.warehouse.name;
         let part = if is_cleaned { "CLEANED" } else { "FOLDER" };
         row([part, &name, &kind, &state, &url, &role], id, [&catalog, &sharing])

@@ -8,6 +8,11 @@
 //! This file also decides in which locations (*folders*) the running cleanup (*clean*) may delete,
 //! for the column `Cleaned` of `quorate.warehouse_folders`. That depends on the *switch*: the
 //! property that turns maintenance on for a table, a database or a catalog.
+//!
+//! A *worker* is a caller who may do tasks: one with all privileges on the objects, or with
+//! `OPERATE`. A *tally* counts the tasks of one kind in a catalog (*warehouse*). `Work::Merge` is
+//! compaction. Settings are *unclear* if a property may be meant to keep files, but is not
+//! understood.
 
 use quorate_guest::ColumnType::{Int, Text, Timestamp};
 use quorate_guest::{
@@ -110,6 +115,7 @@ fn sees_catalog(access: &Access<'_>, warehouse: u64) -> bool {
 
 /// Returns whether the caller sees a task.
 pub(super) fn sees(access: &Access<'_>, task: &Task) -> bool {
+    // The table of the task under its present name, or `None` for a task of a whole catalog.
     match queue::present(access.store, task) {
         Some(table) if check_worker(access).is_err() => {
             access.sees(Securable::object(task.warehouse, table.namespace, Kind::Table, table.id))
@@ -159,6 +165,7 @@ pub(super) fn task(access: &Access<'_>, is_paused: bool, number: u64, task: Task
         table.into(),
         state.into(),
         text(task.worker),
+        // `Attempts`: each attempt gets a lease with the next number.
         int(task.lease),
         int(task.failures),
         time(Some(task.due_us).filter(|due_us| *due_us < LAST_SHOWN_US)),
@@ -199,11 +206,14 @@ pub(super) fn count(
     let names = [catalog.into(), Work::ALL.get(usize::from(work))?.name().into()];
     let mut failing = tally.failing;
     if work == Work::Merge as u8 {
+        // Tables whose compactions keep being declined count as failing too.
         failing += declines::count_failing(access.store, warehouse);
     }
     let numbers = [due, tally.running, failing, tally.done, tally.failed, tally.files, tally.bytes];
 
     let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
+    // The time from which a worker can get the first task. `NEVER` is that of a task that waits for
+    // a commit.
     let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());
     let next = next_us.filter(|us| *us != NEVER).map_or(Value::Null, |us| int(us.div_ceil(1000)));
     Some(names.into_iter().chain(numbers.map(int)).chain([next]).collect())
@@ -216,6 +226,8 @@ pub fn cleaned<'o>(
     warehouse: &Warehouse,
     (id, owner): (u64, &'o Owner),
 ) -> impl Fn(&Folder) -> bool + use<'o> {
+    // `cleaning` is the number of the running cleanup. Only one that a user has ordered has a
+    // table.
     let running = TALLIES.get(store, &(warehouse.id, Work::Clean as u8));
     let task = running.and_then(|tally| TASKS.get(store, &tally.cleaning?));
     let is_catalog_on = || Settings::of_catalog(warehouse).is_on(store);
@@ -232,6 +244,8 @@ pub fn cleaned<'o>(
 
     // A `write.*.path` can name any location, also one of another table. Only the switch of the
     // catalog lets a cleanup enter such an unchecked path.
+    // `is_checked` says that the catalog has made sure that the owner may have the path. A path
+    // inside the owner's own locations (`contains`) is safe too.
     let is_everywhere = is_on && is_catalog_on();
     move |folder| {
         is_everywhere
@@ -259,6 +273,7 @@ fn inner_switch(
     let key = (warehouse.id, id);
     // The value for a database that is gone. It may have had maintenance off.
     let mut of_gone_database = Some(false);
+    // A definition has the properties of a table or view. A database or purged table has none.
     let mut own = DEFINITIONS
         .get(store, &id)
         .map(|definition| settings::switch(store, key, &definition.properties));
@@ -266,6 +281,7 @@ fn inner_switch(
     let namespace = match &owner.holder {
         Holder::Database => Some(id),
         Holder::Live => OBJECTS.get(store, &id).map(|object| object.namespace),
+        // A table whose creation is not committed yet.
         Holder::Staged { namespace, .. } => Some(*namespace),
         // Another catalog may have an unregistered table.
         Holder::Dropped { .. } if UNREGISTERED.contains(store, &id) => return Some(false),
@@ -275,6 +291,7 @@ fn inner_switch(
             if dropped.as_ref().is_some_and(|dropped| dropped.purge) {
                 let switch = SWITCHES.get(store, &key).unwrap_or_default();
                 own = own.or(Some(switch.own));
+                // `around` is the value of the databases around the table.
                 of_gone_database = switch.around;
             }
             dropped.map(|dropped| dropped.object.namespace)

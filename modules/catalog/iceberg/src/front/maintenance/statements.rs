@@ -38,6 +38,7 @@ pub fn evaluate(
     let lease_of = |TaskLease { task, lease }| Lease { task, lease };
     // Ordinary users wait for the tasks that they have ordered.
     if !matches!(statement, TaskStatement::Wait(_)) {
+        // A worker needs all privileges on the objects, or `OPERATE`.
         check_worker(&scope.access())?;
     }
 
@@ -59,6 +60,7 @@ pub fn evaluate(
 
 /// Evaluates `RUN TASK`.
 fn run(scope: &Scope<'_>, lease: Lease) -> Result<Evaluation<Command>, Failure> {
+    // `None` means that this attempt has its result already.
     match leases::held(scope.store, lease)? {
         None => Ok(Evaluation::Reply(Reply::done())),
         Some(task) if task.work == Work::Expire => execute::go_on(scope, lease, &task),
@@ -72,6 +74,7 @@ fn run(scope: &Scope<'_>, lease: Lease) -> Result<Evaluation<Command>, Failure> 
 /// Reads the properties of `CLAIM TASK`.
 fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure> {
     let worker = scope.context.caller.name.clone();
+    // By default the worker takes all kinds: expiry, cleanup and compaction (`merge`).
     let kinds = Work::ALL.to_vec();
     let mut claim = Claim { worker, kinds, lease_us: LEASE_US, skip: Vec::new() };
 
@@ -89,6 +92,7 @@ fn claim(scope: &Scope<'_>, properties: Vec<Property>) -> Result<Claim, Failure>
                 let lease_us = time_us(&value).filter(|us| *us <= LEASE_US_MAX);
                 claim.lease_us = lease_us.ok_or_else(|| wrong("a time up to 1d, such as 60s"))?;
             }
+            // The catalogs whose tasks the worker does not want.
             "skip" => {
                 let names: Vec<String> = serde_json::from_str(&value)
                     .map_err(|_| wrong("a JSON array of names of catalogs"))?;
@@ -113,7 +117,9 @@ fn report(properties: Vec<Property>) -> Result<Report, Failure> {
         match (key.as_str(), value.as_str()) {
             ("state", "done") => ending = Some(Ending::Done),
             ("state", "failed") => ending = Some(Ending::Failed),
+            // The attempt has lost against a writer.
             ("state", "yielded") => ending = Some(Ending::Yielded),
+            // The cluster does not own the warehouse.
             ("state", "skipped") => ending = Some(Ending::Skipped),
             ("state", _) => return Err(wrong(ENDINGS)),
             ("message", text) => report.message = text.chars().take(MESSAGE_CHARS_MAX).collect(),

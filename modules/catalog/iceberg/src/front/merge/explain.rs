@@ -5,6 +5,10 @@
 //! them on a *draft*, which stores nothing. Its reply names the statement for the next page. That
 //! statement carries an [`ExplainProgress`] and the version of the branch, so that all pages
 //! describe the same version. `rows.rs` formats the rows.
+//!
+//! A *step* is the work for one database, table or view in one *pass* over the changes; its *edits*
+//! are the changes that it makes. The cursor and its passes are those of a restore. A *publication*
+//! is a large merge or restore, which has a lock on the catalog.
 
 use std::collections::BTreeMap;
 
@@ -80,6 +84,8 @@ pub fn evaluate(
     from: ExplainProgress,
 ) -> Result<Evaluation<SmallMerge>, Refusal> {
     let &Merger { scope, warehouse, branch, with_appends, review } = merger;
+    // `visible` says that readers see a publication whose rows are still being written to the
+    // state.
     if let Some(lock) = Lock::within(scope.store, warehouse.id)
         && lock.visible.is_some()
     {
@@ -125,6 +131,7 @@ pub fn evaluate(
     );
     let next =
         cursor.map(|cursor| ExplainProgress { cursor, lacks_review: review.is_none(), ..progress });
+    // `part` names the statement for the next page, and lets the host join the rows.
     Ok(Evaluation::Reply(parts::part(
         scope.store,
         reply,
@@ -165,6 +172,7 @@ fn try_page(
     // the last object that fits. If none fits, the next attempt takes half as many.
     let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
     let fitting = made.iter().take_while(|it| !it.as_ref().is_err_and(lacks_room)).count();
+    // Each object has one last step, so this is the number of objects.
     let count = plan.steps.iter().filter(|step| step.is_last()).count();
     if fitting < plan.steps.len() && count > 1 {
         let Some(last) = plan.steps[..fitting].iter().rposition(MergeStep::is_last) else {
@@ -176,6 +184,8 @@ fn try_page(
 
     let (mut judged, refusal) = judge(merger, &mut draft, &plan.steps, made);
     let mut tried = TriedPage::default();
+    // *Keys* are vended credentials of the branch that can still write after the merge. They need
+    // no warning if only the caller and administrators can hold them (`are_own`).
     if !progress.has_noted_keys
         && let Some(keys) = merger.open_keys(&plan)
         && let Some((_, found)) = judged.iter_mut().find(|(_, found)| found.has_edits)
@@ -195,6 +205,8 @@ fn try_page(
     // The merge can also be refused as a whole, apart from any object.
     let is_large = plan.next.pass != RestorePass::End;
     let is_first = progress.cursor == ExplainProgress::FIRST.cursor;
+    // The *frame* is what a merge needs besides its edits: room for the tag that allows an undo
+    // and, for a large merge, the privilege to lock.
     let frame = if is_first && (is_large || !tried.rows.is_empty()) {
         rehearse_frame(scope.context, scope.store, branch, is_large)
     } else {
@@ -227,6 +239,8 @@ fn judge<'s>(
     let (mut open, mut judged, mut refusal) = (BTreeMap::new(), Vec::new(), None);
     for step in steps {
         // An object may have several steps. `open` keeps its findings until the last one.
+        // A dropped object counts as the new one that takes its name (`successor`). `at.after` is
+        // the id of the step's own object.
         let id = step.item().and_then(|item| item.successor).or(step.at.after);
         let mut found: StepFindings = open.remove(&id).unwrap_or_default();
         found.conflict = found.conflict.or(step.conflict.clone());
@@ -235,6 +249,7 @@ fn judge<'s>(
         let to_judge = if found.conflict.is_none() { prepared } else { None };
         let result = to_judge.map(|prepared| {
             let ready = prepared.map_err(|why| step.refusal(why.reason, &why.message))?;
+            // `parts` names the parts of the metadata that change.
             found.parts.extend(ready.parts);
             found.renamed.extend(ready.renamed);
             found.notes.extend(ready.warnings);

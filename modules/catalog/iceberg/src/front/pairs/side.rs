@@ -3,6 +3,9 @@
 //!
 //! A side is read in two ways. To pair objects correctly, the comparison needs all of them
 //! (`whole`). To fill a row, it may use only those that the caller sees (`shows`).
+//!
+//! `Shown` is the store of a point in time for one caller, and `Branched` that of a branch. The
+//! `past` of each is the main catalog as of one LSN. `warehouse` is the id of the catalog.
 
 use quorate_guest::{Failure, ReadStore};
 
@@ -66,6 +69,7 @@ impl<'a> ComparedCatalog<'a> {
     pub fn next_id(&self, cursor: Cursor) -> Option<u64> {
         let CatalogState::Branch(branched) = &self.state else { return None };
         let from = cursor.after.map_or(0, |id| id.saturating_add(1));
+        // The cursor visits the databases in one pass, and the tables and views in another.
         match cursor.pass {
             RestorePass::Databases => {
                 branches::changed_namespaces(self.scope.store, &branched.branch, from).next()
@@ -104,6 +108,7 @@ impl<'a> ComparedCatalog<'a> {
         if entry.kind == other.object.kind { Some(found) } else { None }
     }
 
+    /// Returns whether the caller has any privilege on something, as this side has the grants.
     pub fn sees(&self, on: Securable) -> bool {
         access_of(self.scope.context, self.of_caller()).sees(on)
     }

@@ -5,6 +5,11 @@
 //! one call, the answer is a *listing*: a name under which the host fetches the rows page by page
 //! from [`scan`]. In this file, `now` is an object as it is, and `then` the object at the point in
 //! time.
+//!
+//! A *plan* has the differences between the present and the point in time, with an *item* for each
+//! table or view that may differ. An item *rewinds* if its metadata file (*document*) must be read.
+//! An *undo* is a restore whose `limit` confines it to the objects that changed up to an LSN, or by
+//! one merge or restore. The *reach* is the restored table, database or catalog.
 
 use std::collections::BTreeMap;
 
@@ -67,6 +72,8 @@ pub(super) fn limited(
     restore: Restore,
     limit: Option<UndoLimit>,
 ) -> Result<Evaluation<Command>, Refusal> {
+    // `visible` says that readers see a large restore or merge whose rows are still being written
+    // to the state.
     if let Some(lock) = Lock::within(scope.store, warehouse.id)
         && lock.visible.is_some()
     {
@@ -93,6 +100,8 @@ pub(super) fn limited(
 
     // A refusal becomes a warning, because the rows are still of use. Size alone is no refusal:
     // such a restore would run as an atomic publish.
+    // The last step of a restore carries the digest of its plan. The epoch (`generation`) serves
+    // only the answer, which a dry run discards.
     let end = End { plan: plan.digest(), generation: 0, lsn: scope.context.lsn };
     let mut refusal = plan.check(&scope.access()).err();
     let is_large = refusal.take_if(|why| why.reason == Reason::TooLarge).is_some();
@@ -106,6 +115,7 @@ pub(super) fn limited(
     let mut rows = rows(scope, &plan, restore.at.lsn, &made);
 
     let is_whole = made.len() == pending.len();
+    // Here a *draft* is the prepared metadata of one object.
     let mut drafts = BTreeMap::new();
     for (item, ready) in pending.iter().zip(pending.iter().map_while(|one| made.get(&one.id()))) {
         match ready {
@@ -123,6 +133,7 @@ pub(super) fn limited(
     } else if refusal.is_none() {
         // Try the command that the restore would log. This is only a dry run, so a refusal by a
         // rule must not be recorded.
+        // Only the restore of a database or catalog can become an atomic publish.
         let can_grow = matches!(restore.reach, Reach::Below(_));
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
@@ -169,6 +180,7 @@ pub fn scan(
         Plan::part(store, &restore, Covers::of(&restore, limit), cursor, PAGE_ROWS);
     plan.hide(access);
     // The survey has listed the objects of these passes.
+    // A plan is made in *passes*. The first one, the *survey*, visits all tables and views.
     while matches!(next.pass, RestorePass::InPlace | RestorePass::Arrivals) {
         next = next.next_pass();
     }
@@ -193,6 +205,7 @@ fn rows(
 }
 
 fn database_row(Database { levels, now, wanted, .. }: &Database) -> Vec<Value> {
+    // `wanted` has the properties that the database gets, unless it must be dropped.
     let (change, details) = match (now, wanted) {
         (None, _) => ("bring back", ""),
         (_, None) => ("drop", ""),
@@ -212,6 +225,7 @@ fn row(
 ) -> Option<Vec<Value>> {
     let now = &item.now.object;
     let then = item.then.as_ref().map(|then| if item.rewinds { &then.object } else { now });
+    // The reason why the object cannot be restored. `parts` names what changes in its metadata.
     let obstacle = item.obstacle.as_ref().or(made.and_then(|it| Some(&it.as_ref().err()?.message)));
     let parts = made.and_then(|made| made.as_ref().ok()).map(|ready| &ready.parts[..]);
 

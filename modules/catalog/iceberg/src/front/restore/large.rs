@@ -9,6 +9,10 @@
 //!
 //! `until` is the LSN in the clause [`ONLY_UNTIL`]. Objects that have changed only after that LSN
 //! are left as they are.
+//!
+//! An *undo* is a restore with such a `limit`. The *reach* of a restore is a table, or all that is
+//! `Below` a database or catalog (*warehouse*). `at` is its point in time (*moment*). `tried` runs
+//! a command on a draft first, so that a refusal reaches the client.
 
 use quorate_guest::requests::{continue_with, lsn_of};
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
@@ -58,6 +62,7 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
         // Without a number, it is the statement of StarRocks about its backups.
         let Ok(number) = tokens.number() else { return Ok(None) };
         tokens.end()?;
+        // A publication that had to begin again goes on under a new number.
         let number = latest(scope.store, number);
         let writing = tried(prepare, None, LargeStep { number, stage: Stage::Cancel(None) })?;
         return Ok(Some(RestoreEvaluation::Large(Evaluation::Write(writing).into())));
@@ -128,6 +133,7 @@ fn read_limit(
 /// Checks that a restore leads to the moment just before a known merge or restore. From any other
 /// moment, it would also take back other commands.
 fn check_command(scope: &Scope<'_>, restore: &Restore, command: CommandId) -> Result<(), Failure> {
+    // A merge or restore leaves *footprints*: one row for each object that it has changed.
     if restore.at.lsn + 1 != command.lsn || !command.has_footprints(scope.store) {
         return Err(unknown_command());
     }
@@ -166,12 +172,14 @@ fn choose(
         {
             return resume(scope, lock.number).map(Box::new).map(RestoreEvaluation::Large);
         } else if lock.visible.is_some() {
+            // Readers see another publication already, which must be settled first.
             return Err(lock.refusal());
         }
     }
 
     // Try a small restore first. Only that of a database or catalog can grow into a publication.
     let can_grow = matches!(restore.reach, Reach::Below(_));
+    // The catalog's property `restore.step-size` can ask for smaller commands.
     let exceeds =
         |size| Plan::limited(scope.store, &restore, limit).is_ok_and(|plan| plan.len() > size);
     if !can_grow || !step_size(warehouse).is_some_and(exceeds) {
@@ -209,6 +217,7 @@ pub(crate) fn proceed(
     follow_up: &str,
     next: impl FnOnce(&Warehouse, &Large) -> Result<Evaluation<LargeStep>, FailedStep>,
 ) -> Result<Evaluation<LargeStep>, Refusal> {
+    // Fails unless the caller is the user who began it, with the same roles.
     let publication = own(scope.context, scope.store, number)?;
     let large = Large::of(&publication);
     let warehouse = warehouse(scope, number, &large.restore)?;
@@ -228,6 +237,7 @@ pub(crate) fn proceed(
                 return Err(refusal);
             }
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
+            // `tally` counts the changes, and `before` is the position from before them.
             let Large { restore, tally, before, .. } = large;
             let after = After { store: scope.store, catalog: &warehouse, command: number };
             let place = (after, &restore.reach);
@@ -243,6 +253,7 @@ pub(crate) fn proceed(
             Ok(evaluation) => evaluation,
             Err(FailedStep { why, refused }) => {
                 let stage = match refused {
+                    // A commit rule has refused the step, and that refusal is recorded.
                     Some(refused) => Stage::Refuse { why, refused: refused.shortened() },
                     None => Stage::Cancel(Some(why)),
                 };

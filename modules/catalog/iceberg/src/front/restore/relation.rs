@@ -49,13 +49,17 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 
 /// Returns the row of a publication, unless the caller has no privilege in its catalog.
 fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec<Value>> {
+    // `on` is the restored database or catalog, for privileges. `tally` counts the objects that may
+    // differ, and those that are prepared. `before` has the position from before the changes.
     let Large { restore, on, cursor, tally, before } = Large::of(&publication);
     let warehouse = WAREHOUSES.get(access.store, &restore.warehouse);
     let warehouse = warehouse.filter(|found| access.sees(Securable::catalog(found.id)))?;
 
     let lock = Lock::of(access.store, number);
     let state = match &lock {
+        // Readers see the changes, but they are still being written to the state.
         Some(lock) if lock.visible.is_some() => "VISIBLE",
+        // The first pass finds the tables and views that may differ.
         Some(_) if cursor.pass == RestorePass::Survey => "COMPARING",
         Some(_) => "PREPARING",
         None if publication.refusal.is_some() => "FAILED",
@@ -65,6 +69,7 @@ fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec
     // The message may name any object, so only the restore's own user and a caller with full access
     // get it.
     let is_told = access.is_full() || restore.user == access.context.caller.id;
+    // The name of the database, in parts. It is empty for a whole catalog.
     let levels = restore.reach.levels();
     let shows_database = !levels.is_empty() && (is_told || access.sees(on));
     let database = shows_database.then(|| dotted(levels, None));
@@ -72,6 +77,7 @@ fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec
         Some(refusal) if is_told => Some(refusal.message.clone()),
         _ => None,
     };
+    // Each batch of changes is first *tried*, and later *settled*: written to the state.
     let unsettled = if lock.is_some() { publication.tried - publication.settled } else { 0 };
 
     let int = |number: u64| Value::Int(number.cast_signed());
@@ -87,6 +93,7 @@ fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec
         before.map(|(position, _)| position).into(),
         timestamp_text(publication.began_us).into(),
         message.into(),
+        // Only a merge has a branch.
         MERGES.get(access.store, &number).map(|merge| merge.name).into(),
     ])
 }

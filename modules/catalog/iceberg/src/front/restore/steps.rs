@@ -4,6 +4,12 @@
 //! so many. So a restore runs in *steps*. Each step writes some files, and stores for each a
 //! *draft*: the prepared swap, which is outdated as soon as the object changes again. The last step
 //! applies all drafts at once. Until then, each step lets the host run `RESUME RESTORE` next.
+//!
+//! A *moment* is a point in time, a *document* a metadata file, and a *swap* the exchange of an
+//! object's pointer to its document. The *plan* has an *item* for each table or view that may
+//! differ; an item *rewinds* if its document must be read. A `limit` makes the restore an *undo* of
+//! only some objects. A *publication* is a large restore, which `large.rs` begins if this file
+//! fails with `TooLarge`.
 
 use std::collections::BTreeMap;
 
@@ -76,6 +82,7 @@ pub(super) fn begin(
         RestoreTarget::Catalog(name) => (Some(name.as_str()), None),
     };
     let catalog = catalog.unwrap_or_else(|| scope.current().catalog_name());
+    // `CATALOG` is the internal catalog, which is no Iceberg catalog.
     if catalog.eq_ignore_ascii_case(CATALOG) {
         let message = format!("{CATALOG} keeps no history. Only Iceberg catalogs can be restored");
         return Err(Refusal::new(Reason::Unsupported, message).into());
@@ -92,6 +99,8 @@ pub(super) fn begin(
         let past = Past::new(scope.store, warehouse.id, at.lsn);
         let found = names::namespace(&past, warehouse.id, &database);
         // The `Undo` that named a new database must not drop a later one.
+        // A name with dots can mean several namespaces. `Undo` is the statement that a merge or
+        // restore returns for taking it back.
         if found.is_none() && meanings(scope.store, warehouse.id, &database).nth(1).is_some() {
             return Err(refusal::invalid(format!(
                 "The name {database} means several databases, none of which existed at this point \
@@ -103,6 +112,7 @@ pub(super) fn begin(
         levels = found.ok_or_else(unknown)?.levels;
     }
 
+    // `Below` covers a database with its content, or without levels the whole catalog.
     let reach = match target {
         RestoreTarget::Table(name) => Reach::Table { levels, name: name.name.clone() },
         _ => Reach::Below(levels),
@@ -183,6 +193,7 @@ pub(super) fn step(
         if limit.is_some() {
             return Err(too_large(drafts.len(), "have changed"));
         }
+        // `repeats` counts the steps that had to prepare objects again.
         if restore.repeats >= REPEATS_MAX {
             let message = format!(
                 "Cannot restore: {} tables keep changing, and nothing was restored. Stop their \
@@ -195,6 +206,8 @@ pub(super) fn step(
     }
 
     let (lsn, generation) = (scope.context.lsn, generation(scope.store));
+    // The command makes the plan again, and compares this digest. `generation` is the cluster's
+    // epoch, for the position in the answer.
     let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
     let first = is_first.then(|| restore.clone());
     let rewound = drafts.into_values().collect();
@@ -215,6 +228,7 @@ fn check_needs(
     item: &Item,
     ready: PreparedRestoreItem,
 ) -> Result<PreparedRestoreItem, Refusal> {
+    // `needs` are the privileges that the changes of the metadata demand.
     let effects = ready.rewound.swap.iter().flat_map(|swap| &swap.summary.effects);
     let (needs, object) = (effects.flat_map(|effects| &effects.needs), &item.now.object);
     Need::check(needs, &scope.access(), object.securable(warehouse.id), &object.name)?;

@@ -56,6 +56,7 @@ pub fn explained(text: &str) -> Option<&str> {
 pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Failure> {
     let Action::Bind { name, .. } = &command.action else { return Ok(AdmissionReport::default()) };
     let mut draft = Draft::new(scope.store);
+    // The draft stores nothing, and shows the binding as the command would leave it.
     apply::run(scope.context, &mut draft, command.clone())?;
 
     // An operator must always be able to turn a broken rule into a warning, so that change gets no
@@ -74,10 +75,13 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
     if let Verdict::Refused(answer) = &on_settings
         && let Some(why) = answer.strip_prefix(SETTINGS_TAG)
     {
+        // The rule's text is shortened, put on one line, and freed of commands for a terminal.
         let why = plain(why.trim());
         return Err(refusal::invalid(format!("{heading} with these PROPERTIES: {why}")));
     }
 
+    // There is one *part* for each kind of case. Its tallies count the verdicts, and keep the
+    // object and the reason of the first.
     let parts = sample::run(&scope.access(), &binding);
     let failed = parts.iter().find_map(|part| Some((part, part.failed.first.as_ref()?)));
     if let Some((part, (object, why))) = failed
@@ -85,6 +89,7 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
     {
         let (_, case) = words(part.subject);
         let advice = match on_settings {
+            // The rule is an installed one, and no expression. It failed even on its settings.
             Verdict::Failed(_) if binding.rule != expression::RULE => "Install a rule that works",
             _ => "Mend the rule, or add WARN",
         };
@@ -115,6 +120,7 @@ fn words(subject: SampleSubject) -> (&'static str, &'static str) {
 fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
     let tried = part.tried;
     let (cases, _) = words(part.subject);
+    // `is_cut` says that there may be more cases than were tried.
     let sample = if part.is_cut { " in a sample" } else { "" };
     let advice = match part.subject {
         SampleSubject::Tables | SampleSubject::Changes => {
@@ -126,6 +132,7 @@ fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
     // Many good rules refuse the imagined table, which has nothing but a column. So that is not
     // reported.
     let refused = (part.subject != SampleSubject::Example).then_some((&part.refused, "objects to"));
+    // `unknown` counts the failures in cases with fewer facts than a real commit gives.
     let others =
         [(&part.failed, "fails on"), (&part.unknown, "gives no result on partial facts of")];
     let messages = refused.into_iter().chain(others).filter_map(|(tally, verb)| {

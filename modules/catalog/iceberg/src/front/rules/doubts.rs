@@ -7,6 +7,11 @@
 //! - A database or table below has a weaker value of the same rule, which counts instead.
 //! - An expression uses `new_rows`, but no table gives the statistics for it.
 //! - A `GRANT` of `ALTER` lets the grantee end a rule.
+//!
+//! A *built-in* rule is turned on by a property `rule.*`. A *binding*, made by
+//! `CREATE COMMIT RULE`, attaches any other rule to a *place*: a catalog (*warehouse*), database or
+//! table. A `Securable` (`on`) is such a place in the form that privileges name. A *definition* is
+//! the state's summary of columns and properties.
 
 use quorate_guest::ReadStore;
 use quorate_sql::RuleUse;
@@ -92,6 +97,7 @@ impl Content {
 
     /// Returns the warnings for the terms of a condition that fit no table.
     fn misfits(&self, store: &dyn ReadStore, key: &str, condition: &str) -> Vec<String> {
+        // With the prefix `warn:`, a check only warns.
         let terms = parse(condition.strip_prefix("warn:").unwrap_or(condition)).unwrap_or_default();
 
         // The terms that no table has fitted so far, each with the reason if a table had the column
@@ -103,6 +109,7 @@ impl Content {
             if unfitted.is_empty() {
                 break;
             }
+            // The state's copy of the table's schema, which a table of an earlier release may lack.
             let schema = STRUCTURES.get(store, &table.id).and_then(|structure| structure.schema);
             let schema = schema.and_then(|text| Schema::parse(&text).ok());
             unfitted.retain_mut(|(term, misfit)| {
@@ -172,9 +179,11 @@ impl Seen {
     fn own_rule(&self, store: &dyn ReadStore, warehouse: &Warehouse) -> Option<String> {
         let own = &self.definition.properties;
         let mut set = rules::properties().filter_map(|rule| Some((rule, own.get(rule)?)));
+        // `lacks` is true if this value forbids something that the places around allow.
         let found = set.find(|(rule, value)| self.switches(store, warehouse).lacks(rule, value));
         found
             .map(|(rule, _)| rule.to_owned())
+            // Or else the name of a binding on this very object.
             .or_else(|| BY_PLACE.first(store, &(warehouse.id, self.id)))
     }
 }
@@ -199,6 +208,7 @@ pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
         _ => return Vec::new(),
     };
 
+    // A catalog's property for new tables, such as `table-default.x`, counts as `x`.
     let name = |key: &'_ String| for_tables(key).unwrap_or(key).to_owned();
     let set = Vec::from_iter(set.iter().filter(|(key, _)| name(key).starts_with(rules::PREFIX)));
     let content = match place {
@@ -208,6 +218,7 @@ pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
 
     let mut warnings = Vec::new();
     for (key, value) in set {
+        // The built-in rule that checks new rows against a condition.
         if name(key) == ROWS.property {
             warnings.extend(content.misfits(store, key, value));
         }
@@ -230,6 +241,7 @@ fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String>
         _ => return None,
     };
 
+    // `expression::RULE` stands for a rule that is an expression. This setting has its text.
     let check = settings.get(RuleUse::CHECK)?;
     if rule != expression::RULE || !check.contains("new_rows") {
         return None;
@@ -265,6 +277,7 @@ pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
         _ => on.object,
     };
 
+    // The id `ALL` stands for all objects of a type, in the catalog or in one database.
     let all = match (id, on.database) {
         (ALL, ALL) => Content::of(access, warehouse.id, warehouse.id).all,
         (ALL, database) => Content::of(access, warehouse.id, database).all,
@@ -277,6 +290,7 @@ pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
         }
     };
 
+    // `sets` has an object and each "all objects" that includes it.
     all.iter().filter(|seen| seen.on.sets().contains(&on)).find_map(|seen| {
         let rule = seen.own_rule(store, &warehouse)?;
         let name = &seen.name;

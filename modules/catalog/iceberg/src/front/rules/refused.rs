@@ -40,6 +40,8 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 /// Returns the row of a refusal, if the caller sees its table or view. The reason is `NULL` for a
 /// caller without `SELECT`.
 fn row(access: &Access<'_>, Kept { refused, count, time_us }: Kept) -> Option<Row> {
+    // `by` names the rule. `on` has the ids of the table or view for privileges, and `object` its
+    // full name. The reason may quote values from rows.
     let Refused { by, on, object, user, reason } = refused;
     let catalog = WAREHOUSES.get(access.store, &on.catalog)?.name;
 

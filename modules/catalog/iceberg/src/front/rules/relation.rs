@@ -52,6 +52,8 @@ pub fn filtered(
     cursor: Option<&[u8]>,
 ) -> Result<RelationPage, Failure> {
     let store = access.store;
+    // The three functions find the bindings in the wanted catalogs, make the row of one, and read a
+    // page without a filter. The `budget` limits the reads of the search.
     narrowed(
         (Wanted::of(&describe(), constraints), cursor),
         |wanted, budget| {
@@ -66,6 +68,8 @@ pub fn filtered(
 /// Returns the row of a binding, if it is in the wanted `catalog` and the caller sees its place.
 fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Binding) -> Option<Row> {
     let Binding { rule, warehouse, place, settings, warns, user, changed } = binding;
+    // The present names of the place, and in `on` the form in which privileges name it. `warehouse`
+    // is the id of its catalog.
     let found = bindings::locate(access.store, warehouse, place)?;
     if catalog.is_some_and(|wanted| wanted != found.catalog) || !access.sees(found.on) {
         return None;
@@ -73,6 +77,7 @@ fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Bindin
 
     let mut properties = Output::default();
     properties.map(&settings);
+    // An *objection* is a refusal, a warning, or a failure of the rule to give a verdict.
     let counts = OBJECTIONS.get(access.store, &name).unwrap_or_default();
     Some(vec![
         name.into(),

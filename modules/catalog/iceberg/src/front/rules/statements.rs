@@ -4,6 +4,10 @@
 //! which attaches a rule to a *place*: a catalog, database or table. They become a command. The
 //! other two become a *listing*: the evaluation only names a list by the text of the statement, and
 //! the host then reads its pages with [`scan`].
+//!
+//! A rule is an installed module, or an *expression* (`expression::RULE`) whose text is a setting.
+//! With `warns`, a binding only warns. A *trial* is the dry run of `CHECK COMMIT RULE`. `warehouse`
+//! is the id of a catalog.
 
 use quorate_guest::{Evaluation, Failure, Listing, RelationName, RelationPage, errors};
 use quorate_sql::{DatabaseName, ObjectName, Property, RuleStatement, RuleTarget, RuleUse};
@@ -47,6 +51,8 @@ pub fn evaluate(
                 let rest = if is_here { "" } else { " for another object. Choose another name" };
                 let message = format!("Commit rule '{name}' already exists{rest}");
                 let failure = Failure::of(errors::ALREADY_EXISTS, message);
+                // If the first argument is true, the statement succeeds with `failure` as a
+                // warning.
                 return noted_if(if_not_exists && is_here, failure).map(Evaluation::Reply);
             }
             check_rule(&rule)?;
@@ -81,6 +87,7 @@ pub fn evaluate(
             if let Some(name) = catalog {
                 find(&access, &RuleTarget::Catalog(name.clone()))?;
             }
+            // `SHOW` is the schema of the lists that are named by their statements.
             let relation = RelationName::new(SHOW, &statement.to_string());
             return Ok(Evaluation::Listing(Listing::new(relation, relation::columns().0)));
         }
@@ -90,6 +97,7 @@ pub fn evaluate(
             let on = on.map(|on| qualified(scope, on)).transpose()?;
             return list_trial(&access, &RuleStatement::Check { name, on });
         }
+        // `CHECK COMMIT RULE` with `USING`, for a rule that is not attached yet.
         RuleStatement::Try(using) => {
             if using.rule == expression::RULE {
                 expression::check(&settings(using.properties.clone())).map_err(refusal::invalid)?;
@@ -100,6 +108,7 @@ pub fn evaluate(
     };
 
     let action = Action::Bind { name, edit: Box::new(edit) };
+    // Tries the command on a draft, and returns it. No file is written.
     Ok(prepare::Scope::of(scope).log_action(Client::Sql, action, Vec::new())?)
 }
 
@@ -134,6 +143,7 @@ pub(super) fn key(name: &str) -> Result<String, Failure> {
     if (1..=NAME_BYTES_MAX).contains(&name.len()) && name.chars().all(is_plain) {
         return Ok(name.to_ascii_lowercase());
     }
+    // `PREFIX` begins the properties that turn built-in rules on, such as `rule.naming`.
     Err(refusal::invalid(match name.starts_with(PREFIX) {
         true => format!("'{name}' is the name of a property: set it with ALTER CATALOG .. SET"),
         false => format!(
@@ -192,6 +202,7 @@ pub(crate) fn find(access: &Access<'_>, target: &RuleTarget) -> Result<(u64, u64
             (table.catalog.as_ref(), table.database.as_ref(), Some(&table.name))
         }
     };
+    // `CATALOG` is the internal catalog, which is no Iceberg catalog.
     let Some(catalog) = catalog.filter(|name| !name.eq_ignore_ascii_case(CATALOG)) else {
         let message = format!("{CATALOG} has no commit rules: name an Iceberg catalog");
         return Err(Failure::of(errors::UNSUPPORTED, message));

@@ -6,6 +6,11 @@
 //!
 //! A *case* is the input of a rule: one change of one table or view. A *verdict* accepts or refuses
 //! the case, or says that the rule has failed. A *place* is a catalog, database or table.
+//!
+//! A *binding*, made by `CREATE COMMIT RULE`, attaches a rule to a place. A built-in rule is turned
+//! on by a property (*switch*) instead. The `Judge` runs rules, and counts the bytes of their
+//! input. *Fuel* is the number of steps that a module may run. A *definition* is the state's
+//! summary of columns and properties.
 
 use quorate_guest::rules::Verdict;
 use quorate_guest::store::prefix_end;
@@ -218,6 +223,7 @@ impl<'a> Trial<'a> {
     /// Returns the table or view of a recorded change in the catalog, if the caller sees it.
     fn subject(&self, change: &Change) -> Option<Object> {
         let store = self.access.store;
+        // `on` has the ids of the changed object and of its catalog.
         let id = change.on.object;
         let is_wanted = matches!(change.on.object_type, ObjectType::Table | ObjectType::View)
             && self.places.iter().all(|(warehouse, _)| *warehouse == change.on.catalog)
@@ -279,6 +285,7 @@ impl<'a> Trial<'a> {
         let namespace = live_namespace(store, object.namespace)?;
         let warehouse = WAREHOUSES.get(store, &namespace.warehouse)?;
         let levels = namespace.levels.clone();
+        // The databases around the object and its catalog, with their properties.
         let switches = Switches::of(store, &warehouse, Some(namespace));
 
         let is_in =
@@ -292,6 +299,7 @@ impl<'a> Trial<'a> {
         judge.bytes +=
             (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
 
+        // A *side* is the object before or after a change. The present one serves for both.
         let side = Side::of(&levels, object, &definition);
         let case = |operation| FullCase::of(store, operation, (&warehouse, object), side);
         Some(match matter {
@@ -317,11 +325,14 @@ impl<'a> Trial<'a> {
         switches: &Switches<'_>,
         change: Option<&Change>,
     ) -> Heard {
+        // The side whose name the change has.
         let side = case.named();
         let name = format!("{}.{}", case.warehouse.name, dotted(side.levels, Some(side.name)));
         let (rule, settings) = match &self.tried {
             TriedRule::Installed(rule, settings) => (rule, settings),
             TriedRule::BuiltIn(rule, value) => {
+                // The properties from before the change count, so that it cannot turn its own rule
+                // off.
                 let own = &case.ruling().definition.properties;
                 let value = value.as_deref().or_else(|| switches.value(own, rule.property));
                 let objection = rule.objection(case, switches, value);
@@ -333,6 +344,7 @@ impl<'a> Trial<'a> {
 
         let user = change.map_or(&self.access.context.caller.name, |change| &change.user);
         let time_us = change.map_or(self.access.context.time_us, |change| change.at.time_us);
+        // The author's roles and route (`via`) are left empty in a dry run.
         let input = json::change(case, &json::Author { user, via: "", roles: &[], time_us });
         let verdict = match judge.ask(case, &input, rule, settings) {
             Verdict::Accepted => Verdict::Accepted,
@@ -351,6 +363,7 @@ impl<'a> Trial<'a> {
 
 /// Returns the built-in rule with this property.
 fn built_in(property: &str) -> Result<FullRule, Failure> {
+    // These rules check rows, by the statistics in manifests.
     if crate::state::rules::rows::RULES.iter().any(|rule| rule.property == property) {
         return Err(refusal::invalid(format!(
             "CHECK COMMIT RULE reads no files, so it cannot try {property}. Set a check on a \

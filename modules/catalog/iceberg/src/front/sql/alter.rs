@@ -5,6 +5,10 @@
 //! `add-schema` and `set-current-schema`. The actions first change a copy of schema and properties,
 //! and the updates are the difference. `duties.rs` checks a new schema against the rest of the
 //! table, and `warnings.rs` knows which engines fail after a change.
+//!
+//! A *path* is a column or nested field with its full name. A field has two defaults: `INITIAL` for
+//! rows in older files, and `WRITE` for new rows. `broken` turns an error in metadata into a
+//! refusal.
 
 use quorate_guest::Failure;
 use quorate_sql::{
@@ -78,6 +82,7 @@ pub fn request(
     let mut warnings = warnings::of(document, &schema, &changes.schema, format_version);
     warnings.extend(warnings::of_names(document, &schema, &changes.schema)?);
     // A spec or order that cannot be read here stops no change of the table.
+    // Warnings about clients that can no longer write to the table.
     let obstacles = unwritable::of_change(document, format_version, &changes.properties);
     warnings.extend(obstacles.unwrap_or_default());
 
@@ -124,6 +129,7 @@ pub(super) fn removal(
     (document, version): (&Table<'_>, u64),
     unset: &UnsetProperties,
 ) -> Result<String, Failure> {
+    // Some properties have another name in StarRocks than in Iceberg.
     let names: Vec<_> = unset.keys.iter().map(|key| properties::renamed(key)).collect();
     for name in &names {
         if [LOCATION, FORMAT_VERSION].contains(name)
@@ -210,6 +216,7 @@ impl Changes<'_> {
     fn set(&mut self, stated: &[Property]) -> Result<(), Failure> {
         self.settle()?;
         let mut set = properties::stated(stated);
+        // Some properties name columns, which must exist.
         check_columns(&set, &self.schema, self.fields.last).map_err(broken)?;
 
         let is_changed =
@@ -249,6 +256,7 @@ impl Changes<'_> {
     fn add(&mut self, column: &ColumnDef, place: Option<&ColumnPosition>) -> Result<(), Failure> {
         self.check_free(&column.name, None)?;
         let new = self.fields.column(column)?;
+        // `Literal::Null` means that the field has no such default.
         if new.required && defaults::get(&new, INITIAL) == Some(Literal::Null) {
             return Err(refusal::invalid(format!(
                 "Can not add column[{}] with NOT NULL and without DEFAULT: older rows have none",
@@ -294,6 +302,7 @@ impl Changes<'_> {
             nullable => old.required &= nullable == Some(false) || is_key,
         }
 
+        // `is_named` also accepts the coarser type that `DESC` shows for the column.
         if !types::is_named(&old.kind, &kind) {
             if !types::may_become(&old.kind, &kind) {
                 let (from, to) = (definition::type_text(&old.kind), definition::type_text(&kind));

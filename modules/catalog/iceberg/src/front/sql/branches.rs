@@ -4,6 +4,8 @@
 //! by two routes, because a change on a branch needs another type of command. The router offers
 //! each statement to [`evaluate`] first, which takes the changes. `SHOW`, `DESC` and `USE` come
 //! later, through [`LakeOn`].
+//!
+//! A `Lake` is an Iceberg catalog as SQL sees it, and `Branched` is the store of a branch.
 
 use quorate_guest::{Evaluation, Failure};
 use quorate_sql::{CatalogStatement, ObjectName, Show, catalog_statement_in, unset_properties};
@@ -66,6 +68,8 @@ fn change(
 ) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
     let name = catalog.unwrap_or_else(|| scope.current().catalog_name());
     let Some(lake) = LakeOn::open(scope, name)? else { return Ok(None) };
+    // Fails unless the caller may write on the branch. `confined` then wraps the command so that it
+    // changes only the branch.
     lake.branched.check_open()?;
     Ok(Some(confined(&lake.branched, lake.with(change)?, None)?))
 }
@@ -90,6 +94,7 @@ impl<'a> LakeOn<'a> {
         work(&Lake { scope: &scope, warehouse: self.branched.warehouse.clone(), moment: None })
     }
 
+    /// Fails with the message that only the main catalog offers this.
     fn refuse<T>(&self) -> Result<T, Failure> {
         Err(only_in_lake(&self.branched.warehouse.name).into())
     }

@@ -58,11 +58,13 @@ pub fn seen(access: &Access<'_>) -> impl Iterator<Item = (String, String)> {
 /// Fails if the name is taken or invalid, or if a property is missing or secret.
 pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Command>, Failure> {
     let CreateCatalog { name, if_not_exists, comment, properties } = create;
+    // `CATALOG` is the name of the internal catalog.
     let is_taken =
         name.eq_ignore_ascii_case(CATALOG) || keys::warehouse(scope.store, &name).is_some();
     if is_taken {
         let message = format!("Catalog '{name}' already exists");
         let failure = Failure::of(errors::ALREADY_EXISTS, message);
+        // With `IF NOT EXISTS`, the statement succeeds with `failure` as a warning.
         return noted_if(if_not_exists, failure).map(Evaluation::Reply);
     }
 
@@ -99,9 +101,11 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
 
     check_given(&location, &properties)?;
     properties.extend(comment.map(|comment| (COMMENT.to_owned(), comment)));
+    // By default, a new catalog gives creators the privileges on what they create.
     properties.entry(creators::PROPERTY.to_owned()).or_insert_with(|| "true".to_owned());
 
     // The rehearsal checks the privilege, without which the caller must learn no catalog's name.
+    // The *rehearsal* is the run of the command on a draft, within `log`.
     let logged =
         log(scope, Action::CreateWarehouse { name, location: location.clone(), properties })?;
     check_other_spellings(scope, &location)?;
@@ -140,6 +144,7 @@ fn check_name(name: &str) -> Result<(), Failure> {
 fn check_properties(properties: &Properties) -> Result<(), Failure> {
     let is_flag =
         |value: &&String| ["true", "false"].iter().any(|flag| value.eq_ignore_ascii_case(flag));
+    // The flags for vended credentials, for signed requests, and for the privileges of creators.
     for key in [PROPERTY, SIGNING, creators::PROPERTY] {
         if let Some(value) = properties.get(key).filter(|value| !is_flag(value)) {
             return Err(refusal::invalid(format!("'{key}' = '{value}' is neither true nor false")));
@@ -168,6 +173,7 @@ fn check_properties(properties: &Properties) -> Result<(), Failure> {
 
 /// Returns whether a property configures a store or another service, as `s3.*` does.
 fn is_of_service(key: &str) -> bool {
+    // `for_tables` returns `x` for a property for new tables, such as `table-default.x`.
     let first = for_tables(key).unwrap_or(key).split('.').next();
     first.is_some_and(|first| SERVICES.split(' ').any(|word| word.eq_ignore_ascii_case(first)))
 }
@@ -186,6 +192,7 @@ fn is_catalog_client_setting(key: &str, value: &str) -> bool {
 
 /// Returns whether a property could be a secret. It is never shown.
 fn is_hidden(key: &str) -> bool {
+    // The properties that a catalog is known to have are public.
     !is_catalog_property(key) && (is_secret_property(key) || is_of_service(key))
 }
 
@@ -213,8 +220,10 @@ impl Lake<'_> {
         let comment =
             comment.map_or(String::new(), |text| format!("\nCOMMENT {}", quote_string(text)));
 
+        // The URL as the user wrote it, but without a login in it.
         let location = &without_login(&self.warehouse.spelling().write(location));
         let mut shown = vec![property(TYPE, "iceberg"), property(WAREHOUSE, location)];
+        // *Gaps* are the parts that the statement leaves out. The user gets them as warnings.
         let mut gaps = Gaps::default();
         for (key, value) in
             properties.iter().filter(|(key, _)| *key != COMMENT && *key != WAREHOUSE)
@@ -282,6 +291,7 @@ impl Lake<'_> {
         log(self.scope, action)
     }
 
+    /// Returns the id and the name by which a command refers to this catalog.
     fn reference(&self) -> Ref {
         Ref { id: self.warehouse.id, name: self.warehouse.name.clone() }
     }

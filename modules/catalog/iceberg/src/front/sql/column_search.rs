@@ -5,6 +5,11 @@
 //! definition of each. Those look-ups get slow once the definitions no longer fit into the host's
 //! cache of rows, and they displace rows that commits need. This search reads all definitions as
 //! one range, and looks up only the tables that have the column.
+//!
+//! A *definition* is the state's summary of a table's columns and properties. A walk has the wanted
+//! database (`schema`), `table` and `column`; `Name::Any` means no filter. A `Position` is the
+//! place at which a page begins. This search keeps the next id in its `part`, which is empty for
+//! the first page.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -38,6 +43,7 @@ pub(super) fn replaces(walk: &Walk<'_>, start: &Position) -> bool {
     let (wanted, budget) = (&Wanted::default(), &Budget::new(WALKED_MAX));
     walk.column != Name::Any
         && (&walk.schema, &walk.table) == (&Name::Any, &Name::Any)
+        // The caller must see all databases of the catalog.
         && walk.access.sees_databases(walk.warehouse.id)
         && Search { store: walk.access.store, wanted, budget }.objects(walk.warehouse.id).is_none()
 }
@@ -54,6 +60,7 @@ pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
     let mut databases = BTreeMap::new();
     for (id, definition) in DEFINITIONS.scan_from(access.store, &from, &[tag::DEFINITIONS]) {
         let here = || Position { part: id.pack(), ..Position::new(MARK, "") };
+        // These two count the work of the page, which ends `here` once it has had its maximum.
         page.visit(here)?;
         page.pass_columns(definition.columns.len());
         if !definition.columns.iter().any(|stored_column| column.admits(&stored_column.name)) {
@@ -73,6 +80,7 @@ pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
             && visible.has(object.kind, id)
         {
             let place = (&*warehouse.name, &**schema, &*object.name);
+            // Adds a row for each wanted column.
             stored(definition).fill(place, column, &here(), page)?;
         }
     }

@@ -27,6 +27,7 @@ impl Lake<'_> {
             return Ok(stored(definition));
         }
 
+        // `None` until the host has read the file, and an error if it is gone or damaged.
         let content = match self.content(&object) {
             Some(Ok(content)) => content,
             Some(Err(why)) => {
@@ -51,6 +52,7 @@ impl Lake<'_> {
 
 /// Returns the description that the state has. If it lacks something, each column says so.
 pub fn stored(Definition { mut columns, extent, .. }: Definition) -> Described {
+    // `Unknown` is a definition of the catalog 1.0.0, which did not mark what it cut.
     if extent == Extent::Unknown {
         columns.iter_mut().filter_map(|column| column.comment.as_mut()).for_each(mark_if_cut);
     }
@@ -65,6 +67,7 @@ pub fn stored(Definition { mut columns, extent, .. }: Definition) -> Described {
         Extent::Beginning(all) => Some(format!("only {} of {all} columns", columns.len())),
     };
 
+    // The text for the column `Extra` of `DESC`.
     let extra = gap.map_or(String::new(), |gap| format!("incomplete: {gap}; see SHOW COLUMNS"));
     Described::of(columns.into_iter().map(|column| Line { extra: extra.clone(), ..line(column) }))
 }

@@ -2,6 +2,9 @@
 //!
 //! `write.rs` calls [`new_table`], and passes the result to `prepare`, as for a REST request. So
 //! both ways of creating a table get the same checks there. `definition.rs` is the reverse.
+//!
+//! *Paths* are the columns and nested fields with their full names. `broken` turns an error in
+//! metadata into a refusal. The *internal catalog* has StarRocks' own tables.
 
 use quorate_guest::Failure;
 use quorate_sql::{CreateTable, IcebergTable, KeyKind, Property, TableKey};
@@ -27,12 +30,14 @@ use crate::state::model::Properties;
 pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<NewTable, Failure> {
     let table = &statement.table;
     check_clauses(table)?;
+    // `stated` gives the properties their names in Iceberg.
     let mut properties = properties::stated(&table.properties);
     let location = properties.remove(LOCATION);
     properties.extend(table.comment.clone().map(|comment| (COMMENT.to_owned(), comment)));
 
     // The format version decides whether columns may have defaults, and the catalog may set it.
     let version = format_version(&with_given(given, properties.clone())).map_err(broken)?;
+    // `Fields` converts columns, and gives each field the id after `last`.
     let mut fields = Fields { last: 0, format_version: version.unwrap_or(FORMAT_VERSION_DEFAULT) };
     let columns = table.columns.iter().map(|column| fields.column(column));
     // A name mapping refers to the numbers that the new table gets.
@@ -41,6 +46,7 @@ pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<New
     types::check_depth(&schema)?;
 
     let paths = paths::all(&schema.fields);
+    // Some properties name columns, which must exist.
     check_columns(&properties, &schema, fields.last).map_err(broken)?;
 
     let partition = statement.partition.iter().map(|own| layout::partition_field(own, &paths));

@@ -27,6 +27,7 @@ pub const WRITE: &str = "write-default";
 pub fn stated(default: &DefaultValue, format_version: u8) -> Result<(&Literal, &Literal), Failure> {
     let (write, initial) = match default {
         DefaultValue::Literal(both) => (both, both),
+        // The statement has `INITIAL` with a value of its own for older rows.
         DefaultValue::WithInitial(write, initial) => (write, initial),
         _ => return Err(unsupported("a DEFAULT that is no constant")),
     };
@@ -44,6 +45,7 @@ pub fn stated(default: &DefaultValue, format_version: u8) -> Result<(&Literal, &
 /// # Errors
 /// Fails if the field's type has no such value.
 pub fn set(field: &mut Field, attribute: &str, value: &Literal) -> Result<(), Failure> {
+    // `others` has the further attributes of the field, each with its value as JSON.
     field.others.retain(|(name, _)| name != attribute);
     let Some(text) = value.text() else { return Ok(()) };
 
@@ -94,6 +96,7 @@ fn to_json(text: &str, kind: &Primitive) -> Option<String> {
             decimal(text, (*precision).into(), (*scale).into())?
         }
         Primitive::Date => Date::parse(text)?.to_string(),
+        // 6 and 9 are the most decimal places of a second: microseconds and nanoseconds.
         Primitive::Time => time(text, 6)?.to_owned(),
         Primitive::Timestamp => timestamp(text, 6)?,
         Primitive::TimestampNs => timestamp(text, 9)?,
@@ -101,6 +104,7 @@ fn to_json(text: &str, kind: &Primitive) -> Option<String> {
         Primitive::TimestamptzNs => in_utc(text, 9)?,
         Primitive::String => text.to_owned(),
         Primitive::Uuid => parse_uuid(text).map(|_| text.to_ascii_lowercase())?,
+        // Bytes are written as two hexadecimal digits each.
         Primitive::Fixed(length) if text.len() as u64 != 2 * u64::from(*length) => return None,
         Primitive::Fixed(_) | Primitive::Binary => {
             let is_hex =

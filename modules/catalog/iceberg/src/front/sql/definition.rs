@@ -37,6 +37,7 @@ pub fn statement(
     gaps: &mut Gaps,
 ) -> Result<String, Failure> {
     let schema = table.schema().map_err(broken)?;
+    // The full names of all columns and nested fields, by id.
     let names: BTreeMap<_, _> =
         paths::all(&schema.fields).into_iter().map(|path| (path.id, path.full)).collect();
     let columns = schema.fields.iter().map(|field| {
@@ -51,6 +52,8 @@ pub fn statement(
     statement.table.key = Some(key).filter(|key| !key.columns.is_empty());
     statement.table.comment = table.properties.get(COMMENT).cloned();
 
+    // The JSON of the current partition spec and sort order. `sources` has, for each of their
+    // fields, the ids of the columns that it uses.
     let (spec, order) = table.layout().map_err(broken)?;
     for json in [spec, order] {
         for ids in sources(json).map_err(broken)?.iter().filter(|ids| ids.len() > 1) {
@@ -67,6 +70,7 @@ pub fn statement(
     };
     for field in PartitionSpec::parse(spec).map_err(broken)?.fields {
         let Some(value) = value(field.source_id, &field.transform) else { continue };
+        // The statement leaves out a name that `CREATE TABLE` would choose anyway.
         let usual = layout::usual_name(&value.column, &field.transform);
         let name = Some(field.name).filter(|name| *name != usual);
         statement.partition.push(PartitionColumn { value, name });
@@ -116,10 +120,12 @@ pub fn listed(properties: Properties) -> Vec<Property> {
 
 /// Tries the statement without creating anything. Returns the reason if `CREATE TABLE` refuses it.
 fn rehearse(text: &str, location: &str) -> Result<(), String> {
+    // Any name but that of the internal catalog selects the grammar for Iceberg tables.
     let parsed = catalog_statement_in("external", text).map_err(|error| error.reason)?;
     let CatalogStatement::CreateIcebergTable(statement) = parsed else { return Ok(()) };
     let request = create::new_table(&statement, [Properties::new(), Properties::new()])
         .map_err(|why| why.message)?;
+    // The table is discarded, so it needs no UUID and no time.
     request.build(location, "", 0).map(|_| ()).map_err(|why| why.to_string())
 }
 
@@ -181,6 +187,7 @@ fn default(field: &Field, gaps: &mut Gaps) -> Option<DefaultValue> {
         gaps.add(format!("'{attribute}' of '{}' is left out: SQL has no form for it", field.name));
         Literal::Null
     };
+    // Iceberg has two defaults: for new rows, and for rows in files that lack the field.
     let [write, initial] =
         [WRITE, INITIAL].map(|name| defaults::get(field, name).unwrap_or_else(|| leave_out(name)));
     for (name, _) in field.others.iter().filter(|(name, _)| name != WRITE && name != INITIAL) {
@@ -234,6 +241,7 @@ fn data_type(kind: &Type, gaps: &mut Gaps) -> DataType {
 }
 
 fn primitive(kind: &Primitive) -> DataType {
+    // The coordinate system of a geometry or geography, without its brackets.
     let system = |arguments: &str| Some(arguments.strip_prefix('(')?.strip_suffix(')')?.to_owned());
     match kind {
         Primitive::Boolean => DataType::Boolean,

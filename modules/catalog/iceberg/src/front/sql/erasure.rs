@@ -4,6 +4,10 @@
 //! snapshot itself may need a data file with that row, or a manifest that has the row's values as
 //! bounds. The catalog reads no data files, so it judges by the table's metadata file, and warns
 //! unless that file proves the snapshot clean. A warning changes nothing about the erasure.
+//!
+//! To *erase* a table is to remove it from all kept points in time. A *pin* (`Hold`) is a stored
+//! reason to keep snapshots or files. The *wheel* is Quorate's Python package. `tables` are the ids
+//! of the live and dropped tables with the erased name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,6 +50,8 @@ pub(super) fn unread_metadata(scope: &Scope<'_>, tables: &BTreeSet<u64>) -> Opti
     }
 
     let optional_bytes_max = Some(DOCUMENT_BYTES_MAX as u64);
+    // `is_held` leaves the content with the host. With `optional_bytes_max`, a file that is larger
+    // or cannot be read counts as absent.
     parts::read_as(scope.store, &location, Reading { is_held: true, optional_bytes_max });
     Some(location)
 }
@@ -70,6 +76,7 @@ pub fn warnings(scope: &Scope<'_>, action: &Action) -> Vec<String> {
 
 /// Returns the one of the erased tables that still exists. Only a caller who may erase learns of it.
 fn live_table<'t>(scope: &Scope<'_>, ids: impl IntoIterator<Item = &'t u64>) -> Option<Object> {
+    // `is_full` is true for a caller who may do everything with all objects.
     if !scope.access().is_full() {
         return None;
     }
@@ -84,6 +91,8 @@ fn lasting_reason(pin: &Hold) -> Option<&'static str> {
         Hold::Folder { sharing: Sharing::Shared | Sharing::Foreign, .. } => {
             Some("other programs may have files in one of its locations")
         }
+        // These keep commits that another cluster made around the time at which this one became the
+        // owner of the warehouse.
         Hold::TakeOverBase { .. } | Hold::Displaced(_) => {
             Some("the warehouse was taken over, and not released")
         }
@@ -131,6 +140,7 @@ fn may_have_deleted_values(
     for _ in 0..snapshots.len() {
         let Some(snapshot) = next.and_then(|id| snapshots.get(&id)) else { break };
         let Some(schema_id) = snapshot.schema_id else { return Ok(true) };
+        // `replace` is a compaction, which changes no rows.
         if !["append", "replace"].contains(&snapshot.operation()) || snapshot.adds_deletes() {
             return Ok(true);
         }

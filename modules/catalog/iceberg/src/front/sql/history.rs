@@ -117,6 +117,8 @@ impl<'a> HistoryScan<'a> {
     /// Adapts the scan to a table on a branch. Of the main catalog's snapshots, that table has only
     /// those that were heads of its Iceberg branches and tags when the branch began.
     pub fn on_branch(self, branched: &'a Branched<'a>) -> Self {
+        // The *origin* is the table's record in the main catalog when the branch began. A table
+        // that was created on the branch has none.
         let Some(origin) = &branched.origin(self.table.id) else { return self };
         let past = Some(&branched.past);
         let then = HistoryScan {
@@ -150,6 +152,7 @@ impl<'a> HistoryScan<'a> {
     fn refs(&self) -> Option<RefList> {
         let (history, snapshots) = self.table.history;
         let earlier = self.past.and_then(|past| refs_at(past, self.table)).map(RefList::of_moment);
+        // `TABLE_REFS` has the present list, unless the last commit is from an earlier release.
         let list = earlier.or_else(|| Some(TABLE_REFS.get(self.store, &history)?.list));
         list.or((snapshots == 0).then(RefList::default))
     }
@@ -158,6 +161,8 @@ impl<'a> HistoryScan<'a> {
     fn traced(&self) -> Vec<Traced> {
         let low = HISTORY.prefix(&self.table.history.0);
         let mut all = Vec::new();
+        // The keys of `HISTORY` have the history's id and a snapshot's number. So the pair
+        // `table.history` is the key just after the table's last snapshot.
         let mut next = Some(HISTORY.stored_key(&self.table.history));
         while let Some(high) = next
             && all.len() < TRACED_MAX
@@ -201,6 +206,7 @@ codec!(struct Survey { next, unlisted, traced_from, aside });
 impl Survey {
     fn of(scan @ &HistoryScan { store, table, .. }: &HistoryScan<'_>) -> Self {
         let listed = || SNAPSHOTS.scan_prefix(store, &table.history.0).count() as u64;
+        // `RECENT` has the number of snapshots in the metadata file.
         let unlisted =
             RECENT.get(store, &table.id).map(|recent| recent.snapshots.saturating_sub(listed()));
 
@@ -245,8 +251,10 @@ fn snapshots(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
         // From `noted_from` on, a snapshot without a note is known to be plain. For an earlier one,
         // the deletes are unknown.
         let is_known = note.is_some() || ordinal >= noted_from;
+        // The note has the snapshot's deletes, which the counts of rows must allow for.
         let deleted = note.unwrap_or_default().deleted;
         let is_ancestor = survey.aside.binary_search(&ordinal).is_err();
+        // The cells have the order of the columns of `$snapshots` in `TABLES`.
         page.rows.push(vec![
             time(snapshot.timestamp_ms),
             Value::Int(snapshot.id),
@@ -285,6 +293,8 @@ fn moves(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     let mut moves = Vec::new();
     for entry @ Traced { commit: Commit { snapshot, at, .. }, .. } in traced.iter().rev() {
         let note = NOTES.get(store, &(table.history.0, snapshot.id)).unwrap_or_default();
+        // A *staged* snapshot did not become current when it was committed. From the number
+        // `noted_from` on, notes are complete.
         let was_current = !note.is_staged && (entry.is_ancestor || entry.number >= noted_from);
         let times = was_current.then_some((at.lsn, snapshot.timestamp_ms)).into_iter();
         // The note has the other times at which the snapshot became current, as by a rollback. A

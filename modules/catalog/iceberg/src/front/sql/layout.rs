@@ -4,6 +4,9 @@
 //! For example, `PARTITION BY day(ts)` is the partition field `ts_day`, with the *transform* `day`
 //! of the column `ts`. `create.rs` converts from SQL, and `definition.rs` back to SQL. `paths` are
 //! all fields of the schema, also nested ones.
+//!
+//! `Transformed` is such an expression in a statement: a column, with an optional function and
+//! width.
 
 use quorate_guest::Failure;
 use quorate_sql::{PartitionColumn, SortColumn, Transformed};
@@ -26,6 +29,7 @@ pub fn partition_field(
     let name = column.name.clone().unwrap_or_else(|| usual_name(&source.full, &transform));
     let field = PartitionField { source_id: source.id, field_id: None, name, transform };
 
+    // `full` is a field's name with those around it, and `is_alike` ignores case.
     for path in paths.iter().filter(|path| paths::is_alike(&path.full, &field.name)) {
         check_namesake(&field, path)?;
     }
@@ -37,6 +41,7 @@ pub fn partition_field(
 /// # Errors
 /// Fails unless the field is that column itself.
 pub fn check_namesake(field: &PartitionField, column: &FieldPath<'_>) -> Result<(), Failure> {
+    // `Void` is the transform that always gives null.
     let is_plain = matches!(field.transform, Transform::Identity | Transform::Void);
     match is_plain && field.source_id == column.id {
         true => Ok(()),

@@ -5,6 +5,10 @@
 //! a table also from all kept points in time. `Lake` evaluates these statements. For a catalog name
 //! with a point in time, the router opens a [`LakeAt`] instead, which reads the past and refuses
 //! changes.
+//!
+//! A `Lake` is an Iceberg catalog (*warehouse*) as SQL sees it. `Shown` is the store of a point in
+//! time. *Levels* are the parts of a namespace's name. `log` tries a command on a draft, and
+//! returns it.
 
 use std::collections::BTreeSet;
 
@@ -40,6 +44,7 @@ impl Lake<'_> {
         let (store, warehouse) = (self.store(), self.warehouse.id);
         // Each branch has a tag with its name, which these statements do not count as a tag.
         let exists = |name: &str| {
+            // A name that nothing can have cannot be looked up.
             is_possible(&[], name)
                 && TAGS.contains(store, &(warehouse, name.into()))
                 && branches::find(store, warehouse, name).is_none()
@@ -49,6 +54,7 @@ impl Lake<'_> {
             MomentStatement::CreateTag { name, if_not_exists: true, .. } if exists(&name) => {
                 let note =
                     Failure::of(errors::ALREADY_EXISTS, format!("Tag '{name}' already exists"));
+                // The statement succeeds, with `note` as a warning.
                 noted_if(true, note).map(Evaluation::Reply)
             }
             MomentStatement::DropTag { name, if_exists: true, .. } if !exists(&name) => {
@@ -70,6 +76,7 @@ impl Lake<'_> {
     /// Lists the tags, the oldest moment first.
     fn show_tags(&self) -> Result<Evaluation<Command>, Failure> {
         let store = self.store();
+        // The cluster's epoch, which is the first part of a position.
         let generation = requests::generation(store);
         let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime", "TimeMicros"]);
         let mut answer =
@@ -109,6 +116,7 @@ impl Lake<'_> {
             let dropped =
                 DROPPED.scan_prefix(store, &(warehouse, Levels(levels.clone()), name.clone()));
             let dropped = dropped.map(|(_, dropped)| dropped.object);
+            // A dropped table loses its definition when the time for recovery is over.
             let is_purged = |id: &u64| !keys::DEFINITIONS.contains(store, id);
             let dropped = dropped.filter(|object| !is_purged(&object.id));
             let entries =
@@ -133,6 +141,7 @@ impl Lake<'_> {
             return Err(refusal::no_table(&self.full_name(wanted)));
         }
 
+        // The warnings of the erasure need the live table's metadata file.
         if let Some(location) = erasure::unread_metadata(self.scope, &tables) {
             return Ok(Evaluation::Read(vec![location]));
         }
@@ -160,6 +169,7 @@ fn forgotten_tables(
     levels: &[String],
     name: &str,
 ) -> BTreeSet<u64> {
+    // `HELD` has the records of tables and views that only points in time still need.
     let held = HELD.iter(store).map(|(_, held)| held);
     let held = held.filter(|held| held.warehouse == warehouse && held.levels == levels);
     let tables = held
@@ -177,6 +187,7 @@ fn earlier_tables(store: &dyn ReadStore, namespace: u64, name: &str) -> BTreeSet
     let rows = UNDO.scan_prefix(store, &key).filter_map(|(Tail(key), undo)| {
         let entry = Entry::unpack(&undo.value?).ok()?;
         let lsn = u64::from_be_bytes(*key.last_chunk()?);
+        // `ERASED` has the LSN before which no point in time has the table.
         let is_erased =
             moments::ERASED.get(store, &(warehouse, entry.id)).is_some_and(|erased| erased >= lsn);
         (entry.kind == Kind::Table && !is_erased).then_some(entry.id)

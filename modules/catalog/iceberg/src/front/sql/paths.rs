@@ -55,6 +55,7 @@ fn add<'s>(
         short: format!("{short}.{name}"),
         column,
     };
+    // A `Part` is the element of a list, or the key or the value of a map.
     let skipped = |part: &Part| matches!(part.kind, Type::Struct(_)).then_some(short.as_str());
 
     match kind {

@@ -2,6 +2,9 @@
 //!
 //! The router (`route/recycled.rs`) calls [`scan`] for the part of the list that Iceberg catalogs
 //! have. An unregistered table is stored as a dropped one, but is not listed.
+//!
+//! To *unregister* a table is to hand it over to another catalog. A *definition* is the state's
+//! summary of an object's columns and properties.
 
 use quorate_guest::{Evaluation, Failure, RelationPage, Value};
 use quorate_sql::ShowFilter;
@@ -22,6 +25,7 @@ const PAGE_VISITS: u32 = 500;
 pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
     let store = access.store;
     let page = DROPPED.page(store, cursor, PAGE_VISITS);
+    // The key has the id of the catalog, the parts of the database's name, the name and the id.
     let row = |((warehouse, Levels(levels), name, id), dropped): (
         (u64, Levels, String, u64),
         Dropped,
@@ -52,6 +56,7 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
             timestamp_text(dropped.at.time_us).into(),
             until.map_or(Value::Null, Value::from),
             dropped.user.into(),
+            // `purge` says that the client asked to delete the files too.
             if dropped.purge { "true".into() } else { "false".into() },
         ])
     };

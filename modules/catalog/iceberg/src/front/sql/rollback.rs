@@ -26,6 +26,7 @@ use crate::state::model::Kind;
 pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command>>, Failure> {
     let Some((name, id)) = parse(text)? else { return Ok(None) };
     let catalog = name.catalog.as_deref().unwrap_or_else(|| scope.current().catalog_name());
+    // `CATALOG` is the internal catalog, which is no Iceberg catalog.
     if catalog.eq_ignore_ascii_case(CATALOG) {
         let message = format!("EXECUTE is for Iceberg tables, and {CATALOG} has none");
         return Err(Failure::of(errors::UNSUPPORTED, message));
@@ -92,6 +93,8 @@ impl Lake<'_> {
 
         // Only the metadata file tells whether the snapshot exists. The history in the state lacks
         // very old snapshots, and loses expired ones only later.
+        // `list` is the URL of the snapshot's manifest list. `None` here asks the host to read the
+        // metadata file, and to evaluate the statement again.
         let list = match prepare.shown_metadata(&self.warehouse, &object)? {
             None => return Ok(Evaluation::Read(vec![prepare.to_read(&object)])),
             Some(json) => {
@@ -104,8 +107,11 @@ impl Lake<'_> {
         };
 
         // A registered metadata file can name a snapshot whose files an expiry has deleted since.
+        // `Company::of(1)` is a commit of one table, which no waiting append joins.
         let company = &Company::of(1);
         if let Some(list) = list {
+            // The checker of appends can read manifest lists. It fails if this one is missing from
+            // the table's locations.
             match Appends::of(&prepare, (&self.warehouse, &object), company).check_list(&list) {
                 Ok(()) => {}
                 Err(Halt::Read(wanted)) => return Ok(Evaluation::Read(wanted)),
@@ -129,6 +135,7 @@ impl Lake<'_> {
         let commit = Commit::parse(body.as_bytes()).map_err(broken)?;
         let target = (self.warehouse.name.as_str(), &namespace.levels[..], object.name.as_str());
         let prepared = prepare.prepare_commit(Kind::Table, target, &commit, company)?;
+        // Asks for a read, or tries the command and returns it with its files.
         Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
     }
 }

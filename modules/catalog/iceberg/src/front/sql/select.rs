@@ -5,6 +5,9 @@
 //! [`relation`], and then reads the pages with [`scan`]. The catalog may also be a branch or a
 //! point in time (*moment*). The rows of the Iceberg tables themselves are in files, so a `SELECT`
 //! from one gets an error that says how to read them.
+//!
+//! `Branched` is the store of a branch, and `Shown` that of a point in time; each is `None` for any
+//! other name. A *warehouse* is the record of a catalog.
 
 use quorate_guest::{
     ColumnType, Constraint, Failure, Relation, RelationColumn, RelationName, RelationPage, errors,
@@ -142,6 +145,7 @@ pub fn scan(
     let warehouse = warehouse(access.store, catalog)?;
 
     match name.schema.as_str() {
+        // The schema `SHOW` has the lists of `SHOW` statements, each named by its statement's text.
         SHOW => super::list::scan(access, &warehouse, &name.name, cursor),
         INFORMATION_SCHEMA => system(access, &warehouse, &name.name, constraints, cursor),
         database => {
@@ -157,6 +161,7 @@ pub fn scan(
                 Some(branched) => subject.on_branch(branched),
                 None => subject,
             };
+            // Each metadata table has its own function for a page.
             (found.page)(&subject)
         }
     }
@@ -186,6 +191,8 @@ fn system(
         None => [Some(0), Some(1), None].map(|at| filter::name(constraints, at)).into(),
     };
 
+    // A *walk* visits the wanted databases and tables by name, and `rows` makes the rows of each.
+    // In a large catalog, a search for one column name is faster without it.
     let walk = Walk { access, warehouse, rows, namespace: None, schema, table, column };
     Page::build(cursor, &|_| true, |page| match column_search::replaces(&walk, &page.start) {
         true => column_search::fill(&walk, page),
@@ -202,6 +209,7 @@ fn tables(visited: &Visited<'_>, rows: &mut Vec<Row>) {
     let comment = comment(visited.definition());
     let totals = object.as_ref().map(|object| visited.totals(object)).unwrap_or_default();
     let engine = match object.as_ref().map(|object| object.kind) {
+        // A table of `information_schema` itself, which has no record.
         None => "MEMORY",
         Some(Kind::Table) => "Iceberg",
         Some(Kind::View) => "",
@@ -240,6 +248,7 @@ fn versions(visited: &Visited<'_>, rows: &mut Vec<Row>) {
         visited.name().into(),
         table_type(visited).into(),
         number(Some(object.id)),
+        // `CHANGE_LSN`: the log entry of the last change.
         number(Some(object.changed.lsn)),
         object.current.filter(|_| object.kind == Kind::Table).into(),
         number(totals.rows),

@@ -3,6 +3,9 @@
 //! The statement for a table or view is made from its metadata file (*document*), so the first
 //! evaluation asks the host to read that file. *Gaps* are the parts that the statement cannot
 //! express; the user gets them as warnings.
+//!
+//! A `Lake` is an Iceberg catalog as SQL sees it. `Found` has the record of a table or view, and
+//! its *definition*: the state's summary of its columns and properties.
 
 use quorate_guest::{Evaluation, Failure, Reply, errors};
 use quorate_sql::{CreateOf, CreateView, ObjectName, ObjectPrivilege, ViewColumn};
@@ -32,6 +35,7 @@ impl Lake<'_> {
             }
             CreateOf::Table(name) | CreateOf::View(name) => name,
         };
+        // A table of `information_schema`.
         if let Some(relation) = self.system_relation(name)? {
             return show::relation(of, relation).map(Evaluation::Reply);
         }
@@ -50,6 +54,7 @@ impl Lake<'_> {
             }
         }
 
+        // `None` until the host has read the file, and an error if it is gone or damaged.
         let Some(content) = self.content(&found.object) else {
             return Ok(Evaluation::Read(vec![self.source(&found.object).location]));
         };
@@ -79,6 +84,7 @@ impl Lake<'_> {
                     .to_owned(),
             );
         }
+        // Puts the database's location among its properties.
         databases::show_location(self.store(), &self.warehouse, &mut namespace);
         show::database(of, name, &definition::listed(namespace.properties), gaps)
     }
@@ -87,6 +93,7 @@ impl Lake<'_> {
 fn show_table(object: &Object, document: &[u8]) -> Result<Reply, Failure> {
     let table = Table::parse(document).map_err(broken)?;
     let mut gaps = Gaps::default();
+    // The state has the URL in normal form. The statement shows it as the client wrote it.
     let location = Spelling::of(&table.location).write(&object.location);
     let text = definition::statement(&object.name, &location, &table, &mut gaps)?;
     show::table(&object.name, text, gaps)
@@ -115,6 +122,7 @@ fn show_view(of: &CreateOf, object: &Object, document: &[u8]) -> Result<Reply, F
         if_not_exists: false,
         columns: columns.map(|own| ViewColumn { name: own.name, comment: own.doc }).collect(),
         comment: view.properties.get(COMMENT).cloned(),
+        // `embed` makes sure that the user's query cannot become more than a part of the statement.
         query: gaps.embed("The query", query),
     };
 

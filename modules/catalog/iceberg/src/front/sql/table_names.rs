@@ -42,6 +42,8 @@ pub fn scan(
     let Wanted { catalog, database: schema, table } =
         Wanted::of(&describe(), constraints).unwrap_or_default();
 
+    // The index of catalogs sorts by the name in lower case (`fold`), and then by the name. A
+    // filter on `Catalog` narrows the scan to a prefix of its keys.
     let prefix = catalog.narrow(vec![tag::WAREHOUSE_NAMES]);
     let mut catalogs = WAREHOUSE_NAMES.scan_from(access.store, &(fold(&from), from), &prefix);
     let Some(warehouse) = &catalogs.next().and_then(|(_, id)| WAREHOUSES.get(access.store, &id))
@@ -49,9 +51,11 @@ pub fn scan(
         return Ok(RelationPage::default());
     };
 
+    // `row` makes the row of each object. No database is fixed, and no column is filtered.
     let (rows, column) = (Rows::Objects(row), Name::Any);
     let walk = Walk { access, warehouse, rows, namespace: None, schema, table, column };
     let is_seen = access.sees(Securable::catalog(warehouse.id));
+    // The function `|_| true` keeps all rows. A catalog that the caller does not see gives none.
     let RelationPage { rows, next } = Page::build(position.as_deref(), &|_| true, |page| {
         if is_seen { walk.fill(page) } else { ControlFlow::Continue(()) }
     })?;
@@ -65,6 +69,7 @@ pub fn scan(
 }
 
 fn row(visited: &Visited<'_>, rows: &mut Vec<Row>) {
+    // The walk also visits the tables of `information_schema`, which get no row.
     if let Item::Object(name, entry) = visited.item {
         let cells = [visited.catalog, visited.schema, name, entry.kind.table_type()];
         rows.push(cells.map(Into::into).into());

@@ -62,6 +62,7 @@ impl Fields {
 
         field.doc = comment.clone().filter(|comment| !comment.is_empty());
         if let Some(default) = default {
+            // Iceberg has two defaults: for new rows, and for rows in files that lack the field.
             let (write, initial) = defaults::stated(default, self.format_version)?;
             defaults::set(&mut field, INITIAL, initial)?;
             defaults::set(&mut field, WRITE, write)?;
@@ -127,6 +128,7 @@ impl Fields {
 }
 
 fn primitive(own: &IcebergType) -> Result<Primitive, Failure> {
+    // `system` is the coordinate system.
     let text = match own {
         IcebergType::Fixed(length) => return Ok(Primitive::Fixed(*length)),
         IcebergType::Geometry(Some(system)) | IcebergType::Geography(Some(system)) => {
@@ -184,6 +186,7 @@ pub fn check_unique(fields: &[Field]) -> Result<(), Failure> {
 /// # Errors
 /// Fails if it is nested deeper than engines can read.
 pub fn check_depth(schema: &Schema) -> Result<(), Failure> {
+    // The brackets add the level that a request has around its schema.
     json::request(format!("[{}]", schema.to_json()).as_bytes()).map(|_| ()).map_err(broken)
 }
 
@@ -199,6 +202,7 @@ pub fn is_named(old: &Type, stated: &Type) -> bool {
         old.name == stated.name
             && (old.required || !stated.required)
             && (stated.doc.is_none() || stated.doc == old.doc)
+            // `others` has the further attributes of a field, such as its defaults.
             && stated.others.iter().all(|attribute| old.others.contains(attribute))
             && is_named(&old.kind, &stated.kind)
     };

@@ -3,6 +3,8 @@
 //! For example, PyIceberg refuses each append to a table with `PARTITION BY (year(ts), month(ts))`.
 //! Other engines can write there, so the catalog refuses nothing. `CREATE TABLE` and `ALTER TABLE`
 //! show these warnings. `tests/lake/test_definitions.py` tries each case with the real clients.
+//!
+//! A *spec* is a partition spec. The *wheel* is Quorate's Python package.
 
 use std::collections::BTreeSet;
 
@@ -64,6 +66,7 @@ impl<'t> WriteLayout<'t> {
         for field in &self.spec.fields {
             let column = self.schema.fields.iter().find(|column| column.id == field.source_id);
             match (column.map(|column| &column.kind), &field.transform) {
+                // The source of the partition field is no top-level column.
                 (None, _) => cannot(DUCKDB, "that is partitioned by a nested field"),
                 (Some(Type::Primitive(Primitive::Binary)), Transform::Truncate(_)) => {
                     cannot(PYICEBERG, "that is partitioned by a truncated binary column");
@@ -87,6 +90,7 @@ pub(super) fn of_change(
     format_version: u8,
     properties: &Properties,
 ) -> Result<Vec<String>> {
+    // The JSON of the current partition spec and sort order.
     let (spec, order) = table.layout()?;
     let before = WriteLayout {
         format_version: table.format_version,

@@ -32,6 +32,7 @@ pub fn read(
     // The backlog is read with the owner's privileges, and not with the worker's.
     let id = webhook.subscription.owner;
     let owner = scope.context.name_of(id).ok_or_else(|| invalid(super::relation::ORPHANED))?;
+    // Every user has the role `PUBLIC`.
     let roles = roles.iter().filter_map(|role| scope.context.find_role(role)).chain([PUBLIC]);
     let caller = Caller { id, name: owner, roles: roles.collect() };
     let context = Context { caller, ..scope.context.clone() };
@@ -41,12 +42,15 @@ pub fn read(
     let mut rows = Vec::new();
     if backlog.has_gap() {
         let gap = gap(Stamp::of(&context), webhook, &backlog);
+        // Changes are numbered, and the cursor is the number of the next one. `lost` counts those
+        // after the cursor that are no longer kept.
         rows.push(row(source, webhook.cursor + backlog.lost, true, &gap));
     }
 
     rows.extend(
         backlog.changes.iter().map(|(number, change)| row(source, number + 1, false, change)),
     );
+    // `end` is the first change that was not examined, so the worker also skips unwanted ones.
     rows.push(vec![backlog.end.cast_signed().into(), Value::Int(0), Value::Null, Value::Null]);
     Ok(Reply::rows(Columns::new(["At", "Gap", "Id", "Event"]).integers(&["At", "Gap"]).0, rows))
 }
@@ -58,6 +62,7 @@ fn gap(at: Stamp, webhook: &Webhook, backlog: &Backlog) -> Change {
         at,
         user: String::new(),
         object: webhook.subscription.filter.object.clone(),
+        // A placeholder: `row` does not read this field.
         on: Securable::catalog(0),
         action: "gap".to_owned(),
         details: format!(r#"{{"action":"gap","reason":"{reason}"}}"#),

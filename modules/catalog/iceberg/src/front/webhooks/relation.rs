@@ -5,6 +5,8 @@
 //! rows: `NextMs` is the time from which a webhook should be claimed, and `Version` goes into
 //! `CLAIM WEBHOOK`. The *backlog* has the changes that wait for a webhook, and a *gap* means that
 //! some are lost.
+//!
+//! A caller *manages* a webhook that it may see and drop.
 
 use quorate_guest::{Relation, RelationColumn, RelationName, RelationPage, Value};
 
@@ -60,6 +62,7 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
     let backlog = Backlog::of(access, webhook);
     let Subscription { receiver, owner, filter } = &webhook.subscription;
     let owner = access.context.name_of(*owner);
+    // `worker` is the last worker, and empty until the first claim.
     let is_new = webhook.worker.is_empty();
     // A new webhook is due even without events, so that a worker confirms its receiver.
     let since_us = if is_new { Some(webhook.created_us) } else { backlog.since_us() };
@@ -70,6 +73,7 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
         None => ("OWNER DROPPED", ORPHANED),
         _ if webhook.is_claimed => ("SENDING", &*webhook.message),
         _ if webhook.failures > 0 => ("FAILING", &*webhook.message),
+        // The receiver has not yet heard that the cluster was restored.
         _ if backlog.is_restored => ("RESTORED", RESTORED),
         _ if is_new => ("NEW", UNCLAIMED),
         _ => (if is_due { "DUE" } else { "IDLE" }, ""),
@@ -95,8 +99,10 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
         receiver.as_str().into(),
         owner.into(),
         state.into(),
+        // `Pending`: the events among the first changes after the webhook's cursor.
         number(backlog.changes.len() as u64 + u64::from(backlog.has_gap())),
         since_us.map(timestamp_text).into(),
+        // `Behind`: all changes after the cursor, also those that the webhook does not want.
         number(next_change(store) - webhook.cursor),
         number(webhook.delivered),
         number(webhook.gaps),
@@ -105,6 +111,7 @@ fn row(access: &Access<'_>, name: &str, webhook: &Webhook) -> Row {
         webhook.worker.as_str().into(),
         number(webhook.version),
         since_us.map_or(Value::Null, |us| number(us / 1000)),
+        // `NextMs`: `free_us` is the end of a worker's lease, or of the pause after a failure.
         if is_due && can_send { number(webhook.free_us.div_ceil(1000)) } else { Value::Null },
         location.into(),
     ]

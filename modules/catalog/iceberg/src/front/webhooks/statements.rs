@@ -7,6 +7,9 @@
 //! A *worker* on a frontend delivers events in three steps: `CLAIM WEBHOOK` gives it a lease,
 //! `READ WEBHOOK` returns the next events, and `FINISH WEBHOOK` stores how far it got. Changes
 //! become a `WebhookCommand`, which `apply::webhooks` runs.
+//!
+//! A *follow-up* is the statement that the host runs next; `continue_with` names it. `noted_if`
+//! turns an error into a warning if its first argument is true.
 
 use quorate_guest::requests::{continue_with, generation};
 use quorate_guest::{Evaluation, Failure, Listing, Reply, StatementKind, Tokens, errors};
@@ -80,6 +83,7 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
         let user = tokens.text()?;
         let host = if tokens.accept("@") { tokens.text()? } else { "%".to_owned() };
         // The command refuses a number that no user has, after it has checked the privilege.
+        // `u64::MAX` is such a number.
         owner = scope.context.find_user(&user, &host).unwrap_or(u64::MAX);
     }
 
@@ -112,6 +116,7 @@ fn place(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<Filter, Failure> 
         above.push(std::mem::replace(&mut name, tokens.name()?));
     }
 
+    // The names are resolved as those of a commit rule's place are.
     let target = match levels {
         1 => RuleTarget::Catalog(name),
         2 => RuleTarget::Database(DatabaseName { name, catalog: above.pop() }),
@@ -162,6 +167,7 @@ fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let found = WEBHOOKS.get(scope.store, &name).filter(|found| manages(&scope.access(), found));
     let webhook = found.ok_or_else(|| unknown(&name))?;
 
+    // `worker` is empty until the first claim. `message` has the reason of the last failure.
     let is_new = webhook.worker.is_empty();
     let warning = if is_new { relation::UNCLAIMED } else { &webhook.message };
     let mut reply = Reply::done();
@@ -174,6 +180,7 @@ fn wait(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
 }
 
 fn claim(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
+    // The version is that of the row in `quorate.webhooks`, and changes with each claim.
     let (name, version) = (webhook_name(tokens)?, number(tokens, "VERSION")?);
     tokens.expect("WORKER")?;
     let worker = cut(&tokens.string()?);
@@ -186,6 +193,7 @@ fn read(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let roles =
         Vec::from_iter(items(tokens, ITEMS_MAX, |tokens| Ok((tokens.string()?, ())))?.into_keys());
     tokens.end()?;
+    // Fails unless the worker's lease is the present one.
     let webhook = leased(&scope.access(), &name, lease)?;
     events::read(scope, (&name, &webhook), &roles).map(Evaluation::Reply)
 }
@@ -193,6 +201,8 @@ fn read(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
 fn finish(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     let (name, lease) = (webhook_name(tokens)?, number(tokens, "LEASE")?);
     let report = DeliveryReport {
+        // The number of the first change that is neither delivered nor skipped. A *gap* is an event
+        // which tells the receiver that changes are missing.
         cursor: number(tokens, "AT")?,
         delivered: number(tokens, "DELIVERED")?,
         gaps: number(tokens, "GAPS")?,
@@ -209,6 +219,7 @@ fn log(
     step: WebhookStep,
 ) -> WebhookEvaluation {
     tokens.end()?;
+    // `generation` is the cluster's epoch, which changes when the cluster is restored.
     let command =
         WebhookCommand { name: name.to_owned(), generation: generation(scope.store), step };
     let mut draft = Draft::new(scope.store);

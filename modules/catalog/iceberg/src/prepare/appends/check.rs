@@ -10,6 +10,10 @@
 //!
 //! The same round of reads brings the lists of snapshots whose summaries may count earlier deletes
 //! again. Their deletes are counted from the list.
+//!
+//! A `Tally` has the rows and manifests of one list. `counts.last` is the stored tally of the
+//! table's last append. A *suspect* is a list that a cleanup may have deleted, and whose existence
+//! takes a read of its own. `company.tables` is the number of tables in the request.
 
 use std::collections::BTreeMap;
 
@@ -55,6 +59,7 @@ struct Lists<'a> {
 impl Lists<'_> {
     /// Counts the rows of a list. Returns `None` if it cannot be read, or lacks a count.
     fn tally(&mut self, location: &str) -> Option<Tally> {
+        // `name_of` gives a digest of the location.
         let list = name_of(location);
         if let Some(known) = self.known.iter().find(|known| known.list == list) {
             return Some(*known);
@@ -192,6 +197,7 @@ impl Appends<'_> {
             }
         }
 
+        // `may_repeat` finds a snapshot that may replace deletion vectors without saying so.
         let is_counted = new.format_version > 2 && self.company.tables <= COUNTED_TABLES_MAX;
         let doubtful =
             added.iter().rev().filter(|(snapshot, _)| is_counted && Deletes::may_repeat(snapshot));
@@ -200,6 +206,8 @@ impl Appends<'_> {
         let deletes = deletes.collect();
 
         // The counts above have only noted their unread files. Ask for all of them at once.
+        // `put_off` goes on without them if the host can read them while it writes the commit's
+        // files.
         self.put_off(lists.files.need_all())?;
         self.put_off(self.need(suspects.iter().filter(|one| !lists.files.awaits(&one.url))))?;
         Ok(CheckedLists { appended, deletes })

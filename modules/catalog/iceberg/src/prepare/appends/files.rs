@@ -4,6 +4,9 @@
 //! notes it as *wanted*. [`Files::need_all`] then stops the evaluation, and the host reads all
 //! wanted files and evaluates the request again. These reads are optional: a file that is missing,
 //! too large or late also gives `None`. Only [`Files::settle`] can refuse a commit.
+//!
+//! `parts` has the calls to the host. A read with `is_held` leaves the content with the host, from
+//! which `parts::slice` takes it. A read with `optional_bytes_max` is optional, up to that size.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -59,6 +62,8 @@ impl<'a> Files<'a> {
         let path_owners =
             self.path_owners.get_or_init(|| PathOwners::of_table(self.scope.store, self.object));
         let LocatedFile { url, owner } = path_owners.locate(location)?;
+        // Only these two are reserved for the table: its own folders, and on a branch those in
+        // main.
         match owner {
             PathOwner::Exclusive | PathOwner::Inherited => {
                 (url != self.object.metadata.normal()).then_some(url)

@@ -41,9 +41,11 @@ impl Appends<'_> {
         let age_us = Settings::of_catalog(self.warehouse).longest_write_us().min(TOOL_AGE_US) / 2;
         let first_ms = ms(self.object.created.time_us) - CLOCK_SKEW_MS;
         let old = first_ms..=ms(self.scope.context.time_us) - ms(age_us);
-        // A writer may also date its snapshot long after it has written the list.
+        // A writer may also date its snapshot long after it has written the list. `counts.last` is
+        // set once the catalog has read or written a real list of the table.
         let is_exposed = self.is_maintained && self.counts.last.is_some();
 
+        // A reader without room, which only tells whether a location is in a folder of the table.
         let files = self.files(0, 0);
         let suspect = |(id, time_ms, location): (i64, i64, String)| {
             let is_old = old.contains(&time_ms);
@@ -55,6 +57,7 @@ impl Appends<'_> {
             Some(Suspect { url: files.own(&location)?, is_old })
         };
 
+        // `share` is the number of files that this table may read in the request.
         let count = SUSPECTS_MAX.min(self.share() / 2);
         commit.named_files().into_iter().filter_map(suspect).take(count).collect()
     }
@@ -88,6 +91,7 @@ impl Appends<'_> {
                 return Err(Halt::Refused(gone(url)));
             }
             if read(&proof).is_none() && !wanted.contains(&proof) {
+                // Only existence matters: the read is optional, and takes no content.
                 let how = Reading { is_held: true, optional_bytes_max: Some(0) };
                 parts::read_as(self.scope.store, &proof, how);
                 wanted.push(proof);

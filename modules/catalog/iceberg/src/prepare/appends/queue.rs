@@ -18,7 +18,7 @@ pub struct Waiting<'a> {
     pub index: usize,
     /// Its commit.
     pub commit: Commit<'a>,
-    /// Its fingerprint and key.
+    /// Its fingerprint and key. These let the catalog know a repetition of the request.
     pub further: Further,
 }
 
@@ -29,7 +29,8 @@ pub struct Company<'a> {
     pub(super) waiting: &'a [Waiting<'a>],
     /// True once the request has asked for a turn. It can have only one.
     pub(super) has_turn: Cell<bool>,
-    /// The files whose reads the checks have put off, or `None` if they must not do so.
+    /// The files whose reads the checks have put off, or `None` if they must not do so. Such a file
+    /// is read while the host writes the commit's files: see `tentative.rs`.
     pub(super) unread: RefCell<Option<BTreeSet<String>>>,
     /// The number of old documents of each table that the host may delete.
     pub deletions_max: usize,

@@ -8,6 +8,11 @@
 //!
 //! An append about which anything is in doubt is left out, and then takes the way of any other
 //! commit.
+//!
+//! A *branch* here is an Iceberg branch of the table, such as `main`. `Files` notes the files that
+//! the host must still read. `Own` has the manifests that an append adds, and `Inherited` a
+//! fingerprint of its other ones. The `rows` of a list's entry count the added, existing and
+//! deleted rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -86,6 +91,7 @@ impl Appends<'_> {
         let append = commit.as_append().filter(is_new)?;
 
         // Each member's list names all manifests of the table, so a large table gets fewer members.
+        // `counts.last` has the stored counts of the table's last list.
         let entries = self.counts.last.map_or(0, |last| last.manifests);
         let count = (ENTRIES_MAX / entries.max(1)).clamp(1, BATCH_MAX);
         let list_bytes_max = LIST_BYTES.max(entries.saturating_mul(ENTRY_BYTES));
@@ -156,6 +162,7 @@ impl Appends<'_> {
         // the request may still be on its way, and must not succeed then. So a slow store must not
         // be the reason to leave the append out.
         let is_stale = members[0].append.is_stale(table);
+        // `settle` fails if a file may be absent only for that reason.
         let give_up = |files: &Files<'_>| match is_stale {
             true => files.settle().map(|()| None),
             false => Ok(None),
@@ -181,7 +188,8 @@ impl Appends<'_> {
         }
 
         // Keep the members that only add files: each has exactly the manifests of its parent, and
-        // new ones without numbers of their own.
+        // new ones without numbers of their own. `put_off` is false if those files are still
+        // unread. The host then calls again with them.
         if self.put_off(files.need_all())? {
             let mut parents = BTreeMap::new();
             candidates.retain(|Listed { member, own, parent }| {
@@ -261,6 +269,7 @@ impl Appends<'_> {
             written += content.len();
             let url = files.own(&list)?;
             // Other frontends need no copy: they read a list together with that of a client.
+            // Marking the new list as held and optional tells the host that.
             let how = Reading { is_held: true, optional_bytes_max: Some(FILE_BYTES_MAX) };
             parts::read_as(self.scope.store, &url, how);
             lists.push((url, content));

@@ -55,6 +55,7 @@ impl Appends<'_> {
             let files = files.get_or_insert_with(|| self.files(LISTS_MAX / tables, bytes));
             let [before, after] = [new.list_of(parent).as_deref(), list.as_deref()]
                 .map(|list| ListedRows::read(files, list?, bytes / 2));
+            // Stop until the host has read both lists.
             files.need_all()?;
             let Some((before, after)) = before.zip(after) else { continue };
 
@@ -85,6 +86,7 @@ impl Appends<'_> {
     fn doubts_compactions(&self) -> bool {
         let store = self.scope.store;
         let namespace = NAMESPACES.get(store, &self.object.namespace);
+        // The switches are the rule properties of the catalog and the databases around the table.
         let switches = Switches::of(store, self.warehouse, namespace);
         let own = DEFINITIONS.get(store, &self.object.id).unwrap_or_default().properties;
         merge_only::trusts_compactions(&switches, &own) && !self.scope.access().maintains()

@@ -5,6 +5,10 @@
 //! A check that lacks a file notes it, and the commit goes on as if the check had passed. Nothing
 //! but the documents of such an evaluation leaves the module: no command, and no refusal. The next
 //! call has the files, and runs all stages again.
+//!
+//! `company.unread` collects the files that the checks lack. It is `None` outside of such an
+//! evaluation. A large metadata file (*document*) with an *outline* is *spliced*: the host copies
+//! its old byte ranges, so the module need not parse them.
 
 use quorate_guest::{Evaluation, Reply, Then, Writing, parts};
 
@@ -38,6 +42,8 @@ impl Scope<'_> {
             Ok(Evaluation::Write(Writing { then: Then::Command(command), documents, .. }))
                 if holds::new_folders(self.store, &command.action).is_empty() =>
             {
+                // No folder needs a *survey*, the listing that shows it to be empty. So write and
+                // read at once.
                 for location in &unread {
                     parts::read_meanwhile(self.store, location);
                 }
@@ -45,6 +51,7 @@ impl Scope<'_> {
                 let why =
                     Refusal::new(Reason::Busy, "The commit is not checked. Nothing was changed");
                 let then = Then::Reply(Reply::http(answer::refused(&why)));
+                // Without a command, the host need not claim any warehouse or check its owner.
                 let (claims, owned) = Default::default();
                 return Ok(Evaluation::Write(Writing { claims, owned, documents, then }));
             }
@@ -62,6 +69,7 @@ impl Appends<'_> {
             return false;
         }
 
+        // `RECENT` has the size and the outline of the table's present document.
         let recent = RECENT.get(self.scope.store, &self.object.id).unwrap_or_default();
         let bytes_max = if recent.outline.is_some() { SPLICED_BYTES_MAX } else { WHOLE_BYTES_MAX };
         recent.size.is_none_or(|size| size.bytes <= bytes_max)

@@ -9,6 +9,9 @@
 //!
 //! The stage `copy_deletes` of a commit calls [`copy`]. The *lake* is the main catalog, and a
 //! *clean* is the catalog's cleanup of unused files.
+//!
+//! *Keys* are the storage credentials that engines get. An *upload* is a delete file that the keys
+//! of a branch may put into the lake's folders.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -87,6 +90,7 @@ pub(in crate::prepare) fn copy(
     // Java's library names its files in another way, so its commits need no reads for this.
     let is_of_java = added.iter().all(|(one, _)| one.is_of_java());
     if uploads::are_offered(change.warehouse) && !is_of_java {
+        // `true` also copies the files that only have a name of DuckDB's.
         match attempt(true) {
             // New names are no reason to refuse a commit. Without them, branches get no uploads.
             Err(Halt::Refused(_)) => {}
@@ -125,6 +129,8 @@ impl Copier<'_> {
     fn fetch(&mut self, files: &Sizes) -> Result<(), Halt> {
         let (access, warehouse, table) = (self.scope.access(), self.warehouse, self.table);
         for path in files.keys() {
+            // `Exclusive` is a folder that the table has for itself, and `Inherited` such a folder
+            // in the lake, which may have gone to another table since.
             let is_open = self.manifest_reader.path_owners.locate(path).is_some_and(|file| {
                 match file.owner {
                     PathOwner::Exclusive => true,
@@ -212,6 +218,7 @@ impl Copier<'_> {
 
         let mut copies = BTreeMap::new();
         for Entry { path, .. } in manifests {
+            // The sync marker of the new Avro file.
             let sync = self.random.bytes();
             let content = self.manifest_reader.decode(path, |file, budget| {
                 quorate_avro::replay::with_paths(file, budget, &paths, sync)
@@ -259,6 +266,7 @@ impl Copier<'_> {
     fn add(&mut self, folder: &str, original: &str, content: Vec<u8>) -> String {
         let name = uploads::uncovered(original.rsplit('/').next().unwrap_or_default());
         let url = format!("{}/{folder}/{}-{name}", self.table.location, self.random.id());
+        // Engines compare locations as texts, so write the URL's beginning as the table does.
         let location = self.table.metadata.spelling().write(&url);
         self.made.files.push((url, content));
         location

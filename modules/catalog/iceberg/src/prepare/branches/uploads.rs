@@ -8,6 +8,10 @@
 //! - A table can still have such files: from before the catalog vended keys, from an import, or
 //!   from a commit that was too large to copy. So the keys get the right only after a look at the
 //!   delete files of all snapshots in main. In doubt, they do not get it.
+//!
+//! *Keys* are the storage credentials that the catalog vends to engines. An *upload* is such a
+//! delete file, put by a branch. The load of a table on a branch asks for the patterns that its
+//! keys allow.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,6 +81,7 @@ impl Scope<'_> {
 
     /// Returns whether a folder has only the files of this table, as far as the catalog knows.
     fn owns_alone(&self, id: u64, url: &str) -> bool {
+        // No other table may have an overlapping location, or a `write.*.path` in the folder.
         let is_own = OWNERS
             .get(self.store, &id)
             .is_some_and(|owner| owner.folders.iter().any(|one| one.url == url));
@@ -97,6 +102,7 @@ impl Scope<'_> {
         let Ok(table) = Table::parse(&json) else { return Ok(false) };
         let Some(lists) = lists_with_all_deletes(&table) else { return Ok(false) };
 
+        // Nothing changes. The reader only needs this to learn the table's folders and limits.
         let change = RowChange {
             warehouse: &warehouse,
             namespace: object.namespace,

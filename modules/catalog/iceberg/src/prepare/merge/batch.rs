@@ -4,6 +4,10 @@
 //! batch share the limits of the request. The batch ends before the table that exceeds a limit, and
 //! the caller continues there with another request. Missing files are collected for all steps, so
 //! that the host reads them in one round.
+//!
+//! A step gives *edits*, the ordinary changes that the merge's command runs. A `ChangedObject` has
+//! up to three records: `base` from when the branch began, `lake` in the main catalog now, and
+//! `fork` on the branch. `review` is set for a merge with `IF VERSION`.
 
 use std::collections::BTreeSet;
 
@@ -104,17 +108,20 @@ impl Merger<'_> {
                 Err(Refusal::new(Reason::Conflict, why))
             } else if let MergeSubject::Database(database) = &step.subject {
                 let ready = PreparedMergeStep { warnings: database.warnings.clone(), ..plain() };
+                // The lake lacks this database, so create it on the draft.
                 if database.now.is_none() {
                     // New tables need the folder and the rules. The command judges the creation.
                     _ = rehearse(self.scope.context, &mut draft, self.warehouse.id, &ready.edits);
                 }
                 Ok(ready)
             } else if let Some(item) = step.merge_step() {
+                // The branch has written the object's metadata, and this step commits it.
                 let scope = Scope { store: &draft, ..*self.scope };
                 self.table_merge(&scope, (step, item), &mut usage, &mut random)
             } else if step.at.pass == RestorePass::Arrivals
                 && let Some(item) = step.item()
             {
+                // In the pass `Arrivals`, the object takes its new name in the lake.
                 self.arrival(&Scope { store: &draft, ..*self.scope }, (step, item), &mut usage)
             } else {
                 Ok(plain())
@@ -199,7 +206,7 @@ impl Merger<'_> {
             TableMerge { warehouse, branch, fork: &fork.object, onto, with_appends, is_reviewed };
 
         // Estimate the cost before any file is read. The first table is always tried, so that each
-        // batch makes progress.
+        // batch makes progress. The number of snapshots in the lake's metadata file.
         let in_lake = RECENT.get(scope.store, &fork.object.id).unwrap_or_default().snapshots;
         usage.tables += 1;
         usage.snapshots += in_lake + item.snapshots;

@@ -4,6 +4,9 @@
 //! For each object, `now` is its present record, `then` its record at the point in time, and
 //! `source` the record whose metadata file has the content of that time. The result is a *draft*:
 //! the prepared swap to the new file, which a later command applies.
+//!
+//! A *swap* is the part of a command that points an object at a metadata file. A `Probe` looks
+//! whether the files of that time still exist.
 
 use std::collections::BTreeSet;
 
@@ -58,6 +61,8 @@ pub fn prepare(
         let (now, then) = (&item.now.object, &item.then.as_ref().unwrap_or(&item.now).object);
         let source = newest(scope.store, then);
         let probe = probe(item, then, &source);
+        // `RECENT` has the number of snapshots in the present file. A source with another history
+        // takes one more read, for its own file.
         snapshots += RECENT.get(scope.store, &item.id()).unwrap_or_default().snapshots;
         reads += probe.reads_max() + usize::from(source.history.0 != now.history.0);
         if (snapshots > SNAPSHOTS_MAX || reads > READS_MAX) && !chosen.is_empty() {
@@ -76,7 +81,8 @@ pub fn prepare(
         return RestoreBatch::Read(unread.into_iter().collect());
     }
 
-    // Make the new files, until their drafts fill a command.
+    // Make the new files, until their drafts fill a command. `past` is the state at the point in
+    // time.
     let past = Past::new(scope.store, warehouse.id, lsn);
     let (mut made, mut bytes) = (Vec::new(), 0);
     let mut random = Random::new(&scope.context.seed());
@@ -106,6 +112,7 @@ pub fn prepare(
 /// Returns the probe for the files of an object at the moment.
 fn probe<'o>(item: &Item, then: &Object, source: &'o Object) -> Probe<'o> {
     let now = &item.now.object;
+    // A table that was dropped, or replaced by a registration, may have lost all its files.
     let was_away = item.is_dropped || source.history.0 != now.history.0;
     let is_current = !was_away && then.current == now.current;
     let snapshot = if is_current { None } else { then.current };

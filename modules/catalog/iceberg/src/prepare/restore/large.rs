@@ -4,6 +4,10 @@
 //! by part, in the passes of [`RestorePass`], and a cursor in the state tells where the next part
 //! begins. Each command adds the *edits* of one part to a layer that readers do not see yet. The
 //! last command publishes the layer. Large merges use [`tried`] and [`judged`] too.
+//!
+//! The passes are `Survey` (count and check), `Databases`, `InPlace` (objects that exist),
+//! `Arrivals` (objects that come back or get another name), `Drops` (of databases) and `End`. An
+//! edit is one ordinary change, such as a commit or a rename.
 
 use std::collections::BTreeMap;
 
@@ -69,6 +73,7 @@ pub fn next(
     let attempt = |stage| judged(scope, Some(warehouse), LargeStep { number, stage });
     let size = match from.pass {
         RestorePass::End => {
+            // The cluster's epoch, for the catalog versions in the answer.
             let generation = generation(scope.store);
             return attempt(Stage::Publish { generation }).map(Evaluation::Write);
         }
@@ -76,12 +81,14 @@ pub fn next(
         _ => step_size(warehouse).unwrap_or(usize::MAX).min(STEP_OBJECTS_MAX),
     };
 
+    // The rows that the lock covers. For an undo, they also limit the plan.
     let covers = PublicationLease::of(scope.store, number).covers;
     let (mut plan, mut to) = Plan::part(scope.store, restore, covers, *from, size);
     plan.check(&scope.access())?;
     check_emptied(scope, number, &plan)?;
 
-    // The survey only counts and checks the objects. It makes no files.
+    // The survey only counts and checks the objects. It makes no files. An item `rewinds` if its
+    // metadata file must be read.
     let pending = plan.items.iter().filter(|item| item.rewinds && from.pass != RestorePass::Survey);
     let pending = Vec::from_iter(pending);
     let mut made = BTreeMap::new();
@@ -109,6 +116,7 @@ pub fn next(
 
     // Write only the files of the objects that are still in the part.
     writing.documents.extend(plan.items.iter().filter_map(|it| made.remove(&it.id())?.document));
+    // Pass large files to the host at once, which saves a copy.
     scope.hand_over(&mut writing.documents);
     Ok(Evaluation::Write(writing))
 }
@@ -117,6 +125,7 @@ pub fn next(
 /// Nested databases are dropped before their parents.
 fn check_emptied(scope: &Scope<'_>, number: u64, plan: &Plan) -> Result<(), Refusal> {
     let store = Layered::new(scope.store, vec![number]);
+    // A database is not `wanted` if the moment lacks it.
     let mut gone = plan.databases.iter().filter(|database| database.wanted.is_none());
     let full = gone.find(|it| OBJECT_NAMES.scan_prefix(&store, &it.on.database).next().is_some());
     let Some(name) = full.map(|database| dotted(&database.levels, None)) else { return Ok(()) };

@@ -7,6 +7,10 @@
 //! `check_rows` makes an [`Inspection`] for a change and runs it with groups of tests. The tests
 //! see only the statistics in manifests, and no data file is read. [`Excuses`] are the facts that
 //! turn a broken test into an unknown verdict, or show that a file is not new.
+//!
+//! An `Entry` describes one manifest of a list; its `files` count the added, existing and deleted
+//! ones. `name_of` gives a digest of a path. A `Spread` has the statistics of one column, and a
+//! `Leaf` is such a column. `Cold` means that a thin table lacks a snapshot that is needed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -302,6 +306,7 @@ impl Excuses {
     /// Adds the result of a test on a file to a verdict.
     fn judge(&self, test: &Test, file: &File, may_be_copy: bool, verdict: &mut Verdict) {
         let rows = Spread::of(file, &test.leaf);
+        // `None` means that the statistics do not tell.
         let passes = test.passes(&rows);
 
         // Go on only if this file makes the verdict worse.

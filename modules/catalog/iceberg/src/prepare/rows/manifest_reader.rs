@@ -7,6 +7,12 @@
 //!
 //! The sizes that lists state decide which files are read, so each round of an evaluation chooses
 //! the same files.
+//!
+//! `PathOwner` says whose folder a file lies in, from the most trusted to the least: `Exclusive`
+//! (the table's own), `Inherited` (its own in main, on a branch), `Claimed` (only named by it),
+//! `Shared` (also by others), `Unowned`, `Unknown` and `Foreign`. A read with `is_held` leaves the
+//! content with the host. A read with `optional_bytes_max` is *optional*: a file that is missing,
+//! larger or *late* then gives nothing, and does not fail the request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,6 +67,7 @@ pub(in crate::prepare) struct ManifestReader<'a> {
     /// The room for further files.
     count: usize,
     bytes: u64,
+    /// The work that is left for decoding.
     budget: Budget,
     kept_bytes: usize,
     /// By location, each fetched file, or the reason why the file is not read.
@@ -355,7 +362,8 @@ impl<'a> ManifestReader<'a> {
         mut visit: impl FnMut(File),
     ) -> Result<(), String> {
         let location = &manifest.path;
-        // In a shared folder, only its data files tell whose a manifest is.
+        // In a shared folder, only its data files tell whose a manifest is. A caller who may read
+        // all tables can learn nothing new from another table's manifest.
         let needs_proof =
             self.fetched[location].as_ref().is_ok_and(|it| it.owner == PathOwner::Shared)
                 && !reads_all(&self.scope.access(), self.change.warehouse.id);

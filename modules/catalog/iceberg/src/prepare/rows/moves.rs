@@ -3,6 +3,9 @@
 //! Rules about rows can be set on a database. Without this check, a rename into that database would
 //! bring in rows that no check has seen. The router calls [`Scope::observe_move`] for a command,
 //! and a merge calls `inspect` for each table that it renames.
+//!
+//! *Findings* are the verdicts of the row checks, made from the statistics in manifests. *Switches*
+//! are the rule properties of a database and of all around it.
 
 use super::RowChange;
 use crate::apply;
@@ -30,11 +33,13 @@ impl Scope<'_> {
         let Some(warehouse) = &warehouse else { return Ok(None) };
         let [left, switches] = [from, to].map(|at| Switches::of(self.store, warehouse, at));
         let own = keys::definition(self.store, table).properties;
+        // Go on only if the new database brings a check of rows that the old one does not.
         if !meets_checks(table, &own, [&left, &switches]) {
             return Ok(None);
         }
 
         let Some(json) = self.metadata(&table.metadata).map_err(Halt::Refused)? else {
+            // Ask for the metadata file, and let its content stay with the host.
             self.hold(&table.metadata.location);
             return Err(Halt::Read(vec![table.metadata.location.clone()]));
         };
@@ -73,6 +78,7 @@ impl Scope<'_> {
             apply::rehearse_with(self.context, &mut draft, command.clone(), &seen);
         if let Err(why) = reply {
             if let Some(refused) = &refused {
+                // Have the refusal of the commit rule recorded all the same.
                 refused.announce(self.store);
             }
             return Err(why);

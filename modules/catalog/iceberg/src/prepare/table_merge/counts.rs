@@ -3,6 +3,10 @@
 //! An Avro file that is cut after its header, or between two blocks, still decodes. But a list has
 //! the length and the number of files of each manifest, and a snapshot's summary counts the files
 //! of its list. Writers get these numbers wrong too, so one wrong number alone proves no loss.
+//!
+//! The table merge uses these checks on the files of a branch. A file is *live* if it is added or
+//! existing. A *lack* is the amount by which a list falls short of a total in its snapshot's
+//! summary.
 
 use quorate_avro::lists::Entry;
 

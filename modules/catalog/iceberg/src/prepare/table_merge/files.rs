@@ -5,6 +5,11 @@
 //! the file. So a file in the location of another table or branch refuses the merge, and a file
 //! outside of all locations gets a warning. If files cannot be checked, there is a *doubt*: a
 //! warning, or a refusal under `rule.unknown-rows`.
+//!
+//! `PathOwner` says whose folder a file lies in. Its variants are ordered: those up to `Shared` are
+//! folders that the table has or names, and `Unowned`, `Unknown` and `Foreign` follow. `name_of`
+//! gives a digest of a path. A file is *cut* if it decodes, but has lost its end. A *replay* is the
+//! rebase of the branch's appends.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,6 +60,8 @@ impl ManifestSource {
 
     fn manifest(entry: &lists::Entry, is_current: bool) -> Self {
         let stated = StatedManifest { bytes: entry.bytes, files: entry.files };
+        // `is_foreign` marks an entry with an encryption key, or with a value that `Entry` cannot
+        // hold.
         Self { path: entry.path.clone(), stated, has_key: entry.is_foreign, is_current }
     }
 }

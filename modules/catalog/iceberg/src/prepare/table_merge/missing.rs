@@ -5,6 +5,9 @@
 //! their merges only get a warning.
 //!
 //! `read_whole` in `files.rs` calls this check once it has read the new lists and manifests.
+//!
+//! A file is *cut* if it decodes, but has lost its end. `ListedFiles` has the sums over one list.
+//! The *fork* is the table on the branch.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -84,7 +87,8 @@ impl Scope<'_> {
         let (location, fault) = if let Some(file) = damaged {
             (file.path.as_str(), "damaged or cut short")
         } else {
-            // An engine may take a path that is not plain for another file than the catalog does.
+            // An engine may take a path that is not plain for another file than the catalog does. A
+            // plain path has no `//` and no `%`.
             let plain = needed.iter().map(|file| file.path.as_str()).filter(|path| is_plain(path));
             let Some(location) = manifest_reader.find_lost(plain)? else { return Ok(()) };
             (location, "missing")
@@ -119,6 +123,8 @@ impl Scope<'_> {
         // A folder without even the catalog's own metadata file has been deleted.
         let folder = &table_merge.fork.location;
         let data = &format!("{folder}/data");
+        // A *survey* is the host's listing of a folder. `is_empty` is `None` until the host has
+        // made it.
         let surveys = is_empty(self.documents, data).zip(is_empty(self.documents, folder));
         let Some((lacks_data, is_deleted)) = surveys else {
             let wanted = vec![survey(self.store, data), survey(self.store, folder)];
@@ -130,6 +136,8 @@ impl Scope<'_> {
 
         // A table that replaces a readable one must be readable too.
         let Onto::New { replaced: Some(source), .. } = table_merge.onto else { return Ok(false) };
+        // The probe looks for the metadata file and the current manifest list of the replaced
+        // table.
         let probe = Probe { source, snapshot: source.current, was_away: false };
         match probe.next_read(self) {
             Ok(Some(location)) => Err(Halt::Read(vec![location]).into()),

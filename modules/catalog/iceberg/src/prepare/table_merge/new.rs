@@ -51,6 +51,8 @@ impl Scope<'_> {
         match &mut new {
             Metadata::View(view) => view.location = location,
             Metadata::Table(table) => {
+                // The table's first metadata for the lake, still with the branch's location and
+                // properties.
                 *table = table.transplanted(table_merge.donor(), self.now_ms())?;
 
                 // The checks come before the new location is set, because the manifests are in the
@@ -59,10 +61,12 @@ impl Scope<'_> {
                 merged_table.warnings.extend(self.check_files(table_merge, &change)?);
                 findings = self.check_rows(&change)?;
                 table.location = location;
+                // The directories that the table needs on a disk.
                 merged_table.documents = empty_folders(&table.location);
             }
         }
 
+        // `Cause::Restore` also stands for a merge: it decides which facts commit rules get.
         let next = created(self, place, fork.name.clone(), &new, Cause::Restore, random)?;
         let effects = Effects { origin: Origin::Assigned, ..Effects::default() };
         let deletes = self.counted_deletes(table_merge, &next);
@@ -85,8 +89,9 @@ impl Scope<'_> {
         }
         let stated = properties.clone();
 
-        // A branch of release 0.3.0 may have these.
+        // A branch of release 0.3.0 may have these. `PATHS` are the properties `write.*.path`.
         properties.retain(|name, _| !PATHS.contains(&&**name));
+        // The catalog's `table-default.*` and `table-override.*` properties.
         let [mut defaults, overrides] =
             if kind == Kind::Table { given(warehouse) } else { Default::default() };
 

@@ -5,6 +5,11 @@
 //! The manifests of the branch cannot be used as they are. Their entries name their snapshot, and a
 //! manifest that an engine has combined also has older files, sequence numbers and row ids. So the
 //! entries of the new files are copied into new manifests. No data file is copied.
+//!
+//! The three sides are the *lake* (the table in the main catalog), the *base* (that table when the
+//! branch began) and the *fork* (the table on the branch). `Replay::lists` has their manifest lists
+//! in this order. An `Entry` describes one manifest; its `files` and `rows` each count the added,
+//! existing and deleted ones. The *route* says where `main` goes.
 
 use std::collections::BTreeSet;
 
@@ -49,12 +54,14 @@ pub(super) fn write(
     let (folder, name) = (folders::parent(&document), random.uuid());
     let id = (u128::from_be_bytes(random.bytes()) >> 65) as i64;
     let url = format!("{folder}/snap-{id}-merged-{name}.avro");
+    // Engines compare locations as texts, so write each URL's beginning as the table does.
     let spelling = now.metadata.spelling();
     let mut added = Added { id, list: spelling.write(&url), files: 0, rows: 0, row_ids: 0 };
 
     // Copy from each manifest the entries that the appends have added.
     let (mut files, mut entries) = (Documents::new(), Vec::new());
     for old in manifests {
+        // `sources` are the snapshots of the appends. `sync` is the marker of the new Avro file.
         let (sources, sync) = ((&replay.sources, old.snapshot), random.bytes());
         let copy = manifest_reader.decode(&old.path, |file, budget| {
             quorate_avro::replay::manifest(file, budget, sources, id, sync)

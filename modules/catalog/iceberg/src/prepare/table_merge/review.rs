@@ -1,5 +1,9 @@
 //! The further conflicts of a merge with a review that only the documents of a table tell.
 //! `state/merge/plan/review.rs` has the reason, and the other checks.
+//!
+//! A *review* is a merge with `IF VERSION`: a user has read the diff of the branch, and the main
+//! catalog must get just that. The diff leads from the *base*, the table when the branch began, to
+//! the *fork*. *Documents* are metadata files.
 
 use super::MergeInterruption;
 use crate::format::metadata::Table;
@@ -21,10 +25,12 @@ pub(super) fn check_columns(sides: MergeDocuments<'_, '_>) -> Result<(), MergeIn
     let MergeDocuments { lake, base, fork, has_lake_written, .. } = sides;
 
     let of_lake = ColumnChanges::between(base, lake)?;
+    // `remaps` finds a new name mapping that gives older files other values.
     if of_lake.changes_values || of_lake.changes_names || remaps(base, lake) {
         return Err(outdated("main has changed its columns").into());
     }
 
+    // `has_lake_written` means that the lake has changed rows since the base.
     if has_lake_written
         && (ColumnChanges::between(base, fork)?.changes_values || remaps(base, fork))
     {
@@ -49,6 +55,8 @@ impl Scope<'_> {
         let json = self.content(now).map_err(Halt::Refused)?;
         let lake = Table::parse(&json).map_err(|why| Halt::Refused(damaged(now, &why.into())))?;
 
+        // The base has no file. It is the lake's metadata, set back to the moment at which the
+        // branch began.
         let past = Past::new(self.store, branch.warehouse, branch.at.lsn);
         let base = table_at(&past, then, lake.clone()).map_err(Halt::Refused)?;
         if definition(&base) == definition(&lake) {

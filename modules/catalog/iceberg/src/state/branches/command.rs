@@ -1,6 +1,10 @@
 //! The commands for branches, as the log has them. Never change or reuse a tag.
 //!
 //! A *moment* is a point in time, and an *incarnation* is a branch up to its next merge or drop.
+//!
+//! A `Stamp` is an LSN with its time. `expiry_us` is the time without a command after which the
+//! branch is dropped. *Signatures* are an alternative to credentials: the catalog signs each
+//! request to S3.
 
 use quorate_guest::codec;
 

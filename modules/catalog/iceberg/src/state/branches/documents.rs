@@ -24,6 +24,8 @@ pub fn base<'a>(
     then: &Object,
     newest: Table<'a>,
 ) -> Result<Table<'a>, Refusal> {
+    // `Past` reads the state at the moment of the branch: the point in time at which it began.
+    // `table_at` sets the newest document back to that moment.
     let past = Past::new(store, branch.warehouse, branch.at.lsn);
     Ok(table_at(&past, then, newest)?.into_base(location(branch, then))?)
 }
@@ -41,6 +43,8 @@ pub fn shown<'a>(
     Ok(Cow::Owned(match object.kind {
         Kind::Table => {
             let mut table = base(store, &branch, object, Table::parse(&document)?)?;
+            // Properties that steer clients, such as `s3.endpoint`, go unless the catalog has them
+            // too.
             client_settings::remove(warehouse, &mut table.properties);
             table.to_json()?
         }

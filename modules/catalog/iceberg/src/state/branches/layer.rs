@@ -42,6 +42,7 @@ pub fn has(store: &dyn ReadStore, number: u64, key: &[u8]) -> bool {
 /// Returns the fingerprints of the last commits to a table in an incarnation. The layer of a merged
 /// incarnation stays for as long as clients repeat requests.
 pub fn requests(store: &dyn ReadStore, number: u64, table: u64) -> Option<Vec<u64>> {
+    // `RECENT` has the digests by which a repeated commit is recognised.
     Some(decoded::<Recent>(&read(store, number, &RECENT.stored_key(&table))??).requests)
 }
 
@@ -54,6 +55,9 @@ pub fn write(
     count_bytes(store, branch, &writes);
 
     for (key, value) in writes {
+        // A branch only reads `Lake` rows and has no `Absent` ones. It shares `Common` rows, such
+        // as the next id, with the lake. `Own` rows are only in the layer, and `Inherited` ones
+        // come from the lake until the layer has them.
         match (OnBranch::of(&key), &value) {
             (OnBranch::Lake | OnBranch::Absent, _) => {}
             (OnBranch::Common, Some(value)) => store.put(&key, value),
@@ -107,6 +111,7 @@ fn count_bytes(
         let bytes =
             |value: &Option<Vec<u8>>| (key.len() + value.as_ref().map_or(0, Vec::len)) as u64;
         freed += read(store, branch.number, key).as_ref().map_or(0, bytes);
+        // The deletion of an inherited row is stored as a mark, and so takes room too.
         if value.is_some() || OnBranch::of(key) == OnBranch::Inherited {
             added += bytes(value);
         }

@@ -5,6 +5,10 @@
 //! read. A caller who may write on the branch gets all privileges on each table that the caller may
 //! read. These grants are [final](Privileges::FINAL): grants on the database that a table has on
 //! the branch do not open the table.
+//!
+//! The *layer* has the rows that the branch has changed, and `own` reads it. `self.past.present` is
+//! the lake today. A `Securable` is an object of privileges, in which the id `ALL` stands for all
+//! tables or views of a place.
 
 use quorate_guest::{Context, Indexing, Key};
 use quorate_sql::ObjectPrivilege::{
@@ -111,6 +115,8 @@ impl<'a> Branched<'a> {
 
         let lake = self.past.present;
         let id = on.object;
+        // The origin is the record from when the branch began. `HELD` has the last record of an
+        // object that the lake has dropped since.
         let origin = self.origin(id)?;
         let held = || HELD.scan_prefix(lake, &id).last().map(|(_, held)| held.object);
         Some(OBJECTS.get(lake, &id).or_else(held).unwrap_or(origin).securable(on.catalog))

@@ -6,6 +6,9 @@
 //! comes from the lake at the *moment* (point in time) at which the branch began, and is adapted so
 //! that no engine writes or deletes in the lake's folders. [`OnBranch`] says for each kind of row
 //! where it comes from.
+//!
+//! `self.past.present` is the lake today. The first byte of a key is its *tag*, which names the
+//! kind of row. A *document* is a metadata file.
 
 use quorate_guest::{Codec, Context, Page, ReadStore};
 
@@ -49,6 +52,7 @@ impl<'a> Branched<'a> {
 
         // New tables must not write into the lake's paths, and engines must delete no files.
         let properties = &mut warehouse.properties;
+        // `PATHS` are properties such as `write.data.path`, and `GC` is `gc.enabled`.
         properties.retain(|key, _| for_tables(key).is_none_or(|name| !PATHS.contains(&name)));
         properties.insert(format!("{TABLE_OVERRIDE}{GC}"), "false".to_owned());
 
@@ -89,6 +93,7 @@ impl<'a> Branched<'a> {
                 let mut definition: Definition = decoded(&value);
                 // Only a view has dialects.
                 if definition.dialects.is_empty() {
+                    // This removes the paths and switches off the deletion of files by engines.
                     fence(&mut definition.properties);
                 } else {
                     definition.properties.remove(METADATA_PATH);
@@ -114,6 +119,7 @@ impl<'a> Branched<'a> {
 
     /// Returns the record of a table or view whose document is still that of the lake.
     fn unwritten(&self, object: Object, origin: &Object) -> Object {
+        // `left` lists earlier locations. The lake's location becomes one, as the files are there.
         let left = origin.left.iter().chain([&origin.location]).cloned().collect();
         let metadata = newest(self.past.present, origin).metadata;
         Object { metadata, location: self.branch.fork_folder(origin), left, ..object }
@@ -123,6 +129,7 @@ impl<'a> Branched<'a> {
     /// new document of a table that the branch has only renamed.
     fn refreshed(&self, key: &[u8], value: Vec<u8>) -> Option<Vec<u8>> {
         match key[0] {
+            // `ERASE TABLE` has removed the table from all earlier moments.
             _ if !self.past.is_shown(key, &value) => None,
             tag::LAKE_OBJECTS if !self.branch.has_written(&decoded(&value)) => {
                 Some(self.unwritten(decoded(&value), &self.origin(id_in(key))?).pack())
@@ -142,6 +149,8 @@ impl<'a> Branched<'a> {
     /// Returns whether a key in the index of catalog names is one of the names of this branch.
     fn is_own_name(&self, key: &[u8]) -> bool {
         let own = &self.warehouse.name;
+        // The name as a REST prefix, as the catalog of a SQL session, and as it is. A pinned name
+        // also has the id of the branch.
         let forms = |own: String| [super::prefix(&own), own.replace('.', ","), own];
         let mut names = [own.clone(), self.branch.pinned(own)].into_iter().flat_map(forms);
         names.any(|name| WAREHOUSE_NAMES.stored_key(&(fold(&name), name)) == key)
@@ -163,6 +172,7 @@ impl ReadStore for Branched<'_> {
                 Some(value) => self.refreshed(key, value?),
                 None => self.inherited(key, self.past.get(key)?),
             },
+            // `Own` rows are only in the layer. `Lake` and `Common` rows are those of today.
             (_, OnBranch::Own) => self.own(key)?,
             (_, OnBranch::Lake | OnBranch::Common) => self.past.present.get(key),
             (_, OnBranch::Absent) => None,

@@ -43,10 +43,12 @@ impl Details {
         old: Option<(&Object, &Definition)>,
         summary: &Summary,
     ) -> Self {
+        // For each snapshot, the number of rows that its delete files hide.
         let counts = rows::of_commit(store, old.map(|(object, _)| object), summary);
         let mut details = Self { counts, ..Self::default() };
         let Some((object, definition)) = old else { return details };
 
+        // The id under which the table's snapshots are stored, and the number ever added there.
         let (history, snapshots) = object.history;
         if summary.operation == "rollback" {
             details.previous = object.current;
@@ -56,11 +58,14 @@ impl Details {
             });
         }
 
+        // The commit has asked to remove these snapshots, but a point in time still needs them.
         for id in summary.carried::<RetainedSnapshots>().unwrap_or_default().ids {
             details.add("held-snapshots", &id.to_string());
         }
 
         // To compare a long list would take too much of the fuel.
+        // The extent tells whether the stored columns were shortened, which would look like a
+        // change.
         if let Some(new) = summary.columns.as_ref().filter(|new| !columns::is_long(new))
             && matches!(definition.extent, Extent::Whole | Extent::Unknown)
         {
@@ -92,6 +97,7 @@ impl Details {
     }
 
     fn compare_refs(&mut self, old: RefList, new: RefList) {
+        // With `None`, the list leaves out `main`.
         let mut old = old.with_main(None);
         for (name, new) in new.with_main(None) {
             match old.remove(&name) {

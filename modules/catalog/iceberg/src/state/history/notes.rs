@@ -9,6 +9,9 @@
 //! |---|---|---|
 //! | 106 | history id, snapshot id | [`SnapshotNote`] |
 //! | 107 | history id | [`Branches`] |
+//!
+//! `table.history` is the id of the history, and the number that its next snapshot gets. A
+//! `Summary` is what a command tells about a commit, because `apply` reads no metadata file.
 
 use quorate_guest::{ReadStore, Table, WriteStore, codec, versioned};
 
@@ -116,9 +119,11 @@ pub fn record(store: &mut dyn WriteStore, table: &Object, summary: &Summary, cou
     let mut counts = counts.clone();
     for (snapshot, later_count) in summary.added.iter().zip((0..summary.added.len()).rev()) {
         let id = snapshot.id;
+        // The commands of release 0.2.3 and earlier have no facts.
         let is_described = summary.has_facts() && later_count < DESCRIBED_MAX;
         let parent = if is_described { compacted(snapshot) } else { None };
         let rows_from = parent.map(|parent| origin_of_rows(store, history, parent));
+        // `Proven` says that the compactor has compared the old rows with the new ones.
         let proven = if parent.is_some() && summary.carries::<Proven>() { parent } else { None };
         let deleted = counts.remove(&id).unwrap_or_default();
         let times = times.remove(&id);

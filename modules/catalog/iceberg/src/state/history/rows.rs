@@ -9,6 +9,9 @@
 //! For example, a snapshot with 100 rows in its data files and 10 position deletes has 10 *hidden*
 //! rows, and readers get 90. [`of_commit`] counts while a commit is applied, and
 //! [`notes`](super::notes) stores the result. *Stated* numbers are those that the writer has given.
+//!
+//! `table.history.0` is the id under which the state stores a table's snapshots. A *note* is the
+//! row in `NOTES` of a snapshot that is more than a plain append.
 
 use std::collections::BTreeMap;
 
@@ -116,6 +119,7 @@ pub type NewCounts = BTreeMap<i64, Deleted>;
 
 /// Counts the snapshots of a commit. `table` is the record whose history the commit continues.
 pub fn of_commit(store: &dyn ReadStore, table: Option<&Object>, summary: &Summary) -> NewCounts {
+    // A command describes only its last `DESCRIBED_MAX` snapshots.
     let added = summary.added.iter().rev().take(DESCRIBED_MAX);
     let added: BTreeMap<_, _> = added.map(|one| (one.id, one)).collect();
     let noted = |id: i64| Some(NOTES.get(store, &(table?.history.0, id))?.deleted);
@@ -162,6 +166,8 @@ impl TableTotals {
         let deleted = NOTES.get(store, &(table.history.0, id)).map(|note| note.deleted);
 
         // Without a note, the count is exact only if the snapshot is known to have no deletes.
+        // From the snapshot with the number `noted_from` on, a missing note means no deletes.
+        // Format version 1 has no delete files.
         let is_plain = || match noted_from(store, table) {
             _ if table.format == 1 => true,
             // Only earlier releases have written this history, and they made no notes.

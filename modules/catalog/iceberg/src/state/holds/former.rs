@@ -7,6 +7,10 @@
 //!
 //! A table that is dropped and registered again gets a new id, but its metadata log still names the
 //! documents of its *former* id. [`Former`] remembers those ids.
+//!
+//! The *ledger* of a table (`LEDGERS`) has the facts that its commits leave for decisions on
+//! deletion. `HELD` has the last records of dropped or replaced tables that moments still need.
+//! `ERASED` has the LSN before which `ERASE TABLE` has removed a table from all moments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,6 +95,7 @@ pub(super) fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Ve
 
     let Former { ids, mut binned } = LEDGERS.get(store, &id).unwrap_or_default().former;
     // A backup does not delay the purge of a table that it has in the recycle bin.
+    // A table loses its row in `DEFINITIONS` when it can no longer be recovered.
     binned.retain(|&(first, last), _| {
         let erased = ERASED.get(store, &(warehouse.id, id)).unwrap_or(0);
         has_backup(store, (first.max(erased), last)) && DEFINITIONS.contains(store, &id)
@@ -104,6 +109,7 @@ pub(super) fn saved(store: &dyn ReadStore, warehouse: &Warehouse, id: u64) -> Ve
 /// Returns the documents that must stay in the metadata log of a table.
 pub fn pinned(store: &dyn ReadStore, warehouse: &Warehouse, table: &Object) -> Vec<String> {
     let mut documents = Vec::new();
+    // A warehouse without a journal keeps no moments.
     if !JOURNALS.contains(store, &warehouse.id) {
         return documents;
     }

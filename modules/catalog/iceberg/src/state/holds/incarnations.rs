@@ -14,6 +14,9 @@
 //! |---|---|---|
 //! | 155 | warehouse id, number of an incarnation or of an erasure | [`Ended`] |
 //! | 156 | warehouse id, number of an incarnation | [`Saved`] |
+//!
+//! A *hold* is a reason to keep files. A *moment* is a point in time, here the one at which an
+//! incarnation began. An *erasure* is an `ERASE TABLE`.
 
 use quorate_guest::ReadStore;
 
@@ -32,9 +35,11 @@ const LISTED_MAX: usize = 2000;
 impl Incarnation {
     /// Returns the present incarnation of a branch.
     pub fn of(store: &dyn ReadStore, warehouse: &Warehouse, branch: &Branch) -> Self {
+        // `maintenance.min-file-age`, now or when the incarnation began, whichever is longer.
         let age_us = Settings::of_catalog(warehouse).file_age_us().max(branch.file_age_us);
 
         // Only a commit can name files of earlier incarnations, so an unchanged branch keeps none.
+        // Files that earlier incarnations got from this time on must stay. `u64::MAX` keeps none.
         let earlier_us = match branches::changed_objects(store, branch, 0).next() {
             Some(_) => branch.began.time_us.saturating_sub(age_us),
             None => u64::MAX,

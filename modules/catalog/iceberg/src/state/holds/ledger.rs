@@ -13,6 +13,9 @@
 //! **Where may two clusters have parted?** After a take-over of the warehouse, its earlier owner
 //! may have continued the table too. A *fork* here is that place in the table's history, and has
 //! nothing to do with branches.
+//!
+//! A *document* is a metadata file. A *history* is the list of a table's snapshots in the state,
+//! and `history.0` of a record is its id. A table whose document is replaced gets a new history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -198,6 +201,7 @@ impl Ledger {
             return;
         }
 
+        // `earlier` has values of the table from before the commit, which the command carries.
         let earlier = commit.summary.effects.as_ref().and_then(|effects| effects.earlier.as_ref());
         if let Some(earlier) = earlier
             && let Some(refs) = &earlier.refs
@@ -211,6 +215,7 @@ impl Ledger {
             self.refs = (heads.into_iter().collect(), changed.time_us);
 
             // The command may have cut the list, so any snapshot may have been a head until now.
+            // `NO_JOURNAL` marks a commit in a catalog that keeps no points in time.
             if earlier.allowed_by == Some(NO_JOURNAL) && refs.len() >= REFS_TOLD_MAX {
                 self.since_us = changed.time_us;
             }
@@ -247,6 +252,7 @@ impl Ledger {
         commit: &CommitChange<'_>,
     ) {
         let now_us = commit.new.changed.time_us;
+        // The evaluation has recognised the writers by the summaries of their snapshots.
         for (snapshot, name) in commit.seen.writers.iter().cloned() {
             let Some(added) = commit.summary.added.iter().find(|new| new.id == snapshot) else {
                 continue;
@@ -310,6 +316,7 @@ impl Ledger {
     }
 }
 
+// For `MEND TIMES`: to redate moves a future time back to now, and to forget makes it 0.
 impl Dated for Ledger {
     fn redate(&mut self, to: Redating) {
         let forks = self.forks.values_mut().map(|fork| &mut fork.time_us);

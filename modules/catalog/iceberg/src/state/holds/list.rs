@@ -4,6 +4,11 @@
 //! values of [`Hold`]. `front/holds` shows them to people and to the workers that delete files, so
 //! a reason that is missing here protects nothing from a worker. A commit asks [`Hold::keeps`]
 //! whether an old metadata file must stay.
+//!
+//! A *moment* is a point in time, and a *document* is a metadata file. An *incarnation* is a branch
+//! up to its next merge or drop. A *ledger* has the facts that a table's commits have left, and a
+//! *retired* document is the last one that names some removed snapshots. After a *take-over*, this
+//! cluster owns a warehouse of another cluster, and a *fork* is where their commits may part.
 
 use std::collections::BTreeMap;
 
@@ -106,6 +111,7 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
     let take_overs = WAREHOUSE_HOLDS.get(store, &warehouse.id).unwrap_or_default().take_overs;
     holds.extend(take_overs.iter().map(|at| Hold::TakeOver { time_us: at.time_us }));
 
+    // The journal says which moments the warehouse keeps.
     let journal = JOURNALS.get(store, &warehouse.id).filter(|journal| journal.retention_us > 0);
     holds.extend(journal.map(|journal| Hold::Retention { since_us: journal.earliest_us(now_us) }));
 
@@ -115,6 +121,8 @@ fn of_warehouse(store: &dyn ReadStore, now_us: u64, warehouse: &Warehouse) -> Ve
     let open = BTreeMap::from_iter(open);
     for ((id, lsn, name), time_us) in TAG_ORDER.scan_prefix(store, &warehouse.id) {
         let backup = if name == BACKUP_MOMENT { BACKUPS.get(store, &lsn) } else { None };
+        // A branch that has ended, but that a backup still has, is listed under a name with the
+        // number of its incarnation.
         let saved =
             incarnations::of_moment(&name).and_then(|number| SAVED.get(store, &(id, number)));
         holds.push(match (backup, saved, open.get(&name).copied()) {
@@ -151,6 +159,7 @@ pub fn of_object(
 
     let now_us = clock::age_us(store, now_us);
     let namespace = live_namespace(store, object.namespace);
+    // The settings of maintenance that the table inherits.
     let around = match &namespace {
         Some(namespace) => Settings::of(store, warehouse, namespace),
         None => Settings::of_catalog(warehouse),
@@ -216,6 +225,7 @@ pub fn of_object(
     holds.extend(left_us.map(|time_us| Hold::Unregistered { document: last.clone(), time_us }));
 
     let folders = sharing::of(store, id, &owner);
+    // `Sharing::Own` needs no hold: that folder was empty when the table got it.
     if !holds.is_empty() || folders.iter().any(|(_, sharing)| *sharing != Sharing::Own) {
         let folders = folders.into_iter();
         holds.extend(
@@ -235,6 +245,7 @@ impl Hold {
             | Self::Retired { document, .. } => {
                 resolve(document).is_ok_and(|document| document == url)
             }
+            // Such a folder had files of others, so nothing in it may be deleted.
             Self::Folder { url: folder, sharing: Sharing::Foreign } => is_in(url, folder),
             _ => false,
         }

@@ -6,6 +6,10 @@
 //! A retired document first keeps the files of its snapshots, until they have been unused for
 //! `maintenance.min-file-age`: a query may still read them. After that it *proves* that the files
 //! are dead. A cleanup needs this proof in folders where it may not delete orphans.
+//!
+//! A table's `Ledger` knows when its snapshots were last *heads* (the newest of a branch or tag),
+//! its streaming writers, and its *forks*: the places at which another cluster may have continued
+//! it.
 
 use quorate_guest::{ReadStore, Table, WriteStore, clock, versioned};
 
@@ -90,6 +94,8 @@ fn needs_proof(store: &dyn ReadStore, id: u64, ledger: &Ledger) -> bool {
     let owner = OWNERS.get(store, &id).expect("a commit gives its table folders");
     // Another table with the same path may have it as a shared one, or have a streaming writer.
     let mut folders = sharing::of(store, id, &owner).into_iter();
+    // A `Shared` folder may have files of other programs. A path is a folder that a property such
+    // as `write.data.path` names.
     !ledger.writers.is_empty()
         || !ledger.forks.is_empty()
         || folders.any(|(folder, kind)| kind == Sharing::Shared || folder.is_path())

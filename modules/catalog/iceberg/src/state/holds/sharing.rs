@@ -6,6 +6,9 @@
 //!
 //! A folder is either a *location* of the table, or a *path* that one of its properties names, such
 //! as `write.data.path`.
+//!
+//! An `Owner` lists the folders of one table or view. A *staged* table is one that a later commit
+//! will create.
 
 use std::collections::BTreeMap;
 
@@ -67,6 +70,7 @@ pub fn of<'o>(store: &dyn ReadStore, id: u64, owner: &'o Owner) -> Vec<(&'o Fold
 fn has_random_name(folder: &Folder) -> bool {
     let end = folder.url.rsplit('-').next().unwrap_or_default();
     let is_date = end.parse::<u32>().is_ok() && (end.starts_with("19") || end.starts_with("20"));
+    // `chosen_us` is set if a client has chosen the folder.
     !folder.is_path()
         && end.bytes().all(|byte| byte.is_ascii_hexdigit())
         && (end.len() == 32 || end.len() == 8 && folder.chosen_us.is_none() && !is_date)
@@ -87,6 +91,7 @@ pub fn known(
 ) -> Option<Sharing> {
     let is_same_table = |other: &u64| match OWNERS.get(store, other).map(|owner| owner.holder) {
         // Of the requests that create a table, only the end of a staging is a commit.
+        // Only a commit has a digest in `request`.
         Some(Holder::Staged { .. }) => effects.request.is_some(),
         _ => removal::dropped(store, *other).is_some_and(|(_, dropped)| {
             effects.origin == Origin::Registered && dropped.object.uuid.eq_ignore_ascii_case(uuid)

@@ -3,6 +3,10 @@
 //! A command has limited fuel, so it leaves large or delayed removals to a *job*, which the host
 //! runs later in a log entry of its own. The job's payload is a [`Removal`]. A job removes a
 //! limited number of rows, and plans a further job for the rest.
+//!
+//! A *history* is the list of a table's snapshots in the state, with the id `history.0`. A *staged*
+//! table has folders reserved for a commit that will create it. `HELD` has the dropped or replaced
+//! tables that points in time still need.
 
 use quorate_guest::{Codec, DecodeError, Failure, WriteStore};
 
@@ -52,6 +56,7 @@ pub fn run(store: &mut dyn WriteStore, now: Stamp, payload: &[u8]) -> Result<(),
         bindings::release(store, rule);
     }
 
+    // The recorder keeps the earlier values of changed rows, for time travel.
     let store = &mut Recorder::new(store, now);
     match removal {
         // Another catalog may use the files of an unregistered table, so its locations stay

@@ -8,6 +8,9 @@
 //! | tag | key | value |
 //! |---|---|---|
 //! | 127 | warehouse id, id of a table | [`Declines`] |
+//!
+//! A `Lease` names one attempt: the number of a task, and that of the attempt at it. Each `table`
+//! is a key of `DECLINES`. The *wheel* is Quorate's Python package.
 
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
 

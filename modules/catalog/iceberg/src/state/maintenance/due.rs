@@ -7,6 +7,10 @@
 //! To *review* a table is to make these decisions for it. Its *load* is the number and size of its
 //! files. A *switch* is the property `maintenance`. A table is *littered* if it may have garbage,
 //! so that the next cleanup must *visit* it.
+//!
+//! A *slot* names a task's row in `PLANS`: the warehouse, the table (0 for the whole catalog) and
+//! the kind of work. That *plan* remembers the last run: `merged` is the load that the last
+//! compaction has left, and `futile` counts the compactions in a row without a gain.
 
 use std::borrow::Cow;
 
@@ -87,6 +91,7 @@ pub(crate) fn arrived_at(
     let settings = around.with(object.id, Cow::Borrowed(properties));
 
     let key = (warehouse.id, object.id);
+    // `on` counts only with a row in `SWITCHES`, which says that an entitled user has set it.
     if SWITCHES.contains(store, &key) {
         let is_on = settings::switch(store, key, settings.own()) == Some(true);
         settings::set_switch(store, key, is_on.then_some("on"));
@@ -132,6 +137,7 @@ fn first_expiry_us(settings: &Settings<'_>, object: &Object, size: Option<&Size>
         return None;
     }
     // Only the document tells about a table whose last commit was one of an earlier release.
+    // `history.1` is the number of snapshots that the table has ever had.
     let Some(size) = size else { return (object.history.1 > 0).then_some(0) };
 
     let policy = settings.policy();
@@ -232,6 +238,7 @@ pub(super) fn awaited_branch(
     warehouse: u64,
     table: u64,
 ) -> Option<String> {
+    // The layer of a branch has the rows that it has changed, under their ordinary keys.
     let key = Tail(keys::OBJECTS.stored_key(&table));
     let branches = BRANCHES.scan_prefix(store, &warehouse).map(|(_, branch)| branch);
     let mut young = branches.filter(|branch| now_us < branch.began.time_us + BRANCH_WAIT_US);
@@ -338,6 +345,7 @@ pub fn dropped(store: &mut dyn WriteStore, warehouse: u64, object: &Object, purg
 pub fn forgotten(store: &mut dyn WriteStore, warehouse: u64, id: u64) {
     settings::set_switch(store, (warehouse, id), None);
     if id == warehouse {
+        // `ROUNDS` has the last passes of cleans, and `TALLIES` the counts of tasks.
         ROUNDS.delete(store, &warehouse);
         queue::cancel(store, &(warehouse, 0, Work::Clean as u8));
         Work::ALL.iter().for_each(|work| TALLIES.delete(store, &(warehouse, *work as u8)));

@@ -4,6 +4,10 @@
 //! needs no worker. A job that has too many rows for one step adds itself again with a cursor.
 //! [`Job`] lists the three kinds. An *order* is a task that `ALTER TABLE .. EXECUTE` has added. Its
 //! statement waits for the result, so a job *watches* the order, and fails it in time.
+//!
+//! To *review* a table is to decide which of its tasks are due. `Work::Merge` is a compaction.
+//! `TALLIES` counts the tasks of each kind in each catalog. A worker's *offer* says for which
+//! catalogs it has an engine that compacts.
 
 use quorate_guest::{ReadStore, WriteStore};
 
@@ -108,6 +112,8 @@ fn review(
 /// Reviews the next tables whose expiries have kept snapshots for points in time. Returns the table
 /// at which the next step begins.
 fn release(store: &mut dyn WriteStore, now_us: u64, warehouse: u64, from: u64) -> Option<u64> {
+    // A plan has the open task of a table and kind. `is_held` says that the last expiry has kept
+    // snapshots for points in time (moments).
     let plans = PLANS.scan_from(store, &(warehouse, from, 0), &PLANS.prefix(&warehouse));
     let mut plans: Vec<_> = plans.take(STEP_ROWS + 1).collect();
     let next = plans.split_off(plans.len().min(STEP_ROWS)).pop();
@@ -133,6 +139,7 @@ pub(super) fn patience_us(store: &dyn ReadStore, task: &Task) -> u64 {
 
 /// Returns the name of the catalog of a new compaction, if all known workers lack an engine for it.
 fn unserved(store: &dyn ReadStore, task: &Task) -> Option<String> {
+    // `lease` counts the attempts.
     let is_new = task.work == Work::Merge && task.lease == 0 && is_open_to_workers(store, task);
     if !is_new {
         return None;
@@ -143,6 +150,7 @@ fn unserved(store: &dyn ReadStore, task: &Task) -> Option<String> {
 
 /// Returns whether workers could claim a task: maintenance runs, and its catalog is not locked.
 fn is_open_to_workers(store: &dyn ReadStore, task: &Task) -> bool {
+    // A large restore or merge locks its catalog.
     !queue::control(store).is_paused
         && Lock::all(store).iter().all(|lock| lock.warehouse != task.warehouse)
 }
@@ -158,6 +166,7 @@ pub(crate) fn offered(store: &mut dyn WriteStore) {
 fn watch(store: &mut dyn WriteStore, now_us: u64, number: u64) {
     let Some(mut task) = TASKS.get(store, &number).filter(|task| task.is_open()) else { return };
 
+    // `lease_us.1` is the end of the lease.
     let since_us = if task.state == State::Running { task.lease_us.1 } else { task.due_us };
     let tally = TALLIES.get(store, &(task.warehouse, task.work as u8)).unwrap_or_default();
     let is_queued = task.state == State::Waiting && tally.running > 0;

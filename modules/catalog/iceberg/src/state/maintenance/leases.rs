@@ -7,6 +7,10 @@
 //!
 //! The lease of a task has the number of its attempt, and ends by the time of the log. A result
 //! counts until another worker has got the task. A repeated result changes nothing.
+//!
+//! A task's `lease_us` has the length of its lease and then its end. Its `slot` is the key of its
+//! plan. A *tally* counts the tasks of one kind in a catalog. An attempt *yields* if it loses
+//! against a writer. The *load* of a table is the number and size of its files.
 
 use quorate_guest::{ReadStore, Reply, Value, WriteStore, clock};
 use quorate_sql::SystemPrivilege;
@@ -148,6 +152,7 @@ pub fn claim(store: &mut dyn WriteStore, now_us: u64, claim: &Claim) -> Reply {
 fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)> {
     let kinds: Vec<_> =
         claim.kinds.iter().filter(|kind| check_running(store, **kind).is_ok()).collect();
+    // A large restore or merge locks its catalog.
     let locks = Lock::all(store);
     let is_wanted = |(warehouse, work): &(u64, u8)| {
         locks.iter().all(|lock| lock.warehouse != *warehouse)
@@ -161,6 +166,7 @@ fn next(store: &dyn ReadStore, now_us: u64, claim: &Claim) -> Option<(u64, Task)
             let number = tally.cleaning.or_else(|| QUEUE.keys_prefix(store, &key).next())?;
             Some((number, TASKS.get(store, &number)?))
         });
+    // `turn_us` is the time from which a worker can get the task.
     let due = firsts.filter(|(_, task)| task.turn_us().is_some_and(|turn_us| turn_us <= now_us));
     due.min_by_key(|(number, task)| (task.turn_us(), *number))
 }
@@ -195,6 +201,7 @@ fn take(
     // A scheduled compaction may have become needless since it was woken.
     if let (Work::Merge, None, Some((_, object))) = (task.work, &task.order, &target.table) {
         let mut plan = PLANS.get(store, &task.slot()).unwrap_or_default();
+        // Remember the files and the number of the next snapshot, to measure the gain later.
         plan.began = (due::load(store, object), object.history.1);
         if !target.read(store, |settings| due::needs_merge(settings, &plan, plan.began.0)) {
             queue::withdraw(store, number, &task);
@@ -370,6 +377,7 @@ pub fn settle(
         Ending::Failed => retry_us << (task.failures - 1).min(DOUBLINGS_MAX),
     };
     task.state = State::Waiting;
+    // A commit can make a task due again, even after `NEVER`, but not before `rest_us`.
     task.rest_us = now_us.saturating_add(pause_us);
     task.due_us = if is_failure && task.failures >= FAILURES_MAX { NEVER } else { task.rest_us };
     queue::save(store, number, Some(&task));
@@ -415,6 +423,7 @@ fn complete(
         let (before, after) = (plan.began.0, plan.merged);
         let has_gained = after.files < before.files || after.deletes < before.deletes;
         plan.futile = if has_gained { 0 } else { plan.futile.saturating_add(1) };
+        // `DECLINED` keeps the worker's reason for leaving the table as it was.
         match has_gained || task.message.is_empty() {
             true => DECLINED.delete(store, &task.slot()),
             false => DECLINED.put(store, &task.slot(), &task.message),

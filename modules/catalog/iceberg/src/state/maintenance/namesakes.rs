@@ -66,6 +66,7 @@ fn beginnings<'w, V: Codec>(
         low = match rest {
             // A key has each character as it is, except for zero.
             Err(unfit) if !unfit.contains('\0') => prefix_end(&[index, unfit.as_bytes()].concat()),
+            // With a zero appended, the key is the next possible one.
             _ => [&key[..], &[0]].concat(),
         };
         found.extend(rest.map(|rest| (V::unpack(&value).expect("stored values decode"), rest)));

@@ -7,6 +7,10 @@
 //! Offers only shorten that wait, and never refuse an order: a worker need not make an offer, and
 //! may show itself only when a task is due. Workers send no heartbeat, so the offer of a dead
 //! worker stays until an order has waited in vain.
+//!
+//! An *order* is a task that `ALTER TABLE .. EXECUTE` has added. `Work::Merge` is a compaction. A
+//! `Claim` is a worker's request for a task, and its `skip` has the catalogs that it does not want.
+//! `TALLIES` counts the tasks by catalog and kind.
 
 use quorate_guest::{ReadStore, Table, WriteStore, versioned};
 

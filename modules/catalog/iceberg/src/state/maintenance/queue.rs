@@ -82,6 +82,7 @@ pub fn save(store: &mut dyn WriteStore, number: u64, new: Option<&Task>) {
         };
         tally.running = moved(tally.running, &running);
         tally.failing = moved(tally.failing, &failing);
+        // `cleaning` names the catalog's one running cleanup.
         tally.cleaning.take_if(|cleaning| *cleaning == number);
         if task.work == Work::Clean && running(new) {
             tally.cleaning = Some(number);
@@ -101,6 +102,7 @@ pub fn wake(
     (warehouse, table, work): (u64, Option<&Subject>, Work),
     (due_us, interval_us): (u64, u64),
 ) {
+    // A task for the whole catalog has 0 in the place of a table.
     let slot = (warehouse, table.map_or(0, |table| table.id), work as u8);
     let mut plan = PLANS.get(store, &slot).unwrap_or_default();
     let earliest_us = if plan.done_us == 0 { 0 } else { plan.done_us.saturating_add(interval_us) };
@@ -136,6 +138,7 @@ pub fn cancel(store: &mut dyn WriteStore, slot: &Slot) {
     let Some(plan) = PLANS.get(store, slot) else { return };
     PLANS.delete(store, slot);
     super::model::DECLINED.delete(store, slot);
+    // `Merge` is a compaction. Its declines count how often no engine has taken the table.
     if slot.2 == Work::Merge as u8 {
         super::declines::forget(store, (slot.0, slot.1));
     }

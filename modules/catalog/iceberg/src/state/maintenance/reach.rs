@@ -16,6 +16,10 @@
 //! | 53 | `1`, id | `0`, for an unconfined id below the frontier |
 //! | 54 | warehouse id, id of a table or view that the next scheduled clean visits | [`Attempt`] |
 //! | 55 | warehouse id | [`Rounds`] |
+//!
+//! A *document* is a metadata file. An *owner* is a database, table or view with its folders, which
+//! `OWNERS` lists. `HELD` has the dropped or replaced tables that *moments* (points in time) still
+//! need. An *incarnation* is a branch up to its next merge or drop.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -105,6 +109,7 @@ codec!(enum CleanupFinding {
 
 /// Returns the clean that is running in a warehouse, if any.
 fn attempt(store: &dyn ReadStore, warehouse: u64) -> Attempt {
+    // `cleaning` is the number of the running clean's task, and `lease` that of its attempt.
     let number = TALLIES.get(store, &(warehouse, Work::Clean as u8))?.cleaning?;
     Some((number, TASKS.get(store, &number)?.lease))
 }
@@ -130,6 +135,7 @@ pub fn version(store: &dyn ReadStore, id: u64) -> Option<u64> {
 pub fn unconfined(store: &dyn ReadStore, from: u64) -> Vec<u64> {
     let rows = REACH.scan_from(store, &(UNCONFINED, from), &REACH.prefix(&UNCONFINED));
     let mut ids: Vec<_> = rows.map(|((_, id), _)| id).take(IDS_MAX).collect();
+    // These are the ids of warehouses, of owners, and of the tables that only moments know.
     ids.extend(holds::ids(store, from.max(frontier(store)), IDS_MAX - ids.len()));
     ids
 }

@@ -3,6 +3,9 @@
 //! A worker decides by its last look at the tables. So it would not notice that an old metadata
 //! file, or a purged table, was registered since, and would delete live files. `apply/commit.rs`
 //! therefore calls [`check`] for a registration.
+//!
+//! A *document* is a metadata file. A *clean* is the task that deletes unused files, and a worker
+//! may run it while the task's *lease* lasts.
 
 use quorate_guest::ReadStore;
 
@@ -24,6 +27,8 @@ pub fn check(
     document: &Pointer,
     location: &str,
 ) -> Result<(), Refusal> {
+    // `cleaning` is the number of the catalog's running clean, and `lease_us.1` the end of its
+    // lease.
     let running =
         TALLIES.get(store, &(warehouse, Work::Clean as u8)).and_then(|tally| tally.cleaning);
     let has_lease =
@@ -35,8 +40,10 @@ pub fn check(
     let is_newest = |id: &u64| {
         let object =
             OBJECTS.get(store, id).or_else(|| Some(removal::dropped(store, *id)?.1.object));
+        // A dropped table has its definition only while it can be recovered.
         DEFINITIONS.contains(store, id) && object.is_some_and(|known| known.metadata == *document)
     };
+    // The tables and views whose locations lie in this one or around it, at any depth.
     let known = owners::overlapping(store, Part::Locations, location, "");
     if known.is_empty() || known.iter().any(is_newest) {
         return Ok(());

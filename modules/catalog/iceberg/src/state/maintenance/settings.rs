@@ -5,6 +5,10 @@
 //! Tasks and holds read the values through [`Settings`]. `apply` calls the `check_` functions when
 //! a user sets properties. A *doubt* is a property that looks like a setting but cannot be
 //! followed. It *spares* whatever it may have been meant to keep.
+//!
+//! A *clean* is the task that deletes unused files, and a *hold* is a reason to keep files. A
+//! *place* is a catalog, database, table or view. In an object of privileges, the id `ALL` stands
+//! for all databases or tables.
 
 use std::borrow::Cow;
 
@@ -237,6 +241,7 @@ pub fn set_switch(store: &mut dyn WriteStore, key: (u64, u64), value: Option<&st
 /// Returns whether maintenance may be on anywhere in a catalog.
 pub fn is_used(store: &dyn ReadStore, warehouse: u64) -> bool {
     let mut rows = SWITCHES.scan_prefix(store, &warehouse).enumerate();
+    // `around` is the switch that a purged table has inherited when it was dropped.
     rows.any(|(count, (_, row))| count == SWITCHES_MAX || row.own.or(row.around) == Some(true))
 }
 

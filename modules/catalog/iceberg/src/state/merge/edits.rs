@@ -3,6 +3,10 @@
 //!
 //! A renamed table takes two steps. In the pass `InPlace` it gives up its old name, and in the pass
 //! `Arrivals` it takes the new one. So two tables can exchange their names.
+//!
+//! A `ChangedObject` has a table or view in three states: `base` when the branch began, `lake` now,
+//! and `fork` on the branch. Each is `None` if the object does not exist there. Its *predecessor*
+//! has its new name in the lake now. A *swap* points a table to a new metadata file (*document*).
 
 use super::MergedDocument;
 use super::plan::{ChangedObject, MergeStep, MergeSubject};
@@ -54,6 +58,7 @@ fn naming(item: &ChangedObject, pass: RestorePass) -> Option<PortableChange> {
     }
 
     let now = &item.lake.as_ref()?.object;
+    // `Vacate` frees the old name. `Enter` takes the new one, in the database with these levels.
     let object = Named { id: now.id, namespace: now.namespace, name: now.name.clone() };
     match (pass, &item.fork) {
         (RestorePass::InPlace, None) => {

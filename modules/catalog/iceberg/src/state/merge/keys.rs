@@ -67,6 +67,7 @@ pub fn open(
     // A user whose grant was revoked keeps the last credentials until these expire.
     let valid_us = minutes * 60_000_000;
     let revoked_us = REVOKED.get(store, &branch.id);
+    // `used_us` is the time of the last command for the branch.
     let end_us = revoked_us.unwrap_or(0).max(branch.used_us) + valid_us;
     if context.time_us >= end_us {
         return None;

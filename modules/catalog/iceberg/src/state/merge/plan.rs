@@ -9,6 +9,10 @@
 //! must run: databases are created, objects change in place or leave their names, objects arrive at
 //! their new names, and databases are dropped. A *step* is the work for one id in one pass. A large
 //! merge gets its plan in *parts*, each of which begins at a [`Cursor`].
+//!
+//! A table is *erased* if `ERASE TABLE` has removed it from all earlier states. A `Review` is the
+//! condition of `IF VERSION`. A `Placed` is a record with the *levels* (the nested names) of its
+//! database. A *predecessor* has the name now that another object, its *successor*, will take.
 
 use quorate_guest::{Codec, Context, ReadStore};
 use quorate_sql::ObjectPrivilege;
@@ -192,6 +196,7 @@ impl MergeStep {
         let pass = |item: &ChangedObject| {
             if item.base.is_some() { RestorePass::InPlace } else { RestorePass::Arrivals }
         };
+        // `is_written` says that the branch has a metadata file of its own for the object.
         self.item().filter(|item| item.is_written && self.at.pass == pass(item))
     }
 

@@ -1,6 +1,8 @@
 //! The stored progress of the migration that fills the index of folders and their owners.
 //!
 //! `state/owners/migration.rs` does the work. `cursor` is the next row within the phase.
+//!
+//! A *folder* is a directory or a prefix in a bucket, and its *owner* is a database, table or view.
 
 use quorate_guest::codec;
 

@@ -3,6 +3,9 @@
 //! A table has one *location*, and may have *paths*: folders that properties such as
 //! `write.data.path` name. It keeps earlier ones too, because files may still lie there.
 //! `state/owners.rs` stores these records and their index.
+//!
+//! The *keys* of a table are the credentials that engines get for its files. A `Tail` is the last
+//! part of a stored key, as plain bytes.
 
 use quorate_guest::{codec, versioned};
 

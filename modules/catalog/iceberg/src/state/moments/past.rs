@@ -3,6 +3,9 @@
 //! [`Past`] wraps the present store. If a row has changed since the moment, it answers with the
 //! first *undo row* after the moment, which has the value from before that change. Time travel,
 //! restores and branches all read through it. [`changed`] lists what differs from the present.
+//!
+//! A table is *erased* if `ERASE TABLE` has removed it from the moments before some LSN. The key of
+//! an undo row is the changed key, followed by the LSN of the change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,6 +52,7 @@ impl<'a> Past<'a> {
     /// Returns the record with which a namespace of the moment was dropped.
     pub(crate) fn last_of_dropped(&self, id: u64) -> Option<Namespace> {
         let key = NAMESPACES.stored_key(&id);
+        // Search backwards from the highest LSN: the last undo row is that of the drop.
         let (_, last) = undo::near(self.present, &key, (u64::MAX, true), 1).pop()?;
         last.value.map(|record| decoded(&record))
     }
@@ -70,6 +74,7 @@ impl ReadStore for Past<'_> {
     }
 
     fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+        // Only names, namespaces, objects and definitions have undo rows.
         if !is_recorded(key) {
             return self.present.get(key);
         }
@@ -101,6 +106,7 @@ impl ReadStore for Past<'_> {
         // Each changed key of the range is visited once, however many undo rows it has. That also
         // finds the keys that were deleted since the moment.
         let mut rows: BTreeMap<_, _> = pairs.into_iter().collect();
+        // `u8::MAX` moves the end past the undo rows whose keys begin with a cut `high`.
         let (mut from, mut to) = (among_undo(low, &[]), among_undo(high, &[u8::MAX]));
         let mut count = 0;
         while let Some((stored, _)) = self.present.scan(&from, &to, reverse, 1).pairs.pop() {
@@ -180,6 +186,7 @@ pub fn changed(past: &Past<'_>, cursor: Option<&[u8]>) -> Changed {
     let mut changed = Changed { cursor, is_last: page.next.is_none(), ..Changed::default() };
 
     for (stored, _) in &page.pairs {
+        // The changed key follows the warehouse and the LSN. Its first byte is the kind of row.
         let key = &stored[first.len()..];
         match (key[0], id_in(key)) {
             (tag::NAMESPACES, id) => _ = changed.namespaces.insert(id),

@@ -6,6 +6,11 @@
 //!
 //! A job examines each row once, when it leaves the retention, and again after a tag before it was
 //! dropped. A warehouse has a job only while such a row exists, so an idle one has none in the end.
+//!
+//! The *journal* of a warehouse says which moments it keeps. `UNDO_ORDER` lists its undo rows by
+//! LSN. `HELD` keeps the last record, and so the metadata file (*document*), of a dropped or
+//! replaced object. A *line* is the series of records that one such document serves. `ERASED` has
+//! the LSN before which `ERASE TABLE` has removed a table from all moments.
 
 use quorate_guest::{ReadStore, WriteStore, clock};
 
@@ -77,6 +82,7 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
             is_littered = true;
             due::clean_soon(store, now.time_us, warehouse);
         }
+        // With a zero appended, the key is the next possible one.
         journal.swept = (lsn, [&key[..], &[0]].concat());
     }
 
@@ -98,8 +104,10 @@ pub fn run_job(store: &mut dyn WriteStore, now: Stamp, warehouse: u64) {
 /// Removes an undo row outside of the retention, unless a tag needs it. Returns the bytes read,
 /// and whether a held document has become garbage.
 fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> (usize, bool) {
+    // The previous undo row of the same key: `true` searches backwards.
     let before = undo::near(store, key, (lsn.saturating_sub(1), true), 1).pop();
     // While a moment has a dropped database, a restore needs the guards that it had last.
+    // Guards are the properties that say what may be changed or deleted, or where files go.
     let has_last_guards = key[0] == tag::NAMESPACES
         && before.as_ref().is_some_and(|(_, row)| row.value.is_some())
         && store.get(key).is_none()
@@ -146,6 +154,7 @@ fn examine(store: &mut dyn WriteStore, warehouse: u64, key: &[u8], lsn: u64) -> 
 pub fn release(store: &mut dyn WriteStore, key: &(u64, u64)) {
     if let Some(Held { warehouse, object, .. }) = HELD.get(store, key) {
         HELD.delete(store, key);
+        // The next cleanup must look at its files.
         reach::visit(store, warehouse, object.id);
         removal::resume(store, &object);
     }

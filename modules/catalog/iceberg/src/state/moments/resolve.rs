@@ -4,6 +4,10 @@
 //! (`2026-12-01T00:00:00Z`) or a *position*, which the manual calls a catalog version (`1:4711`:
 //! the generation of the cluster and an LSN). [`resolve`] turns the text into an LSN while a
 //! request is evaluated, and fails unless a tag or the retention keeps that moment.
+//!
+//! The *journal* of a warehouse has its retention, and its `floor` is the oldest moment that the
+//! retention keeps. `UNDO_ORDER` has the time of each recorded change, by LSN. The *generation* is
+//! the epoch of the cluster, which a restore or recovery of the cluster raises.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Context, Key, ReadStore, clock, requests};
@@ -81,6 +85,7 @@ pub(super) fn resolve_by(
 
     // Any text that is neither a position nor a time may be a name.
     if position(text).is_none() && time(text).is_none() {
+        // Undo what clients do to a name: a blank stands for `+`, and a comma for a dot.
         let text = &meant(text);
         if branches::find(store, *id, text).is_some() {
             return Err(missing(format!(
@@ -88,11 +93,13 @@ pub(super) fn resolve_by(
                  beginning"
             )));
         }
+        // A name that is too long cannot be looked up.
         if is_possible(&[], text)
             && let Some(tag) = TAGS.get(store, &(*id, text.clone()))
         {
             return Ok(Moment { at: tag.at, tag: Some(text.clone()) });
         }
+        // A name with an id is pinned to one branch, and finds no later one with the same name.
         if BranchName::of(text).id.is_some() {
             let message = format!(
                 "The branch {name}@{text} is gone: another run has replaced it, or it was dropped"

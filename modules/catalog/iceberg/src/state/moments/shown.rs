@@ -4,6 +4,10 @@
 //! the [`Past`], but applies the privileges of today. A *prefix* is the name of the moment in REST
 //! paths, such as `lake-at-1-4711`. The *fence* is the location and the properties that keep an
 //! engine from deleting the table's present files as orphans.
+//!
+//! A *position* is the generation of the cluster and an LSN. A *document* is a metadata file.
+//! `then` is the record of a table or view at the moment, and `self.past.present` is the state
+//! today.
 
 use quorate_guest::{Codec, Context, Key, Page, ReadStore, requests};
 use quorate_sql::ObjectPrivilege;
@@ -114,6 +118,7 @@ impl<'a> Shown<'a> {
     /// Returns a table or view as the object of privileges today, if it is in another database now.
     fn moved(&self, id: u64, database: u64) -> Option<Securable> {
         let store = self.past.present;
+        // `HELD` has the last record of an object that was dropped since.
         let held = || super::HELD.scan_prefix(store, &id).last().map(|(_, held)| held.object);
         let today = OBJECTS.get(store, &id).or_else(held)?;
         (today.namespace != database).then(|| today.securable(self.warehouse.id))
@@ -152,6 +157,7 @@ impl<'a> Shown<'a> {
 /// a commit, and all later files are orphans to them. Spark obeys the property, and Trino lists the
 /// location. An unchanged table needs this too: it may change while an engine has it in its cache.
 pub(crate) fn fence(table: &mut Table<'_>) {
+    // `PATHS` are properties such as `write.data.path`, and `GC` is `gc.enabled`.
     table.location = fence_folder(&table.location);
     table.properties.retain(|name, _| !PATHS.contains(&name.as_str()));
     table.properties.insert(GC.to_owned(), "false".to_owned());
@@ -217,6 +223,7 @@ impl ReadStore for Shown<'_> {
         match key.first() {
             Some(&tag::WAREHOUSE_NAMES) => Some(self.warehouse.id.pack()),
             Some(&tag::WAREHOUSES) => Some(self.warehouse.pack()),
+            // These rows describe the present document, and not that of the moment.
             Some(&(tag::RECENT | tag::CHECKED)) => None,
             Some(&tag::GRANTS) => self.grant(key),
             _ => self.past.get(key).filter(|value| self.may_read(key, value)),

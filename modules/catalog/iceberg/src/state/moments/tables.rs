@@ -8,6 +8,11 @@
 //! While a commit is evaluated, [`keep`] puts back the snapshots that it would remove and that a
 //! moment needs. When it is applied, [`record_commit`] stores the earlier parts as undo rows.
 //! [`table_at`] reads them.
+//!
+//! An *undo row* has the value before a change. The *journal* of a warehouse says which moments it
+//! keeps, and its `floor` is the oldest one in the retention. `ERASED` has the LSN before which
+//! `ERASE TABLE` has removed a table from all moments. `HELD` has the last record of a dropped or
+//! replaced table. A *hold* here is a snapshot that a document keeps only for moments.
 
 use quorate_guest::{Codec, Key, ReadStore, WriteStore};
 
@@ -39,6 +44,7 @@ pub(crate) const REFS_TOLD_MAX: usize = 256;
 /// Returns the key under which a part of a table's document has its undo rows.
 fn key(table: &Object, part: u8) -> Vec<u8> {
     let mut key = vec![tag::DOCUMENT_PARTS];
+    // `history.0` is the id of the table's list of snapshots, which a replaced table begins anew.
     (table.id, table.history.0, part).encode_key(&mut key);
     key
 }
@@ -54,6 +60,7 @@ pub fn needed(
     let mut needed = Needed::default();
     let Some(journal) = JOURNALS.get(store, &warehouse) else { return needed };
     let erased = ERASED.get(store, &(warehouse, object.id)).unwrap_or(0);
+    // The LSNs of the tags, in ascending order.
     let tags: Vec<_> = TAG_ORDER.scan_prefix(store, &warehouse).map(|(key, _)| key.1).collect();
 
     for (part, present) in [(HEADS, table.heads().pack()), (REFS, table.own_refs().pack())] {
@@ -75,6 +82,7 @@ pub fn needed(
             let snapshots: Vec<_> = match part {
                 HEADS => {
                     let heads: Heads = decoded(&value);
+                    // The ids of the current schema and partition spec.
                     needed.schemas.insert(heads.schema.0);
                     needed.specs.insert(heads.spec.0);
                     heads.current.into_iter().collect()
@@ -96,6 +104,7 @@ pub fn needed(
 
     // These snapshots share their files with a branch in a backup.
     if SAVED.scan_prefix(store, &warehouse).next().is_some() {
+        // An incarnation is a branch up to its merge, and `lsns.1` is the LSN of its end.
         let is_saved = |incarnation| {
             SAVED.get(store, &(warehouse, incarnation)).is_some_and(|saved| erased < saved.lsns.1)
         };
@@ -117,6 +126,7 @@ pub fn keep<'a>(
     old: &Table<'a>,
     new: &mut Table<'a>,
 ) -> Result<Option<Box<Earlier>>, Refusal> {
+    // Iceberg tags whose names begin with `quorate-moment-` are reserved for the catalog.
     new.check_reserved(old)?;
 
     let journal = JOURNALS.get(store, &warehouse).filter(Journal::is_on);
@@ -228,6 +238,7 @@ pub fn record_commit(
 /// Returns the record whose document has the content of `then`, a record of a moment: the newest
 /// one of the same history of a table, or that of the view itself. `store` is the present.
 pub fn newest(store: &dyn ReadStore, then: &Object) -> Object {
+    // The line of a table is the id of its history, and that of a view is its version.
     let line = Held::line(then);
     let live = OBJECTS.get(store, &then.id).filter(|live| Held::line(live) == line);
     let held = || HELD.get(store, &(then.id, line)).map(|held| held.object);

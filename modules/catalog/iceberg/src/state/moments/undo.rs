@@ -4,6 +4,10 @@
 //! reader of LSN 15 takes the first undo row after 15. `apply` writes through a [`Recorder`], which
 //! adds these rows, and [`Past`](super::Past) reads them. The *changed key* is the key of the row
 //! that has changed. [`Held::line`] defines the *line* of a record.
+//!
+//! A *moment* is a point in time. The *journal* of a warehouse says which moments it keeps. One
+//! metadata file (*document*) serves all records of a line: those of a table until it is replaced,
+//! or one version of a view. `ERASE TABLE` *erases* a table from earlier moments.
 
 use std::collections::BTreeMap;
 
@@ -65,6 +69,7 @@ pub(super) fn near(
     };
     let rows = page.pairs.iter().filter_map(|(key, value)| Some((split(key)?.1, decoded(value))));
     // The row of a layer comes after all others, also for a moment that has its change.
+    // A layer has the rows of an atomic publish. Its undo rows have a stand-in for their LSN.
     let rows = rows.map(|(at, undo)| (layer::position(store, at), undo));
     rows.filter(|(at, _)| reverse || *at > lsn).collect()
 }
@@ -147,6 +152,7 @@ impl<'a> Recorder<'a> {
         }
 
         // A cluster without history pays for one read in each command.
+        // `TAGS` is the next kind of row, so this range has all journals.
         let any = || !self.store.scan(&[tag::JOURNALS], &[tag::TAGS], false, 1).pairs.is_empty();
         if !is_recorded(changed) || !*self.has_journals.get_or_insert_with(any) {
             return None;

@@ -3,6 +3,10 @@
 //! `apply` asks [`choose`] for a free folder or [`obstacle`] about a client's wish, and stores the
 //! result with [`assign`]. Only a nested database may have its folder in that of another database.
 //! A *spelling* is the way in which a client writes a URL, such as `s3a://` for `s3://`.
+//!
+//! A *folder* is a directory or a prefix. `OWNERS` has the folders of each database, table and
+//! view. A table's *paths* are those that properties such as `write.data.path` name. The *levels*
+//! of a namespace are the names of its parents and its own.
 
 use quorate_guest::{ReadStore, WriteStore};
 
@@ -27,6 +31,7 @@ pub fn folder(store: &dyn ReadStore, warehouse: &Warehouse, namespace: &Namespac
 
     // A read cannot store a step of the migration, so it takes the step on a draft. While the index
     // is incomplete, the property counts first.
+    // The migration fills the index of owners after an upgrade. A draft discards its writes.
     let mut draft = Draft::new(store);
     let found = match migration::advance(&mut draft) {
         true => owned(&draft),
@@ -110,6 +115,7 @@ pub fn obstacle(
     // The folder may not be a table's or lie in one. Tables inside the folder are no obstacle: they
     // keep their own folders.
     let inside = format!("{url}/");
+    // The search outwards stops at the floor.
     let floor = outer.map_or(&*warehouse.location, |(url, _)| url);
     let locations = super::around(store, Part::Locations, &inside, "");
     let paths = super::around(store, Part::Paths, &inside, floor);

@@ -9,6 +9,9 @@
 //!
 //! Schema 1 knows the paths of a table only from its shortened properties. The next commit to the
 //! table completes them.
+//!
+//! A *folder* is a directory or a prefix. A table's *paths* are the folders that the properties in
+//! `PATHS` name, such as `write.data.path`. A `Holder` says whether an owner is live or dropped.
 
 use quorate_guest::{Codec as _, ReadStore, WriteStore};
 
@@ -146,6 +149,7 @@ pub fn adopt(store: &mut dyn WriteStore, warehouse: u64, holder: Holder, object:
     if OWNERS.contains(store, &object.id) {
         return 1;
     }
+    // Nobody has checked that the object may have these folders. `left` has its earlier locations.
     let folder = |url: String, role| Folder { url, role, is_checked: false, chosen_us: None };
     let mut owned: Vec<_> =
         object.left.iter().map(|url| folder(url.clone(), Role::Earlier)).collect();

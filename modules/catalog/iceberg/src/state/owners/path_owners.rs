@@ -7,6 +7,11 @@
 //!
 //! A *location* is the main folder of a table, and a *path* is one that a property such as
 //! `write.data.path` names. A *fork* is the table on a branch, with a location of its own.
+//!
+//! The *index* lists the folders of all tables. A *floor* is a folder at which a search outwards
+//! stops. *Main* is the main catalog, and a *document* is a metadata file. A folder is *checked* if
+//! the catalog has made sure that the table may have it. A *staged* table is one that a later
+//! commit will create.
 
 use std::cell::{OnceCell, RefCell};
 
@@ -101,6 +106,7 @@ impl<'a> PathOwners<'a> {
     /// Returns the folders of a table in main, on a branch, or in the past.
     pub fn of_table(store: &'a dyn ReadStore, table: &Object) -> Self {
         let mut path_owners = Self::of_id(store, Some(table.id));
+        // `left` has the earlier locations.
         table.left.iter().for_each(|url| path_owners.add(url));
         path_owners.move_to(&table.location);
         path_owners

@@ -4,6 +4,10 @@
 //! Each tried batch adds its rows with [`write`](fn@write). [`Layered`] is a store that reads the
 //! layer first and then the state. Later batches read through it, and so do all readers ([`read`])
 //! from the publish until the batches are settled.
+//!
+//! A *publication* is one atomic publish, and a *batch* is one step's changes. A batch is *settled*
+//! when it has run on the state itself. An *undo row* has a value from before a change, for time
+//! travel, and its key ends with the LSN of that change.
 
 use std::cell::Cell;
 
@@ -34,6 +38,7 @@ pub fn is_layered(key: &[u8]) -> bool {
 
 /// Calls a function with the state as readers see it. Commands and jobs get the state itself.
 pub fn read<T>(store: &dyn ReadStore, read: impl FnOnce(&dyn ReadStore) -> T) -> T {
+    // A lock's `visible` is set by the publish, and has its LSN.
     let visible = Lock::all(store).into_iter().filter(|lock| lock.visible.is_some());
     let layered = Layered::new(store, visible.map(|lock| lock.number).collect());
     read(if layered.numbers.is_empty() { store } else { &layered })

@@ -4,6 +4,9 @@
 //! Each step renews the lease. After the lease has run out, the first writer that the lock would
 //! stop ends the publication instead. `RESUME` then begins a new *attempt* under a new number, to
 //! which the old lease points with its [`Sequel`].
+//!
+//! A *publication* is one atomic publish. An *undo* is a restore that takes back one merge or
+//! restore. An *incarnation* is a branch up to its next merge or drop.
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 

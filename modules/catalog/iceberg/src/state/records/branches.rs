@@ -4,6 +4,9 @@
 //! rows that the branch has changed. An *incarnation* is a branch from one merge to the next. A
 //! *pinned* name also has the branch's id. A *prefix* is the name in REST paths: `lake-branch-dev`
 //! for `lake@dev`.
+//!
+//! A *moment* is a point in time, and a `Stamp` is its LSN and time. A *publication* is an atomic
+//! publish, which a large merge uses.
 
 use quorate_guest::{Index, IndexedTable, ReadStore, Table, versioned};
 
@@ -72,6 +75,7 @@ versioned!(struct Branch { 1 = {
 /// Returns the branch of a warehouse with this name, which may be pinned.
 pub fn find(store: &dyn ReadStore, warehouse: u64, name: &str) -> Option<Branch> {
     let BranchName { name, id } = BranchName::of(name);
+    // A name that is too long cannot be looked up.
     if !is_possible(&[], name) {
         return None;
     }
@@ -92,6 +96,7 @@ pub fn split(name: &str) -> Option<(&str, &str)> {
 /// Returns the branch that `catalog@branch` or a [`prefix`] names.
 pub fn named(store: &dyn ReadStore, name: &str) -> Option<Branch> {
     let (catalog, branch) = split(name)?;
+    // Both undo the replacement of characters that a name has in a URL or a SQL session.
     let branch = if name.contains('@') { meant(branch) } else { unescaped(branch) };
     let found = find(store, keys::warehouse_id(store, catalog)?, &branch)?;
 

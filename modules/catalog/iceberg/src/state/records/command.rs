@@ -9,6 +9,9 @@
 //! again, which finds the reason or the new state. So a command needs no `IF EXISTS`.
 //!
 //! Never change or reuse a tag. The golden tests fix the bytes.
+//!
+//! The *key* of a request is two digests: of its `Idempotency-Key` and of the request. A *history*
+//! is the list of a table's snapshots in the state. The *keys* of the storage are credentials.
 
 use quorate_guest::codec;
 

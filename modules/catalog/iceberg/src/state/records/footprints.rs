@@ -6,6 +6,10 @@
 //! | 146 | LSN, number of the command, id of the object | [`Footprint`] |
 //!
 //! A footprint ends with the undo row that its object has at that LSN.
+//!
+//! An *undo* is a restore that takes back one merge or restore. An *undo row* has an object's value
+//! from before a change. A *fingerprint* is a digest of what a restore would set back. A
+//! *publication* is an atomic publish, and a *moment* is a point in time.
 
 use quorate_guest::store::prefix_end;
 use quorate_guest::{Key, ReadStore, Table, WriteStore, codec, versioned};

@@ -3,6 +3,9 @@
 //! `state/holds.rs` and `state/moments.rs` have the behaviour. A *document* is a metadata file. A
 //! *line* is the series of a table's records that one document serves. An *incarnation* is a branch
 //! from one merge to the next, with folders of its own.
+//!
+//! A table gets another *history* when its document is replaced. The *layer* of a branch has its
+//! changed rows. An *erasure* is an `ERASE TABLE`, and a *hold* is a reason to keep files.
 
 use quorate_guest::{ReadStore, Table, codec, versioned};
 
@@ -70,6 +73,7 @@ pub fn ids(store: &dyn ReadStore, from: u64, count: usize) -> Vec<u64> {
     let mut ids: Vec<_> = warehouses.take(count).chain(owners.take(count)).collect();
 
     // An id may have many held documents, so each read skips to the next id.
+    // The first entry is `((id, line), held)`, so `.0.0` is its id.
     let next_held = |from: u64| {
         Some(HELD.page(store, Some(&HELD.stored_key(&(from, 0))), 1).entries.first()?.0.0)
     };

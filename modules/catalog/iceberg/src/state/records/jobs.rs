@@ -3,6 +3,8 @@
 //! A job is work that the catalog does later, in a log entry of its own.
 //! `state/maintenance/jobs.rs` runs these. To *review* a table is to decide which of its tasks are
 //! due.
+//!
+//! A *moment* is a point in time. An *ordered* task comes from `ALTER TABLE .. EXECUTE`.
 
 use quorate_guest::{Key, codec};
 
@@ -46,6 +48,7 @@ codec!(enum Job {
 impl Job {
     /// Writes the key. A job replaces one that does the same, and so begins again.
     pub fn key(&self, key: &mut Vec<u8>) {
+        // The tags only keep the keys of different kinds of jobs apart.
         match self {
             Self::Review { place, .. } => (tag::SWITCHES, *place).encode_key(key),
             Self::Release { warehouse, .. } => (tag::PLANS, *warehouse).encode_key(key),

@@ -14,6 +14,9 @@
 //! | 51 | 1 if ordered, position | number of an ended task |
 //! | 52 | warehouse id, [`Work`] | [`Tally`] |
 //! | 58 | warehouse id, number of an open ordered task | index of tag 49 |
+//!
+//! A worker has a *lease* on a task for one attempt. A *clean* is the task that deletes unused
+//! files. A `Swap` points a table to a new metadata file.
 
 use quorate_guest::{Index, IndexedTable, Table, codec, versioned};
 

@@ -3,6 +3,8 @@
 //! `state/merge.rs` has the behaviour. A *publication* makes many changes visible at one LSN, for a
 //! large merge or restore. A *document* is a metadata file. To *replay* appends is to rebase them
 //! onto the main catalog's table. An *incarnation* is a branch from one merge to the next.
+//!
+//! A `Swap` points a table to a new document. A *binding* attaches a commit rule to an object.
 
 use quorate_guest::{Codec, DecodeError, ReadStore, Reader, Table, Writer, codec};
 

@@ -3,6 +3,9 @@
 //! A restore brings a catalog, database or table back to a *moment* (point in time). Its steps
 //! write a new metadata file (*document*) for each changed table, and its last step applies them
 //! all. `state/restore.rs` has the behaviour.
+//!
+//! The *levels* of a namespace are the names of its parents and its own. A *position* is the
+//! *generation* (epoch) of the cluster and an LSN.
 
 use quorate_guest::{Table, codec, versioned};
 

@@ -2,6 +2,8 @@
 //!
 //! These statements change a *binding*, which attaches a rule to a catalog, database or table.
 //! `state/rules/bindings.rs` has the stored record.
+//!
+//! `place` is the id of that catalog, database or table. With `warns`, the rule does not refuse.
 
 use quorate_guest::codec;
 

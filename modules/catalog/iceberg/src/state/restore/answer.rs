@@ -6,6 +6,9 @@
 //! - `Undo` has the `RESTORE` statements that lead back there.
 //!
 //! The last three cells are passed around as an array of three optional texts.
+//!
+//! A `Reach` is the restored table, database or catalog. The *levels* of a database are its name
+//! and those of its parents. *Footprints* record which objects one merge or restore has changed.
 
 use quorate_guest::{ReadStore, Reply, Value, errors};
 use quorate_sql::{DatabaseName, ObjectName, RestoreStatement, RestoreTarget};
@@ -152,6 +155,7 @@ type RestoredName<'a> = (&'a [String], Option<&'a str>);
 /// Returns what must be restored to undo a restore. A table is named as it was before.
 fn targets<'a>(reach: &'a Reach, items: &'a [Item]) -> Vec<RestoredName<'a>> {
     let table = |item: &'a Item| {
+        // `then` is the object at the restored point in time, and `now` the one before the restore.
         let then = if item.is_dropped { item.then.as_ref() } else { None };
         let Placed { object, levels } = then.unwrap_or(&item.now);
         (&levels[..], Some(&*object.name))

@@ -7,6 +7,9 @@
 //! 2. The objects with *undo rows*, the stored earlier values. These are few if many commits went
 //!    to few tables.
 //! 3. All content of the restored database, which may be small in a busy catalog.
+//!
+//! `past` reads the state at the moment, and `past.present` that of today. The key of an undo row
+//! is the changed key, which begins with a *tag* for its kind, and then the LSN of the change.
 
 use std::collections::BTreeSet;
 

@@ -4,6 +4,10 @@
 //! out all others. A restore covers the rows that have changed in a range of LSNs, which the undo
 //! rows show. An undo covers the objects with the footprints of its command. A merge covers the
 //! rows in its branch's layer.
+//!
+//! An *undo* is a restore that takes back one merge or restore, which has left a *footprint* on
+//! each object that it changed. An *undo row* has the value of a key before a change. A *layer* has
+//! the rows that one *incarnation* of a branch (up to its merge) has changed.
 
 use quorate_guest::ReadStore;
 

@@ -3,6 +3,10 @@
 //!
 //! A small restore takes [`all`] edits at once. A large one takes them pass by pass, from
 //! [`of_database`], [`in_place`] and [`arrival`].
+//!
+//! In an `Item` or `Database`, `now` is the present record. `then` is the object at the *moment*
+//! (the restored point in time), and `wanted` has the properties that the database gets. `None`
+//! there means that the restore drops it.
 
 use std::collections::BTreeMap;
 
@@ -51,6 +55,7 @@ pub fn of_database(warehouse: u64, database: &Database) -> Option<PublicationEdi
 
 /// Returns the changes of an object under its present name, which it gives up if it must.
 pub fn in_place(item: &Item, swap: Option<Swap>) -> Vec<PublicationEdit> {
+    // `Vacate` only frees the name. `arrival` gives the new one with `Enter`.
     let leaves = match item.then {
         None => Some(PortableChange::Run(Action::Drop { object: named(item), purge: false })),
         Some(_) => item.is_renamed().then(|| PortableChange::Vacate(named(item))),

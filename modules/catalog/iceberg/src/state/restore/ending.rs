@@ -8,6 +8,9 @@
 //!
 //! The tags of a merge have `merge` in place of `restore`. `apply::restore` creates the tags and
 //! runs the jobs.
+//!
+//! A *moment* is a point in time. A *draft* is the stored pointer to a new metadata file that waits
+//! for the last step. `TAG_ORDER` lists the tags by warehouse and LSN.
 
 use quorate_guest::{Codec, Job, Key, ReadStore, Table, WriteStore, codec};
 

@@ -3,6 +3,9 @@
 //! Two states of an object have the same *fingerprint* if they differ only by maintenance or by
 //! guards, the properties that a restore leaves alone. An undo compares fingerprints, and so is
 //! stopped neither by a compaction nor by a change that was itself undone.
+//!
+//! A *document* is a metadata file. A table's *structure* is its schema, partitioning and order,
+//! and its *refs* are its branches and tags.
 
 use quorate_guest::{Codec, ReadStore};
 
@@ -22,6 +25,7 @@ const DROPPED: [u8; 16] = [0; 16];
 /// Returns the fingerprint of a table or view. `None` stands for a dropped one.
 pub fn of_object(store: &dyn ReadStore, placed: Option<&Placed>) -> [u8; 16] {
     let Some(Placed { object, levels }) = placed else { return DROPPED };
+    // The id of the table's list of snapshots. `rows` is the last one that is no compaction.
     let history = object.history.0;
     let rows = object.current.map(|head| origin_of_rows(store, history, head));
     let structure = STRUCTURES.get(store, &object.id).unwrap_or_default();
@@ -59,6 +63,7 @@ fn without_guards(mut properties: Properties) -> Properties {
 
 /// Returns whether a definition may lack properties, or the ends of some that are no guards.
 fn may_be_cut(properties: &Properties) -> bool {
+    // A command carries only so many properties, and cuts each text at `TEXT_MAX` characters.
     let is_long = |text: &str| text.chars().nth(TEXT_MAX - 1).is_some();
     let bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
     properties.len() >= CHANGED_MAX

@@ -3,6 +3,10 @@
 //! A log entry can have many commands, and undo rows know only the entry. So a merge or restore
 //! leaves a *footprint* for each object that it changes. Its undo restores only these objects, and
 //! learns from the footprints whether it would take the change of another command along.
+//!
+//! An *undo row* has the value of a key before a log entry. A footprint's `after` is a digest (the
+//! *fingerprint*) of the object after the command, or `None` if an earlier command of the entry has
+//! changed the object too. An *edit* is one change of the merge or restore.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -82,6 +86,7 @@ fn changed_key(change: &PortableChange) -> Option<Vec<u8>> {
         PortableChange::Commit(swap) => of_target(&swap.target),
         PortableChange::Merge(merged) => of_target(&merged.swap.target),
         PortableChange::Vacate(object) => Some(OBJECTS.stored_key(&object.id)),
+        // These only give facts to commit rules.
         PortableChange::Compare(_) | PortableChange::Inspected(_) => None,
         PortableChange::Run(action) | PortableChange::Enter { action, .. } => match action {
             Action::Rename { object, .. } | Action::Drop { object, .. } => {

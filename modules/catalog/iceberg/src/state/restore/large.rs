@@ -3,6 +3,10 @@
 //!
 //! Each command is a [`LargeStep`], which `apply::restore::large` applies. Between the commands,
 //! the publication keeps a [`Large`], whose cursor says where the plan goes on.
+//!
+//! A *publication* is one atomic publish. It first *tries* its changes in batches, apart from the
+//! state, then publishes them, and then *settles* each batch by running it on the state. A
+//! *position* is the *generation* (epoch) of the cluster and an LSN. A *moment* is a point in time.
 
 use quorate_guest::{Codec, Context, ReadStore, codec, versioned};
 

@@ -8,6 +8,11 @@
 //! must go back, and has an *obstacle* if it cannot be restored. Tables and views are matched by
 //! their ids. Databases are matched by their names, because one that is created again has another
 //! id.
+//!
+//! A *document* is a metadata file. An *erased* table was removed from earlier moments by `ERASE
+//! TABLE`, and an *unregistered* one has left for another catalog. A dropped table has its row in
+//! `DEFINITIONS` only while it can be recovered. An *undo* is a restore that *covers* only the
+//! objects of one merge or restore.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -235,6 +240,8 @@ impl Plan {
         let new = items.iter().filter(|item| item.then.is_none());
         let new: BTreeSet<_> = new.map(Item::id).collect();
         let mut plan = Self { warehouse, databases, items, erased, overtaken: BTreeSet::new() };
+        // Leave out the tables that cannot be recovered, and keep later work out of an undo. `true`
+        // asks for the warnings.
         sides.spare(&mut plan, true, |id| new.contains(&id));
         sides.keep_later(&mut plan, covers, true);
         Ok(plan)
@@ -356,6 +363,7 @@ impl RestoreSides<'_> {
         let wanted = then.map(|then| {
             let last = now.clone().or_else(|| self.past.last_of_dropped(then.id));
             let last = last.as_ref().unwrap_or(&then);
+            // The properties of the moment, but with the latest values of those that protect data.
             let mut wanted = restored(&last.properties, &then.properties, &mut warnings);
             if let Some(url) = self.taken_folder(last)
                 && now.is_none()
@@ -390,6 +398,7 @@ impl RestoreSides<'_> {
 
                 // The table lives on under another id, and is compared under that one.
                 _ if self.new_id(id).is_some() => return None,
+                // It cannot be recovered. The obstacle tells the user how to get it back.
                 (then, None) => (then.clone(), true, Some(self.way_back(then))),
             },
         };

@@ -3,6 +3,10 @@
 //!
 //! A table can lose rows in three ways, which [`check`] tests in turn: it is dropped or replaced, a
 //! new snapshot deletes rows, or a branch is moved to a snapshot that lacks rows.
+//!
+//! A *case* is the change as a rule sees it. Its `before` is `None` for a new table, its `after`
+//! for a drop, and its `summary` if the metadata stays. A *history* is the table's list of
+//! snapshots in the state, with the id `history.0`. `current` is the head of `main`.
 
 use std::collections::BTreeMap;
 
@@ -57,6 +61,7 @@ fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
 
 /// Returns whether a branch moves to a snapshot that is not its new child.
 pub(super) fn jumps(summary: &Summary) -> bool {
+    // `needs` has the privileges that the commit's updates require. Such a move requires `UPDATE`.
     let updates = summary.effects.as_ref().is_some_and(|it| it.needs.contains(&Need::Update));
     // A snapshot that overwrites has the same need.
     let is_plain =
@@ -100,6 +105,7 @@ fn descends(case: &FullCase<'_>, summary: &Summary, old: i64) -> Result<(), Stri
                 let Some(found) = history::find(case.store, case.object.history.0, id) else {
                     break;
                 };
+                // The note of a snapshot has the counts of deletes that its writer has stated.
                 let note = NOTES.get(case.store, &(case.object.history.0, id));
                 keeps_rows(&found.snapshot, note.map(|note| note.deleted.stated))?;
                 found.snapshot.parent_id

@@ -9,6 +9,9 @@
 //! | 61 | warehouse id, id of the place, name | index of tag 60 |
 //! | 62 | rule, name | index of tag 60: the uses of a rule |
 //! | 64 | name in small letters | the counts of its objections |
+//!
+//! An *objection* is a refusal, warning or failure of a rule. A *draft* is a trial run whose writes
+//! are not stored.
 
 use std::collections::BTreeSet;
 
@@ -138,6 +141,7 @@ pub fn forget(store: &mut dyn WriteStore, warehouse: u64, place: u64) {
         BY_PLACE.keys(store, &(warehouse, place)).collect()
     };
 
+    // This row says who has set the rules of the place, and so ends with them.
     PROVENANCE.delete(store, &place);
     let gone = names.iter().filter_map(|name| remove(store, name));
     let rules: BTreeSet<_> = gone.map(|binding| binding.rule).collect();

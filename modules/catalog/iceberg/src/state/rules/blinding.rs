@@ -3,6 +3,9 @@
 //! Row checks read only the statistics in manifests. With `write.metadata.metrics.default = none`,
 //! engines write no bounds, so `rule.rows = 'amount >= 0'` can no longer judge new files. Such a
 //! check is *blinded*.
+//!
+//! `Switches` has the rule properties that the table inherits. `ROWS` is the rule `rule.rows`, and
+//! `NOT_NULL` is `rule.not-null`. A *term* is a part of the condition that tests one column.
 
 use super::Switches;
 use super::rows::{NOT_NULL, ROWS};

@@ -10,6 +10,7 @@ pub(super) const RULE: Rule =
     Rule { property: "rule.columns", on: "keep", by_default: edition::is_second, check };
 
 fn check(case: &Case<'_>) -> Result<(), String> {
+    // The summary describes the change of the metadata. Without one, as in a rename, that stays.
     let Some(summary) = case.summary else { return Ok(()) };
     if !case.changes_columns() {
         return Ok(());

@@ -2,6 +2,8 @@
 //! its warnings, and its failures to give a verdict. Built-in rules have no counts.
 //!
 //! A command counts its own warnings. [`refusals`](super::refusals) counts the rest.
+//!
+//! A *binding* is what that statement creates. The *switch* of a built-in rule is its property.
 
 use quorate_guest::{Context, Table, WriteStore, codec, versioned};
 

@@ -4,6 +4,10 @@
 //! The expression is CEL, such as `operation != 'drop'`, over the JSON of the change. [`check`]
 //! examines it when a user binds it. The judge runs it through [`Expressions`]. Work is counted in
 //! *steps*, so that no expression runs without an end.
+//!
+//! A *binding* attaches the rule to a catalog, database or table, and has its settings. The *sides*
+//! are the members `before` and `after`. An *erasure* is an `ERASE TABLE`. A `Document` here is the
+//! parsed JSON of a change.
 
 use std::collections::BTreeMap;
 
@@ -110,6 +114,7 @@ impl Expressions {
         let mut parsing = text.len() / 8;
         let condition = self.0.entry(text.to_owned()).or_insert_with(|| {
             parsing = PARSING_STEPS * text.len();
+            // `check` has examined the literals already, so names and types are enough here.
             Condition::new(text, shape::CHANGE, Scrutiny::Types).map_err(|it| it.describe(text))
         });
 

@@ -16,6 +16,7 @@ pub(super) const RULE: FullRule = FullRule {
 };
 
 fn check(case: &FullCase<'_>, value: &str) -> Result<(), String> {
+    // `after` is the table after the change. A drop has none.
     let Some(after) = case.after else { return Ok(()) };
     if case.object.kind != Kind::Table {
         return Ok(());

@@ -3,6 +3,10 @@
 //!
 //! A database may have a million tables. With the index, its drop learns from a few reads that none
 //! of them has to be judged.
+//!
+//! The *levels* of a namespace are the names of its parents and its own. `Switches` has the rule
+//! properties of a place and of those around it. A *binding* attaches an installed rule or an
+//! expression to a place, and may object to drops too.
 
 use quorate_guest::store::prefix;
 use quorate_guest::{ReadStore, Table, WriteStore};

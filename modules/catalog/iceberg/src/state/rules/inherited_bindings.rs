@@ -4,6 +4,9 @@
 //! A branch may drop `orders` and create a new `orders`. Its merge then replaces the old table (the
 //! *predecessor*) by one with another id (the *successor*). Bindings of commit rules name ids, so
 //! without [`pass_on`] the merge would end them.
+//!
+//! A *binding* attaches a commit rule to its `place`, which is the id of a catalog, database, table
+//! or view. `BY_PLACE` is the index of bindings by that id.
 
 use quorate_guest::{ReadStore, Table, WriteStore};
 

@@ -7,6 +7,11 @@
 //!
 //! Members are only ever added. A new member that is unknown or too large is left out and not cut,
 //! so a rule that needs the member fails, and accepts nothing that it has not seen.
+//!
+//! A *case* is the change as a rule sees it. Its `Summary` is what the command tells about the new
+//! metadata, with long values cut. The summary may *carry* further facts: `Evidence` has the
+//! updates and the moved branches and tags, `LongValues` the whole values of cut properties, and
+//! `Findings` the results of the checks of rows.
 
 use quorate_guest::Context;
 use quorate_guest::roles::{ROOT_ROLE, actor};
@@ -182,6 +187,7 @@ pub(crate) fn within(
         }
     }
 
+    // A branch jumps if it moves to a snapshot that is not its new child.
     out.field("rollback").flag(append_only::jumps(summary));
     let data = Data::of(case, summary);
     further_bytes += data.write_snapshots(&mut out, &evidence);
@@ -287,6 +293,7 @@ pub(super) fn all_columns(definition: &Definition) -> Option<String> {
 
 /// Writes the first columns, and returns the number of the others.
 fn columns(out: &mut Output, definition: &Definition, bytes_max: usize) -> u64 {
+    // The state has only the beginning of a very wide table, but knows its number of columns.
     let mut omitted = match definition.extent {
         Extent::Beginning(columns) => columns,
         _ => definition.columns.len() as u64,

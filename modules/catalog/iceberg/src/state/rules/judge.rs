@@ -4,6 +4,10 @@
 //! table or view. The built-in rules come first. Then come the *bindings*, which name an installed
 //! rule or an expression, and get the change as JSON. All changes of a command share the limits on
 //! that JSON, so that rules cannot use up the catalog's fuel.
+//!
+//! A *case* is one change, with the table before and after it (its *sides*). A *switch* is the
+//! property of a built-in rule, and `Switches` has those that a table inherits. A *moment* is a
+//! point in time. The *consent* is a digest that proves that the bindings have accepted a commit.
 
 use std::collections::BTreeMap;
 
@@ -111,6 +115,7 @@ impl Judge {
         case: &FullCase<'_>,
         (switches, left): (&Switches<'_>, Option<&Switches<'_>>),
     ) -> Vec<Objection> {
+        // The table's old properties count, so that a commit cannot switch off its own rule.
         let own = &case.ruling().definition.properties;
         let access = &access_of(context, case.store);
         let moment = self.moment;
@@ -122,11 +127,13 @@ impl Judge {
         let built_in = |rule: FullRule| {
             let objection = rule.objection(case, switches, switches.value(own, rule.property))?;
             let own = (case.object.securable(case.warehouse.id), own);
+            // The firm value is the nearest one that does not yield.
             let firm = switches.value_but(own, rule.property, |on| yields(on, rule.property));
             let firm = rule.objection(case, switches, firm);
             firm.or(Some(Objection { warns: true, ..objection }))
         };
 
+        // `rule.merge-only` is asked for the place of the object, and for the one that it leaves.
         let protects = |place| merge_only::objection(access, case, place, self.further.way);
         let mut found: Vec<_> = [switches].into_iter().chain(left).filter_map(protects).collect();
         found.extend(super::all().filter_map(built_in));

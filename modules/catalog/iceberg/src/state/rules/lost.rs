@@ -2,6 +2,10 @@
 //!
 //! Bindings of rules and grants name an object by its id. If a database is dropped, or a table
 //! gives its name back to an earlier table, they do not pass to the object that has the name later.
+//!
+//! A *binding* attaches a commit rule to an object. A *guard* is a property that says what may be
+//! changed or deleted, or where files go. The `Undo` is the statement in the answer that takes the
+//! restore or merge back.
 
 use std::collections::BTreeSet;
 
@@ -79,6 +83,7 @@ pub(crate) fn with_name(
 fn of_grants(grants: impl Iterator<Item = ((Securable, u64), Grant)>) -> Option<String> {
     // A creator has got its privileges without a `GRANT`.
     let given = grants.filter(|(_, grant)| {
+        // A mark on a privilege says that the user has it only as the creator.
         let marks = grant.privileges.marks();
         marks.is_empty() || !grant.privileges.contains(marks)
     });

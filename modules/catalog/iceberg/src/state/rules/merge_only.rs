@@ -7,6 +7,10 @@
 //!
 //! The judge calls [`objection`] for tables and views. `apply/protection.rs` calls the other
 //! functions, for databases, for the values of guards, and for the expiries that users order.
+//!
+//! `Switches` has the rule properties that a *place* (a database or catalog) hands down, and `own`
+//! are those of the object. A *maintainer* is an administrator or a user with `OPERATE`. *Main* is
+//! the main catalog.
 
 use quorate_sql::ObjectPrivilege;
 
@@ -104,6 +108,7 @@ pub(super) fn objection(
     switches: &Switches<'_>,
     way: ChangeOrigin,
 ) -> Option<Objection> {
+    // The old properties count, so that a commit cannot switch off its own rule.
     let own = &case.ruling().definition.properties;
     let objection = to_direct(switches, own)?;
     match (way, case.operation) {

@@ -1,5 +1,8 @@
 //! The rule `rule.naming=snake_case`: names of tables, views and new columns and nested fields
 //! have small letters, digits and `_` only.
+//!
+//! `case.before` is `None` for a new table, and `case.summary` if the metadata stays, as in a
+//! rename. An *irregular* name is one that is not in snake_case.
 
 use super::{Case, Rule};
 use crate::format::names::is_snake_case;

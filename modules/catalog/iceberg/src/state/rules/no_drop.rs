@@ -11,6 +11,7 @@ pub(super) const RULE: FullRule = FullRule {
 };
 
 fn check(case: &FullCase<'_>, _: &str) -> Result<(), String> {
+    // `after` is the table or view after the change. Only a drop or an `ERASE TABLE` leaves none.
     match case.after {
         Some(_) => Ok(()),
         None => Err(format!("the {} must stay", case.object.kind.name())),

@@ -7,6 +7,9 @@
 //! | tag | key | value |
 //! |---|---|---|
 //! | 67 | id of a table or view, id of a namespace | its [`ObjectFacts`] when it left that namespace |
+//!
+//! A `Definition` has the columns and properties. A `Structure` has the schema, partitioning and
+//! order, as far as they are known. *Refs* are branches and tags.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,10 +49,12 @@ impl ObjectFacts {
     /// Describes a table or view with the rows and the branch `main` that this record has.
     pub fn of(store: &dyn ReadStore, object: &Object) -> Self {
         let current = if object.kind == Kind::Table { object.current } else { None };
+        // Rules do not need the earlier locations in `left`.
         let object = Object { current, left: Vec::new(), ..object.clone() };
         Self {
             definition: DEFINITIONS.get(store, &object.id).unwrap_or_default(),
             structure: STRUCTURES.get(store, &object.id).unwrap_or_default(),
+            // `history.0` is the id of the table's list of snapshots.
             refs: TABLE_REFS.get(store, &object.history.0).unwrap_or_default().list,
             totals: json::totals_of(store, &object).to_vec(),
             object,
@@ -73,9 +78,11 @@ impl ObjectFacts {
         };
 
         if before.schema != after.schema || self.definition.columns != new.definition.columns {
+            // The list only tells rules that the columns change.
             summary.columns = Some(Vec::new());
         }
 
+        // A summary needs `effects` and `facts`, or the facts that it carries do not count.
         summary.effects = Some(Effects::default());
         summary.facts.get_or_insert_default();
         summary.carry(&after);

@@ -6,6 +6,9 @@
 //! `apply` makes the same digest from its own state, and judges anew if the two differ. So no other
 //! command has to know that a verdict depends on it. All else that an expression can read is in the
 //! command, or belongs to the version of the table, which `apply` has compared before.
+//!
+//! A *binding* attaches a rule, here a CEL expression, to a catalog, database or table. A *case* is
+//! the change as a rule sees it.
 
 use quorate_guest::{Codec, Context};
 
@@ -26,6 +29,7 @@ pub(super) fn consent(
         return None;
     }
 
+    // A branch jumps if it moves to a snapshot that is not its new child.
     let is_plain = case.operation == Operation::Commit
         && !case.is_replaced
         && summary.operation != "rollback"
@@ -38,6 +42,7 @@ pub(super) fn consent(
     }
 
     let side = case.named();
+    // `via` is the login that acts for the user.
     let names = vec![
         vec![context.caller.name.clone(), json::via(context)],
         json::roles(context),

@@ -8,6 +8,9 @@
 //! | tag | key | value |
 //! |---|---|---|
 //! | 66 | id of the table, view or namespace | [`Provenance`] |
+//!
+//! A *binding* attaches an installed rule to an object. A *moment* is the LSN of a point in time. A
+//! *history* is the table's list of snapshots in the state, with the id `history.0`.
 
 use std::collections::BTreeMap;
 
@@ -87,6 +90,7 @@ pub fn yields(access: &Access<'_>, moment: u64, on: Securable, rule: &str) -> bo
 /// place. The entries that a table brings along are another catalog's word, or met other rules.
 pub fn was_logged_here(store: &dyn ReadStore, table: &Object, snapshot: i64) -> bool {
     let arrived = PROVENANCE.get(store, &table.id).unwrap_or_default().arrived;
+    // The LSNs and times at which the snapshot became current, other than by its own commit.
     let times = NOTES.get(store, &(table.history.0, snapshot)).unwrap_or_default().times;
     let added = history::find(store, table.history.0, snapshot).map(|commit| commit.at.lsn);
     let logged = times.last().map(|(lsn, _)| *lsn).or(added);

@@ -6,6 +6,8 @@
 //! [epilogue](quorate_guest::requests::end_with), which becomes the command [`Refused`]. A large
 //! restore or merge has a command that gives it up, and that command carries the refusal. If a
 //! rule objects only in `apply`, the host evaluates the request again, and so gets the epilogue.
+//!
+//! A *binding* attaches a rule to an object. A table is *erased* by `ERASE TABLE`.
 
 use std::collections::BTreeMap;
 
@@ -113,6 +115,7 @@ impl Refused {
 
     /// Counts and keeps the refusal.
     pub fn apply(self, context: &Context, store: &mut dyn WriteStore) {
+        // This raises the count of the rule's binding.
         self.by.apply(context, store);
 
         // A repeated refusal only raises the count of its row, and so pushes out no other row.

@@ -1,5 +1,8 @@
 //! The rule `rule.required-properties=a,b`: new tables and views have these properties, and keep
 //! them.
+//!
+//! A *side* is the table `before` or `after` the change, and a drop has no `after`. The *summary*
+//! is what the command tells about the change, with only a limited number of properties.
 
 use super::{FullCase, FullRule, RuleFunction, Side, SwitchValues, may_lack_properties};
 

@@ -3,6 +3,10 @@
 //! `apply` reads no files. So the evaluation (`prepare/rows.rs`) compares the statistics in the
 //! manifests with these rules, and the command carries the [`Findings`]. This file turns the
 //! findings into objections. A verdict is *unknown* if the statistics do not decide it.
+//!
+//! A *switch* is the property of a rule. `Switches` has those that a *place* (a database or
+//! catalog) hands down, and `own` are the properties of the table. A *case* is the change as a rule
+//! sees it.
 
 use std::collections::BTreeMap;
 
@@ -137,6 +141,7 @@ pub(super) fn objections(
     further: &InputExtras,
     values: &mut BTreeMap<String, String>,
 ) -> Vec<Objection> {
+    // The old properties count, so that a commit cannot switch off its own rule.
     let own = &case.ruling().definition.properties;
     let found = further.findings(case);
     let mut objections = Vec::new();
@@ -157,6 +162,7 @@ pub(super) fn objections(
         }
 
         let value = switches.value(own, rule.property);
+        // `further.rows` is set for a table that moves under other checks, or replaces another.
         if further.rows.is_some()
             && let Some(left) = left
             && super::is_weaker(rule.property, left.value(own, rule.property), value)

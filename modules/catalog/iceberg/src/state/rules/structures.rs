@@ -20,6 +20,7 @@ pub const STRUCTURES: Table<u64, Structure> = Table::new(tag::STRUCTURES);
 /// Returns the structure after a commit, or `None` if the stored one stays. After a command of an
 /// earlier release, all parts are unknown.
 pub fn after(summary: &Summary) -> Option<Structure> {
+    // The summary of a commit carries a structure only if the stored one does not serve.
     summary.carried().or_else(|| (!summary.has_facts()).then(Structure::default))
 }
 

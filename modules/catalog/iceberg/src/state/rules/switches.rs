@@ -4,6 +4,9 @@
 //! The nearest value counts. If a database has `rule.no-drop = on`, then `off` on one of its tables
 //! is an *exception*, and needs `ALTER` on that database. Otherwise any owner of a table could end
 //! the rule. A value is *weaker* than another if it allows something that the other forbids.
+//!
+//! A *place* is a namespace or the warehouse, and a `Securable` is an object of privileges. A rule
+//! with `is_guard` forbids drops.
 
 use std::collections::BTreeSet;
 

@@ -3,6 +3,9 @@
 //! The *backlog* begins at the webhook's cursor, and has the changes that its filter wants and its
 //! owner may see. A merge or restore is one change (the *whole*) with many [parts](super::parts). A
 //! webhook that gets the whole skips the parts.
+//!
+//! The *generation* is the epoch of the cluster. A *run* is a range of consecutive parts, stored
+//! under the number of its last change.
 
 use std::collections::BTreeMap;
 
@@ -37,6 +40,7 @@ impl Backlog {
     /// Reads the backlog with the privileges of `access`.
     pub fn of(access: &Access<'_>, webhook: &Webhook) -> Self {
         let store = access.store;
+        // The catalog keeps only the last `CHANGES_MAX` changes.
         let first = webhook.cursor.max(next_change(store).saturating_sub(CHANGES_MAX));
         let mut backlog = Self {
             is_restored: webhook.generation != generation(store),
@@ -75,6 +79,7 @@ impl Backlog {
                 *wholes.entry(whole).or_insert_with(decide)
             };
             let run = runs.peek().filter(|(_, run)| run.first <= number);
+            // A run without a whole has parts that no webhook sends.
             let is_covered = run.is_some_and(|(_, run)| run.whole.is_none_or(gets_whole));
             if !is_covered && gets(&change) {
                 backlog.changes.push((number, change));

@@ -80,6 +80,7 @@ fn is_within(name: &str, place: &str) -> bool {
 /// Returns whether a user may get a change.
 pub fn is_visible(access: &Access<'_>, change: &Change) -> bool {
     let (store, on) = (access.store, change.on);
+    // A user sees an object with any privilege on it, or on something in it.
     if access.sees(on) {
         return true;
     }
@@ -89,6 +90,7 @@ pub fn is_visible(access: &Access<'_>, change: &Change) -> bool {
     }
 
     // A restored database may have nested ones, in which the user has grants.
+    // The grantees are the user and the user's roles. `locate` finds the present name of an id.
     let grants = access.grantees().flat_map(|id| GRANTS_OF.keys_prefix(store, &(id, on.catalog)));
     let databases: BTreeSet<_> = grants.take(GRANTS_MAX).map(|(on, _)| on.database).collect();
     let mut places = databases.into_iter().filter_map(|id| locate(store, on.catalog, id));

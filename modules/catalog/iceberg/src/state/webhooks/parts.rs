@@ -4,6 +4,9 @@
 //! A webhook that sends the whole skips the parts. `apply` calls [`begin`] before it makes the
 //! parts, and [`end`] after them, which stores one *run* for these consecutive numbers. Without a
 //! webhook, nothing is stored.
+//!
+//! A *change* is a numbered row of `quorate.changes`, of which the last `CHANGES_MAX` are kept. A
+//! *publication* is a large merge or restore, whose whole comes before its parts.
 
 use quorate_guest::{ReadStore, Table, WriteStore, codec};
 

@@ -4,6 +4,10 @@
 //! of rows: for an object that the branch has changed, for a refusal of the whole merge, and for an
 //! object that only the main catalog has changed. An object has up to three versions: `base` when
 //! the branch began, `lake` in the main catalog now, and `fork` on the branch now.
+//!
+//! `Placed` is the record of an object with the levels of its namespace. `self.fork` is the store
+//! of the branch, and `self.fork.past` the main catalog when the branch began. A *definition* is
+//! the state's summary of an object's columns and properties.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -105,6 +109,7 @@ fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
 impl StepFindings {
     /// Returns the gravest kind of finding on a change of the branch.
     fn kind(&self) -> Option<&'static str> {
+        // `are_own` says that only the caller and administrators can hold these credentials.
         let others_have_keys = self.keys.as_ref().is_some_and(|keys| !keys.are_own);
         let kinds = [
             ("conflict", self.conflict.is_some()),
@@ -140,6 +145,7 @@ impl<'a> ExplainedRows<'a> {
     pub fn of_branch(&self, why: &str) -> Row {
         let found = StepFindings { refusal: Some(why.to_owned()), ..StepFindings::default() };
         let mut row = Vec::from(["", &self.branch.name, "branch", "merge"].map(Value::from));
+        // `RowsInLake`, `RowsOnBranch`, `Conflict`, `Rules` and `Details`.
         row.extend([None, None, None, found.verdict(), Some(String::new())].map(Value::from));
         row.extend(self.ending(Some(&found)));
         row
@@ -170,6 +176,7 @@ impl<'a> ExplainedRows<'a> {
             MergeSubject::Object(item) => return Some(self.of_item(item, found)),
             MergeSubject::Database(database) => database,
         };
+        // `now` is the database in the main catalog, and `wanted` the properties that it gets.
         let (change, details) = match (&database.now, &database.wanted) {
             (None, _) => ("create", ""),
             (_, None) => ("drop", ""),
@@ -188,6 +195,8 @@ impl<'a> ExplainedRows<'a> {
 
     /// Returns the row for a table or view that the branch has changed.
     fn of_item(&self, item: &ChangedObject, found: &StepFindings) -> Row {
+        // `replaces`: the branch has dropped the object that has this name in the main catalog (the
+        // `predecessor`). `arrives`: the object takes a name there, as a new or a renamed one.
         let change = match (&item.base, &item.fork) {
             (None, _) if item.replaces => "replace",
             (None, _) => "create",
@@ -237,6 +246,7 @@ impl<'a> ExplainedRows<'a> {
 
         let definition_in = |store: &dyn ReadStore, at: &Placed| {
             let mut definition = DEFINITIONS.get(store, &at.object.id).unwrap_or_default();
+            // A guarding property says what may be changed or deleted, or where files go.
             definition.properties.retain(|name, _| !is_guard(name));
             definition
         };
@@ -290,6 +300,7 @@ impl<'a> ExplainedRows<'a> {
 
     /// Says how the lake has changed an object since the base, apart from maintenance.
     fn in_lake(&self, base: &Placed, lake: &Placed) -> Vec<String> {
+        // `is_at` compares the full names.
         let renamed = (!lake.is_at(base)).then(|| format!("renamed from {} in main", base.name()));
         let is_same = is_only_maintained(&self.fork.past, &base.object, &lake.object);
         renamed.into_iter().chain((!is_same).then(|| "changed in main".to_owned())).collect()
@@ -299,10 +310,13 @@ impl<'a> ExplainedRows<'a> {
     pub fn of_lake(&self, from: Cursor, size: usize, rows: &mut Vec<Row>) -> Option<Cursor> {
         // The plan of a restore to the beginning of the branch lists all that the lake has changed
         // since.
+        // An empty `Reach::Below` is the whole catalog.
         let (&Branch { warehouse, at, .. }, reach) = (self.branch, Reach::Below(Vec::new()));
         let back =
             Restore { warehouse, reach, at, user: self.access.context.caller.id, repeats: 0 };
         let (mut plan, next) = plan::Plan::part(self.access.store, &back, Covers::All, from, size);
+        // Removes what the caller may not see. In an item, `then` is the object when the branch
+        // began.
         plan.hide(self.access);
 
         for plan::Item { now, is_dropped, then, .. } in &plan.items {
@@ -325,6 +339,7 @@ impl<'a> ExplainedRows<'a> {
                 rows.push(self.row((now, "none"), sides, &StepFindings::default(), details));
             }
         }
+        // Only this first pass of the plan, which lists the tables and views, is needed.
         (next.pass == RestorePass::Survey).then_some(next)
     }
 

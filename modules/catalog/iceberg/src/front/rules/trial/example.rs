@@ -4,6 +4,9 @@
 //! `append` imagines a commit that adds one row to a real table; the check before an upgrade uses
 //! it too. `hear` imagines a whole table with one column. `sample.rs` needs that table if the
 //! rule's catalog or database has no real one that gets a verdict.
+//!
+//! A `Summary` is the description of a commit that a command carries and that rules judge. A
+//! *place* is the catalog (*warehouse*), database or table of the rule. `Heard` has the verdict.
 
 use quorate_guest::ReadStore;
 
@@ -31,6 +34,7 @@ const FILE_BYTES: u64 = 1000;
 
 /// Returns the summary of a commit that appends one row to the branch `main`.
 pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
+    // `history.0` is the id under which the state lists the table's snapshots.
     let parent = table.current.and_then(|id| history::find(store, table.history.0, id));
     let parent = parent.map(|commit| commit.snapshot).unwrap_or_default();
     let sum = |total: Option<u64>, added| Some(total.unwrap_or(0).saturating_add(added));
@@ -62,6 +66,8 @@ pub fn append(store: &dyn ReadStore, table: &Object) -> Summary {
         effects: Some(Effects::default()),
         ..Summary::default()
     };
+    // `Evidence` has further facts for rules: the updates of the commit, the moves of branches and
+    // tags, and the summaries of snapshots.
     summary.carry(&Evidence {
         updates: ["add-snapshot", "set-snapshot-ref"].map(String::from).into(),
         moves: Some(vec![Move::of_main(table.current, Some(SNAPSHOT))]),
@@ -82,6 +88,7 @@ pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -
     let location = format!("{}/{NAME}", warehouse.location);
     let table = NewTable::parse(REQUEST.as_bytes()).ok()?.build(&location, UUID, 0).ok()?;
     let columns = Summary::of_table(None, &table).ok()?.columns?;
+    // The state's summary of the table. `Whole` says that it lacks no column.
     let definition = Definition { columns, extent: Extent::Whole, ..Definition::default() };
 
     let now = Stamp::of(trial.access.context);
@@ -94,6 +101,7 @@ pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -
         metadata: Pointer { location: String::new(), digest: [0; 16] },
         uuid: UUID.to_owned(),
         location,
+        // No earlier locations, no current snapshot, and a history of 0 snapshots.
         left: Vec::new(),
         format: 2,
         current: None,
@@ -106,11 +114,13 @@ pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -
     let mut draft = Draft::new(store);
     STRUCTURES.put(&mut draft, &ID, &BorrowedStructure::of_table(&table).structure());
 
+    // A *side* is the table before or after a change.
     let side = Side::of(&levels, &object, &definition);
     let summary = (operation == Operation::Commit).then(|| append(store, &object));
     // Only a commit has a table before it, and a summary.
     let case = FullCase::of(&draft, operation, (&warehouse, &object), side);
     let case =
         FullCase { before: summary.as_ref().map(|_| side), summary: summary.as_ref(), ..case };
+    // `Switches` has the properties that turn built-in rules on, here only the catalog's.
     Some(trial.ask(judge, &case, &Switches::of(store, &warehouse, None), None))
 }

@@ -4,6 +4,9 @@
 //! A rule expects the full facts of a commit. The row has only an action, such as `append` or
 //! `drop table`, and some details as JSON. So the result is an estimate: unknown snapshots get
 //! stand-in ids, changed properties have no values, and the table has its present definition.
+//!
+//! A `Summary` is the description of a commit that rules judge. A *side* is the table before or
+//! after a change. A `Move` is the change of one Iceberg branch or tag.
 
 use quorate_guest::ReadStore;
 
@@ -27,6 +30,7 @@ const NEW: Option<i64> = Some(-2);
 pub(super) struct PastChange {
     operation: Operation,
     summary: Option<Summary>,
+    /// True if the table got a metadata file with another history, by a registration.
     is_replaced: bool,
     /// The record with the snapshot that was current before the change.
     object: Object,
@@ -61,6 +65,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         _ => return None,
     };
 
+    // The privileges that the change demanded: a rollback needs `UPDATE`.
     let needs = if action == "rollback" { vec![Need::Update] } else { Vec::new() };
     let id = |name| details.get::<i64>(name).ok().flatten();
     let current = id("current-id");
@@ -78,6 +83,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         let mut summary = Summary {
             current,
             added: snapshot.into_iter().collect(),
+            // `Some` tells that the schema has changed. The columns themselves are unknown.
             columns: COLUMNS.iter().find_map(|name| details.raw(name)).map(|_| Vec::new()),
             dropped: names(&details, "dropped-columns").collect(),
             properties: names(&details, "changed-properties").map(unvalued).collect(),
@@ -87,6 +93,7 @@ pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Opt
         let has_moved = object.kind == Kind::Table && previous != current;
         let main = has_moved.then(|| Move::of_main(previous, current));
         let moves = Some(main.into_iter().chain(other_moves(&details)).collect());
+        // `Evidence` has the further facts that only rules need.
         summary.carry(&Evidence { moves, ..Evidence::default() });
         summary
     });
@@ -108,6 +115,8 @@ fn names(details: &json::Object<'_>, member: &str) -> impl Iterator<Item = Strin
 /// append, or of an overwrite that may have several snapshots. So this follows the parents that the
 /// same log entry has added.
 fn first_parent(store: &dyn ReadStore, table: &Object, id: i64) -> Option<i64> {
+    // `history.0` is the id under which the state lists the table's snapshots. `at` has the LSN of
+    // a snapshot's commit.
     let find = |id| history::find(store, table.history.0, id);
     let same_commit = std::iter::successors(find(id), |child| {
         let parent = find(child.snapshot.parent_id?)?;

@@ -4,6 +4,10 @@
 //! The *binding* is the rule with its settings and its *place*: a catalog, database or table. The
 //! dry run must fit into one evaluation, so it takes only a sample of the tables and of the recent
 //! changes. It has one *part* for each kind of case (`SampleSubject`), which counts the verdicts.
+//!
+//! A *case* is one input of the rule. `hear` asks the rule about a case, and returns `None` if the
+//! trial does not cover it. The `Judge` runs the rule, and counts the bytes of its input.
+//! `warehouse` is the id of a catalog.
 
 use quorate_guest::rules::Verdict;
 use quorate_guest::store::{PAGE_ROWS_MAX, prefix_end};
@@ -84,6 +88,7 @@ pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
 
     let (changes, is_cut) = changes(store);
     parts.push(SamplePart::of(SampleSubject::Changes, is_cut, changes, |judge, change| {
+        // `subject` is the changed table or view, if it is in the catalog and the caller sees it.
         trial.hear(judge, &trial.subject(&change)?, Matter::Past(&change))
     }));
 
@@ -165,6 +170,7 @@ fn objects(store: &dyn ReadStore, (warehouse, place): (u64, u64)) -> (Vec<Object
 /// Returns the last changes of the cluster, the newest first, and whether there are more.
 fn changes(store: &dyn ReadStore) -> (Vec<Change>, bool) {
     let mut found = Vec::new();
+    // `tag::CHANGES` is the first byte of the keys of `quorate.changes`, which are read backwards.
     let mut high = prefix_end(&[tag::CHANGES]);
     for _ in 0..CHANGE_PAGES_MAX {
         let page = store.scan(&[tag::CHANGES], &high, true, PAGE_ROWS_MAX);

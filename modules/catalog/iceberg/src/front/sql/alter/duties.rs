@@ -4,6 +4,10 @@
 //! In `ALTER TABLE`, the catalog is that client, so `alter.rs` calls [`fulfil`] after changes of
 //! columns. For example, a column that the partition spec uses cannot be dropped, and
 //! `write.metadata.metrics.column.a` gets a new name when the column `a` does.
+//!
+//! A *path* is a column or nested field. Its `column` is the top-level column around it, `full` its
+//! name with dots, and `short` that name without the `element` or `value` before a struct. `broken`
+//! turns an error in metadata into a refusal.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +44,7 @@ pub fn fulfil(
     check_named(table, &newly_named)?;
 
     // The name mapping finds the columns in files without field ids, so it must know the new names.
+    // Only top-level columns are passed on.
     let newly_named = newly_named.iter().filter(|path| path.id == path.column.id);
     let newly_named: Vec<_> = newly_named.map(|path| path.column).collect();
     if !newly_named.is_empty()
@@ -67,6 +72,8 @@ fn check_dropped(
         }
         None => Ok(()),
     };
+    // The ids of the fields that a partition spec or sort order uses. `layout` returns the JSON of
+    // the current two.
     let sources = |json: &str| metadata::sources(json).map(|ids| ids.concat()).map_err(broken);
 
     let (spec, order) = table.layout().map_err(broken)?;
@@ -116,6 +123,7 @@ fn check_named(table: &Table<'_>, newly_named: &[&FieldPath<'_>]) -> Result<(), 
     for spec in &table.partition_specs {
         for field in PartitionSpec::parse(&spec.json).map_err(broken)?.fields {
             if let Some(path) = newly_named.get(&field.name.to_lowercase()) {
+                // The name is allowed only if the partition field is that very column.
                 layout::check_namesake(&field, path)?;
             }
         }
@@ -140,6 +148,7 @@ fn follow(properties: &mut Properties, before: &[FieldPath<'_>], columns: &BTree
     // Some properties have the column in their key.
     let mut moved = Properties::new();
     properties.retain(|key, value| {
+        // The beginnings of such keys, as in `write.metadata.metrics.column.`.
         let mut prefixes = OF_COLUMN.iter();
         let found = prefixes.find_map(|prefix| Some((*prefix, key.strip_prefix(*prefix)?)));
         let Some((prefix, name)) = found else { return true };

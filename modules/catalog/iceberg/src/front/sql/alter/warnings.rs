@@ -23,6 +23,8 @@ pub fn of(table: &Table<'_>, old: &Schema, new: &Schema, format_version: u8) -> 
     }
 
     let kinds: BTreeMap<_, _> = old.fields.iter().map(|field| (field.id, &field.kind)).collect();
+    // The widenings after which Parquet stores a column in another physical type. The first number
+    // of a decimal is its count of digits.
     let is_stored_otherwise = |field: &&Field| match (kinds.get(&field.id), &field.kind) {
         (Some(Type::Primitive(Primitive::Float)), Type::Primitive(Primitive::Double)) => true,
         (

@@ -5,6 +5,10 @@
 //! exactly those of its parent. Its [`Own`] ones must be *plain*: they have only new data files,
 //! which take their sequence numbers and row ids from the list. A rebase can then give them other
 //! numbers by writing a new list.
+//!
+//! An `Entry` describes one manifest of a list. Its `files` and `rows` each count the added,
+//! existing and deleted ones. `Files` reads the table's files, and gives `None` for one that it
+//! lacks.
 
 use std::collections::BTreeMap;
 
@@ -83,6 +87,7 @@ impl Own {
         let (mut entries, mut inherited, mut is_plain) = (Vec::new(), Inherited::default(), true);
 
         // A trial copy shows now whether each entry can be written, and measures the entries.
+        // Nobody reads the copy, so zeros serve as its Avro sync marker.
         let mut trial = Writer::new(table.format_version, [0; 16]);
         let read = lists::read(file, &mut files.budget, |entry| {
             if entry.snapshot != Some(append.facts.id) {
@@ -143,6 +148,7 @@ fn count(entry: &Entry, snapshot: i64, files: &mut Files<'_>) -> Option<(i64, i6
     let mut counts = Some((0_i64, 0_i64));
     let read = read_within(&file, &mut files.budget, FIELDS, |fields| {
         let [status, added_by, rows, content, numbers @ ..] = fields;
+        // Content 0 is a data file.
         let is_plain = status == Some(ADDED)
             && added_by.is_none_or(|id| id == Datum::Int(snapshot))
             && content.is_none_or(|content| content == Datum::Int(0))

@@ -7,6 +7,10 @@
 //! Such a property is a *doubt*, and what it keeps is *spared*. For example,
 //! `maintenance.min-file-age = soon` spares everything. [`Settings`](super::Settings) asks this
 //! file before it allows a deletion, and statements show [`Doubt::warning`].
+//!
+//! `SWITCH` is the property `maintenance`, and `GC` is `gc.enabled`. `OF_CATALOG` lists the
+//! settings that only a catalog can have. `resembled` returns the setting that a name is, or looks
+//! like.
 
 use quorate_sql::limits::NEAR_CHARS_MAX;
 

@@ -6,6 +6,9 @@
 //!
 //! Properties are merged one by one. *Guards*, the properties that say what may be changed or
 //! deleted or where files go, are not merged: a branch must not weaken the lake's protection.
+//!
+//! The *levels* of a database are its name and those of its parents. In a `Database`, `now` is the
+//! lake's record, and `wanted` has the properties after the merge, or `None` for a drop.
 
 use std::collections::BTreeSet;
 
@@ -90,6 +93,7 @@ impl MergeSides<'_> {
     fn is_emptied(&self, Namespace { id, warehouse, .. }: &Namespace) -> bool {
         let mut objects = OBJECT_NAMES.scan_prefix(self.lake, id);
         let mut nested = NAMESPACE_NAMES.scan_prefix(self.lake, &(*warehouse, *id));
+        // `outline` is the branch's change of an object, which leaves if it is dropped or renamed.
         objects.all(|(_, entry)| self.outline(entry.id).is_some_and(|item| item.leaves()))
             && nested.all(|(_, id)| NAMESPACES.contains(self.base, &id))
     }

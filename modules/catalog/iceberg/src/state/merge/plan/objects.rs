@@ -7,6 +7,10 @@
 //! An object *arrives* if it takes a name in the lake, and *leaves* if it gives up its name there.
 //! If the branch drops `t` and creates a new `t`, the old table is the *predecessor*, and the new
 //! one is the *successor* that *replaces* it.
+//!
+//! A *document* is a metadata file. A *guard* is a property that says what may be changed or
+//! deleted, or where files go. *Switches* are the properties that turn on built-in commit rules,
+//! and *bindings* attach other rules. A `Placed` is a record with the names of its database.
 
 use quorate_guest::ReadStore;
 
@@ -69,6 +73,8 @@ pub fn is_only_maintained(past: &Past<'_>, base: &Object, lake: &Object) -> bool
         definition.properties.retain(|name, _| !is_guard(name));
         Some((definition.columns, definition.properties))
     };
+    // `past` reads the base, and `past.present` the lake. `history.0` is the id of the table's list
+    // of snapshots. `refs_at` is `None` if no branch or tag has changed.
     base.metadata == lake.metadata
         || base.history.0 == lake.history.0
             && have_same_rows(past.present, lake.history.0, base.current, lake.current)
@@ -153,6 +159,7 @@ impl MergeSides<'_> {
             );
         }
         let owned = OWNERS.get(self.fork, &table.id).into_iter().flat_map(|owner| owner.folders);
+        // A path is a folder that a property names. The others are present and earlier locations.
         let others = owned.filter(|folder| !folder.is_path() && folder.url != table.location);
         others.map(|folder| folder.url).chain([table.location.clone()]).collect()
     }

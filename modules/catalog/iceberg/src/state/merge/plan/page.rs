@@ -3,6 +3,11 @@
 //! The statement stores nothing, so a page cannot see the results of the pages before it. A page
 //! therefore has all steps of its own objects, and also its *ground*: the steps of other pages on
 //! which these depend. For example, the ground of a new table is the creation of its database.
+//!
+//! A *step* is the work for one id in one *pass*, and `step.at` has that pass and id. `Databases`
+//! creates databases, `InPlace` changes objects or frees their names, `Arrivals` gives them new
+//! names, and `Drops` drops databases. The *lake* is the main catalog, the *fork* the branch, and
+//! the *base* the state at which the branch began. A *predecessor* has the wanted name in the lake.
 
 use std::collections::BTreeSet;
 

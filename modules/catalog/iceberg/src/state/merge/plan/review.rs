@@ -4,6 +4,10 @@
 //! So the reviewer has seen the result only if no change of the lake since the base alters what the
 //! branch's changes do. Nothing is stored at the review: it does not matter whether the lake has
 //! changed before or after. `prepare/table_merge/review.rs` has the checks that need documents.
+//!
+//! The *lake* is the main catalog, the *fork* the branch, and the *base* the state at which the
+//! branch began. An object *arrives* if it takes a new name in the lake. `is_at` compares full
+//! names, and `holder` finds the object that has a name.
 
 use super::{ChangedObject, MergeSides, is_only_maintained};
 use crate::state::history::notes::have_same_rows;
@@ -39,6 +43,7 @@ impl MergeSides<'_> {
         }
 
         let needs_rows = review == Review::ChangesAndRows && now.kind == Kind::Table;
+        // `history.0` is the id of the table's list of snapshots, and `current` its head.
         if needs_rows && !have_same_rows(self.lake, now.history.0, then.current, now.current) {
             let why = "main has changed its rows, and the review relies on a number of rows from \
                        before. Repeat the work on a new branch, or check only added and deleted";

@@ -4,6 +4,9 @@
 //! A table is *forgotten* if it has no definition any more, and so cannot be recovered. The plan
 //! skips such a table with a warning that says how to get it back. Earlier releases gave a dropped
 //! table a new id when its file was registered; `then` and `new_id` connect the two ids.
+//!
+//! `self.now` reads the present, and `self.past` the moment. An *unregistered* table has left for
+//! another catalog. `plan.erased` collects warnings, each with its table.
 
 use super::{Item, Placed, Plan, RestoreSides};
 use crate::format::folders;
@@ -92,6 +95,7 @@ impl RestoreSides<'_> {
 
             // A table that was created again under the same name may have taken over the folder.
             let folders = OWNERS.get(self.now, &item.id()).into_iter().flat_map(|it| it.folders);
+            // A location (no path from a property) loses `is_checked` when a new table shares it.
             let mut shared =
                 folders.filter(|folder| !folder.is_path() && !folder.is_checked).map(|it| it.url);
             let stays =

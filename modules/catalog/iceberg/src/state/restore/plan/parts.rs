@@ -4,6 +4,10 @@
 //! so in several *passes* ([`RestorePass`]), in the order in which the changes must run. A
 //! [`Cursor`] names the pass and the last id, so that the next command can go on there. A merge
 //! uses the same passes and cursors.
+//!
+//! An *undo row* has the value of a key before a change. The *moment* is the restored point in
+//! time, and `then` an object's record there. `top` has the names of the restored database. A
+//! `Database` without `now` must come back, and one without `wanted` must be dropped.
 
 use quorate_guest::{ReadStore, codec};
 
@@ -77,6 +81,7 @@ impl Cursor {
 
         let [low, high] = ends.map(|id| UNDO.prefix(&(Tail(vec![tag]), id)));
         let (stored, _) = store.scan(&low, &high, reverse, 1).pairs.pop()?;
+        // The changed key follows the byte that marks an undo row.
         Some(undo::id_in(&stored[1..]))
     }
 }
@@ -95,6 +100,7 @@ impl Plan {
         let (warehouse, top) = (restore.warehouse, restore.reach.levels());
         let past = Past::new(store, warehouse, restore.at.lsn);
         let sides = RestoreSides { now: store, past: &past, warehouse };
+        // The first part warns of the tables that were erased from the history or unregistered.
         let erased = if cursor == Cursor::default() { sides.erased(top) } else { Vec::new() };
         let (databases, items, overtaken) = Default::default();
         let mut plan = Self { warehouse, databases, items, erased, overtaken };
@@ -131,6 +137,7 @@ impl Plan {
         // repeated.
         let goes =
             |id| sides.item_in(RestorePass::Survey, top, id).is_some_and(|it| it.then.is_none());
+        // Leave out the tables that cannot be recovered, and keep later work out of an undo.
         sides.spare(&mut plan, is_survey, goes);
         sides.keep_later(&mut plan, covers, is_survey);
         (plan, cursor)

@@ -8,6 +8,10 @@
 //! A covered object is *overtaken* if another command has changed it too. A restore cannot take
 //! back one of the two changes alone, so the undo is refused if it would change such an object. An
 //! undo of release 0.5.0 names no command: it covers all changes up to an LSN, and only warns.
+//!
+//! `now` is the present, and `then` the restored point in time. To *rewind* is to set a table's
+//! content back by a new metadata file (*document*). A command's *footprint* on an object has a
+//! digest (the *fingerprint*) of the object after that command.
 
 use quorate_guest::ReadStore;
 
@@ -82,11 +86,14 @@ impl RestoreSides<'_> {
                 && let UndoLimit::Until(until) = limit
                 && item.now.object.changed.lsn > until
             {
+                // `erased` collects all warnings about tables that the plan does not explain
+                // itself.
                 plan.erased.push((item.now.clone(), CHANGED_LATER.to_owned()));
             }
         }
 
         // A database cannot be dropped while it contains something that the undo keeps.
+        // Without `wanted` properties, the plan drops the database.
         for database in plan.databases.iter_mut().filter(|found| found.wanted.is_none()) {
             if let Some(now) =
                 database.now.as_ref().filter(|found| self.has_later(covers, found.id))

@@ -3,6 +3,11 @@
 //! These are `snapshots`, `totals`, `lost-rows` and `refs` in the [JSON for rules](super). All
 //! numbers come from the summaries of snapshots, because `apply` reads no files. A *head* is the
 //! newest snapshot of a branch. Arrays of two have the values before and after the change.
+//!
+//! A *case* is the change as a rule sees it. A *history* is the table's list of snapshots in the
+//! state, with the id `history.0`, and a replaced table gets another one. `Deleted` counts the rows
+//! that a snapshot's delete files hide, and `NOTES` stores it. `Evidence` has further facts that
+//! the command carries, and a `Move` is the change of one branch or tag.
 
 use std::collections::BTreeMap;
 

@@ -2,6 +2,10 @@
 //!
 //! A *structure* is a table's schema, partitioning and order. A *side* is the table before or after
 //! the change. The [JSON for rules](super) gets the structures and its member `changed` from here.
+//!
+//! A *case* is the change as a rule sees it, and its `summary` describes the new metadata file, if
+//! any. `is_replaced` says that this file does not continue the old one. A part of a structure is
+//! `None` if it is unknown.
 
 use super::structure::StructureMembers;
 use super::{FullCase, Operation};
