@@ -10,7 +10,8 @@
 //! locations (*folders*) do not overlap. The evaluation *rehearses* the command on a *draft*, a
 //! store that only collects writes, and tells the client each refusal. So a refusal here is the
 //! result of a race, and [`logged`] makes the host evaluate the request again. One check is not
-//! repeated: that of rule expressions which have accepted the same commit for the same names.
+//! repeated: a commit rule that is written as an expression does not run again if it has accepted
+//! the same commit, for the same names, in the rehearsal.
 //!
 //! In this module, a *warehouse* is a catalog, a *namespace* is a database, and an *object* is a
 //! table or view. Methods named `hear*` run commit rules; methods named `tell*` record an event in
@@ -81,8 +82,9 @@ pub mod webhooks;
 /// Runs a command at its position in the log.
 ///
 /// # Errors
-/// Fails if [`run`] refuses the command. Only commit rules and missing privileges are final. All
-/// other reasons were checked during the evaluation, so they are conflicts with a later change.
+/// Fails if [`run`] refuses the command. A refusal by a commit rule or for a missing privilege is
+/// final. The evaluation has ruled out all other reasons, so any other refusal is reported as a
+/// conflict with a later change.
 pub fn logged(
     context: &Context,
     store: &mut dyn WriteStore,
@@ -124,9 +126,10 @@ fn observed(
     let run =
         |store: &mut dyn WriteStore| run_with(context, store, command, seen).map_err(conflict);
 
-    // A draft cannot tell the host which rules must stay installed, so only this path does. Commits
-    // and restores read the same rows many times, and each read from the host costs fuel, so they
-    // get a cache.
+    // A command that binds a commit rule to an object must tell the host to keep that rule
+    // installed. A draft cannot do that, so it happens here and not in `run_with`. Commits and
+    // restores read the same rows many times, and each read from the host costs fuel, so they get a
+    // cache.
     match binding {
         Some(name) => rules::retaining(store, &name, run),
         None if ends_restore => run(&mut Cached::new(store)),
@@ -171,9 +174,9 @@ pub(crate) fn rehearse_with(
     command: Command,
     seen: &Observed,
 ) -> Rehearsal {
-    // Nothing reads the draft after a single commit, so its upkeep can be skipped. With several
-    // changes, a later one could read the rows that the upkeep writes. *Upkeep* is the last steps
-    // of a commit, for expired snapshots and maintenance. They refuse nothing.
+    // The last steps of a commit, its *upkeep*, update the rows for expired snapshots and for
+    // maintenance, and refuse nothing. So the rehearsal of a single commit skips them. A command
+    // with several changes needs them, because a later change could read those rows.
     let is_single_commit = command.action.only_swap().is_some();
     let upkeep = if is_single_commit { Upkeep::Skipped } else { Upkeep::Done };
     let store = &mut Recorder::new(draft, Stamp::of(context));
@@ -216,7 +219,8 @@ fn run_in(change: &mut Change<'_>, Command { action, client }: Command) -> Resul
     // An *engine* is an HTTP client that goes on to use the table's files, and may get credentials.
     let is_engine = matches!(client, Client::Engine { .. });
     change.check_privileges(&action)?;
-    // Then `rule.merge-only` for databases, and the *gate*: the lock of a running publication.
+    // Refuse a direct change of a database that `rule.merge-only` protects. Then refuse a change
+    // that the lock of a running publication covers; that check is the *gate*.
     change.check_unprotected(&action)?;
     change.pass_gate(&action)?;
 

@@ -41,8 +41,8 @@ impl Change<'_> {
             self.note_author(on, rule, new.is_some() && !is_given);
 
             if let Some(branch) = branches::of(self.store, warehouse) {
-                // Objects that the branch has created have higher ids than its number. All others
-                // are main's.
+                // The number of a branch comes from the counter of ids. So an object with a lower
+                // id was not created on the branch, and belongs to the main catalog.
                 if provenance::id_of(on) < branch.number {
                     self.notes.push(format!(
                         "{rule} has no effect on a branch, and is not merged. Set it in main"
@@ -83,8 +83,8 @@ impl Change<'_> {
     /// Records that the caller has set a rule, or has ended it. An administrator is recorded as no
     /// author.
     pub(super) fn note_author(&mut self, on: Securable, rule: &str, is_set: bool) {
-        // A rule that a merge brings may be from any writer of the branch, for whom `BRANCH`
-        // stands.
+        // Any writer of the branch may have set a rule that a merge brings. So the author is
+        // recorded as the placeholder `BRANCH`, and not as the user who merges.
         let user = match self.verdicts.borrow().is_merge {
             true => Some(provenance::BRANCH),
             false if self.access().may(ObjectPrivilege::Alter, Securable::catalog(on.catalog)) => {

@@ -39,11 +39,11 @@ use crate::state::owners::{self, Part, migration};
 
 pub(crate) mod run;
 
-/// The number of branches of a catalog. `DROP CATALOG` ends all in one command.
+/// The maximum number of branches of a catalog. `DROP CATALOG` must end them all in one command.
 pub(super) const BRANCHES_MAX: usize = 256;
 /// The number of rows that one job removes from a layer.
 const STEP_ROWS: u32 = 1024;
-/// The time for which an expiry waits for a merge, in microseconds: one hour.
+/// The time by which a running merge puts off the drop of an unused branch: one hour.
 const PUT_OFF_US: u64 = 3_600_000_000;
 
 /// Runs a command for a branch.
@@ -111,8 +111,9 @@ fn returning(
     Ok(Reply { warnings, ..Reply::rows(Columns::new(["PinnedName", "Version"]).0, vec![row]) })
 }
 
-/// Commits a document whose dates were mended, on the branch with this id and number. That needs no
-/// privilege on the branch, and does not count as its use.
+/// Commits a metadata file whose times were corrected after a leap of the clock, on the branch with
+/// this id and number. The commit needs no privilege on the branch, and does not put off the expiry
+/// of the branch.
 pub fn redate(
     context: &Context,
     store: &mut dyn WriteStore,
@@ -247,7 +248,8 @@ impl Change<'_> {
         // The search below needs the complete index of folders.
         migration::finish(self.store)?;
 
-        // Earlier releases let clients choose this folder.
+        // All branches keep their files below one folder of the warehouse. Earlier releases let a
+        // client give that folder to a database or table.
         let folder = root(&lake.location);
         let parts = [Part::Databases, Part::Locations, Part::Paths];
         if parts.into_iter().any(|part| owners::exactly(self.store, part, &folder).is_some()) {
@@ -304,15 +306,17 @@ impl Change<'_> {
         self.store.put_job(&job(tag::BRANCH_LAYERS, branch.number, due_us));
     }
 
-    /// Lets a branch begin again at a moment that has all its undo rows. The old layer stays for as
-    /// long as clients repeat requests.
+    /// Lets a branch begin again at the moment `at`, which the catalog must still keep. The old
+    /// layer stays for `LIFETIME_US`, the time in which a client may repeat a request from before
+    /// the merge.
     pub(super) fn renew_branch(&mut self, branch: &Branch, at: Stamp) -> Branch {
         self.end_incarnation(branch, self.stamp.time_us + LIFETIME_US);
         let (previous, version) = (Some(branch.number), branch.version + 1);
         self.begin_incarnation(Branch { at, previous, version, merging: None, ..branch.clone() })
     }
 
-    /// Removes a branch. Its expiry finds nothing to do later.
+    /// Removes a branch. The job for its expiry stays planned, and does nothing when it finds no
+    /// branch.
     pub(super) fn end_branch(&mut self, branch: &Branch) {
         self.end_incarnation(branch, 0);
         BRANCHES.delete(self.store, &branch.key());

@@ -40,7 +40,7 @@ const PROPERTIES_BYTES_MAX: usize = 300_000;
 impl Change<'_> {
     /// Sets the pointer of a table or view to a new document. Returns the object as it is then.
     pub(super) fn commit(&mut self, swap: Swap) -> Result<Object, Refusal> {
-        // The dropped table, if any, whose file this swap registers again.
+        // If this swap registers the metadata file of a dropped table, find that table.
         let returning = self.returning(&swap);
         let Swap { target, metadata, uuid, location, summary } = swap;
         let mut is_replaced = matches!(target, Target::Replaced { .. });
@@ -116,7 +116,8 @@ impl Change<'_> {
             Change::new(context, store, seen).hold(&who, Holder::Live, &new.location)
         })?;
 
-        // No row check has seen the earlier snapshots of a file that replaces the table.
+        // A file that replaces the table brings earlier snapshots, which no commit rule on rows has
+        // checked. Record the LSN at which they have arrived.
         if is_replaced {
             provenance::note_arrival(self.store, object.id, self.stamp.lsn);
         }
@@ -305,7 +306,8 @@ impl Change<'_> {
 
 /// Returns the summary of each request that a commit serves.
 fn summaries_per_request<'s>(summary: &'s Summary, effects: &Effects) -> Vec<Cow<'s, Summary>> {
-    // `further` has the other requests whose appends a rebase has put into this commit.
+    // The catalog can combine the concurrent appends of several requests into one commit. `further`
+    // then lists the requests besides the caller's own.
     if effects.further().is_empty() {
         return vec![Cow::Borrowed(summary)];
     }

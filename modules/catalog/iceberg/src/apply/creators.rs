@@ -33,7 +33,8 @@ use crate::state::model::{Kind, Namespace, Object, Place, Warehouse};
 const CHECKED_MAX: usize = 1000;
 
 /// Returns the facts for a rehearsal, which runs before the host has looked into new folders. The
-/// rehearsal takes the folders as empty, and leaves the decision to the logged command.
+/// rehearsal assumes that the folders are empty. The logged command carries what the host has
+/// really found, and so makes the final decision.
 pub(super) fn presumed(action: &Action) -> Observed {
     let swaps = match action {
         Action::Commit(swap) => std::slice::from_ref(&**swap),
@@ -151,13 +152,15 @@ impl Change<'_> {
         let Place { warehouse, namespace } = self.place(object.namespace)?;
         let on = object.securable(warehouse.id);
 
-        // A writer of the whole database needs no row for each table, and keeps nothing after a
-        // `REVOKE`.
+        // A caller who has all privileges already, such as by a grant on all tables of the
+        // database, gets no grant on this table. Such a grant would outlast a `REVOKE` of the wider
+        // one.
         if !is_entitled(&self.access(), &warehouse) || self.has_all(on) {
             return Ok(());
         }
 
-        // A script that runs again finds the files of its own dropped table.
+        // A script may drop its table and create it again in the same folder. If the caller had all
+        // privileges on the dropped table, its files do not count as files of others.
         let before = keys::last_dropped(self.store, warehouse.id, &namespace.levels, &object.name)
             .filter(|dropped| self.has_all(dropped.object.securable(warehouse.id)))
             .filter(|dropped| dropped.object.kind == object.kind)
@@ -173,8 +176,9 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Commits to a table or view, unless the caller would reach files of others through it. The
-    /// guard also holds while the property is false, because earlier creators keep their grants.
+    /// Commits to a table or view, unless the caller would reach files of others through it. This
+    /// check also runs while the catalog has `creator-privileges = false`, because earlier creators
+    /// keep their grants.
     fn commit_guarded(&mut self, id: u64, swap: Swap) -> Result<Object, Refusal> {
         let before = OWNERS.get(self.store, &id);
         let is_registered = is_registered(&swap.summary);

@@ -53,7 +53,10 @@ impl Change<'_> {
                 Sharing::Shared
             };
 
-            // A user could make any file in the folder look expired, and so have it deleted.
+            // In a `Shared` folder, the cleanup deletes the files of expired snapshots. A writer of
+            // the table could list any file of the folder in a snapshot, let that snapshot expire,
+            // and so have the file deleted. So the folder is `Foreign` unless it lies in a folder
+            // that the table has already, or the caller may adopt its files.
             let is_foreign =
                 sharing == Sharing::Shared && !owner.contains(url) && !self.may_adopt(who, url);
             gained.insert(url.to_owned(), if is_foreign { Sharing::Foreign } else { sharing });
@@ -82,8 +85,9 @@ impl Change<'_> {
         FOLDER_SHARINGS.put(self.store, &id, &all);
     }
 
-    /// Makes the own folders of a table shared. The catalog that takes the table may still commit
-    /// there when the table has come back.
+    /// Changes the `Own` folders of an unregistered table to `Shared`, except those of branches.
+    /// The catalog that takes the table over may write there, even after the table is registered
+    /// here again.
     pub(super) fn open_to_others(&mut self, id: u64) {
         let Some(owner) = owners::find(self.store, id) else { return };
         let all = sharing::of(self.store, id, &owner).into_iter();
@@ -110,8 +114,8 @@ impl Change<'_> {
 }
 
 /// Keeps the folders of a table few enough for a policy of temporary keys. A table without
-/// snapshots forgets the oldest of those that it has left. It keeps the others, because a writer
-/// may still be at work there.
+/// snapshots forgets its earlier folders, the oldest first, until the rest fit. It forgets no more
+/// than that, because a writer may still be at work in an earlier folder.
 pub(super) fn fit_keys(who: &Claimant<'_>, old: &Owner, new: &mut Owner) -> Result<(), Refusal> {
     let warehouse = &who.place.warehouse;
     let fits = |owner: &Owner| {

@@ -1,9 +1,10 @@
 //! Decides which table, view or database may take a location (a *folder*).
 //!
-//! Each commit and staging calls `hold`, and each new or moved database calls `place_database`. The
-//! result is an [`Owner`] in the index of folders. A table owns its `location`, its *paths* (the
-//! folders that `write.*.path` properties name), and the earlier ones of both. A folder *is
-//! checked* if the catalog has verified that the table may have it for itself.
+//! Each commit calls `hold`, and so does the reservation of a folder for a table that is not
+//! created yet. Each new or moved database calls `place_database`. The result is an [`Owner`] in
+//! the index of folders. A table owns its `location`, its *paths* (the folders that `write.*.path`
+//! properties name), and the earlier ones of both. A folder *is checked* if the catalog has
+//! verified that the table may have it for itself.
 //!
 //! The users of a table get credentials (*keys*) for all its folders, and its files can be deleted
 //! with it. So a folder of a table or view overlaps with none of another one, and contains no
@@ -40,7 +41,7 @@ use crate::state::owners::databases::{self, LOCATION};
 use crate::state::owners::{self, Folder, Holder, OVERLAPS_MAX, Owner, Part, Role, migration};
 use crate::state::{branches, lifecycle};
 
-/// The number of folders of a table: its location, its paths, and the earlier ones.
+/// The maximum number of folders of a table: its location, its paths, and the earlier ones.
 const FOLDERS_MAX: usize = 256;
 
 /// A table or view that wants folders.
@@ -51,7 +52,7 @@ pub(super) struct Claimant<'a> {
     pub name: &'a str,
     pub uuid: &'a str,
     pub effects: &'a Effects,
-    /// True if it is known to have no snapshots.
+    /// True if the table is known to have no snapshots.
     pub is_empty: bool,
 }
 
@@ -107,7 +108,7 @@ impl Change<'_> {
         }
         self.take_paths(who, &mut owner)?;
 
-        // The newest document is all that a view needs.
+        // A view needs only its newest metadata file, so it gives up its earlier folders.
         if who.kind == Kind::View {
             owner
                 .folders
@@ -148,8 +149,10 @@ impl Change<'_> {
             other.is_some_and(|other| self.is_own_staging(who, &other.holder))
         });
         if !is_complete {
-            // A folder with a random name can only collide with one around it. `FOLDERS` is the
-            // index of schema 1, which the migration has not emptied yet.
+            // The index is still incomplete. Two kinds of folders can be taken anyway, unless they
+            // lie inside another folder: one that the caller has staged, and one with a random name
+            // in a database without the property `location`. Look for such an outer folder in
+            // `FOLDERS`, the old index that the migration has not emptied yet.
             let mut outer = url.match_indices('/').map(|(at, _)| Tail(url[..=at].into()));
             let is_plain = is_assigned && !namespace.properties.contains_key(LOCATION);
             if !(is_plain || is_staged) || outer.any(|key| FOLDERS.contains(self.store, &key)) {
@@ -177,8 +180,9 @@ impl Change<'_> {
             |folder: &Folder, path: &Path| folder.url == path.url && folder.role == role(path);
         let mut added: Vec<Folder> = Vec::new();
         for path in paths {
-            // Setting a path again lets a user who may choose it get the path checked, and so get
-            // keys.
+            // Keys do not open an unchecked path. If the commit sets such a path again, and the
+            // caller may choose that folder, the path becomes checked, and keys open it from then
+            // on.
             let is_unchecked =
                 |folder: &Folder| folder.is_path() && folder.url == path.url && !folder.is_checked;
             if path.is_new
@@ -212,7 +216,8 @@ impl Change<'_> {
         owner.folders = locations;
         for mut folder in old {
             if !paths.iter().any(|path| is_for(&folder, path)) {
-                // The migration records the folder around a path that it knows only in part.
+                // If the migration knew only the beginning of a path, it has recorded a folder
+                // around that path. The full path replaces that folder now.
                 let is_replaced = |path: &Path| {
                     path.url == folder.url
                         || folder.role != Role::EarlierPath
@@ -343,9 +348,10 @@ impl Change<'_> {
                     let is_trusted = uses(dropped.object.namespace)
                         || is_namesake && !is_registered && !gives_keys(warehouse);
 
-                    // The same table is registered again, a script creates its dropped table anew,
-                    // or the dropped table can no longer be recovered. In all other cases its files
-                    // must stay apart.
+                    // A dropped table gives way in three cases: the same table is registered again,
+                    // a new table takes its name, or it can no longer be recovered. The last two
+                    // cases need a trusted caller, because the folder may still have the dropped
+                    // table's files.
                     if is_back {
                         is_alone &=
                             lifecycle::registered_again(self.store, &key, &dropped, who.id, owner);
@@ -368,7 +374,8 @@ impl Change<'_> {
         Ok(is_alone)
     }
 
-    /// Returns whether an owner is the staged form of a table, or an earlier attempt at it.
+    /// Returns whether `holder` is a reservation that the caller has made for the table `who`: one
+    /// in the same database, with the same name or the same UUID.
     fn is_own_staging(&self, who: &Claimant<'_>, holder: &Holder) -> bool {
         let Holder::Staged { namespace, name, uuid, user } = holder else { return false };
         *user == self.context.caller.id
@@ -474,8 +481,8 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Fails if a table or view that exists has a location of a dropped one, which only the catalog
-    /// 1.0.0 allowed.
+    /// Fails if a location of the dropped table or view `id` overlaps with that of a live one.
+    /// Version 1.0.0 of the catalog allowed such overlaps.
     pub(super) fn check_recovery(&mut self, id: u64) -> Result<(), Refusal> {
         migration::finish(self.store)?;
         let folders = OWNERS.get(self.store, &id).map(|owner| owner.folders).unwrap_or_default();
@@ -491,8 +498,8 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Returns the refusal for a folder that overlaps with one of an owner. Names that only if the
-    /// caller sees it.
+    /// Returns the refusal for a folder that overlaps with a folder of the owner `id`. The message
+    /// names that owner only if the caller may see it.
     fn taken(&self, url: &str, id: u64) -> Refusal {
         let (store, access) = (&*self.store, self.access());
         let named = OWNERS.get(store, &id).and_then(|Owner { warehouse, holder, .. }| {

@@ -1,8 +1,9 @@
 //! Finds the changes of *guards* that can cost a protected table files, snapshots or checks.
 //!
-//! No merge carries a guard, so `rule.merge-only` must let guards change in main. It lets a mere
-//! writer change only those that keep as much as before. The settings in force decide, so the
-//! removal of a property counts as the value that the table then inherits.
+//! A guard is a property such as `gc.enabled`. A merge does not carry guards, so `rule.merge-only`
+//! must let users change them directly in the main catalog. But the rule lets an ordinary writer
+//! make only harmless changes: for example, the writer may turn `gc.enabled` off, but not on. The
+//! removal of a property counts as a change to the value that the table then inherits.
 //!
 //! `Settings` has the properties of an object together with those that it inherits; `own` gives
 //! only the object's. `is_on` means that maintenance is on.

@@ -36,9 +36,9 @@ use crate::state::moments::TAG_ORDER;
 use crate::state::owners::migration;
 use crate::state::publication::Lock;
 
-/// The number of backups that are held at once.
+/// The maximum number of backups that are held at once.
 const BACKUPS_MAX: usize = 2000;
-/// The number of take-overs of a warehouse on which nobody has decided.
+/// The maximum number of take-overs of one warehouse that still wait for `RELEASE WAREHOUSE`.
 const TAKE_OVERS_MAX: usize = 32;
 
 /// Runs a command.
@@ -71,8 +71,8 @@ pub fn apply(
                 jobs::offered(change.store);
             }
         }
-        // Decides whether folders of earlier releases with a random name count as their tables'
-        // own.
+        // Earlier releases did not record whether other programs may have files in a folder. This
+        // command decides whether such a folder counts as its table's own if it has a random name.
         PinCommand::TrustNames { warehouse, trusts } => {
             change.check_administrator()?;
             let action = if trusts { "own folders" } else { "share folders" };
@@ -82,7 +82,8 @@ pub fn apply(
     Ok(Reply::done())
 }
 
-/// Plans the end of the hold of a backup, if it has one.
+/// Plans the job that releases the hold of a backup at `until_us`. Without that time, the hold
+/// stays until a command releases it.
 pub(super) fn plan_release(store: &mut dyn WriteStore, lsn: u64, until_us: Option<u64>) {
     if let Some(due_us) = until_us {
         let payload = PinCommand::ReleaseBackups { lsns: vec![lsn] }.pack();
@@ -187,7 +188,9 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
 
-        // The earlier owner may have published or deleted the prepared documents.
+        // Give up a publication that is running in the warehouse. The cluster that had the
+        // warehouse before may have published or deleted the metadata files which that publication
+        // has prepared.
         if let Some(lock) = Lock::within(self.store, id) {
             self.give_up(&lock, given_up("the warehouse was taken over"))?;
         }
@@ -207,7 +210,7 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Counts that the engine of a running compaction does not take its table.
+    /// Records that the engine of a running compaction has declined to compact the table.
     fn note_decline(&mut self, lease: Lease) -> Result<(), Refusal> {
         check_worker(&self.access())?;
         let (task, warehouse) = leases::running(self.store, lease)?;
@@ -215,7 +218,7 @@ impl Change<'_> {
             return Err(Refusal::new(Reason::Argument, "DECLINED is only for merge"));
         };
 
-        // The user who has ordered a compaction gets the reason as an error.
+        // Count only scheduled compactions. A user who has ordered one gets the reason as an error.
         if task.order.is_none() {
             declines::note(self.store, (warehouse.id, table.id), lease);
         }

@@ -6,7 +6,8 @@
 //! days a job [forgets](incarnations) it.
 //!
 //! The tables `SAVED` and `ENDED` have these two kinds, by warehouse and number of the incarnation.
-//! Their tags call an incarnation a *life*.
+//! In the constants for the first bytes of their keys, such as `tag::SAVED_LIVES`, an incarnation
+//! is called a *life*.
 
 use std::collections::BTreeSet;
 
@@ -52,7 +53,8 @@ fn plan(store: &mut dyn WriteStore, prefix: Vec<u8>, due_us: u64, from: u64) {
     store.put_job(&Job { key: prefix, due_us, payload: from.pack() });
 }
 
-/// Forgets the incarnations that no worker has swept in time, and those of a dropped warehouse.
+/// Forgets the ended incarnations whose files no cleanup has deleted within 90 days, and all those
+/// of a dropped warehouse.
 fn forget_old(store: &mut dyn WriteStore, now_us: u64, warehouse: u64) {
     let exists = WAREHOUSES.contains(store, &warehouse);
     let rows: Vec<_> = ENDED.scan_prefix(store, &warehouse).take(STEP_INCARNATIONS + 1).collect();
@@ -132,9 +134,9 @@ impl Change<'_> {
         }
     }
 
-    /// Gives up the files that branches have written for a table which is being erased. A branch
-    /// shows no fork of a table that its moment has lost. To *erase* a table is to remove it from
-    /// all earlier moments.
+    /// Gives up the files that branches have written for a table which is being erased. To *erase*
+    /// a table is to remove it from all earlier moments. That includes the moments at which
+    /// branches began, so no branch shows its fork of the table any more.
     pub(super) fn erase_forks(&mut self, warehouse: &Warehouse, id: u64) {
         let (store, warehouse_location) = (&*self.store, &warehouse.location);
         let live = OBJECTS.get(store, &id);

@@ -55,8 +55,9 @@ pub fn run(
     run_for(context, store, small, Some(command))
 }
 
-/// Works as [`run`] on a draft, to learn of a refusal and of the size of the changes. Like the try
-/// of a batch, it leaves no footprints: the limit of that size has room for them.
+/// Works as [`run`] on a draft, to learn of a refusal and of the size of the changes. This
+/// rehearsal writes no footprints. The limit for the size of the changes leaves room for the
+/// footprints that the real merge adds.
 pub(crate) fn rehearse_small(
     context: &Context,
     draft: &mut Draft<'_>,
@@ -158,12 +159,13 @@ impl Change<'_> {
     fn merge(&mut self, small: SmallMerge, command: Option<CommandId>) -> Result<Reply, Refusal> {
         let SmallMerge { merge, plan, edits, changed, warnings, generation } = small;
 
-        // Readers see a published layer before its rows are stored, so the plan may rest on rows
-        // that this command cannot see. Locks that are not visible yet are checked for each edit.
+        // Wait for a publication that is visible but not yet stored: the evaluation has planned
+        // with its rows, which this command cannot see. The lock of a publication that is not
+        // visible yet is checked later, for each edit.
         self.pass_locks(|lock, _| lock.warehouse == merge.warehouse && lock.visible.is_some())?;
 
-        // The renewal would discard a commit that the branch has got since the evaluation, so
-        // `Merge::branch` fails after such a commit.
+        // `Merge::branch` fails if the branch has had a commit since the evaluation. The edits lack
+        // that commit, so the renewal would discard it.
         let branch = merge.branch(self.store)?;
         let warehouse = self.warehouse(merge.warehouse)?;
         check_right(&self.access(), &branch)?;
@@ -286,8 +288,9 @@ impl Change<'_> {
             *namespace = found.ok_or_else(|| Refusal::no_namespace(&levels))?;
         }
 
-        // A batch that is being settled was checked when it was tried. Only a small merge passes
-        // the gate, because a large one holds the lock itself.
+        // A large merge runs each edit twice, and checks privileges only in the first run; the
+        // second is `Unchecked`. Only a small merge (`Whole`) must respect the locks of
+        // publications, because a large merge holds the catalog's lock itself.
         if mode != Mode::Unchecked {
             self.check_privileges(&Action::Commit(Box::new(swap.clone())))?;
         }
@@ -318,7 +321,8 @@ impl Change<'_> {
         Ok(object)
     }
 
-    /// Makes folders of a branch earlier locations of a table. No other table can have chosen them.
+    /// Adds folders of a branch to the earlier locations of a table. No check for overlaps is
+    /// needed, because no other table can have chosen such a folder.
     fn adopt_folders(&mut self, mut object: Object, mut urls: Vec<String>) -> Result<(), Refusal> {
         let old = OWNERS.get(self.store, &object.id).expect("a commit stores the owner");
         urls.retain(|url| !old.contains(url));

@@ -34,9 +34,11 @@ use crate::state::restore::ending::RESTORE_TAGS;
 use crate::state::webhooks::parts;
 use crate::state::{lifecycle, removal};
 
-/// The number of tags of a catalog, without those of restores: one for each day of 27 years.
+/// The maximum number of tags of a catalog, without those of restores: one for each day of 27
+/// years.
 pub(super) const TAGS_MAX: u64 = 10_000;
-/// The number of held documents that an erasure releases for a table at once. Jobs do the rest.
+/// The maximum number of a table's old metadata files (rows of `HELD`) that the command of an
+/// erasure releases. Jobs release the rest.
 const RELEASED_MAX: usize = 8;
 
 impl Change<'_> {
@@ -56,17 +58,19 @@ impl Change<'_> {
         Journal { version: self.stamp.lsn, ..journal }
     }
 
-    /// Stores a journal that keeps less now. A job examines the undo rows from this LSN on.
+    /// Stores a journal that may keep fewer moments than before, and plans the job that removes the
+    /// undo rows which are no longer needed. That job examines the rows from the LSN `from` on.
     fn sweep(&mut self, warehouse: u64, mut journal: Journal, from: u64) {
-        // `swept` is the LSN and key of the next undo row that the job examines. It only moves back
-        // here.
+        // `swept` is the LSN and key of the next undo row that the job examines. Never move that
+        // position forward here, or the job would skip rows.
         journal.swept = journal.swept.clone().min((if journal.is_on() { from } else { 0 }, vec![]));
         prune::plan(self.store, (warehouse, &mut journal), 0);
         due::released(self.store, self.stamp.time_us, warehouse);
     }
 
-    /// Lets the retention follow the properties of a warehouse, of which `names` were set or
-    /// removed. A value that an earlier release has stored has no effect until it is set again.
+    /// Updates the retention of a warehouse after the properties `names` were set or removed. The
+    /// retention in force is the one in the journal. So a property that an earlier release has
+    /// stored has no effect until a user sets it again.
     pub(super) fn set_retention(
         &mut self,
         warehouse: &Warehouse,
@@ -97,7 +101,9 @@ impl Change<'_> {
             true => value(RETENTION).unwrap_or(Ok(0)),
             false => Ok(journal.retention_us),
         };
-        // The name may be the user's own. But a retention in force would go on to remove moments.
+        // A value that is no duration is accepted while the catalog has no retention, because the
+        // user may mean something else by this property. Otherwise the value is refused, because
+        // the old retention would go on to remove moments.
         if retention_us.is_err() && journal.retention_us == 0 {
             return Ok(());
         }
@@ -117,7 +123,8 @@ impl Change<'_> {
 
         if retention_us != journal.retention_us {
             if journal.retention_us == 0 {
-                // Without a retention, earlier changes have left no undo rows for it.
+                // The catalog had no retention until now, so earlier changes may lack undo rows.
+                // The new retention therefore begins at this command.
                 journal.floor = self.stamp;
             }
             // `u64::MAX` leaves the job's position as it is while any moment is kept.
@@ -225,7 +232,8 @@ impl Change<'_> {
         TAGS.delete(self.store, &key);
         let own = (warehouse.id, user, name.clone());
 
-        // The event for the tag of a restore is a part of that restore, which webhooks may skip.
+        // If a restore or merge has created the tag, no webhook sends the event `drop tag`.
+        // `parts::end` with `None` marks the event in that way.
         let first = RESTORE_TAGS.contains(self.store, &own).then(|| parts::begin(self.store));
         RESTORE_TAGS.delete(self.store, &own);
         self.give_up_moment(warehouse.id, &name, at.lsn);
@@ -238,7 +246,8 @@ impl Change<'_> {
 
     /// Keeps a moment for a tag or a backup.
     pub(super) fn keep_moment(&mut self, warehouse: u64, name: &str, at: Stamp) {
-        // The floor stays, because the moment may be the oldest one.
+        // Use the stored journal if there is one. `self.journal` would raise the floor, perhaps
+        // past the moment that is to be kept.
         let stored = JOURNALS.get(self.store, &warehouse);
         let mut journal = stored.unwrap_or_else(|| self.journal(warehouse));
         TAG_ORDER.put(self.store, &(warehouse, at.lsn, name.to_owned()), &at.time_us);
@@ -260,8 +269,8 @@ impl Change<'_> {
         let mut journal = Journal { last_tag, ..self.journal(warehouse) };
         journal.tags -= u64::from(is_tagged(name));
 
-        // If a later pin keeps the same state, nothing becomes free. So the backups of an idle
-        // catalog cause no sweep.
+        // If the catalog has not changed since this moment, and a tag or backup keeps a later one,
+        // no undo row becomes free. So the backups of an idle catalog cause no sweep.
         let has_later_pin = last_tag.is_some_and(|last| last > lsn);
         if has_later_pin && !moments::has_changed(self.store, warehouse, lsn) {
             JOURNALS.put(self.store, &warehouse, &journal);
@@ -275,7 +284,9 @@ impl Change<'_> {
         self.tell_of_catalog(&warehouse, action);
     }
 
-    /// Records an object as changed by this command, so that no later time names an earlier LSN.
+    /// Writes an undo row for an erased table, although its record does not change. A clock time is
+    /// resolved to the LSN of the last undo row up to that time. Without this row, a time after the
+    /// erasure could resolve to an LSN before it, at which the table is hidden.
     fn mark(&mut self, warehouse: u64, id: u64) {
         if let Some(mut journal) = JOURNALS.get(self.store, &warehouse).filter(Journal::is_on) {
             let key = OBJECTS.stored_key(&id);
@@ -314,8 +325,8 @@ impl Change<'_> {
             if let Some(((key, dropped), definition)) = dropped.zip(definition) {
                 let others = owners::within(self.store, Part::Locations, &dropped.object.location);
 
-                // If a successor shares the folder, a purge would delete its files too. The erased
-                // files are then left to the successor's cleanup.
+                // If a later table shares the folder, a purge would delete the files of that table
+                // too. The erased files are then left to the cleanup of the later table.
                 let is_alone = others.iter().all(|other| other == id);
                 // An unregistered table may belong to another catalog now.
                 let has_left = UNREGISTERED.contains(self.store, id);

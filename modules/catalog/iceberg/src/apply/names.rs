@@ -53,8 +53,8 @@ impl Change<'_> {
         };
         let names: Vec<_> = warehouse.properties.keys().cloned().collect();
         self.set_retention(&warehouse, &names)?;
-        // In a new state, this records that there is nothing to migrate. The migration is the one
-        // that fills the index of folders.
+        // A migration fills the index of folders for the tables of earlier releases. In a new
+        // state, this call records that there is nothing to migrate.
         migration::advance(self.store);
 
         WAREHOUSES.put(self.store, &warehouse.id, &warehouse);
@@ -205,7 +205,8 @@ impl Change<'_> {
 
         rules::check_changes(&before, &set)?;
         settings::check_database(&self.access(), &warehouse, &set)?;
-        // A creator must not remove a setting of maintenance that the creator could not set.
+        // A user who has `ALTER` only as the creator of the database must not remove a maintenance
+        // setting which that user could not set.
         self.check_removed(&warehouse, namespace.id, &removed)?;
         let is_moved = set.contains_key(LOCATION) || removed.contains(&LOCATION);
         namespace.properties.extend(set.clone());

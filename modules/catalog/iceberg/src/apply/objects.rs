@@ -110,7 +110,9 @@ impl Change<'_> {
     ) -> Result<Option<Findings>, Refusal> {
         let verdicts = self.verdicts.borrow();
         if let Some(moment) = verdicts.judge.moment {
-            // A restore checks no rows of the moment. A table that only gives up a name has others.
+            // A restore does not check rows that the table had at the restored moment. But it may
+            // also move a table only to free its name. If such a table has another snapshot than at
+            // the moment, nothing has checked its rows, so the verdict is `Unknown`.
             let past = Past::new(self.store, self.place(table.namespace)?.warehouse.id, moment);
             let then = OBJECTS.get(&past, &table.id).and_then(|then| then.current);
             let unknown = || Verdict::Unknown("the table has changed in another database".into());
@@ -142,7 +144,8 @@ impl Change<'_> {
         let case = FullCase::of(self.store, Operation::Drop, (&warehouse, &object), side);
         self.hear(&case, (&switches, None))?;
 
-        // A branch only notes the wish, for its merge.
+        // `gc.enabled = false` forbids a purge. A branch deletes no files, so it keeps the wish for
+        // a purge in any case, and leaves the decision to its merge.
         let purge =
             purge && (may_delete_files(&definition.properties) || self.is_on_branch(&warehouse));
 
@@ -203,7 +206,8 @@ impl Change<'_> {
             Refusal::new(Reason::Exists, format!("Cannot recover {full}: {taken} already exists"))
         })?;
 
-        // The plan of a restore warns of a shared folder.
+        // A restore by a user who may read and write all tables skips the check below. The plan of
+        // that restore warns of a shared folder instead.
         if !(self.verdicts.get_mut().is_restore && self.uses_tables(warehouse.id, ALL)) {
             // Fail if a live table has taken one of its locations.
             self.check_recovery(id)?;

@@ -80,7 +80,8 @@ impl Change<'_> {
                 let key = (*warehouse, Levels(levels.clone()), name.clone(), *id);
                 let Some(dropped) = DROPPED.get(self.store, &key) else { return Ok(()) };
                 self.on_namespace(dropped.object.kind.creation(), *namespace)?;
-                // A namespace with the same name may have other users.
+                // Another namespace may have other users, even if it has the old name. The recovery
+                // would show them the data, so the caller must be able to read it.
                 if dropped.object.namespace != *namespace {
                     let on = dropped.object.securable(*warehouse);
                     self.access().check(ObjectPrivilege::Select, on, name)?;
@@ -177,7 +178,9 @@ impl Change<'_> {
     }
 }
 
-/// Returns the needs of a commit that the catalog 1.0.0 has logged, which `CHECK MODULE` repeats.
+/// Derives the privileges that a commit needs from its operation. Commands that version 1.0.0 of
+/// the catalog has logged do not list these privileges, and `CHECK MODULE` runs such commands
+/// again.
 fn of_summary(summary: &Summary) -> Vec<Need> {
     match summary.added.last().map_or(summary.operation.as_str(), |last| &last.operation) {
         _ if !summary.dialects.is_empty() => vec![Need::Alter],

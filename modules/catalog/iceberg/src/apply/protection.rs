@@ -34,7 +34,8 @@ impl Change<'_> {
     /// objects, because the action itself fails for them.
     pub(super) fn check_unprotected(&self, action: &Action) -> Result<(), Refusal> {
         match action {
-            // Engines create their database before each run, and ignore that it exists.
+            // Engines try to create their database before each run, and ignore the error that it
+            // exists. So the rule judges only a database that is really new.
             Action::CreateNamespace { warehouse, levels, .. }
                 if keys::namespace_id(self.store, *warehouse, levels).is_none() =>
             {
@@ -120,8 +121,9 @@ impl Change<'_> {
         self.raise(objection, &lake, on, &dotted(&old.levels, None))
     }
 
-    /// Refuses a commit that changes a guard of a protected table or view harmfully, or warns. The
-    /// judge lets guards pass, whatever their values.
+    /// Refuses a commit that changes a guard of a protected table or view harmfully, or warns. This
+    /// check is needed because the ordinary check of `rule.merge-only` lets every change of a guard
+    /// pass.
     pub(super) fn hear_of_object_guards(
         &self,
         (lake, namespace, object): (&Warehouse, &Namespace, &Object),
@@ -152,7 +154,8 @@ impl Change<'_> {
         self.raise(objection, lake, on, &dotted(&namespace.levels, Some(&object.name)))
     }
 
-    /// Refuses an expiry of a protected table that maintenance would not make anyway, or warns.
+    /// Applies `rule.merge-only` to an expiry that a user orders. The rule can refuse or warn only
+    /// if the order could expire snapshots that scheduled maintenance would keep.
     pub(super) fn hear_of_expiry(
         &self,
         namespace: &Namespace,
@@ -195,8 +198,8 @@ impl Change<'_> {
             return Ok(());
         }
 
-        // Record the refusal for the count and the event of the rule. That of a database counts as
-        // one of all its tables.
+        // Record the refusal for the count and the event of the rule. A refusal for a database is
+        // recorded for all tables of that database (`ALL`).
         let user = self.context.caller.name.clone();
         let by = RefusalCount { rule, has_failed };
         let id = if on.object_type == ObjectType::Table { on.object } else { ALL };

@@ -55,13 +55,13 @@ const TAKE_UP_US: u64 = MINUTE_US / 60;
 const KEPT_US: u64 = 24 * 60 * MINUTE_US;
 /// The maximum number of locks in all catalogs. Each request reads them all.
 const LOCKS_MAX: usize = 16;
-/// The estimated fuel of a batch with several objects. The rest of a command's is left to rules
-/// and to the footprints for an undo.
+/// The maximum estimated fuel of a batch with several objects. Fuel is the host's measure of the
+/// work of a command. The rest of a command's fuel is left for the rules and the footprints.
 const WORK_MAX: usize = 400_000_000;
 /// The number of edits that one object takes.
 const OBJECT_EDITS_MAX: usize = 2;
-/// The size of the events of a batch, and the number of its events and jobs. The rest of the host's
-/// limits is left to warnings, and to the beginning and end of the publication.
+/// The maximum size of the events of a batch, and the maximum number of its events and jobs. The
+/// rest of the host's limits is left to warnings, and to the beginning and end of the publication.
 const EVENT_BYTES_MAX: usize = 500_000;
 const NOTICES_MAX: usize = JOB_CHANGES_MAX - 2 * WARNINGS_MAX;
 /// The number of batches and of rows of a layer that one job removes.
@@ -85,8 +85,9 @@ impl Change<'_> {
             return busy(&format!("{LOCKS_MAX} catalogs are being changed in steps"));
         }
 
-        // Jobs do not pass the gate, so those that could change the result of a batch must have
-        // ended.
+        // The lock stops commands, but not jobs. So the jobs that could change the result of a
+        // batch must have ended: the migration of the folder index, and the drop of a database's
+        // content.
         migration::finish(self.store)?;
         if DROPPED_PLACES.iter(self.store).any(|(_, place)| place.warehouse == lock.warehouse) {
             return busy("The tables of a dropped database are still being dropped one by one");
@@ -182,9 +183,9 @@ impl Change<'_> {
         old
     }
 
-    /// Makes all tried changes visible. Settles the first batch at once, so that a point in time
-    /// that is named by a time finds this LSN. The newest event must be that of the whole restore
-    /// or merge.
+    /// Makes all tried changes visible. Settles the first batch at once, so that a reader who names
+    /// a moment by a clock time finds the LSN of this command. The caller must just have recorded
+    /// the event of the whole restore or merge.
     pub(super) fn publish(&mut self, lock: Lock, publication: Publication) -> Result<(), Refusal> {
         // After an outage, the statement may come before the job that gives the publication up.
         if self.stamp.time_us > publication.began_us + PREPARED_US_MAX {
@@ -207,8 +208,9 @@ impl Change<'_> {
         }
     }
 
-    /// Runs a batch as of the position of its publication. A job goes on after `pause_us`. The
-    /// [`gate`] has kept out all that could refuse the batch now.
+    /// Runs the next batch on the state itself, with the LSN and time of the publish. If batches
+    /// remain, a job goes on after `pause_us`. The [`gate`] has kept out every command that could
+    /// make the batch fail now.
     fn settle_batch(
         &mut self,
         lock: &Lock,
@@ -230,8 +232,8 @@ impl Change<'_> {
                 change.verdicts.get_mut().is_merge = MERGES.contains(change.store, &lock.number);
                 let first = parts::begin(change.store);
 
-                // If release 0.5.0 has settled the first batch, that one has left no footprints. An
-                // undo of only the other batches would be wrong.
+                // Release 0.5.0 wrote no footprints. If that release has settled the first batch,
+                // write none for the later batches either, or an undo would take back only those.
                 let command = CommandId { lsn, number: lock.number };
                 if publication.settled == 0 || command.has_footprints(change.store) {
                     change.edit_undoably(lock.warehouse, edits, Mode::Unchecked, command)?;

@@ -1,7 +1,8 @@
 //! Checks the privileges for creating and dropping the branches and tags of a catalog.
 //!
-//! `ALTER` on the catalog allows all of it. `CREATE BRANCH` allows only the caller's own ones, and
-//! leaves room for those of others.
+//! With `ALTER` on the catalog, a user may create and drop any branch or tag. With only
+//! `CREATE BRANCH`, a user may drop only the user's own, and has lower limits, so that room is left
+//! for other users.
 //!
 //! The commands for branches and tags call these checks. The *lake* is the main catalog. The name
 //! `main` needs `ALTER`, because `lake@main` otherwise means the catalog itself.
@@ -19,7 +20,7 @@ use crate::state::model::Warehouse;
 use crate::state::moments::{JOURNALS, TAGS};
 use crate::state::restore::ending::RESTORE_TAGS;
 
-/// The number of branches of one user without `ALTER`.
+/// The maximum number of branches of one user without `ALTER`.
 const USER_BRANCHES_MAX: usize = BRANCHES_MAX / 2;
 /// The number of tags from which a further one needs `ALTER`.
 const USERS_TAGS_MAX: u64 = TAGS_MAX / 10 * 9;
@@ -43,7 +44,8 @@ impl Change<'_> {
         Err(Refusal::new(Reason::Denied, message))
     }
 
-    /// Warns of a new branch or tag whose name has meant the catalog itself.
+    /// Warns if a new branch or tag is named `main`, because `lake@main` has meant the catalog
+    /// itself until now.
     pub(super) fn note_name(&mut self, lake: &Warehouse, name: &str) {
         if name == MAIN {
             let catalog = &lake.name;

@@ -26,12 +26,13 @@ use crate::state::rules::object_facts::{DEPARTURES, ObjectFacts};
 use crate::state::rules::rows::ROWS;
 use crate::state::rules::{FullCase, Operation, Side, Switches, bindings};
 
-/// The number of databases with rules that one table or view has left.
+/// The maximum number of databases with rules that one table or view can have left.
 const DEPARTURES_MAX: usize = 64;
 
 impl Change<'_> {
     /// Judges the table or view that a merge has given the name of `predecessor`, which is the
-    /// record from before the merge. The successor has just been judged, by no fewer rules.
+    /// record from before the merge. The rules have just judged the successor alone, so the
+    /// comparison is skipped if no rule applied then.
     pub(super) fn hear_of_successor(&self, predecessor: &Object) -> Result<(), Refusal> {
         // `has_rules` tells whether any rule held for the last change that was judged.
         if !self.verdicts.borrow().judge.has_rules {
@@ -127,7 +128,9 @@ impl Change<'_> {
             (&Object { current, history, ..new.clone() }, before.summary(&after));
         let side = Side::of(levels, new, &after.definition);
 
-        // No successor can have a client setting, so its absence is not the writer's change.
+        // A *client setting* is a property such as `s3.endpoint`, which the catalog keeps out of
+        // new metadata. If only the earlier table has one, the rules must not blame the writer for
+        // its removal.
         let mut earlier = before.definition.clone();
         for name in client_settings::found(&warehouse, &earlier.properties) {
             if !after.definition.properties.contains_key(&name) {

@@ -42,14 +42,15 @@ use crate::state::webhooks::parts;
 #[doc(hidden)]
 pub mod large;
 
-/// The number of unfinished restores of one user.
+/// The maximum number of unfinished restores of one user.
 const RUNNING_MAX: usize = 16;
-/// The number of tags for undo in a catalog, of one user who may not create tags.
+/// The maximum number of undo tags in one catalog for a user who may not create ordinary tags.
 const UNDO_TAGS_MAX: u64 = 200;
 
 impl Change<'_> {
-    /// Runs a step of a restore. Only the last step changes tables, views and databases. With
-    /// `until`, the restore is an undo, and leaves objects that have changed only after that LSN.
+    /// Runs a step of a restore. Only the last step changes tables, views and databases. With a
+    /// `limit`, the restore is an undo: it restores only the objects that have changed up to one
+    /// LSN, or that one command has changed.
     pub(super) fn restore(
         &mut self,
         step: Step,
@@ -75,14 +76,15 @@ impl Change<'_> {
             return Ok(reply);
         }
 
-        // Without a tag, the retention could remove the moment before the last step.
+        // Without a tag, the moment could pass out of the catalog's retention while the steps run.
         if is_first {
             self.check_room(number)?;
             self.check_kept(warehouse.id, restore.at)?;
             self.put_own_tag(warehouse.id, &ending, restore.at)?;
         }
 
-        // A second draft for a table means that the first one was outdated. Count such steps.
+        // A second draft for a table means that a writer has outdated the first draft. Count such
+        // steps, so that the evaluation can give up if the tables keep changing.
         let is_known = |table: &Rewound| DRAFTS.contains(self.store, &(number, table.id));
         restore.repeats += u64::from(rewound.iter().any(is_known));
         RESTORES.put(self.store, &number, &restore);
@@ -131,8 +133,8 @@ impl Change<'_> {
         end: &End,
         limit: Option<UndoLimit>,
     ) -> Result<Reply, Refusal> {
-        // The new files were made from the tables as the evaluation saw them. Another digest means
-        // that one has changed since, so the request must be evaluated again.
+        // The new files were made from the tables as the evaluation saw them. If the plan has
+        // another digest now, a table has changed since, so the request must be evaluated again.
         let outdated = || Refusal::new(Reason::Conflict, "a table has changed meanwhile");
         let mut plan = Plan::limited(self.store, restore, limit)?;
         if plan.digest() != end.plan {
@@ -150,8 +152,9 @@ impl Change<'_> {
         }
         let warnings = plan.all_warnings(&drafts);
 
-        // The plan has all that may differ. A draft without a swap says that its table has the
-        // content of the moment already, so that table changes only if its name does.
+        // The plan lists every object that may differ from the moment. Keep only those that do. A
+        // draft without a swap says that its table has the content of the moment already, so that
+        // table changes only if its name does.
         let swaps: BTreeMap<_, _> =
             drafts.into_iter().filter_map(|(id, rewound)| Some((id, rewound.swap?))).collect();
         plan.items.retain(|item| item.changes_name() || swaps.contains_key(&item.id()));
@@ -167,7 +170,8 @@ impl Change<'_> {
         // Keep the present state first, so that the user can undo the restore.
         let tag = self.keep_before(warehouse.id)?;
         self.verdicts.get_mut().judge.moment = Some(restore.at.lsn);
-        // One log entry can have several restores and merges. This id names the one for an undo.
+        // One log entry can have several restores and merges. This id tells an undo which of them
+        // to take back.
         let command = CommandId::next(self.store, self.stamp.lsn);
         self.edit_undoably(warehouse.id, edits::all(&plan, swaps), Mode::Whole, command)?;
 
@@ -178,7 +182,8 @@ impl Change<'_> {
         Ok(answer::checked((after, &restore.reach, &plan), before, tag, warnings))
     }
 
-    /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the tag, if it takes one.
+    /// Keeps the moment before this log entry for [`UNDO_US`]. Returns the name of the tag that
+    /// keeps the moment, or `None` if the catalog's retention is long enough.
     pub(super) fn keep_before(&mut self, warehouse: u64) -> Result<Option<String>, Refusal> {
         let Stamp { lsn: now, time_us } = self.stamp;
         let lsn = now - 1;
@@ -206,8 +211,8 @@ impl Change<'_> {
         })
     }
 
-    /// Checks that the caller can have one more tag for undo. None is dropped to make room, because
-    /// it may be all that keeps some rows.
+    /// Checks that the caller can have one more tag for undo. No older tag is dropped to make room,
+    /// because that tag may be the only thing that keeps some table data.
     pub(super) fn check_undo_room(&self, warehouse: u64) -> Result<(), Refusal> {
         let caller = &self.context.caller;
         if caller.roles.contains(&ROOT_ROLE) {
@@ -234,7 +239,8 @@ impl Change<'_> {
         let noun = if self.verdicts.get_mut().is_merge { "merge" } else { "restore" };
         let name = of.free_tag(self.store, warehouse, noun);
 
-        // The tag's event is a part of the restore, which a webhook for the whole skips.
+        // The user has not asked for this tag, so no webhook sends the event `create tag`.
+        // `parts::end` with `None` marks the event in that way.
         let first = parts::begin(self.store);
         self.put_tag(warehouse, name.clone(), at)?;
         parts::end(self.store, first, None);

@@ -44,7 +44,8 @@ impl Change<'_> {
     }
 
     /// Returns whether the caller may register a file with this UUID in the folder of a dropped
-    /// table or view. The new place may have other users, so the caller must be one of its readers.
+    /// table or view. The registration can show the dropped table's data to the users of the new
+    /// place, so the caller needs `SELECT` on the dropped table.
     pub(super) fn may_take(
         &self,
         Place { warehouse, namespace }: &Place,

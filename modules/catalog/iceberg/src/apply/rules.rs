@@ -41,21 +41,22 @@ use crate::state::rules::{
 };
 use crate::state::{changes, removal};
 
-/// The number of warnings of one command.
+/// The maximum number of warnings of one command.
 pub(super) const WARNINGS_MAX: usize = 64;
-/// The number of tables, views and namespaces that are dropped at once where rules judge drops.
+/// The maximum number of tables, views and namespaces that one statement drops if rules must judge
+/// each drop.
 const JUDGED_MAX: usize = 1000;
-/// The number of bindings on one object, and in one warehouse.
+/// The maximum numbers of bindings on one object, and in one warehouse.
 const PLACE_BINDINGS_MAX: usize = 16;
 const WAREHOUSE_BINDINGS_MAX: usize = 1000;
-/// The number of those that one user has, and that all such users have, without `ALTER` on the
-/// warehouse.
+/// A user without `ALTER` on the warehouse can add a binding only while that user has fewer than
+/// the first number, and the warehouse has fewer than the second.
 const USER_BINDINGS_MAX: usize = 400;
 const USERS_BINDINGS_MAX: usize = 900;
 /// The actions of a new and of a dropped binding in `quorate.changes`.
 const CREATE: &str = "create commit rule";
 const DROP: &str = "drop commit rule";
-/// The size of the settings of a binding, in bytes.
+/// The maximum size of the settings of a binding, in bytes.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
 /// The end of the error for a restore that a binding refuses.
 const RESTORE_ADVICE: &str = ". To restore anyway, let the rule only warn for that time, with ALTER \
@@ -66,7 +67,7 @@ const RESTORE_ADVICE: &str = ". To restore anyway, let the rule only warn for th
 pub(super) struct RuleVerdicts {
     pub judge: Judge,
     pub warnings: Vec<Warning>,
-    /// The positions of the warnings whose rules gave no verdict.
+    /// The indexes in `warnings` of the warnings whose rules gave no verdict.
     failed: Vec<usize>,
     /// The objection that has ended the command.
     pub refused: Option<Refused>,
@@ -78,7 +79,8 @@ pub(super) struct RuleVerdicts {
     pub is_exempt: bool,
     /// True while each objection is a warning.
     pub only_warns: bool,
-    /// True if the evaluation tries the command, before it reads the rows of a moving table.
+    /// True while the evaluation tries the command on a draft. A table that moves to another
+    /// database may then still lack the findings of the row checks.
     pub is_rehearsal: bool,
     /// The findings on the table that a merge moves next.
     pub inspected: Option<Findings>,
@@ -102,7 +104,8 @@ impl RuleVerdicts {
 }
 
 impl Change<'_> {
-    /// Judges a change. `switches` are those of the new place, and of the one that is left.
+    /// Judges a change. `switches` has the switches around the object after the change and, for a
+    /// rename, those around the object before.
     pub(super) fn hear(
         &self,
         case: &FullCase<'_>,
@@ -116,8 +119,8 @@ impl Change<'_> {
 
         verdicts.judge.further.way = verdicts.way();
         let objections = verdicts.judge.objections_to(self.context, case, switches);
-        // The evaluation can put this consent into the command, so that expressions need not run
-        // again.
+        // Remember that the rules which are written as expressions have accepted the change. The
+        // evaluation can put that record into the command, so that these rules need not run again.
         self.accepted.set(verdicts.judge.accepted);
 
         for mut objection in objections {
@@ -129,8 +132,9 @@ impl Change<'_> {
                 return Err(Refusal::new(Reason::Conflict, message));
             }
             if !objection.warns {
-                // A restore or merge then goes on in smaller commands. The judge is *exhausted*
-                // when this command has used up the input that rules may get.
+                // One command may give the rules only a limited amount of input. If a rule gave no
+                // verdict and that amount is used up (`is_exhausted`), `TooLarge` makes a restore
+                // or merge go on in smaller commands.
                 if (verdicts.is_restore || verdicts.is_merge)
                     && objection.has_failed
                     && verdicts.judge.is_exhausted()
@@ -140,7 +144,8 @@ impl Change<'_> {
                 return Err(self.refuse(case, objection, verdicts));
             }
 
-            // A replacement may meet the objection again that its last step has met.
+            // A table that replaces another one is judged twice: alone, and in comparison with the
+            // old table. Do not give the same warning twice.
             let is_repeated = case.before.is_some()
                 && verdicts.warnings.iter().any(|earlier| earlier.message == message);
             if verdicts.warnings.len() < WARNINGS_MAX && !is_repeated {
@@ -167,10 +172,12 @@ impl Change<'_> {
     ) -> Refusal {
         let (side, is_new) = (case.named(), case.operation == Operation::Create);
         let mut own = case.object.securable(case.warehouse.id);
-        // A table that may not move has the readers of its old database.
+        // If a move is refused, the table stays in its old database, so the privileges there decide
+        // who may read the values.
         let left = case.before.and_then(|it| keys::namespace(self.store, own.catalog, it.levels));
         own.database = left.map_or(own.database, |namespace| namespace.id);
-        // A later object may get the id of a refused one.
+        // If a creation is refused, a later object may get the same id. So record such a refusal
+        // for all objects of the database (`ALL`), and not for that id.
         let is_known = !is_new && bindings::locate(self.store, own.catalog, own.object).is_some();
         let on = if is_known { own } else { Securable { object: ALL, ..own } };
 
@@ -225,8 +232,8 @@ impl Change<'_> {
         let owner = id.and_then(|id| OWNERS.get(self.store, &id));
 
         let path_owners = PathOwners::of_owner(self.store, id, owner.clone());
-        // Only these two are reserved for the table: its own folders, and on a branch those in
-        // main.
+        // Only two kinds of folders are reserved for the table: its own (`Exclusive`) and, on a
+        // branch, those that it has in the main catalog (`Inherited`).
         let is_own = |url: &str| match path_owners.of_folder(url) {
             PathOwner::Exclusive | PathOwner::Inherited => true,
             PathOwner::Claimed
@@ -245,7 +252,8 @@ impl Change<'_> {
         (verdicts.is_merge || is_own(location)) && path.is_none_or(|url| is_own(url))
     }
 
-    /// Judges a change that has one side. Returns the size of the columns.
+    /// Judges a drop or an erasure, which has no second side to compare with. Returns the size of
+    /// the object's columns in bytes, by which `hear_of_content` limits its work.
     fn hear_of(
         &self,
         operation: Operation,
@@ -305,7 +313,8 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Judges the erasure of a table, which may be dropped, and so may its namespace.
+    /// Judges the removal of a table from all earlier moments (its *erasure*). The table and its
+    /// namespace may both be dropped already, so the nearest namespace that exists gives the rules.
     pub(super) fn hear_of_erasure(&self, warehouse: &Warehouse, id: u64) -> Result<(), Refusal> {
         let Some(found) = bindings::locate(self.store, warehouse.id, id) else { return Ok(()) };
         let dropped = || removal::dropped(self.store, id).map(|(_, dropped)| dropped.object);
@@ -410,7 +419,8 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Checks that the caller leaves room to others in a warehouse with so many bindings.
+    /// Checks that one more binding of the caller leaves room for other users. `count` is the
+    /// number of bindings that the warehouse has.
     fn check_share(&self, warehouse: u64, count: usize) -> Result<(), Refusal> {
         let is_own = |name: &String| {
             BINDINGS.get(self.store, name).is_some_and(|it| it.user == self.context.caller.name)

@@ -34,7 +34,8 @@ pub fn deletes_by_age(key: &[u8], payload: &[u8]) -> bool {
     if is_of(tag::LAKE_BRANCHES) || is_of(tag::ENDED_LIVES) {
         return true;
     }
-    // The payloads of these jobs are cursors, which could be read as anything.
+    // These two jobs delete nothing by age. Their payloads are cursors, which could decode by
+    // accident as one of the payloads below.
     if is_of(tag::SAVED_LIVES) || is_of(tag::PUBLICATIONS) {
         return false;
     }
@@ -55,7 +56,7 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
 
     let new = mended(key, value, to);
     match (key[0], &new) {
-        // These two have an index of their times.
+        // Tasks and outcomes have an index by time, which only the `put` of their table updates.
         (tag::TASKS, Some(new)) => TASKS.put(store, &number(), &decoded(new)),
         (tag::OUTCOMES, Some(new)) => {
             OUTCOMES.put(store, &decoded_key(&key[1..]).expect(DECODE), &decoded(new));
@@ -64,7 +65,8 @@ pub fn mend(store: &mut dyn WriteStore, (key, value): (&[u8], &[u8]), to: Redati
         (_, None) => {}
     }
 
-    // The host could only guess when these jobs are due.
+    // The due times of these jobs follow from times in the row, which the host cannot interpret. So
+    // plan each job again from the corrected row.
     let value = new.as_deref().unwrap_or(value);
     match key[0] {
         tag::LAKE_BRANCHES => branches::plan_expiry(store, &decoded(value)),

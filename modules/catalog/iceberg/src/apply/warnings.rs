@@ -57,8 +57,8 @@ fn of_object_property(name: &str, value: &str) -> Option<String> {
     misspelt_rule(name, value).or_else(|| Some(Doubt::of(name, value, false)?.warning(name)))
 }
 
-/// Returns the warning for a name that is almost that of a rule. An unknown name with the right
-/// beginning is refused.
+/// Returns the warning for a name that is almost that of a rule. A name that begins with exactly
+/// `rule.` gets no warning, because the statement is refused if no such rule exists.
 fn misspelt_rule(name: &str, value: &str) -> Option<String> {
     let plain = name.trim().to_ascii_lowercase().replace(['_', ' '], "-");
     // A name means a rule if it has a few wrong letters, something before it, or no `rule.`.

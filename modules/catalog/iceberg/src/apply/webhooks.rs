@@ -4,8 +4,9 @@
 //! *cursor* in `quorate.changes`, and reports how far it got. The claim gives the worker a *lease*
 //! for 30 s, which is named by the LSN of the claim.
 //!
-//! A lease only saves duplicates. Each worker sends an event only after the receiver has accepted
-//! all earlier ones, so events first arrive in order even if two workers send.
+//! A lease only avoids duplicate deliveries; the order of events does not depend on it. Each worker
+//! sends an event only after the receiver has accepted all earlier ones, so events first arrive in
+//! order even if two workers send.
 //!
 //! A webhook's `version` is the LSN of its last change, and so the number of its lease after a
 //! claim. `free_us` is the end of the lease, or of the pause after a failure. `generation` is the
@@ -23,13 +24,13 @@ use crate::state::webhooks::{
     DeliveryReport, Subscription, WEBHOOKS, Webhook, WebhookCommand, WebhookStep, next_change,
 };
 
-/// The number of all webhooks, and of those that a user creates without being an administrator.
+/// The maximum numbers of webhooks in the cluster, and of one user who is no administrator.
 const WEBHOOKS_MAX: usize = 100;
 const OWN_MAX: usize = 10;
-/// The number of webhooks that only an administrator can create.
+/// The last places below `WEBHOOKS_MAX`, which only an administrator can fill.
 const RESERVED: usize = 10;
 const LEASE_US: u64 = 30 * SECOND_US;
-/// The pause after a failure is a second, and doubles so many times.
+/// The pause after a failure is one second. Further failures double it at most this many times.
 const DOUBLINGS_MAX: u64 = 7;
 
 /// Runs a command.

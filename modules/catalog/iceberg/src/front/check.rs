@@ -121,14 +121,16 @@ impl<'a> Check<'a> {
             }
             tag::BINDINGS..=tag::DEPARTURES => self.row_of_rules(tag, stored, value),
             tag::WEBHOOKS => decoded_key::<String>(key).and(decoded::<Webhook>(value)).map(drop),
-            // The number of the change that tells webhooks of a whole atomic publish; the time at
-            // which a user lost the right on branches.
+            // `CHANGE_WHOLES` has the number of the event that tells webhooks of a whole atomic
+            // publish. `REVOKED_BRANCHES` has the time at which a user last lost the right on a
+            // branch.
             tag::CHANGE_WHOLES | tag::REVOKED_BRANCHES => {
                 decoded_key::<u64>(key).and(decoded::<u64>(value)).map(drop)
             }
             // A run of changes that belong to one merge or restore.
             tag::CHANGE_PARTS => decoded_key::<u64>(key).and(decoded::<PartRange>(value)).map(drop),
-            // For commit rules: a table's schema, partitioning and order; their last refusals.
+            // Two kinds of rows for commit rules: the schema, partitioning and sort order of a
+            // table, and the last refusals of the rules.
             tag::STRUCTURES => decoded_key::<u64>(key).and(decoded::<Structure>(value)).map(drop),
             tag::REFUSALS => decoded_key::<u64>(key).and(decoded::<Kept>(value)).map(drop),
             // For compactions that left a table as it was: the reason, and their count.

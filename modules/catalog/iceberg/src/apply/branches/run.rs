@@ -62,13 +62,15 @@ pub(super) fn on_layer<T>(
     mut branch: Branch,
     change: impl FnOnce(Branched<'_>) -> Result<(T, Writes), Refusal>,
 ) -> Result<T, Refusal> {
-    // The moment may have the changes of a publication that is not settled yet.
+    // The branch's moment may include a publication whose rows are visible, but not yet stored in
+    // the state. So read the lake through the layer of that publication.
     let (result, writes) =
         publication::layer::read(store, |lake| change(Branched::new(lake, &branch)))?;
 
-    // A merge compares the version, so that it cannot lose a change made after its evaluation.
-    // `is_recorded` picks the kinds of rows that time travel covers. The salt comes from the clock,
-    // so a cluster that is restored from a backup counts other versions.
+    // Raise the version if the command has changed a row that time travel covers (`is_recorded`). A
+    // merge compares the version, so that it cannot lose a change made after its evaluation. The
+    // salt, which comes from the clock, makes it unlikely that a cluster which was restored from a
+    // backup uses the same version for other content.
     if writes.keys().any(|key| is_recorded(key)) {
         branch.version += 1 + BranchVersion::salt(branch.used_us);
     }
@@ -127,7 +129,9 @@ impl Change<'_> {
         branches::of(self.store, warehouse).is_some()
     }
 
-    /// Lets a database of the lake own the folder that the database shows on a branch.
+    /// On a branch, a database that comes from the lake has another default folder than in the
+    /// lake. Records the database as the owner of that folder, unless it has a folder on the branch
+    /// already.
     pub(in crate::apply) fn inherit_database(&mut self, warehouse: &Warehouse, id: u64) {
         if self.is_on_branch(warehouse)
             && !OWNERS.contains(self.store, &id)

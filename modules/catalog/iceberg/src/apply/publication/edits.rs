@@ -21,8 +21,8 @@ use crate::state::webhooks::{next_change, parts};
 /// The stage in which edits run, which decides their checks.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// One command runs all edits with all checks. Its next event must be that of the whole restore
-    /// or merge.
+    /// One command runs all edits with all checks. Right after the edits, the caller must record
+    /// the event of the whole restore or merge.
     Whole,
     /// A publication tries a batch, with privileges and rules. It holds the lock, and so skips the
     /// gate.
@@ -82,8 +82,8 @@ impl Change<'_> {
         let action = match portable {
             PortableChange::Run(action) => action,
             PortableChange::Merge(merged) => return self.commit_merged(warehouse, *merged, mode),
-            // The rules compare this record from before the merge with the object that has its name
-            // now.
+            // `predecessor` is the record of a table or view from before the merge. The rules
+            // compare it with the object that has the same name now.
             PortableChange::Compare(predecessor) => return self.hear_of_successor(&predecessor),
             // The results of the row checks, for the rename in the next edit.
             PortableChange::Inspected(findings) => {
@@ -130,13 +130,14 @@ impl Change<'_> {
         }
     }
 
-    /// Drops an empty namespace. Unlike an ordinary drop, it leaves other dropped places to jobs,
-    /// because webhooks would take their events for parts of the whole.
+    /// Drops an empty namespace. An ordinary drop also removes some content of namespaces that were
+    /// dropped earlier. This one leaves that work to jobs, because webhooks would take its events
+    /// for parts of the restore or merge.
     fn detach(&mut self, id: u64, mode: Mode) -> Result<(), Refusal> {
         let Place { warehouse, namespace } = self.place(id)?;
 
-        // A publication relies on its evaluation here: a layer may hide more names than one command
-        // can scan.
+        // A publication skips this check, and relies on its evaluation. Its earlier batches may
+        // have deleted more names from the namespace than one command can scan past.
         if mode == Mode::Whole {
             self.check_empty(&namespace)?;
         }

@@ -129,7 +129,8 @@ impl Gate<'_> {
                 self.covers_named(object) || self.covers_name(*namespace, name)
             }
             Action::Drop { object, .. } => self.covers_named(object),
-            // The gate also sees each change of a small restore.
+            // A small restore waits here only for a publication that is visible. Any other lock is
+            // checked later, when each edit of the restore passes the gate.
             Action::Restore(step)
             | Action::Undo { step, .. }
             | Action::UndoCommand { step, .. } => {
@@ -203,7 +204,9 @@ impl Gate<'_> {
         let (levels, properties, created) = (levels.to_vec(), Properties::new(), warehouse.created);
         let new = Namespace { id: 0, warehouse: id, parent, levels, properties, created };
 
-        // If the layer gives another default location, the new database and a batch want the same.
+        // Choose the default location twice: without and with the rows that the publication has
+        // prepared (its *layer*). If the results differ, the new database and a batch want the same
+        // folder.
         let folder = |store: &dyn ReadStore| databases::choose(store, &warehouse, &new);
         self.covers_path(&new.levels)
             || folder(self.store) != folder(&Layered::new(self.store, vec![self.lock.number]))

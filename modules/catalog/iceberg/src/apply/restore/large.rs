@@ -8,9 +8,10 @@
 //! `Cancel` is here too, and also ends a restore that is no publication.
 //!
 //! `Large` is the stored progress: the *cursor* at which the next part of the plan begins, and a
-//! *tally* of counts and warnings. `lock.visible` is `None` until `Publish`. A lock without a step
-//! during its *lease* gives way to a writer; its `Sequel` then says whether a new attempt may
-//! follow. `MERGES` has the publications that are merges.
+//! *tally* of counts and warnings. `lock.visible` is `None` until `Publish`. A lock has a *lease*,
+//! which each step renews. Once the lease has run out, the next writer ends the lock, and the
+//! `Sequel` of the lease says whether a new attempt may follow. `MERGES` has the publications that
+//! are merges.
 
 use quorate_guest::{Codec, Context, WriteStore};
 use quorate_sql::ObjectPrivilege;
@@ -72,7 +73,8 @@ pub fn run(
         Stage::Prepare { from, to, edits, tally } => {
             let (lock, publication, mut large) = change.large_at(number, from)?;
 
-            // The rules get the restored moment. A merge has none: its changes count as a client's.
+            // Tell the commit rules to which moment a restore goes back. A merge has no such
+            // moment, and the rules judge its changes like those of a client.
             let is_restore = !MERGES.contains(change.store, &number);
             change.verdicts.get_mut().judge.moment = is_restore.then_some(large.restore.at.lsn);
             large.cursor = to;
@@ -126,8 +128,8 @@ impl Change<'_> {
             self.check_undo_room(warehouse)?;
         }
 
-        // The database may have been dropped since the moment. Its old id then decides. `past` is
-        // the state at the moment.
+        // The database may have been dropped since the moment. The privilege is then checked on the
+        // id that the database had at the moment. `past` is the state at the moment.
         let past = Past::new(self.store, warehouse, restore.at.lsn);
         let database = keys::namespace_id(self.store, warehouse, &levels)
             .or_else(|| keys::namespace_id(&past, warehouse, &levels));
@@ -137,8 +139,8 @@ impl Change<'_> {
         };
         self.check_locking(on)?;
 
-        // If the restore began as a small one, the publication takes over its tag. Its job must go,
-        // or it would drop that tag.
+        // If the restore began as a small one, the publication takes over its tag. Delete the job
+        // that ends an idle small restore, because that job would drop the tag.
         let ending = Ending::Restore { number };
         self.store.delete_job(&ending.key());
         let tag = match ending.finish(self.store) {

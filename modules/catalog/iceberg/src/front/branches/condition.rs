@@ -25,7 +25,8 @@ pub struct WantedBranch {
     name: String,
     /// The version after `IF VERSION`.
     pub version: Option<BranchVersion>,
-    /// The demand of that version on the main catalog in a merge.
+    /// For a merge: the facts of the user's review that changes in the main catalog must not have
+    /// outdated.
     pub review: Option<Review>,
 }
 
@@ -36,8 +37,9 @@ impl WantedBranch {
             return Ok(Self { name, version: None, review: None });
         }
         let text = tokens.string()?;
-        // The reviewer relies on the changes of the diff, and with the ending also on the totals of
-        // rows, which an append in the main catalog would outdate.
+        // With a version such as `4711.3`, the reviewer relies on the changes that the diff has
+        // shown. With `4711.3+rows`, the reviewer also relies on the total numbers of rows, which
+        // an append in the main catalog would outdate.
         let (version, review) = match text.trim_end().strip_suffix(SAME_ROWS) {
             Some(version) => (version, Review::ChangesAndRows),
             None => (&*text, Review::Changes),

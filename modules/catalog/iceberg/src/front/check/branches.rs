@@ -64,7 +64,8 @@ impl Check<'_> {
         self.audit.indexed(&BY_ID, key, branch)
     }
 
-    /// Checks a row that a branch has written. A job may have removed a part of an ended layer.
+    /// Checks a row that a branch has written. The row may refer to a record that the layer lacks,
+    /// because a job removes the layer of a merged or dropped branch in several steps.
     fn row_of_layer(&self, number: u64, key: &[u8], value: &[u8]) -> Verdict {
         let (tag, key) = (key[0], &key[1..]);
         let fits = match tag {

@@ -42,8 +42,8 @@ impl Check<'_> {
                 decoded::<WarehouseHolds>(value)?;
                 self.audit.read::<Warehouse>(&WAREHOUSES.stored_key(&decoded_key(key)?))?.is_some()
             }
-            // Jobs remove the incarnations of a dropped warehouse.
-            // A *life* is an incarnation. This row says that the files of one have become garbage.
+            // This row says that the files of an incarnation (a *life*) have become garbage. Its
+            // warehouse need not exist, because jobs remove such rows only after the drop.
             tag::ENDED_LIVES => {
                 decoded_key::<(u64, u64)>(key)?;
                 decoded::<Ended>(value)?;

@@ -22,7 +22,7 @@ use crate::state::model::{Definition, Entry, Namespace, Object};
 use crate::state::moments::{Held, JOURNALS, Journal, TAG_ORDER, TAGS, Tag, UNDO, Undo, undo};
 
 impl Check<'_> {
-    /// Checks a row about moments. `stored` is its key with the tag.
+    /// Checks a row about moments. `stored` is its whole key, whose first byte is `tag`.
     pub(super) fn row_of_moments(&self, tag: u8, stored: &[u8], value: &[u8]) -> Verdict {
         let key = &stored[1..];
         match tag {
@@ -118,7 +118,7 @@ impl Check<'_> {
         }
     }
 
-    /// Returns whether the newest tag in a catalog's journal is at `lsn` or later.
+    /// Returns whether a catalog's journal says that a tag or backup keeps `lsn` or a later LSN.
     fn keeps_up_to(&self, warehouse: u64, lsn: u64) -> Result<bool, String> {
         Ok(self.journal(warehouse)?.last_tag.is_some_and(|last| last >= lsn))
     }

@@ -107,10 +107,10 @@ impl Check<'_> {
         let indexed = self.audit.read(&FOLDER_OWNERS.stored_key(&owner.key(id, folder)))?;
         ensure(indexed == Some(id), || format!("the index of locations lacks {url}"))?;
 
-        // A database contains its tables. The `write.*.path` of tables may overlap. So may the
-        // unchecked locations, of schema 1 and of a table that was created again.
-        // A *path* is a location that such a property names or named. `is_checked` says that the
-        // catalog has checked that the owner may have the location.
+        // Three kinds of locations may overlap with others. That of a database contains its tables.
+        // A *path*, which a property `write.*.path` names or has named, can be shared. And a
+        // location without `is_checked` was never verified to be the owner's alone: it comes from
+        // schema 1, or a table was created again in the location of a dropped one.
         if owner.holder == Holder::Database || folder.is_path() || !folder.is_checked {
             return Ok(());
         }

@@ -56,11 +56,11 @@ impl Check<'_> {
                 let binding: Option<Binding> = self.audit.read(&BINDINGS.stored_key(&name))?;
                 ensure(binding.is_some(), || format!("the unknown commit rule '{name}' has counts"))
             }
-            // `tag::GUARDS`: the objects that a rule keeps. Their properties must still say so.
+            // `tag::GUARDS` lists the objects whose own properties forbid their drop. Check that
+            // the properties still do.
             _ => {
                 let (_, _, id): (u64, Levels, u64) = decoded_key(&stored[1..])?;
-                // A rule *keeps* an object by forbidding its drop. The key has the catalog, the
-                // levels of the namespace and the id.
+                // The key has the catalog, the levels of the namespace and the id.
                 let is_guarded = self.properties(id)?.is_some_and(|own| guards::is_guarded(&own));
                 ensure(is_guarded, || format!("id {id} is listed as kept by a rule, but is not"))
             }
