@@ -1,11 +1,12 @@
 //! Answers HTTP requests as Iceberg's REST specification wants it.
 //!
-//! [`routes`] finds the operation. Reads are answered from the state; metadata documents are
-//! inserted by the host and never enter the module. Writes become documents and commands with the
-//! functions of [`prepare`](crate::prepare).
+//! [`routes`] finds the operation. Reads are answered from the state. For an ordinary load, the
+//! answer only names the table's metadata file (*document*), and the host inserts the content.
+//! Writes become documents and commands with the functions of [`prepare`](crate::prepare).
 //!
-//! Clients delete their data files after an answer with a status from 400 to 499, and ask again
-//! after 503 with `Retry-After`. So both mean that surely nothing was changed: see [`failure`].
+//! Clients delete their data files after an answer with a status from 400 to 499, and repeat the
+//! request after 503 with `Retry-After`. So the catalog may give these answers only if it is
+//! certain that nothing was changed: see [`failure`].
 
 use quorate_guest::{
     Context, Document, Evaluation, Failure, HttpAnswer, HttpRequest, ReadStore, Reply, errors,
@@ -50,12 +51,14 @@ type Evaluated = Result<Evaluation<Command>, Refusal>;
 struct Call<'a> {
     scope: Scope<'a>,
     request: &'a HttpRequest,
-    /// The warehouse, the namespace and the name that path and query mean.
+    /// The decoded names of the catalog (*warehouse*), the namespace and the table or view, in this
+    /// order, as far as the request has them.
     variables: Vec<String>,
     client: Client,
-    /// The moment that the prefix names. The store of the scope is then this one.
+    /// The point in time that the path's prefix names, as in `lake@month_end`. If it is set,
+    /// `scope.store` shows the catalog at that time.
     moment: Option<&'a Shown<'a>>,
-    /// The same for a branch.
+    /// The branch that the path's prefix names. If it is set, `scope.store` shows that branch.
     branch: Option<&'a Branched<'a>>,
 }
 
@@ -72,9 +75,13 @@ pub fn evaluate(
 
 fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_>>) -> Evaluated {
     let operation = routes::find(request)?;
+    // `key` is the request's `Idempotency-Key`, and `outcome` is the answer that was recorded for
+    // an earlier request with that key.
     let key = if operation == Operation::Sign { None } else { Key::of(&scope, request)? };
     let outcome = key.map(|key| key.outcome(&scope)).transpose()?.flatten();
     let key = key.map(|key| key.stored);
+    // `Client::Engine` marks a client that goes on to use the table's files: one that asks for
+    // access to the storage of its new table, or one that unregisters a table.
     let creates = matches!(operation, Operation::CreateTable | Operation::RegisterTable);
     let client = match creates && is_wanted(request) || operation == Operation::UnregisterTable {
         true => Client::Engine { key },
@@ -99,9 +106,9 @@ fn answered(scope: Scope<'_>, request: &HttpRequest, branch: Option<&Branched<'_
         Ok(evaluation) => return Ok(evaluation),
         Err(refusal) => refusal,
     };
-    // A later request with the same key must be refused as well, even if it could succeed by then.
-    // The refusals of clients without any privilege in the warehouse are not recorded, because such
-    // clients could fill the log.
+    // The refusal is logged under the request's `Idempotency-Key`, because a repetition with that
+    // key must be refused as well, even if it could succeed by then. Nothing is logged for a client
+    // without any privilege in the catalog, because such clients could fill the log.
     let is_final = key.is_some() && refusal.is_final() && call.sees_warehouse();
     let recorded = is_final
         .then(|| call.scope.log_action(call.client, Action::Refuse(refusal.clone()), Vec::new()));
@@ -113,8 +120,9 @@ fn reply(answer: HttpAnswer) -> Evaluation<Command> {
 }
 
 impl Call<'_> {
-    /// Returns the answer to an earlier request with the same key. A table or view in it is shown
-    /// as it is now, if the caller may load it.
+    /// Returns the recorded answer to an earlier request with the same `Idempotency-Key`. If that
+    /// answer was a table or view, the caller gets the object as it is now, provided that the
+    /// caller may load it.
     fn recorded(&self, outcome: Outcome) -> Evaluated {
         let (store, access) = (self.scope.store, self.scope.access());
         let may_load = |object: &Object| {
@@ -123,7 +131,8 @@ impl Call<'_> {
             on.is_some_and(|on| access.may(ObjectPrivilege::Select, on))
         };
         let object = outcome.object.and_then(|id| OBJECTS.get(store, &id)).filter(may_load);
-        // The writer of a dropped branch must not get the table of the lake.
+        // If the request was for a branch that has since been dropped, its prefix names no catalog
+        // any more. The client must then not get the main catalog's table with the same id.
         let object = object.filter(|_| keys::warehouse_id(store, self.warehouse()).is_some());
         let Some(object) = object else { return Ok(reply(outcome.answer)) };
         self.inherited(&object).unwrap_or_else(|| {
@@ -217,12 +226,13 @@ pub fn failure(failure: &Failure) -> HttpAnswer {
     let mut refusals = Reason::ALL.iter().map(|reason| reason.forms());
     let (status, exception) = match refusals.find(|(.., code)| code.is(failure)) {
         Some((status, exception, _)) => (status, exception),
-        // Clients get a new token and repeat the request.
+        // The status 401 makes a client get a new token and repeat the request.
         None if is(&[errors::ACCESS_DENIED]) => (401, "NotAuthorizedException"),
         None if is(&[errors::OTHER_OWNER]) => (403, "ForbiddenException"),
         None if is(&[errors::MEMORY_LIMIT]) => (413, "RequestTooLargeException"),
         None if is(&[errors::MALFORMED, errors::INVALID_ARGUMENT]) => (400, "BadRequestException"),
-        // Everything else may have taken effect. Clients then keep their files.
+        // After any other failure, the request may have taken effect. This answer makes clients
+        // keep their data files.
         None => (500, "CommitStateUnknownException"),
     };
     answer::error(status, exception, message)

@@ -69,12 +69,12 @@ const RELATIONS: [(&str, InventoryColumns, InventoryPageReader); 4] = [
             ("Name", ColumnType::Text),
             ("Type", ColumnType::Text),
             ("State", ColumnType::Text),
-            // The use of the location: the present one, a path for data or metadata, or an earlier
-            // one.
+            // What the owner uses the location for: it is the present location, a path for data or
+            // metadata, or an earlier location or path.
             ("Role", ColumnType::Text),
             ("Location", ColumnType::Text),
-            // The time at which a client chose the location. `NULL` if the catalog made it up, or
-            // if it came with the table's files.
+            // The time at which a client chose the location. `NULL` if the catalog has generated
+            // the location, or if the location came with the table's files.
             ("ChosenMs", ColumnType::Int),
             // 1 if the cleanup that is running may delete there.
             ("Cleaned", ColumnType::Int),
@@ -139,7 +139,8 @@ pub fn scan(
         access.check_system(SystemPrivilege::Operate)?;
     }
 
-    // These two need all owners. A migration that still builds them is finished on a draft.
+    // `warehouse_folders` and `warehouse_ages` need a complete index of owners. If a migration is
+    // still building that index, the migration is finished here on a draft, which stores nothing.
     let mut store = Draft::new(access.store);
     if [FOLDERS, ages::NAME].contains(&name) {
         migration::finish(&mut store)?;
@@ -147,8 +148,8 @@ pub fn scan(
     Ok(page(&store, cursor))
 }
 
-/// Returns the folders of all owners. An owner keeps its id in each state, so a change between two
-/// pages hides none.
+/// Returns one page of `warehouse_folders`. The pages follow the ids of the owners. A table keeps
+/// its id when it is dropped or recovered, so such a change between two pages hides no row.
 fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     let page = OWNERS.page(store, cursor, PAGE_OWNERS);
     let rows = page.entries.iter().flat_map(|(id, owner)| folders_of(store, *id, owner));
@@ -159,10 +160,12 @@ fn folders(store: &dyn ReadStore, cursor: Option<&[u8]>) -> RelationPage {
     RelationPage { rows: branches.chain(rows).collect(), next: page.next }
 }
 
-/// Returns the row of `warehouse_folders` for the folder of all branches of a catalog. The row is
-/// that of a staged table, so a clean that knows no branches deletes nothing there.
+/// Returns the row of `warehouse_folders` for the folder that contains all branches of a catalog.
+/// The row poses as that of a staged table, so that a cleanup which does not know about branches
+/// deletes nothing there.
 pub(crate) fn folder_of_branches(store: &dyn ReadStore, of: &Warehouse) -> Option<Vec<Value>> {
-    // An *incarnation* is a branch between two merges. Without any, there are no such files.
+    // An *incarnation* is a branch between two merges. A catalog without any incarnation has no
+    // files of branches, and needs no row.
     if !incarnations::exist(store, of.id) {
         return None;
     }
@@ -223,8 +226,8 @@ fn describe_owner(
         }
         Holder::Dropped { levels, name } => {
             let key = (owner.warehouse, Levels(levels.clone()), name.clone(), id);
-            // The definition, with columns and properties, is removed when the time for recovery is
-            // over.
+            // A table's definition (its columns and properties) is removed when the table can no
+            // longer be recovered. So a table without a definition is purged.
             let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
             (dotted(levels, Some(name)), DROPPED.get(store, &key)?.object.kind.name(), state)
         }
@@ -289,12 +292,14 @@ pub(crate) fn tables_of(store: &dyn ReadStore, id: u64) -> Vec<Vec<Value>> {
     last.into_iter().chain(held).chain(prepared_rows(store, [id])).collect()
 }
 
-/// Returns the metadata files that a large restore or merge has prepared for some ids, but not yet
-/// published. They are listed as dropped tables and views. The same page has the current files of
-/// these ids, so a cleanup knows a file both before and after it is published.
+/// Returns rows for the metadata files that a large restore or merge has prepared for `ids`, but
+/// has not published yet. The rows pose as dropped tables and views, so that the files stay. They
+/// are on the same page as the current files of these ids. So a cleanup sees each file, whether it
+/// reads that page before or after the publication.
 fn prepared_rows(store: &dyn ReadStore, ids: impl IntoIterator<Item = u64>) -> Vec<Vec<Value>> {
     let mut locks = Lock::all(store);
-    // Each running restore or merge of that size has a lock. `visible` is set once it is published.
+    // Each running large restore or merge has a lock, whose `visible` is set once its changes are
+    // published.
     locks.retain(|lock| lock.visible.is_none());
     let of_id = |id| {
         let object = locks.iter().find_map(|lock| layer::prepared(store, lock, id))?;
@@ -312,13 +317,14 @@ fn live_row(store: &dyn ReadStore, object: Object) -> Option<Vec<Value>> {
 
 fn dropped_row(store: &dyn ReadStore, (key, dropped): (DroppedKey, Dropped)) -> Option<Vec<Value>> {
     let (warehouse, levels, name, id) = key;
-    // The definition is removed when the time for recovery is over.
+    // A table's definition (its columns and properties) is removed when the table can no longer be
+    // recovered. So a table without a definition is purged.
     let state = if DEFINITIONS.contains(store, &id) { "DROPPED" } else { "PURGED" };
     row(store, warehouse, &dotted(&levels.0, Some(&name)), state, dropped.object)
 }
 
 fn held_row(store: &dyn ReadStore, Held { warehouse, levels, object }: Held) -> Option<Vec<Value>> {
-    // `dropped_row` lists the same record already.
+    // If `dropped_row` lists the very same record, a second row is not needed.
     let is_listed = DEFINITIONS.contains(store, &object.id)
         && removal::dropped(store, object.id).is_some_and(|(_, dropped)| dropped.object == object);
     let name = dotted(&levels, Some(&object.name));
@@ -326,8 +332,9 @@ fn held_row(store: &dyn ReadStore, Held { warehouse, levels, object }: Held) -> 
     if is_listed { None } else { Some(cells) }
 }
 
-/// Returns the warehouse and the levels of a namespace, and the state of the tables in it. Those of
-/// a dropped namespace are still there until a job drops them.
+/// Returns the id of a namespace's catalog, its levels, and the `State` of the tables in it. The
+/// tables of a dropped namespace keep their live records until a job drops them, but are shown as
+/// `DROPPED` at once.
 fn place(store: &dyn ReadStore, id: u64) -> Option<(u64, Vec<String>, &'static str)> {
     match NAMESPACES.get(store, &id) {
         Some(namespace) => {
@@ -342,7 +349,8 @@ fn place(store: &dyn ReadStore, id: u64) -> Option<(u64, Vec<String>, &'static s
     }
 }
 
-/// The lowest keys of dropped objects, and of those that only points in time need.
+/// The first bytes of the keys in `DROPPED` and in `HELD`. `tables` compares its cursor with them.
+/// `HELD` has the records that only points in time need.
 const DROPPED_TAG: [u8; 1] = [crate::shared::keys::tag::DROPPED];
 const HELD_TAG: [u8; 1] = [crate::shared::keys::tag::HELD];
 
@@ -358,7 +366,8 @@ fn row(
     let name = format!("{catalog}.{name}");
     let kind = object.kind.name().to_uppercase();
     let location = object.location;
-    // The URL of the metadata file, in the normal form in which URLs are compared.
+    // The URL of the metadata file, in the one form in which URLs are compared: for example,
+    // `file:/x` becomes `file:///x`.
     let metadata = object.metadata.normal();
     Some(vec![
         catalog.into(),

@@ -6,10 +6,12 @@
 //! steps names `RESUME MERGE <number>` as the *follow-up*, the statement that the host runs next.
 //! Large restores take the same steps, so `restore/large.rs` drives both.
 //!
-//! A *warehouse* is the main catalog. `with_appends` lets the merge rebase appends even where a
-//! table does not allow that. `review` is what `IF VERSION` demands of the main catalog: that the
-//! reviewed changes, or also the totals of rows, still hold. `branch.state()` is the branch's
-//! version.
+//! A *warehouse* is the main catalog. `with_appends` (`WITH APPENDS`) lets the merge rebase appends
+//! even where a table does not allow that.
+//!
+//! `branch.state()` is the branch's version. With `IF VERSION`, a user merges only the version
+//! whose diff was reviewed. `review` says what the merge must then give the main catalog: exactly
+//! the reviewed changes, or also the reviewed totals of rows.
 
 use quorate_guest::requests::continue_with;
 use quorate_guest::{Evaluation, Failure, Reply, StatementKind, Tokens};
@@ -41,7 +43,7 @@ pub enum MergeEvaluation {
     Large(Box<Evaluation<LargeStep>>),
 }
 
-/// Returns the forms of the statements, for the description of the module.
+/// Returns the syntax of each statement, for the module's description of itself to the host.
 pub fn forms() -> [StatementKind; 4] {
     [
         StatementKind::writes("MERGE BRANCH .."),
@@ -65,11 +67,13 @@ pub fn evaluate(
     let resumes = tokens.accept("RESUME MERGE");
     if resumes || tokens.accept("CANCEL MERGE") {
         let number = tokens.number()?;
-        // `ALONE` repeats a step whose first table had no room beside the files of others.
+        // `resume` below adds `ALONE` to the follow-up if a step was too large. The step is then
+        // repeated for its first table alone.
         let is_alone = resumes && tokens.accept("ALONE");
         tokens.end()?;
 
-        // A merge whose lock has lapsed goes on under a new number.
+        // If the lock of a merge has lapsed, the merge has begun again under a new number. `latest`
+        // finds that number.
         let number = latest(scope.store, number);
         let merge = MERGES.get(scope.store, &number).ok_or_else(|| unknown(number))?;
         let evaluation = if resumes {
@@ -99,7 +103,9 @@ pub fn evaluate(
     let branch = &wanted.existing(scope.store, warehouse)?;
 
     let review = match progress {
-        // Each follow-up of `EXPLAIN` has `IF VERSION`, even if the user's statement had none.
+        // The follow-up for a later page of `EXPLAIN` always has `IF VERSION`, so that all pages
+        // describe the same version. That clause is no review if the user's own statement lacked
+        // it.
         Some(progress) if progress.lacks_review => None,
         _ => wanted.review,
     };
@@ -120,8 +126,9 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
     check_right(&scope.access(), branch)?;
 
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
-        // A client that has lost its connection knows no number, and sends its statement again.
-        // That statement resumes the running merge, unless it demands more of the main catalog.
+        // A client that has lost its connection does not know the number of its merge, and sends
+        // `MERGE BRANCH` again. That statement resumes the running merge, unless its `review` is
+        // stricter than that of the running merge.
         let is_own = lock.publication(scope.store).caller().id == scope.context.caller.id;
         let same = MERGES.get(scope.store, &lock.number).filter(|running| {
             is_own
@@ -129,12 +136,12 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
                 && running.with_appends == with_appends
                 && running.review >= review
         });
-        // A branch can have changed since the lock has lapsed.
-        // `visible` is set once readers see the merge.
+        // A merge that readers do not see yet (`visible` is `None`) is resumed only if the branch
+        // is still as the merge has found it. The branch can have changed if the lock has lapsed.
         let same = same.filter(|it| lock.visible.is_some() || it.branch(scope.store).is_ok());
         if let Some(merge) = same {
-            // A merge that is visible has given the branch its next version.
-            // So the condition is compared with `state.1`, the version that the merge began with.
+            // Once a merge is visible, the branch has its next version. So `IF VERSION` is compared
+            // with `state.1`, the version that the branch had when the merge began.
             wanted.check(BranchVersion { changes: merge.state.1, ..branch.state() })?;
             return resume(scope, lock.number, &merge, false)
                 .map(Box::new)
@@ -146,8 +153,8 @@ fn choose(merger: &Merger<'_>, wanted: &WantedBranch) -> Result<MergeEvaluation,
 
     wanted.check(branch.state())?;
 
-    // Try one command first. If that is too large, `levels` names the innermost database around all
-    // changes.
+    // Try to merge with one command first. If that command is too large, a publication begins, and
+    // `levels` names the innermost database that contains all changes.
     let mut levels = Vec::new();
     if let Some(mut plan) = MergePlan::whole(scope.store, branch, review) {
         plan.check(&scope.access(), branch)?;
@@ -181,7 +188,8 @@ pub(super) fn resume(
         match (Merger { scope, warehouse, branch, with_appends, review: merge.review })
             .next(number, large, is_alone)
         {
-            // The files of other tables may have taken the room that the first table needs.
+            // One request can read and write only so many files, and the files of other tables may
+            // have used up that limit. So the follow-up tries the step's first table alone.
             Err(it) if !is_alone && matches!(it.why.reason, Reason::TooLarge | Reason::Busy) => {
                 continue_with(scope.store, &format!("{} ALONE", follow_up(number)));
                 Ok(Evaluation::Reply(Reply::done()))

@@ -69,13 +69,13 @@ pub fn filtered(
 fn row(access: &Access<'_>, id: u64, journal: &Journal) -> Option<Row> {
     let store = access.store;
     let time = |time_us: Option<u64>| time_us.map_or(Value::Null, |us| timestamp_text(us).into());
-    // The index also has the points in time that only backups keep.
-    // It is ordered by LSN, so the first tag is the oldest.
+    // `TAG_ORDER` is ordered by LSN, so its first tag is the oldest. It also lists the points in
+    // time that backups keep, which are no tags and are skipped.
     let mut tags = TAG_ORDER.scan_prefix(store, &id).filter(|((_, _, name), _)| is_tagged(name));
     let is_shown =
         (journal.retention_us > 0 || journal.tags > 0) && access.sees(Securable::catalog(id));
-    // The time up to which ages count. It stands still while deletion is paused after a leap of the
-    // clocks.
+    // The retention is counted back from `age_us`. That is the present, except that it stands still
+    // while deletion is paused after a leap of the clocks.
     let age_us = clock::age_us(access.store, access.context.time_us);
     let since = (journal.retention_us > 0).then(|| journal.earliest_us(age_us));
 

@@ -2,7 +2,8 @@
 //! between two states of a catalog. A *state*, or *side*, is the main catalog (*lake*), a branch,
 //! or a point in time such as `lake@month_end`.
 //!
-//! Only the catalog knows what privileges hide. A hidden object has a row without names.
+//! A changed object that the caller may not see still gets a row, but one without names. A client
+//! could not tell otherwise that its list is incomplete.
 //!
 //! The diffs of the Python package and of the console send this statement, and then compare the two
 //! objects that each row *pairs*: for a renamed table its old and its new name, and for a replaced
@@ -53,7 +54,7 @@ const COLUMNS: [&str; 11] = [
 /// The number of columns before the flags.
 const TEXT_COLUMNS: usize = 7;
 
-/// The last columns.
+/// The last four columns of a row, from `ChangedInMain` to `RebasesAppends`.
 #[derive(Default)]
 struct Flags {
     is_changed_in_main: bool,
@@ -121,7 +122,8 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Reply, Failure> {
     Ok(parts::part(scope.store, reply, resumed.is_none(), &statement, next))
 }
 
-/// Returns the levels of a namespace as JSON, in which a dot is not ambiguous.
+/// Returns the levels of a namespace as a JSON array. Joining them with dots would be ambiguous,
+/// because a level can contain a dot.
 fn namespace(levels: Option<&Vec<String>>) -> Value {
     levels.map(|levels| serde_json::json!(levels).to_string()).into()
 }
@@ -134,10 +136,10 @@ fn nameless() -> Row {
 
 /// Returns whether an object has the same name and the same version on both sides.
 fn is_same(one: &Placed, other: &Placed) -> bool {
-    // Commits to main and to branches can share a log entry, and then have the same stamp and
-    // version. But a document that a branch has written is that branch's alone.
-    // `is_within` tells whether the file lies in a location of branches. The *stamp* `changed` has
-    // the LSN and the time of the last change.
+    // The check below compares `changed`, the LSN and the time of the last change, and the version.
+    // That is not enough for a branch: one log entry can have commits to main and to branches,
+    // which then agree in both. So if either document lies in a location of branches (`is_within`),
+    // the two sides must also have the same document.
     let is_on_branch = |side: &Placed| is_within(&side.object.metadata.normal());
     if (is_on_branch(one) || is_on_branch(other)) && one.object.metadata != other.object.metadata {
         return false;
@@ -230,13 +232,15 @@ impl Comparison<'_> {
             .is_some_and(|(table, warehouse)| allows_replay(store, &warehouse, &table))
     }
 
-    /// Returns whether only proven compactions lie between two current snapshots. That is never
-    /// claimed for a branch: its writer chooses the ids of snapshots, and could take one that the
-    /// main catalog has.
+    /// Returns whether the current snapshots of the two sides differ only by compactions that the
+    /// catalog knows to have kept all rows. The result is always false if a side is a branch: a
+    /// writer on a branch chooses the ids of its snapshots, and could reuse an id of the main
+    /// catalog.
     fn is_compacted(&self, old: &Placed, new: &Placed) -> bool {
         let [old, new] = [&old.object, &new.object];
-        // `history.0` identifies a table's list of snapshots. The *origin* is the oldest snapshot
-        // for which the catalog vouches that it has the same rows as the head.
+        // `history.0` identifies a table's list of snapshots. The *origin* of a snapshot is its
+        // oldest ancestor for which the catalog vouches that it has the same rows. So two snapshots
+        // with the same origin have the same rows.
         let origin =
             |head: Option<i64>| head.map(|id| proven_origin(self.scope.store, old.history.0, id));
         !self.before.is_branch()
@@ -246,20 +250,23 @@ impl Comparison<'_> {
             && origin(old.current) == origin(new.current)
     }
 
-    /// Pairs a database by its name, because one that is created again has another id.
+    /// Returns the row of a database, unless it is unchanged. The two sides are paired by name,
+    /// because a database that was dropped and created again has another id.
     fn database(&self, id: u64) -> Option<Row> {
         let sides = [&self.after, &self.before];
         // `whole` is the store of a side with all objects, also those hidden from the caller.
         let record = sides.iter().find_map(|side| keys::live_namespace(side.whole(), id))?;
         let found = sides.map(|side| keys::namespace(side.whole(), side.warehouse, &record.levels));
 
-        // Two ids may have had the name. Only the newer one gets the row.
+        // If the name has a different id on each side, both ids are visited. Only the id on the
+        // side `after` gets the row.
         let newest = found.iter().flatten().next()?;
         if newest.id != id {
             return None;
         }
 
-        // A branch shows locations of its own, which are no change.
+        // The property `location` is ignored, because a branch shows its own location for each
+        // database.
         let compared = |database: &Namespace| -> Properties {
             database.properties.clone().into_iter().filter(|(name, _)| name != LOCATION).collect()
         };

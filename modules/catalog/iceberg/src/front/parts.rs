@@ -42,8 +42,8 @@ pub fn part(
         }
     }
 
-    // The number of this warning tells the host to join the parts. Only the users of a host that
-    // cannot do so see the text.
+    // The code of this warning tells the host to join the parts. A user sees the text only if the
+    // host is too old to do that.
     let message = "These rows are only a part of the answer. Upgrade this frontend to get all rows";
     reply.with_warning(errors::PARTIAL_ANSWER.number, message)
 }

@@ -91,14 +91,15 @@ pub fn scan(
     let mut first = 0;
     if name == FOR_CLEAN {
         check_worker(access)?;
-        // The pins need the index of locations. A migration that still builds it is finished on the
-        // draft, which stores nothing.
+        // Collecting the pins needs the index of locations. If a migration is still building that
+        // index, the migration is finished here on a draft, which stores nothing.
         migration::finish(&mut store)?;
         // Column 0 is `Id`: a filter on it lets the scan begin later.
         first = lower_bound(constraints, 0);
     }
 
-    // The first id of the page, and the number of its rows that earlier pages had.
+    // The cursor has the first id of this page, and the number of rows of that id which earlier
+    // pages have sent.
     let cursor = cursor.map_or(Ok((first, 0)), <(u64, u64)>::unpack);
     let (from, sent) = cursor.map_err(|error| invalid(format!("cursor: {error}")))?;
 
@@ -176,8 +177,8 @@ pub fn named(
         (is_narrowed.then(Wanted::default), cursor),
         |wanted, budget| {
             let search = Search { store, wanted, budget };
-            // No name leads to the tables that only points in time need, so all of them are
-            // candidates.
+            // No index of names finds the tables that are kept only for points in time. So each of
+            // these tables is a candidate, whatever name the query asks for.
             let held = budget.all(HELD.iter(store).map(|((id, _), _)| id))?;
             let owners = search.in_catalogs(|catalog| owners(&search, catalog, &name))?;
             Some([search.catalogs()?, held, owners].concat())
@@ -214,7 +215,7 @@ pub fn for_clean(id: u64, Holding { warehouse, object, holds }: Holding) -> Vec<
 /// `location` and `uuid` are those of the pinned catalog, table or view.
 fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
     let ms = |time_us: u64| time_us.div_ceil(1000).cast_signed();
-    // The location that contains those of all branches of the warehouse.
+    // `root` is the folder that contains the locations of all branches of the catalog.
     let root = || root(location);
     let location = location.to_owned();
     Some(match hold {
@@ -232,7 +233,8 @@ fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
         Hold::Writer { name, pending_us, until_us } => {
             Kept::Writer { location, name, pending_ms: ms(pending_us), is_last: until_us.is_none() }
         }
-        // A clean learns these from the state of the folders.
+        // A cleanup needs no row for these pins, because it learns the same from the columns
+        // `State` and `Sharing` of `quorate.warehouse_folders`.
         Hold::Unregistered { .. } | Hold::Folder { sharing: Sharing::Foreign, .. } => return None,
         Hold::Folder { url, .. } => Kept::Folder { url },
         Hold::Incarnation(incarnation) => Kept::Incarnation {
@@ -248,7 +250,8 @@ fn kept(hold: Hold, location: &str, uuid: &str) -> Option<Kept> {
                 Kept::Erasure { folder, number, is_dropped, time_ms: ms(time_us) }
             }
         },
-        // The list had no room for the incarnations from `number` on. Their files stay too.
+        // The list of pins had no room for the incarnations from `number` on. This one row keeps
+        // the files of all these incarnations.
         Hold::LaterIncarnations { number, earlier_us } => {
             Kept::LaterIncarnations { root: root(), number, earlier_ms: ms(earlier_us) }
         }
@@ -265,7 +268,8 @@ fn rows_for_people(
     access: &Access<'_>,
     Holding { warehouse, object, holds }: Holding,
 ) -> Vec<Vec<Value>> {
-    // The names of folders and writers are a part of a table's metadata.
+    // A pin can name a location or a writer, and such names are a part of the table's metadata. So
+    // the pins of a table need `SELECT` on that table.
     let is_seen = match &object {
         Some((_, object)) => access.may(ObjectPrivilege::Select, object.securable(warehouse.id)),
         None => access.sees(Securable::catalog(warehouse.id)),
@@ -351,7 +355,8 @@ fn text_of(hold: Hold, now_us: u64) -> Option<HoldText> {
             ("UNREGISTERED", Some(document), [Some(time_us), None], UNREGISTERED)
         }
         Hold::Gc => ("GC", None, [None; 2], GC),
-        // These keep nothing, or are parts of a hold of the whole catalog.
+        // People get no row for the remaining pins. Each of them either keeps nothing, or is a
+        // detail of a pin that has its own row for the whole catalog.
         Hold::Pause { .. } | Hold::Document(_) | Hold::TakeOverBase { .. } => return None,
         Hold::Incarnation(_) | Hold::Ended { .. } | Hold::LaterIncarnations { .. } => return None,
         Hold::Registered(_) | Hold::Retired { .. } | Hold::Folder { .. } => return None,

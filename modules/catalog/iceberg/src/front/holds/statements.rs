@@ -28,10 +28,10 @@ use crate::state::holds::{BACKUPS, PinCommand};
 use crate::state::keys::WAREHOUSES;
 use crate::state::maintenance::settings::time_us;
 
-/// The number of backups that one command releases.
+/// The maximum number of backups that one command releases.
 const RELEASED_MAX: usize = 16;
 
-/// Returns the forms, for the description of the module.
+/// Returns the syntax of each statement, for the module's description of itself to the host.
 pub fn forms() -> [String; 5] {
     [
         HostStatement::HOLD_BACKUP.with(".."),
@@ -60,8 +60,9 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
     tokens.end()?;
     let Some(pin_command) = pin_command else { return Ok(Some(Evaluation::Reply(Reply::done()))) };
 
-    // A run on a draft finds refusals, and keeps a command without effect out of the log. The real
-    // command gets a later LSN than that of the state.
+    // The command first runs on a draft. That run finds refusals, and shows whether the command
+    // changes anything: one that does not is kept out of the log. The LSN is raised by one, because
+    // the real command will get a later LSN than the state has now.
     let mut context = scope.context.clone();
     context.lsn += 1;
     let mut draft = Draft::new(scope.store);
@@ -114,7 +115,8 @@ fn release(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> Result<PinCommand, Fai
         };
     }
 
-    // This form leaves backups alone whose pin ends at a time of its own.
+    // `RELEASE BACKUPS BEFORE` skips a backup whose pin has an end time, as after
+    // `HOLD BACKUP FOR '30d'`.
     tokens.expect("BACKUPS BEFORE")?;
     let end: u64 = tokens.number()?;
     let older = BACKUPS.iter(scope.store).take_while(|(lsn, _)| *lsn < end);
@@ -161,8 +163,8 @@ impl Procedure {
         }
 
         let sharing = if tokens.accept("EXECUTE own_folders ( )") {
-            // A cleanup may delete orphans too. With `Shared`, it deletes only the files of
-            // snapshots whose removal the catalog has recorded.
+            // With `Own`, a cleanup may also delete orphan files. With `Shared`, a cleanup deletes
+            // only the files of snapshots whose removal the catalog has recorded.
             Sharing::Own
         } else if tokens.accept("EXECUTE share_folders ( )") {
             Sharing::Shared

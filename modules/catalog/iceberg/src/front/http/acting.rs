@@ -1,8 +1,9 @@
 //! Hides the owner of a view from an engine that *acts* for its users: one that has a login of its
 //! own, and sends requests in their names.
 //!
-//! Trino runs a view as the user in one of the view's properties. Each writer of the view can name
-//! any user there, and the engine would get the privileges of that user.
+//! Trino runs a view with the privileges of the user whom the view's property `trino.run-as-owner`
+//! names. Anyone who may write the view can name any user there, such as an administrator, and the
+//! engine would then read tables in the name of that user.
 //!
 //! So when such an engine loads a view, `objects.rs` asks this file first, and the answer lacks
 //! that property.
@@ -39,8 +40,8 @@ impl Call<'_> {
 
     fn load_without_owner(&self, object: &Object) -> Evaluated {
         let location = &object.metadata.location;
-        // The view's metadata file, or `None` until the host has read it. `Evaluation::Read` asks
-        // for the file, and for another evaluation.
+        // `document` is the view's metadata file, or `None` if the host has not read it yet.
+        // `Evaluation::Read` asks the host to read the file and to evaluate the request again.
         let document = match self.branch {
             Some(branched) => self.scope.shown_metadata(&branched.warehouse, object)?,
             None => self.scope.metadata(&object.metadata)?,
@@ -62,8 +63,8 @@ impl Call<'_> {
             return Err(Refusal::new(Reason::TooLarge, message));
         }
 
-        // The record of a view that the branch has not written names a file of the main catalog,
-        // which no engine on the branch must get.
+        // If the branch has not written the view, the view's record still names a metadata file of
+        // the main catalog. An engine on the branch must not get that file.
         if self.branch.is_some_and(|branched| !branched.branch.has_written(object)) {
             // So the answer names a copy in the branch's own location, which is written if it is
             // missing.

@@ -31,8 +31,8 @@ impl Call<'_> {
         parse: impl Fn(&[u8]) -> Option<Commit<'_>>,
         run: impl Fn(&Company<'_>) -> Evaluated,
     ) -> Evaluated {
-        // `tentatively` lets checks put off their reads, so that the host can write the new files
-        // while it reads the missing ones.
+        // `tentatively` lets the checks of a commit put off reading the files that they need. The
+        // host can then read those files while it writes the new ones.
         let run = |company: &Company<'_>| self.scope.tentatively(company, &run);
         let store = self.scope.store;
         let requests = turns::waiting(store);
@@ -40,7 +40,8 @@ impl Call<'_> {
         // One command must not record two answers under the same `Idempotency-Key`.
         let mut keys = BTreeSet::new();
         if let Client::Http { key: Some(own) } = self.client {
-            // A stored key is a pair: the digest of the header, and that of the request.
+            // A stored key is a pair of digests: that of the header, and that of the request. The
+            // first one alone tells whether two requests have sent the same header.
             keys.insert(own.0);
         }
 
@@ -50,27 +51,30 @@ impl Call<'_> {
             let Ok(key) = Key::of(&self.scope, request) else {
                 continue;
             };
-            // A request with a key that is taken is answered when its turn comes.
+            // A waiting request stays out of this commit if its key has a recorded answer, or
+            // belongs to another request of this commit. It is evaluated when its own turn comes.
             let is_free = |key: Key| matches!(key.outcome(&self.scope), Ok(None));
             if key.is_none_or(|key| is_free(key) && keys.insert(key.stored.0))
                 && let Some(commit) = parse(&request.body)
             {
                 let request = commit.fingerprint(self.scope.context.caller.id);
                 let key = key.map(|key| key.stored);
-                // `Further` is what the command records of such a request: the fingerprint by which
-                // a repetition is recognised, and the key for its answer.
+                // The command records a `Further` for each request that joins it. `request` is the
+                // fingerprint by which a repetition is recognised, and the answer is stored under
+                // `key`.
                 waiting.push(Waiting { index, commit, further: Further { request, key } });
             }
         }
         if waiting.is_empty() {
-            // A request for one table, without company.
+            // No request can join. `Company::of(1)` stands for a commit to one table alone.
             return run(&Company::of(1));
         }
 
-        // A refusal may be due to one of the other requests. So it does not count, and the commit
-        // is evaluated again alone.
+        // If the joint commit is refused, one of the waiting requests may be the cause. So that
+        // refusal is discarded, and this request is evaluated again alone.
         let evaluation = run(&Company::with(&waiting)).or_else(|_| {
-            // Otherwise a refusal by a commit rule would be recorded, although no client gets it.
+            // If a commit rule has refused the joint commit, the refusal must not be recorded,
+            // because no client gets it.
             Refused::withdraw(store);
             run(&Company::with(&[]))
         })?;
@@ -89,7 +93,8 @@ impl Call<'_> {
         Ok(evaluation)
     }
 
-    /// Returns whether the answer to this request also fits another one.
+    /// Returns whether `other` may share the answer to this request: it has the same method, path
+    /// and query, and its body is short enough to parse.
     fn is_like(&self, other: &HttpRequest) -> bool {
         let HttpRequest { method, path, query, .. } = self.request;
         (method, path, query) == (&other.method, &other.path, &other.query)

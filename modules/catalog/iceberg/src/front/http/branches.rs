@@ -48,7 +48,7 @@ pub fn evaluate(scope: &Scope<'_>, request: &HttpRequest) -> Option<Evaluation<B
     Some(evaluated.unwrap_or_else(|why| Evaluation::Reply(Reply::http(answer::refused(&why)))))
 }
 
-/// Returns whether a branch has an operation.
+/// Returns whether the operation is allowed on a branch.
 fn is_offered(operation: Operation) -> bool {
     !matches!(
         operation,
@@ -57,9 +57,9 @@ fn is_offered(operation: Operation) -> bool {
 }
 
 impl Call<'_> {
-    /// Returns the refusal for a prefix that has the form of a branch of a known catalog, when
-    /// there is no such branch. A caller without privileges in the catalog must not learn that it
-    /// exists, and gets `None`.
+    /// Returns the refusal "unknown branch" for a prefix such as `lake-branch-dev`, if the catalog
+    /// `lake` exists but the branch `dev` does not. A caller without privileges in the catalog gets
+    /// `None`, because that refusal would reveal that the catalog exists.
     pub(super) fn lost_branch(&self) -> Option<Refusal> {
         let store = self.scope.store;
         let prefix = self.warehouse();
@@ -71,9 +71,10 @@ impl Call<'_> {
         Some(branches::unknown(catalog, &unescaped(name)))
     }
 
-    /// Answers with the base of a table or view that a branch has not written, and returns `None`
-    /// for any other. The record of such a table names a metadata file of the main catalog, which
-    /// no engine on the branch must get.
+    /// Answers with the base of a table or view that the branch has not written. Returns `None` if
+    /// the branch has written the object, or if the request is not on a branch. The stored record
+    /// of an unwritten object names a metadata file of the main catalog, and an engine on the
+    /// branch must not get that file.
     pub(super) fn inherited(&self, object: &Object) -> Option<Evaluated> {
         let branched = self.branch.filter(|branched| !branched.branch.has_written(object))?;
         Some(self.load_base(branched, object))
@@ -94,14 +95,15 @@ impl Call<'_> {
         }
 
         let mut keys = self.wanted_keys(object);
-        // DuckDB's keys must also let it put delete files beside inherited data files. That may
-        // need a read.
+        // DuckDB writes delete files beside the data files, which here belong to the main catalog.
+        // Its keys must allow that, and the host may have to read files to find these places.
         if let Some(read) = self.allow_uploads(object, keys.as_mut()) {
             return Ok(read);
         }
 
         let mut copy = copy_of_base(object, json.into_owned());
-        // An engine writes its files before the first commit, and DuckDB creates no directories.
+        // An engine writes its files before its first commit, and DuckDB creates no directories. So
+        // the load creates the table's empty directories on the branch.
         if object.kind == Kind::Table && branched.check_open().is_ok() {
             copy.folders = empty_folders(&object.location);
         }
@@ -109,7 +111,8 @@ impl Call<'_> {
         // Some clients read only the file that the answer names, so the base is written to one.
         self.with_copy(copy, |copy| {
             let etag = copy.etag.clone();
-            // The keys that the client knows may have expired, although the metadata is the same.
+            // A client that wants keys never gets 304: its keys may have expired, although the
+            // metadata is the same.
             match keys.is_none() && self.request.method == "GET" && self.knows(&etag) {
                 true => HttpAnswer::new(304).with_header("etag", etag),
                 false => answer::shown(Some(&copy.location), &copy.json, Some(etag), keys.as_ref()),
@@ -120,6 +123,7 @@ impl Call<'_> {
 
 /// Returns the base `json` of a table or view with the name of its file (see `copies.rs`).
 pub(super) fn copy_of_base(object: &Object, json: Vec<u8>) -> MetadataCopy {
-    // The `spelling` is the form of the URL's beginning that the client has chosen.
+    // The file's URL begins as the table's client has chosen (its `spelling`), such as `file:/x`
+    // instead of `file:///x`, because engines compare locations as texts.
     MetadataCopy::new(object, &object.metadata.spelling().write(&object.location), json)
 }

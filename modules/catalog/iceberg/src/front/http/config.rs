@@ -24,7 +24,7 @@ use crate::state::model::{Properties, Warehouse};
 use crate::state::moments::shown::Shown;
 use crate::state::outcome;
 
-/// The number of warehouses that a message names.
+/// The maximum number of warehouses that an error message lists.
 const NAMES_MAX: usize = 20;
 
 impl Call<'_> {
@@ -32,9 +32,9 @@ impl Call<'_> {
         let wanted = self.warehouse();
         let (context, store) = (self.scope.context, self.scope.store);
         if let Some(Branched { warehouse, branch, .. }) = Branched::open(context, store, wanted)? {
-            // A client that has named the branch with its id (`dev~17`) keeps the id in the prefix,
-            // and so never reaches a later branch with the same name.
-            // `pinned` appends the branch's id to a name, so `pinned("")` is the ending `~17`.
+            // A client can name a branch with its id, as in `lake@dev~17`. The prefix then keeps
+            // the id, so that the client never reaches a later branch with the same name. `pinned`
+            // appends the id to a name, so `pinned("")` is the ending `~17`.
             let name = match unescaped(wanted).ends_with(&branch.pinned("")) {
                 true => branches::prefix(&branch.pinned(&warehouse.name)),
                 false => branches::prefix(&warehouse.name),

@@ -8,8 +8,9 @@
 //! The loads in `moments.rs`, `branches.rs` and `acting.rs` end here.
 //!
 //! *Store* means the storage of the files here, while `scope.store` is the replicated state. A
-//! *clean* is the cleanup that deletes unneeded files. A *spelling* is the form in which a client
-//! wrote the beginning of a URL, such as its scheme.
+//! *clean* is the cleanup that deletes unneeded files. `file:/x` and `file:///x` are two
+//! *spellings* of one URL. Clients get the spelling of their table, and the host gets the *normal
+//! form*, here `file:///x`.
 
 use quorate_guest::parts::{self, Reading};
 use quorate_guest::{Evaluation, HttpAnswer, Reply, Then, Writing};
@@ -34,8 +35,10 @@ pub(super) struct MetadataCopy {
 impl MetadataCopy {
     /// Names the file for the metadata of `object`. `folder` is the location in that metadata.
     ///
-    /// The name has a UUID of version 8, which begins with the time of the object's last change in
-    /// milliseconds. A clean tells by this time which tags need the file.
+    /// The file is named `<version>-<UUID>.metadata.json`. The UUID has version 8, which no engine
+    /// uses, so a clean can recognise a copy. Its first 12 digits are the time of the object's last
+    /// change in milliseconds, by which a clean tells whether a tag of the catalog still shows this
+    /// version. The other digits come from the digest of `json`.
     pub fn new(object: &Object, folder: &str, json: Vec<u8>) -> Self {
         let hash = digest::text(&digest::digest(&json));
         let time = format!("{:012x}", object.changed.time_us / 1000 % (1 << 48));
@@ -66,12 +69,13 @@ impl Call<'_> {
             // `is_held` leaves the content with the host. With `optional_bytes_max`, a file that is
             // larger or cannot be read counts as absent, and fails no request.
             parts::read_as(scope.store, &url, Reading { is_held: true, optional_bytes_max });
-            // A frontend may remember a file that was deleted.
+            // The host must ask the store, because its cache may still have a file that was
+            // deleted.
             parts::read_anew(scope.store, &url);
             return Ok(Evaluation::Read(vec![url]));
         };
 
-        // `None` means that the store lacks the file.
+        // `is_same` is `None` if the store lacks the file.
         let is_same = scope.bytes_of(read).map(|found| *found == *copy.json.as_bytes());
         if is_same == Some(false) {
             let message = format!(
@@ -93,9 +97,11 @@ impl Call<'_> {
             return Ok(reply(answer));
         }
 
-        // Passes large files to the host at once, which saves their copy in the result.
+        // Large files go to the host at once, so that the result of the evaluation need not carry
+        // them.
         scope.hand_over(&mut documents);
-        // No location is claimed for this cluster, and none is checked for its owner.
+        // Unlike a commit, this write claims no location for this cluster, and does not ask the
+        // host to check which cluster owns the location.
         let (claims, owned) = Default::default();
         let then = Then::Reply(Reply::http(answer));
         Ok(Evaluation::Write(Writing { claims, owned, documents, then }))

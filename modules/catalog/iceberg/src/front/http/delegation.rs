@@ -37,8 +37,9 @@ impl Call<'_> {
         self.keys(object)?.by(Ways::asked(self.request))
     }
 
-    /// Lets the keys of a branch put delete files beside the data files of main, if the client is
-    /// DuckDB, which has no other place for them. Returns the documents to read first, if any.
+    /// Lets the keys for a table on a branch put delete files beside the data files of main, if the
+    /// client is DuckDB, which has no other place for delete files. Returns an `Evaluation::Read`
+    /// if the host must read documents first, and else `None`.
     pub(super) fn allow_uploads(
         &self,
         table: &Object,
@@ -51,8 +52,8 @@ impl Call<'_> {
         }
         // `past.present` is the main catalog as it is today.
         let main = Scope { store: branched.past.present, ..self.scope };
-        // `closed_to_writer` has the locations that a writer otherwise only reads. The patterns
-        // name the files that it may put there nevertheless.
+        // `closed_to_writer` has the locations that a writer on the branch may only read. The
+        // patterns name the files that DuckDB may put there as an exception.
         match main.upload_patterns(table.id, keys.closed_to_writer()) {
             Ok(patterns) => keys.uploads = patterns,
             Err(documents) => return Some(Evaluation::Read(documents)),
@@ -89,16 +90,17 @@ impl Call<'_> {
             return Err(Refusal::new(Reason::Unsupported, message));
         };
 
-        // The folder is `s3://bucket/..`.
-        // The *scope* lists the locations that the caller may read, and those that it may write.
+        // `scope` lists the locations that the caller may read, and those that it may write. The
+        // table's folder has the form `s3://bucket/..`, so its third part is the bucket.
         let scope = keys.scope();
         let bucket = keys.folder().split('/').nth(2).unwrap_or_default();
         let mut request = signing::parse(&self.request.body)?;
         request.is_virtual_hosted = signing::may_be_virtual_hosted(&request, bucket);
 
-        // The bucket is either in the host name or in the path. The store's own host name may
-        // happen to begin with the bucket's name, so the second reading is tried too. The frontend
-        // knows that host name, and refuses the wrong reading.
+        // An S3 request names its bucket either in the host name (`bucket.host/key`) or in the path
+        // (`host/bucket/key`). The store's own host name may happen to begin with the bucket's
+        // name, so the second form is tried if the first one is refused. The frontend knows the
+        // store's host name, and refuses to sign if the wrong form was assumed.
         request.folders = touched_folders(&scope, &request, bucket).or_else(|refusal| {
             request.is_virtual_hosted = false;
             touched_folders(&scope, &request, bucket).map_err(|_| refusal)
@@ -106,7 +108,9 @@ impl Call<'_> {
         Ok(reply(answer::signature(request)))
     }
 
-    /// Returns the keys for the table in the path, or for one that the caller has staged.
+    /// Returns the keys for the table in the path. If that table does not exist yet, returns the
+    /// keys for a table of that name which the caller has *staged*: its creation is begun, but not
+    /// committed.
     fn keys_of_path(&self) -> Result<Option<Keys>, Refusal> {
         let access = self.scope.access();
         let object = match self.object(Kind::Table) {
@@ -116,8 +120,8 @@ impl Call<'_> {
                 // An engine writes the files of a staged table before the table exists.
                 let name = self.name();
                 let user = self.scope.context.caller.id;
-                // A staged table is one whose creation is begun, but not committed. `is_possible`
-                // excludes names that no table can have, and that cannot be looked up.
+                // `is_possible` excludes a name that is too long for any table, because such a name
+                // cannot be looked up.
                 if let Ok(place) = self.place_to_create(Kind::Table)
                     && is_possible(&[], name)
                     && let Some(keys) = Keys::of_stagings(&access, &place, name, user)

@@ -27,11 +27,12 @@ impl Call<'_> {
         let id = self.warehouse_id()?;
         let table = scope.object(Kind::Table, self.warehouse(), &self.levels(), self.name())?;
         scope.access().check(ObjectPrivilege::Select, table.securable(id), &table.name)?;
-        // The URL in the normal form in which locations are compared.
+        // `resolve` gives the URL the one form in which locations are compared: for example,
+        // `file:/x` becomes `file:///x`.
         let file = folders::resolve(&parameter(self.request, "location")?.unwrap_or_default())?;
 
-        // At a point in time or on a branch, the warehouse is still that of the main catalog today.
-        // `past.present` is the state of today, from which that past is derived.
+        // The file is checked against today's record of the main catalog, also for a request at a
+        // point in time or on a branch. `past.present` is the state of today.
         let present = self.moment.map_or(scope.store, |shown| shown.past.present);
         let present = self.branch.map_or(present, |branched| branched.past.present);
         let warehouse = WAREHOUSES.get(present, &id).expect("a name leads to a warehouse");
@@ -43,8 +44,8 @@ impl Call<'_> {
             None => readable::check(&main_access, &warehouse, &table, &file)?,
             // The table was created on the branch.
             Some((own, None)) => readable::check(&scope.access(), own, &table, &file)?,
-            // A branch wrote the file. The parent of the table's location there has only files of
-            // this table.
+            // The file was written on the branch. On a branch, the parent folder of the table's
+            // location has only files of this table.
             Some(_) if folders::is_in(&file, folders::parent(&table.location)) => {
                 // Only kinds of files that have rows, or lead to rows, may be read.
                 readable::check_ending(&file)?;

@@ -37,7 +37,8 @@ impl Call<'_> {
         Ok(Some(call.run(operation)))
     }
 
-    /// Returns the keys for a table if the caller gets any. Those for a moment only read.
+    /// Returns the keys for a table, if the caller gets any. At a point in time, the keys allow
+    /// only reading.
     pub(super) fn keys(&self, object: &Object) -> Option<Keys> {
         let access = self.scope.access();
         let keys = Keys::of(&access, object)?;
@@ -50,8 +51,8 @@ impl Call<'_> {
     /// Answers with a table at a point in time. `then` is its record of that time. With
     /// `is_partial`, the table has only the snapshots of its branches and tags.
     pub(super) fn load_at(&self, shown: &Shown<'_>, then: &Object, is_partial: bool) -> Evaluated {
-        // The metadata file from which the table of that time is derived. It is `then.metadata`
-        // only if the table has not changed since.
+        // `source` is the metadata file from which the table of that time is derived. It equals
+        // `then.metadata` only if the table has not changed since.
         let source = shown.source(then);
         let unreadable = |why: Refusal| {
             let message =
@@ -64,8 +65,9 @@ impl Call<'_> {
 
         let mut table = shown.table(then, &document)?;
         fence(&mut table);
-        // The answer has `<location>/quorate-moment` as the location, with the table's own form of
-        // the URL. An engine finds none of the table's files there.
+        // After `fence`, the table's location is `<location>/quorate-moment`, where an engine that
+        // removes orphans finds none of the table's files. The copy of the metadata goes there too.
+        // Its URL begins as the table's does, such as `file:/x` instead of `file:///x`.
         let folder = Spelling::of(&table.location).write(&fence_folder(&then.location));
 
         let whole = if is_partial { None } else { Some(table.to_json()?) };
@@ -88,7 +90,8 @@ impl Call<'_> {
         // Some clients read only the file that the answer names, so the metadata is written to one.
         self.with_copy(MetadataCopy::new(then, &folder, json), |copy| {
             let etag = copy.etag.clone();
-            // The keys that the client knows may have expired, although the metadata is the same.
+            // A client that wants keys never gets 304: its keys may have expired, although the
+            // metadata is the same.
             match keys.is_none() && self.knows(&etag) {
                 true => HttpAnswer::new(304).with_header("etag", etag),
                 false => answer::of_moment(&copy.location, &copy.json, etag, keys.as_ref()),

@@ -1,4 +1,8 @@
-//! Operations on namespaces.
+//! The REST operations on namespaces: list, create, load, drop, and set properties.
+//!
+//! `Call::run` in `http.rs` calls one method for each route. A `Call` is one request with the state
+//! that it reads. A *warehouse* is a catalog, and *levels* are the parts of a namespace's name,
+//! such as `raw` and `crm` in `raw.crm`.
 
 use std::collections::BTreeSet;
 
@@ -83,7 +87,8 @@ impl Call<'_> {
         false
     }
 
-    /// Returns the namespace in the path without its properties, if it leads to a grant.
+    /// Returns the namespace in the path for a caller who has a privilege only further down, such
+    /// as `raw` for a reader of `raw.crm`. Such a caller does not get the properties.
     fn ancestor(&self) -> Option<Namespace> {
         let warehouse = self.warehouse_id().ok()?;
         let namespace = keys::namespace(self.scope.store, warehouse, &self.levels())?;
@@ -93,7 +98,8 @@ impl Call<'_> {
         Some(Namespace { properties: Properties::new(), ..namespace })
     }
 
-    /// Returns the namespace in the path, if the caller has the privilege on it.
+    /// Returns the namespace in the path, if the caller has the privilege `needed` on it. With
+    /// `None`, any privilege on it or in it is enough.
     fn place(&self, needed: Option<ObjectPrivilege>) -> Result<Place, Refusal> {
         self.scope.place_for(needed, self.warehouse(), &self.levels())
     }
@@ -123,8 +129,9 @@ impl Call<'_> {
         id.ok_or_else(|| Refusal::no_warehouse(self.warehouse()))
     }
 
-    /// Returns the id of a namespace whose content is listed. For a caller without any privilege
-    /// in the warehouse, all namespaces exist and are empty.
+    /// Returns the id of a namespace whose content is listed. A caller without any privilege in the
+    /// warehouse must not learn which names exist. For that caller, a missing namespace gets the
+    /// stand-in id `ALL`, and so looks like an existing one whose content is hidden.
     pub(super) fn listed_namespace(&self, levels: &[String]) -> Result<u64, Refusal> {
         let warehouse = self.warehouse_id()?;
         let id = keys::namespace_id(self.scope.store, warehouse, levels);

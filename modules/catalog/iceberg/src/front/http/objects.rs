@@ -43,7 +43,7 @@ impl Call<'_> {
         let found =
             found.filter(|(_, entry)| entry.kind == kind && visible.has(entry.kind, entry.id));
         let names = found.map(|(name, _)| name);
-        // The scan begins at the last name of the previous page.
+        // The scan begins at the last name of the previous page, so that name is skipped.
         let names = names.skip_while(|name| Some(name) == page.after.as_ref());
 
         let answer = page.answer("identifiers", names, |out, name| {
@@ -70,8 +70,10 @@ impl Call<'_> {
             }
         };
 
-        // These clients must not get the stored file: an engine that acts for its users, one on a
-        // branch that has not written the object, and one at a point in time.
+        // Three kinds of clients must not get the stored metadata file: an engine that loads a view
+        // in the name of its users (`acting.rs`), a client on a branch that has not written the
+        // object (`branches.rs`), and a client that loads a table at a point in time
+        // (`moments.rs`).
         if let Some(evaluated) = self.view_for_actor(&object).or_else(|| self.inherited(&object)) {
             return evaluated;
         }
@@ -82,8 +84,8 @@ impl Call<'_> {
         }
 
         let mut keys = self.wanted_keys(&object);
-        // On a branch, DuckDB's keys must also let it put delete files beside inherited data files.
-        // That may need a read.
+        // On a branch, DuckDB's keys must also let it put delete files beside the data files of the
+        // main catalog. The host may have to read files to find these places.
         if let Some(read) = self.allow_uploads(&object, keys.as_mut()) {
             return Ok(read);
         }
@@ -92,7 +94,8 @@ impl Call<'_> {
         }
 
         let etag = answer::etag(&object, is_partial);
-        // The keys that the client knows may have expired, although the metadata is the same.
+        // A client that wants keys never gets 304: its keys may have expired, although the metadata
+        // is the same.
         if keys.is_none() && self.knows(&etag) {
             return Ok(reply(HttpAnswer::new(304).with_header("etag", etag)));
         }
@@ -102,9 +105,10 @@ impl Call<'_> {
         }
     }
 
-    /// Serves an object whose metadata file is from an earlier release, and so may have client
-    /// settings, which a writer could use against other users' engines. Answers with a copy without
-    /// these settings. Returns `None` if the client may get the stored file.
+    /// Serves an object whose metadata file an earlier release has accepted without a check for
+    /// *client settings*. These are properties that an engine takes as its own configuration, so a
+    /// writer of the table could use them against other users' engines. Answers with a copy that
+    /// lacks these settings. Returns `None` if the client may get the stored file.
     pub(super) fn unchecked(
         &self,
         object: &Object,
@@ -152,8 +156,9 @@ impl Call<'_> {
     }
 
     pub(super) fn commit(&self, kind: Kind) -> Evaluated {
-        // The host evaluates the request a second time, with the metadata file. A long body is
-        // parsed only then.
+        // The host evaluates a commit twice: first to learn which metadata file to read, and then
+        // with that file. To avoid parsing a long body twice, the first evaluation asks for the
+        // file without looking at the body.
         if self.scope.documents.is_empty() {
             let is_long = self.request.body.len() > SHORT_BYTES_MAX;
             match self.object(kind) {
@@ -179,9 +184,10 @@ impl Call<'_> {
         )
     }
 
-    /// Tells by the headers which files the client deletes after it has expired snapshots. Java's
-    /// library loads the table again first, and so spares the snapshots that the catalog has kept.
-    /// An unknown client is taken to delete the files of all snapshots that it has named.
+    /// Tells from the request's headers which files the client will delete after it has expired
+    /// snapshots. PyIceberg deletes none. Java's library loads the table again first, and so spares
+    /// the files of snapshots that the catalog has kept. Any other client is assumed to delete the
+    /// files of all snapshots that its request names, unless it sends `quorate-expiry: partial`.
     fn cleanup(&self) -> Cleanup {
         let header = |name| self.request.header(name).unwrap_or_default();
         let version = header("x-client-version");
@@ -216,8 +222,8 @@ impl Call<'_> {
         // DuckDB sends each commit as a transaction. So a transaction of one table takes waiting
         // appends along, as a plain commit does.
         let [(table, _)] = &commits[..] else {
-            // `tentatively` lets checks put off their reads, so that the host can write the new
-            // files while it reads the missing ones.
+            // `tentatively` lets the checks of a commit put off reading the files that they need.
+            // The host can then read those files while it writes the new ones.
             return self.scope.tentatively(&Company::of(commits.len()), run);
         };
         self.with_waiting(
@@ -249,13 +255,14 @@ impl Call<'_> {
     pub(super) fn drop(&self, kind: Kind) -> Evaluated {
         let object = self.object(kind)?;
         let purge = parameter(self.request, "purgeRequested")?;
-        // PyIceberg writes `True`.
+        // The case is ignored, because PyIceberg writes `True`.
         let purge = purge.is_some_and(|purge| purge.eq_ignore_ascii_case("true"));
         self.log(Action::Drop { object: named(object), purge })
     }
 
-    /// Hands a table over to another catalog. The answer has the last document, so the table stays
-    /// if that document cannot be read.
+    /// Removes a table from this catalog, so that another catalog can register it. The answer must
+    /// contain the table's last metadata file. So the host reads that file first, and the table
+    /// stays here if the read fails.
     pub(super) fn unregister(&self) -> Evaluated {
         let object = self.object(Kind::Table)?;
         let pointer = object.metadata.clone();
@@ -295,8 +302,8 @@ impl Call<'_> {
 
     /// Turns the result of `prepare` into the evaluation for the host.
     fn proceed(&self, prepared: Prepared) -> Evaluated {
-        // A commit that changes nothing is answered with the present metadata, and needs the same
-        // care as a load.
+        // A commit that changes nothing is answered with the present metadata. As in `load`, some
+        // clients must get a copy instead of the stored file.
         if let Prepared::Unchanged(object) | Prepared::Repeated(object) = &prepared
             && let Some(evaluated) =
                 self.inherited(object).or_else(|| self.unchecked(object, None).transpose())

@@ -37,7 +37,7 @@ impl Page {
         };
         let size = match parameter(request, "pageSize")? {
             None => PAGE_NAMES,
-            // A number with too many digits is a large one.
+            // A number that overflows counts as the largest one, and is cut to the maximum below.
             Some(text) if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) => {
                 text.parse().unwrap_or(usize::MAX)
             }
@@ -93,8 +93,8 @@ impl Page {
     }
 }
 
-/// Returns a name as a token: two hexadecimal digits for each byte. Some clients do not encode the
-/// token in the next request.
+/// Returns a name as a token: two hexadecimal digits for each byte. The token must be safe in a
+/// URL, because some clients do not percent-encode it in their next request.
 fn encode(name: &str) -> String {
     name.bytes().map(|byte| format!("{byte:02x}")).collect()
 }

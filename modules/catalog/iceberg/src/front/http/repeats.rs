@@ -31,7 +31,8 @@ pub(super) struct Key {
 }
 
 impl Key {
-    /// Returns the key of a request, if it has one. A read has no effect that could be repeated.
+    /// Returns the key of a request, if it has one. The key of a `GET` or `HEAD` is ignored,
+    /// because repeating a read does no harm.
     pub fn of(scope: &Scope<'_>, request: &HttpRequest) -> Result<Option<Self>, Refusal> {
         let HttpRequest { method, path, query, body, .. } = request;
         let reads = ["GET", "HEAD"].contains(&method.as_str());
@@ -57,10 +58,11 @@ impl Key {
             return Ok(Some(outcome));
         }
 
-        // The key may still be taken: by an answer that an old schema has recorded under the UUID,
-        // or by another request with the same first digest. Expired answers do not count.
-        // The time up to which ages count. It stands still while deletion is paused after a leap of
-        // the clocks.
+        // This request has no answer under its pair of digests. But the UUID may still be in use: a
+        // schema before 6 may have recorded an answer under the UUID itself, or a different request
+        // may have sent the same UUID. Expired answers do not count. `age_us` is the time against
+        // which expiry is measured. It is the present, except that it stands still while deletion
+        // is paused after a leap of the clocks.
         let age_us = clock::age_us(store, context.time_us);
         let is_unexpired =
             |outcome: &Outcome| outcome.time_us.saturating_add(LIFETIME_US) >= age_us;
@@ -78,9 +80,10 @@ impl Key {
     }
 }
 
-/// Returns the digest of a body. The members of short JSON are sorted first: a client that repeats
-/// a request may write them in another order, and would delete the files of its commit after a
-/// refusal.
+/// Returns the digest of a body. In a short JSON body, the members are sorted first, because a
+/// client that repeats a request may write them in another order. Without the sorting, the
+/// repetition would be refused as a different request, and the client would then delete the files
+/// of a commit that has succeeded.
 fn body_digest(body: &[u8]) -> u64 {
     if body.len() <= SHORT_BYTES_MAX
         && let Ok(mut json) = serde_json::from_slice::<Value>(body)

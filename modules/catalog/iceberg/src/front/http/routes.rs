@@ -19,7 +19,8 @@ pub enum Operation {
     LoadTable,
     LoadCredentials,
     Sign,
-    /// A question of the host, which the specification does not have.
+    /// The host asks whether it may send a file of a table to the caller (`files.rs`). The
+    /// specification does not have this operation.
     FileAccess,
     TableExists,
     CommitTable,
@@ -49,8 +50,8 @@ impl Operation {
     }
 }
 
-/// A method and a path, as the specification writes them. An operation that is not offered has
-/// none.
+/// A method and a path, as the specification writes them, and their operation. The operation is
+/// `None` if this catalog does not offer it.
 type Route = (&'static str, &'static str, Option<Operation>);
 
 const ROUTES: [Route; 37] = [
@@ -109,8 +110,8 @@ const ROUTES: [Route; 37] = [
     ),
 ];
 
-/// The operation that the host answers itself, because it knows the users. Requests for it only
-/// come here from a host of an older version.
+/// The endpoint that the host answers itself, because the host knows the users. It is listed for
+/// clients all the same. Only a host of an older version passes such a request on to the module.
 const OF_HOST: &str = "POST /v1/oauth/tokens";
 
 /// The maximum number of characters of a path in a message.
@@ -160,8 +161,9 @@ fn is_variable(part: &str) -> bool {
     part.starts_with('{')
 }
 
-/// Returns the offered operations as clients compare them, for example
-/// `GET /v1/{prefix}/namespaces`. A moment offers only those that read.
+/// Returns the offered endpoints in the form that clients look for, such as
+/// `GET /v1/{prefix}/namespaces`. A catalog at a point in time (`is_moment`) offers only the
+/// operations that read.
 pub fn endpoints(is_moment: bool) -> impl Iterator<Item = String> {
     let offered = ROUTES.iter().filter(move |(.., operation)| {
         let unlisted = [Operation::Config, Operation::FileAccess];

@@ -1,11 +1,12 @@
 //! Finds the names that a client means by its path and its query.
 //!
-//! Clients write a blank as `+` or `%20`, proxies turn `%2B` into `+`, and some clients encode a
-//! name twice. Of the readings that the client may mean, the one whose names exist counts. A change
-//! is refused if two readings lead to different things that exist.
+//! The path `../tables/a+b` can mean the table `a b` or the table `a+b`: clients write a blank as
+//! `+` or `%20`, and proxies turn `%2B` into `+`. Some clients also encode a name twice. A
+//! *reading* is one way to decode such a text. This file tries the readings that the client may
+//! mean, and takes the one whose names exist. A request that changes something is refused if two
+//! readings name different things that both exist.
 //!
-//! For example, `../tables/a+b` can mean the table `a b` or `a+b`. A *reading* is one way to decode
-//! such a text. `http.rs` calls `Call::names` once for each request, before it runs the operation.
+//! `http.rs` calls `Call::names` once for each request, before it runs the operation.
 //!
 //! A *warehouse* is a catalog, and the *prefix* is the part of the path that names it. `Shown` is
 //! the store of a point in time (*moment*), such as `lake@month_end`.
@@ -59,7 +60,8 @@ fn readings(request: &HttpRequest, reads: bool) -> (&'static [Reading], &'static
     } else if reads {
         (all_readings, all_readings)
     } else {
-        // A correct client that drops a missing `a%20b` must not hit `a b`.
+        // A change from an unknown client is never decoded twice. Otherwise a correct client that
+        // drops a missing table with the literal name `a%20b` would drop the table `a b`.
         (&[Blank, Plus], all_readings)
     }
 }
@@ -79,8 +81,9 @@ impl Call<'_> {
             (_, Some((first, rest))) => (*first, rest.to_vec(), in_path),
         };
 
-        // The warehouse comes first, because the other names are sought in it. A prefix comes from
-        // this catalog, which writes no `+` for a blank.
+        // The warehouse is decoded first, because the other names are looked up in it. A client has
+        // its prefix from this catalog's `/v1/config`, which never writes `+` for a blank. So in a
+        // prefix, `Plus` is the likeliest reading.
         let is_prefix = !variables.is_empty();
         let order = if is_prefix { [Plus, Blank, Twice] } else { [Blank, Plus, Twice] };
         let may_guess = operation.reads() || !warehouse.contains('+');
@@ -111,13 +114,13 @@ impl Call<'_> {
         let id = id.and_then(|id| keys::namespace_id(store, id, &path::levels(&names[0])));
         let Some(namespace) = id else { return 0 };
 
-        // A name that no table can have cannot be looked up.
+        // A name that is too long for any table cannot be looked up, and counts as missing.
         let Some(name) = names.get(1).filter(|name| is_possible(&[], name)) else { return 1 };
         // The path is `/v1/{prefix}/namespaces/{namespace}/views/..`.
         let is_view = self.request.path.split('/').nth(5) == Some("views");
         let kind = if is_view { Kind::View } else { Kind::Table };
-        // A table that the caller has staged counts too.
-        // The creation of such a table is begun, but not committed.
+        // A table also counts if the caller has *staged* it: its creation is begun, but not
+        // committed.
         let staging = (namespace, name.clone(), context.caller.id);
         let exists = keys::entry(store, namespace, name).is_some_and(|entry| entry.kind == kind)
             || !is_view && shown.is_none() && STAGED.scan_prefix(store, &staging).next().is_some();
@@ -126,7 +129,7 @@ impl Call<'_> {
 }
 
 /// Decodes `texts` in each of the `ways`, and returns the first result with the most existing
-/// names. Unless `may_guess`, fails if another result is as good and names other things.
+/// names. If `may_guess` is false, fails when two results tie and differ in the names that exist.
 fn best(
     ways: &[Reading],
     texts: &[&str],

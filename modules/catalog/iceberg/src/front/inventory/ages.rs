@@ -1,9 +1,10 @@
 //! The system table `quorate.warehouse_ages`, from which `quorate lake clean` learns how old a file
 //! must be before it may be deleted. `inventory.rs` checks the caller, and calls `page`.
 //!
-//! Each catalog has a row with its warehouse and that age. Settings are *unclear* if a property may
-//! be meant to keep files, but is not understood. The age is then `NULL`. A table has rows, one for
-//! each of its locations (*folders*), only if its own settings are unclear.
+//! Each catalog has a row with its location and that age. The age is `NULL` if the catalog's
+//! settings are *unclear*: a property may be meant to keep files, but is not understood. A table
+//! has rows only if its own settings are unclear. It then has one row, with the age `NULL`, for
+//! each of its locations (*folders*).
 
 use quorate_guest::{ColumnType, ReadStore, RelationPage, Value, clock};
 
@@ -47,8 +48,8 @@ fn of_catalog(store: &dyn ReadStore, warehouse: &Warehouse) -> Vec<Value> {
     texts.chain([ms(age_us), ms(clock::paused_at(store))]).collect()
 }
 
-/// Returns the rows of a live table whose settings are unclear. It needs none if those of its
-/// catalog are unclear too: the row of the catalog covers all its tables.
+/// Returns the rows of a live table whose settings are unclear. Returns `None` if the settings of
+/// its catalog are unclear too, because the row of the catalog then covers all its tables.
 fn of_owner(store: &dyn ReadStore, id: u64, owner: &Owner) -> Option<Vec<Vec<Value>>> {
     let warehouse = WAREHOUSES.get(store, &owner.warehouse)?;
     let namespace = match &owner.holder {
@@ -63,9 +64,9 @@ fn of_owner(store: &dyn ReadStore, id: u64, owner: &Owner) -> Option<Vec<Vec<Val
 
     let (name, ..) = describe_owner(store, id, owner)?;
     let name = format!("{}.{name}", warehouse.name);
-    // A property can name any folder, so only a checked path counts as the table's.
-    // A *path* is a location that a property such as `write.data.path` names or named. It is
-    // *checked* if the catalog has made sure that the table may have it.
+    // A *path* is a location that a property such as `write.data.path` names or has named. Such a
+    // property can name any folder, also one of another table. So a path gets a row only if the
+    // catalog has checked that this table may have it.
     let folders = owner.folders.iter().filter(|folder| !folder.is_path() || folder.is_checked);
     let row = |url: &str| {
         let texts = [name.as_str(), url].map(Value::from);

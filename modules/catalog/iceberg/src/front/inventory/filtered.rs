@@ -24,10 +24,10 @@ use crate::state::moments::HELD;
 const CATALOG_AT: usize = 0;
 const NAME_AT: usize = 1;
 const STATE_AT: usize = 3;
-/// The first schema in which each table has its row of [`OWNERS`].
+/// The first version of the state's layout (*schema*) in which each table has a row in [`OWNERS`].
 pub(crate) const OWNERS_SCHEMA: u32 = 2;
 
-/// Returns whether a filter on the column at a position narrows a relation.
+/// Returns whether the scan of `relation` can use a filter on the column with the index `at`.
 pub(super) fn narrows(relation: &str, at: usize) -> bool {
     ![WAREHOUSES_NAME, ages::NAME].contains(&relation)
         && [CATALOG_AT, NAME_AT, STATE_AT].contains(&at)
@@ -45,7 +45,8 @@ pub fn scan(
     let catalog = filter::name(constraints, Some(CATALOG_AT));
     let full_name = filter::text(constraints, Some(NAME_AT));
     let state = filter::text(constraints, Some(STATE_AT));
-    // A caller without the privileges takes the plain scan, which refuses the caller.
+    // For a caller without the privileges, the scan is not narrowed, so that `inventory.rs` refuses
+    // the caller.
     let is_narrowed = narrows(name, NAME_AT)
         && (catalog != Name::Any || full_name != Name::Any)
         && access.context.schema >= OWNERS_SCHEMA
@@ -56,8 +57,9 @@ pub fn scan(
         (is_narrowed.then(|| Wanted { catalog, ..Wanted::default() }), cursor),
         |wanted, budget| {
             let search = Search { store, wanted, budget };
-            // No name leads to staged tables, nor to those that only points in time need. So all of
-            // them are candidates, unless the filter on `State` excludes them.
+            // No index of names finds staged tables, or the tables that are kept only for points in
+            // time. So each of these tables is a candidate, unless the filter on `State` excludes
+            // it.
             let mut ids = match name {
                 FOLDERS if state.admits("STAGED") => {
                     [search.catalogs()?, budget.all(STAGED.iter(store).map(|(_, id)| id))?].concat()
@@ -85,7 +87,8 @@ pub fn scan(
     )
 }
 
-/// Returns the ids of the databases, and of the live and dropped objects, that may have a name.
+/// Returns the ids of the databases, and of the live and dropped objects, that may match
+/// `full_name`. Returns `None` if the search gives up.
 pub(crate) fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Option<Vec<u64>> {
     let mut ids = Vec::new();
     let mut add = |database, table| {
@@ -98,7 +101,8 @@ pub(crate) fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Opt
     if let Name::Folded(name) = full_name {
         let start = fold(&WAREHOUSES.get(search.store, &catalog)?.name) + ".";
         let Some(rest) = name.strip_prefix(&start) else { return Some(Vec::new()) };
-        // Each dot may end the name of the database, and so may the end of the text.
+        // Names can contain dots, so `a.b.c` may be the table `b.c` in the database `a`, the table
+        // `c` in `a.b`, or the database `a.b.c`. Each of these splits is tried.
         for end in rest.match_indices('.').map(|(at, _)| at).chain([rest.len()]) {
             let table = rest.get(end + 1..).unwrap_or_default();
             add(filter::indexed(&rest[..end]), filter::indexed(table))?;
@@ -107,6 +111,7 @@ pub(crate) fn owners(search: &Search<'_>, catalog: u64, full_name: &Name) -> Opt
         add(Name::Any, Name::Any)?;
     }
 
-    // No name leads to the tables of a database that is being dropped, so the search gives up.
+    // No index of names finds the tables of a database that is being dropped. While the catalog has
+    // such tables, the search gives up.
     if search.has_left_overs(catalog)? { None } else { Some(ids) }
 }

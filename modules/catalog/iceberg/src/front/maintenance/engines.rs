@@ -29,7 +29,7 @@ use crate::state::maintenance::offers::Offer;
 use crate::state::maintenance::settings::{LONGEST_WRITE, Settings};
 use crate::state::model::Kind;
 
-/// The number of catalogs that an offer names.
+/// The maximum number of catalogs that an offer may name.
 const CATALOGS_MAX: usize = 1000;
 
 /// Evaluates `OFFER ENGINE 'worker' FOR {ALL [EXCEPT 'catalog', ..] | 'catalog', .. | NONE}`.
@@ -46,7 +46,8 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinComma
     let worker = tokens.string()?.chars().take(NAME_CHARS_MAX).collect();
     tokens.expect("FOR")?;
     let mut offer = Offer { is_general: tokens.accept("ALL"), ..Offer::default() };
-    // The list has the exceptions: catalogs without an engine after `ALL`, and else those with one.
+    // The list has the exceptions. After `ALL`, it names the catalogs for which the worker has no
+    // engine. Without `ALL`, it names the only catalogs for which the worker has one.
     let has_list = if offer.is_general { tokens.accept("EXCEPT") } else { !tokens.accept("NONE") };
     if has_list {
         let names =
@@ -60,14 +61,16 @@ pub fn offer(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinComma
     let mut store = Draft::new(scope.store);
     apply(scope.context, &mut store, pin_command.clone())?;
     Ok(Some(match store.is_unchanged() {
-        // An empty result keeps the repetitions of a frontend's worker out of the audit log.
+        // The worker in a frontend repeats its offer. If the offer changes nothing, the answer is
+        // an empty list of rows, which keeps the repetition out of the audit log.
         true => Evaluation::Reply(Reply::rows(Columns::new(["Worker"]).0, Vec::new())),
         false => Evaluation::Command(pin_command),
     }))
 }
 
-/// Evaluates `APPLY TASK n LEASE k AGE milliseconds 'commit'`. The age is that of the oldest new
-/// file, and the commit has the JSON of the REST protocol. Returns `None` for any other statement.
+/// Evaluates `APPLY TASK n LEASE k AGE milliseconds 'commit'`. `AGE` is the age of the oldest file
+/// that the compaction has written, and `'commit'` is the JSON body of a REST commit. Returns
+/// `None` for any other statement.
 ///
 /// # Errors
 /// Fails if the attempt has ended, if the commit is no compaction, or as a commit over HTTP does.
@@ -111,7 +114,8 @@ pub fn commit(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<Command
     // `Company::of(1)` is a commit of one table, which no waiting append joins.
     let mut prepared = prepare.prepare_commit(Kind::Table, name, &commit, &Company::of(1))?;
 
-    // This marks the snapshot as a proven compaction, for which a diff need not compare rows.
+    // `Proven` records that this snapshot comes from a compaction task, and so has the same rows as
+    // its parent. A diff then need not compare the rows of the two.
     if let Prepared::Write(_, Action::Commit(swap)) = &mut prepared {
         swap.summary.carry(&Proven { task: lease.task });
     }

@@ -1,10 +1,10 @@
 //! Lets a user order maintenance of one table, as with `ALTER TABLE orders EXECUTE
 //! expire_snapshots(retain_last => 10)`.
 //!
-//! The statement logs an *order*: a task with the user's arguments. It then names `WAIT FOR TASK n`
-//! as its follow-up, which the host repeats until the task has ended. Workers do compactions
-//! (`Work::Merge`) and cleanups (`Work::Clean`). An expiry needs no worker: it runs in *rounds*
-//! within the user's statements.
+//! The statement logs an *order*: a task with the user's arguments. The statement then names
+//! `WAIT FOR TASK n` as its follow-up, which the host repeats until the task has ended. Workers do
+//! compactions (`Work::Merge`) and cleanups (`Work::Clean`). An expiry needs no worker: the user's
+//! statement does its first *round*, and each `WAIT FOR TASK` does one more.
 //!
 //! A *follow-up* is the statement that the host runs next. A *lease* names one attempt of a task. A
 //! `Step` is the part of a command that changes tasks, and *documents* are the new metadata files
@@ -30,7 +30,7 @@ use crate::state::maintenance::settings::{LONGEST_WRITE, Settings};
 use crate::state::maintenance::{SECOND_US, leases, queue};
 use crate::state::model::{Kind, Object};
 
-/// The size of the arguments of a compaction, in bytes.
+/// The maximum size of the arguments of a compaction, in bytes.
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
 
 type Evaluated = Result<Evaluation<Command>, Failure>;
@@ -64,8 +64,8 @@ pub fn execute(lake: &Lake<'_>, name: &ObjectName, procedure: Procedure) -> Eval
         )));
     }
 
-    // The follow-up must name the task before the command has run. A random gap makes it unlikely
-    // that another task takes the number first.
+    // The follow-up must name the task before the command has run, so the task's number is chosen
+    // here. A random gap of up to 255 makes it unlikely that another task takes the number first.
     let number = control.last_task + 1 + u64::from(scope.context.seed()[0]);
     let table = object.id;
     let arguments = order.clone();
@@ -205,7 +205,8 @@ fn log(scope: &Scope<'_>, step: Step, documents: Vec<(String, Vec<u8>)>) -> Eval
 pub(super) fn wait(scope: &Scope<'_>, number: u64) -> Evaluated {
     let store = scope.store;
     let caller = scope.context.caller.id;
-    // A task without an order was scheduled by the catalog.
+    // A task is the caller's own if the caller has ordered it. A task without an order was
+    // scheduled by the catalog.
     let is_own = |task: &Task| task.order.as_ref().is_some_and(|order| order.user == caller);
     let task = TASKS.get(store, &number).filter(|task| is_own(task) || sees(&scope.access(), task));
     let Some(task) = task else {
@@ -221,7 +222,8 @@ pub(super) fn wait(scope: &Scope<'_>, number: u64) -> Evaluated {
         return Ok(Evaluation::Reply(Reply::rows(columns.0, vec![row])));
     }
 
-    // A scheduled task that has failed is waiting for its next attempt.
+    // A scheduled task goes back to `Waiting` after a failure, for its next attempt. The caller is
+    // told of that failure too.
     let has_failed = task.state == State::Waiting && task.order.is_none() && task.failures > 0;
     if task.state == State::Failed || has_failed {
         let message = format!("Task {number} has failed: {}", task.message);

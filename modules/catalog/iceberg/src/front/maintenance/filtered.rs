@@ -19,7 +19,7 @@ use crate::state::keys::OBJECTS;
 use crate::state::maintenance::model::{ENDED, ORDERS, PLANS, Subject, TALLIES, TASKS};
 use crate::state::maintenance::queue::{ORDERS_SCHEMA, control};
 
-/// Returns one page of a relation, or `None` if the name is none of these.
+/// Returns one page of a system table of maintenance, or `None` if `name` is not such a table.
 #[doc(hidden)]
 pub fn scan(
     access: &Access<'_>,
@@ -85,8 +85,9 @@ fn tasks(search: &Search<'_>) -> Option<Vec<u64>> {
 
     search.in_catalogs(|catalog| {
         let unplanned = unplanned.iter().filter(|(_, warehouse, _)| *warehouse == catalog);
-        // No name leads to the tables of a database that is being dropped. While there is one, all
-        // tasks of the catalog are candidates.
+        // No index of names finds the tables of a database that is being dropped. So all tasks of
+        // the catalog are candidates while it has such tables, as they are if the filter names only
+        // the catalog.
         if wanted.is_whole_catalog() || search.has_left_overs(catalog)? {
             let planned =
                 budget.all(PLANS.scan_prefix(store, &catalog).map(|(_, plan)| plan.task))?;
@@ -101,7 +102,9 @@ fn tasks(search: &Search<'_>) -> Option<Vec<u64>> {
 
         let mut ids = search.live(catalog)?;
         ids.sort_unstable();
-        // A task shows the present name of its table, or else the last known one.
+        // The row of a task has the present name of its table, or else the last known name. So a
+        // task is wanted if its table was found by name, or if its recorded name matches the
+        // filter.
         let is_wanted = |Subject { id, levels, name, .. }: &Subject| {
             ids.binary_search(id).is_ok()
                 || wanted.table.admits(name) && wanted.database.admits(&dotted(levels, None))

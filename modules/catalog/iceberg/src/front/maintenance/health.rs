@@ -77,7 +77,8 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     let is_long = snapshots.is_some_and(|count| count >= SNAPSHOTS_MANY)
         || metadata.is_some_and(|bytes| bytes >= METADATA_LARGE);
     let counts = COUNTS.get(store, &object.id).unwrap_or_default();
-    // `is_merging` says that the catalog rebases conflicting appends already.
+    // `is_merging` says that the catalog already rebases conflicting appends to this table. The
+    // advice to turn that on is then left out.
     let is_contended = counts.is_contended(access.time_us()) && !is_merging(&settings);
     let advice = advice(store, &settings, object, (is_long, is_contended));
 
@@ -90,7 +91,7 @@ pub(super) fn row(access: &Access<'_>, object: &Object) -> Option<Vec<Value>> {
     // The appends that were refused for a conflict, that were rebased, and that were accepted
     // without a read of their manifest lists.
     let cells = cells.chain([counts.conflicts, counts.merged, counts.unchecked].map(int));
-    // `MergeWorker` tells of the workers that offer a compaction engine for the catalog.
+    // The column `MergeWorker` names a worker that offers a compaction engine for the catalog.
     let cells = cells.chain([offers::worker(store, &warehouse).into()]);
     let TableTotals { rows, is_exact, bytes } = TableTotals::of(store, object);
     let totals = [rows, is_exact.map(u64::from), bytes];
@@ -106,7 +107,8 @@ fn advice(
     object: &Object,
     (is_long, is_contended): (bool, bool),
 ) -> String {
-    // A *plan* has what one scheduled task leaves for the next of its kind, and the open task.
+    // A table has one *plan* for each kind of scheduled work. The plan names the open task, and
+    // keeps what the last task has found for the next one.
     let plan = |work: Work| {
         PLANS.get(store, &(settings.warehouse.id, object.id, work as u8)).unwrap_or_default()
     };
@@ -114,7 +116,8 @@ fn advice(
     let is_on = settings.is_on(store);
     let mut sentences = Vec::new();
 
-    // `load` describes the table's files, which are compared with those after the last compaction.
+    // `load` describes the table's present files. `needs_merge` compares them with the files after
+    // the last compaction.
     if due::needs_merge(settings, &plan(Work::Merge), due::load(store, object)) {
         let lacks_engine = offers::lacks_engine(store, settings.warehouse);
         sentences.push(match task(Work::Merge) {
@@ -135,7 +138,8 @@ fn advice(
         sentences.push("Its files pile up: compact it with another engine.");
     }
 
-    // The state's copy of the partition spec. Two of its fields on one column stop some writers.
+    // Some writers cannot write a table whose partition spec has two fields on the same column. The
+    // state has a copy of the spec, so no file is read for this warning.
     let spec = STRUCTURES.get(store, &object.id).and_then(|structure| structure.spec);
     let spec = spec.and_then(|json| PartitionSpec::parse(&json).ok());
     let redundant = spec.as_ref().and_then(unwritable::of_redundant_partitions);

@@ -40,21 +40,22 @@ use crate::state::owners::{self, OVERLAPS_MAX, migration};
 
 const COLUMNS: [&str; 9] =
     ["Part", "Name", "Type", "State", "Location", "Detail", "Id", "Catalog", "Sharing"];
-/// The number of owners or folders that one statement examines.
+/// The maximum number of owners or folders that one statement may list.
 const ITEMS_MAX: usize = 64;
-/// The number of rows after which an answer begins no further owner.
+/// Once an answer has this many rows, the remaining owners of the statement are left out.
 const ROWS_MAX: usize = 2000;
-/// The number of rows of the index of folders that one statement reads.
+/// The number of entries in the index of folders at which `NEAR` gives up and answers `CUT`.
 const NEAR_MAX: usize = 10_000;
-/// The number of intervals after which a scheduled clean visits all tables. Failed writes leave
-/// garbage without a commit.
+/// A scheduled cleanup visits all tables once in this many cleanup intervals. Cleaning only the
+/// littered tables is not enough, because a failed write leaves garbage without any commit.
 const VISIT_INTERVALS: u64 = 7;
-/// The time for which a search for strays counts: a week.
+/// The time for which `PLAN` reports the last search for strays, even if that search is no longer
+/// trusted: a week.
 const SEARCH_US: u64 = 7 * 24 * 3600 * SECOND_US;
 
 type Row = Vec<Value>;
 
-/// Returns the forms, for the description of the module.
+/// Returns the syntax of each statement, for the module's description of itself to the host.
 pub fn forms() -> [StatementKind; 2] {
     [StatementKind::reads("READ TASK .."), StatementKind::writes("NOTE TASK ..")]
 }
@@ -93,7 +94,8 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
         }));
     }
 
-    // The answers need all owners. A migration that still builds them is finished on the draft.
+    // The answers need a complete index of owners. If a migration is still building that index, the
+    // migration is finished here on the draft, which stores nothing.
     migration::finish(&mut store)?;
     let (task, warehouse) = leases::running(&store, lease)?;
     let rows = TaskReader { store: &store, now_us: scope.context.time_us, task, warehouse }
@@ -108,21 +110,25 @@ pub fn evaluate(scope: &Scope<'_>, text: &str) -> Result<Option<Evaluation<PinCo
 /// Reads the rest of `NOTE TASK n LEASE k`.
 fn note(tokens: &mut Tokens<'_>) -> Result<CleanupFinding, Failure> {
     Ok(if tokens.accept("CONFINED") {
-        // The worker has read these ids. Those with `AT` were confined at that version.
+        // The worker lists the tables that it has examined. `12 AT 5` says that table 12 was
+        // confined at version 5.
         let id_and_version = |tokens: &mut Tokens<'_>| {
             let id = tokens.number()?;
-            // This number changes with each commit. The worker returns it with `CONFINED .. AT`.
+            // The worker has the version from `READ TASK .. OWNERS`. It changes with each commit,
+            // and the note counts only if the table still has this version.
             let version = if tokens.accept("AT") { Some(tokens.number()?) } else { None };
             Ok((id, version))
         };
         CleanupFinding::Confined(items(tokens, IDS_MAX, id_and_version)?)
     } else if tokens.accept("CLEANED") {
-        // `AGAIN` marks a table that needs a further visit.
+        // The listed tables are no longer littered, except for those with `AGAIN`, which need
+        // another cleanup.
         CleanupFinding::Cleaned(items(tokens, IDS_MAX, |tokens| {
             Ok((tokens.number()?, tokens.accept("AGAIN")))
         })?)
     } else if tokens.accept("STRAYS") {
-        // Here `AGAIN` marks a location whose metadata may name files anywhere.
+        // The listed locations are no longer strays, except for those with `AGAIN`, whose metadata
+        // may name files anywhere.
         CleanupFinding::Strays(items(tokens, ITEMS_MAX, |tokens| {
             Ok((tokens.string()?, tokens.accept("AGAIN")))
         })?)
@@ -240,7 +246,8 @@ impl TaskReader<'_> {
         };
         let settings = Settings::of_catalog(&self.warehouse);
         let is_within = |period_us| left_us(rounds.search.time_us, period_us) > 0;
-        // The last search is trusted while it is within the catalog's interval of searches.
+        // While the last search is younger than the catalog's interval of searches, it is
+        // *trusted*: the worker may delete files without a new search.
         let is_trusted = settings.search_interval_us().is_some_and(is_within);
         if is_trusted {
             rows.push(fact("TRUSTED", 0, ""));
@@ -248,15 +255,17 @@ impl TaskReader<'_> {
         if let Some(time_us) = rounds.search.time_us
             && (is_trusted || is_within(SEARCH_US))
         {
-            // An upload has the time of its beginning.
+            // The row has the time before which the search has seen all metadata files. A store
+            // dates a file by the beginning of its upload, so a file that appeared after the search
+            // can look older than the search. Hence the longest time of a write is subtracted.
             let covered_us = time_us.saturating_sub(settings.longest_write_us());
             rows.push(fact("SEARCHED", 0, &covered_us.to_string()));
         }
 
         let interval_us = settings.clean_interval_us();
         let visit_us = left_us(rounds.visit.time_us, interval_us.saturating_mul(VISIT_INTERVALS));
-        // A task for one table names it. Otherwise the row has the milliseconds until the next
-        // visit is due.
+        // A task for one table gets a row with the id of that table. A task for the catalog gets a
+        // row with the milliseconds until the next visit of all tables is due.
         rows.push(match &self.task.table {
             Some(table) => fact("ID", table.id, ""),
             None => fact("VISIT", 0, &visit_us.div_ceil(1000).to_string()),

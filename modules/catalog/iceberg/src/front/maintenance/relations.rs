@@ -1,9 +1,11 @@
 //! The system tables of maintenance: `quorate.maintenance` with a row for each task, and
-//! `quorate.maintenance_counts` with a row for each catalog and kind of task. `health.rs` makes the
-//! rows of the third one. The host reads them page by page, through `filtered.rs`.
+//! `quorate.maintenance_counts` with a row for each catalog and kind of task. This file also has
+//! the columns of `quorate.table_health`, whose rows `health.rs` makes. The host reads all three
+//! page by page, through `filtered.rs`.
 //!
-//! A relation knows the time of the last entry of the log. So a task whose time has come since is
-//! still shown as scheduled. Workers find it by `NextMs` and their own clocks.
+//! A scan has no clock: its present is the time of the last log entry. So a task that has become
+//! due since that entry is still shown as `SCHEDULED`. Workers find such a task by comparing the
+//! column `NextMs` with their own clocks.
 //!
 //! This file also decides in which locations (*folders*) the running cleanup (*clean*) may delete,
 //! for the column `Cleaned` of `quorate.warehouse_folders`. That depends on the *switch*: the
@@ -107,7 +109,8 @@ pub(super) fn int(number: u64) -> Value {
     Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
 }
 
-/// Returns whether the caller sees the tasks of a whole catalog. Their messages name its tables.
+/// Returns whether the caller may see the tasks that cover a whole catalog. That needs `ALTER` on
+/// the catalog or a worker's privileges, because the messages of such tasks can name any table.
 fn sees_catalog(access: &Access<'_>, warehouse: u64) -> bool {
     check_worker(access).is_ok()
         || access.may(ObjectPrivilege::Alter, Securable::catalog(warehouse))
@@ -212,8 +215,8 @@ pub(super) fn count(
     let numbers = [due, tally.running, failing, tally.done, tally.failed, tally.files, tally.bytes];
 
     let first = QUEUE.keys_prefix(access.store, &(warehouse, work)).next();
-    // The time from which a worker can get the first task. `NEVER` is that of a task that waits for
-    // a commit.
+    // `NextMs` is the time from which a worker can claim the first task in the queue. A task that
+    // waits for a commit has the time `NEVER`, which is shown as `NULL`.
     let next_us = first.and_then(|number| TASKS.get(access.store, &number)?.turn_us());
     let next = next_us.filter(|us| *us != NEVER).map_or(Value::Null, |us| int(us.div_ceil(1000)));
     Some(names.into_iter().chain(numbers.map(int)).chain([next]).collect())
@@ -226,8 +229,8 @@ pub fn cleaned<'o>(
     warehouse: &Warehouse,
     (id, owner): (u64, &'o Owner),
 ) -> impl Fn(&Folder) -> bool + use<'o> {
-    // `cleaning` is the number of the running cleanup. Only one that a user has ordered has a
-    // table.
+    // `cleaning` is the task number of the running cleanup. That task has a table only if a user
+    // has ordered it.
     let running = TALLIES.get(store, &(warehouse.id, Work::Clean as u8));
     let task = running.and_then(|tally| TASKS.get(store, &tally.cleaning?));
     let is_catalog_on = || Settings::of_catalog(warehouse).is_on(store);
@@ -242,10 +245,10 @@ pub fn cleaned<'o>(
             }
     });
 
-    // A `write.*.path` can name any location, also one of another table. Only the switch of the
-    // catalog lets a cleanup enter such an unchecked path.
-    // `is_checked` says that the catalog has made sure that the owner may have the path. A path
-    // inside the owner's own locations (`contains`) is safe too.
+    // A property such as `write.data.path` can name any location, also one of another table. So the
+    // owner's switch covers such a *path* only if the catalog has checked that the owner may have
+    // it (`is_checked`), or if it lies in the owner's own locations (`contains`). The cleanup may
+    // enter any other path only if the switch of the whole catalog is on too.
     let is_everywhere = is_on && is_catalog_on();
     move |folder| {
         is_everywhere
@@ -271,9 +274,11 @@ fn inner_switch(
     owner: &Owner,
 ) -> Option<bool> {
     let key = (warehouse.id, id);
-    // The value for a database that is gone. It may have had maintenance off.
+    // This value counts if the owner's database is gone. It is "off", because that database may
+    // have had maintenance off.
     let mut of_gone_database = Some(false);
-    // A definition has the properties of a table or view. A database or purged table has none.
+    // `own` is the switch in the properties of the table or view, which its *definition* has. A
+    // database or a purged table has no definition.
     let mut own = DEFINITIONS
         .get(store, &id)
         .map(|definition| settings::switch(store, key, &definition.properties));
@@ -287,7 +292,8 @@ fn inner_switch(
         Holder::Dropped { .. } if UNREGISTERED.contains(store, &id) => return Some(false),
         Holder::Dropped { levels, name } => {
             let dropped = DROPPED.get(store, &(key.0, Levels(levels.clone()), name.clone(), id));
-            // A purged table has stored the switches that it had at its drop.
+            // When a table is dropped with a purge, `SWITCHES` records the switches that it had
+            // then.
             if dropped.as_ref().is_some_and(|dropped| dropped.purge) {
                 let switch = SWITCHES.get(store, &key).unwrap_or_default();
                 own = own.or(Some(switch.own));

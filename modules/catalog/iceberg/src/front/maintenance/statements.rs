@@ -23,7 +23,7 @@ use crate::state::maintenance::{SECOND_US, leases};
 /// The length of a lease if the worker names none, and the longest one.
 const LEASE_US: u64 = 60 * SECOND_US;
 const LEASE_US_MAX: u64 = 24 * 60 * LEASE_US;
-/// The length of a worker's name and of a message, in characters. The rest is left out.
+/// The maximum lengths of a worker's name and of a message, in characters. Longer texts are cut.
 pub(super) const NAME_CHARS_MAX: usize = 200;
 const MESSAGE_CHARS_MAX: usize = 2000;
 
@@ -36,7 +36,8 @@ pub fn evaluate(
     statement: TaskStatement,
 ) -> Result<Evaluation<Command>, Failure> {
     let lease_of = |TaskLease { task, lease }| Lease { task, lease };
-    // Ordinary users wait for the tasks that they have ordered.
+    // `WAIT FOR TASK` is open to ordinary users, who wait for the tasks that they have ordered. All
+    // other statements are for workers.
     if !matches!(statement, TaskStatement::Wait(_)) {
         // A worker needs all privileges on the objects, or `OPERATE`.
         check_worker(&scope.access())?;
@@ -117,9 +118,9 @@ fn report(properties: Vec<Property>) -> Result<Report, Failure> {
         match (key.as_str(), value.as_str()) {
             ("state", "done") => ending = Some(Ending::Done),
             ("state", "failed") => ending = Some(Ending::Failed),
-            // The attempt has lost against a writer.
+            // The attempt has lost a conflict with a writer of the table.
             ("state", "yielded") => ending = Some(Ending::Yielded),
-            // The cluster does not own the warehouse.
+            // The worker has done nothing, because this cluster does not own the warehouse.
             ("state", "skipped") => ending = Some(Ending::Skipped),
             ("state", _) => return Err(wrong(ENDINGS)),
             ("message", text) => report.message = text.chars().take(MESSAGE_CHARS_MAX).collect(),

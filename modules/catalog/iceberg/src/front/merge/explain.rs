@@ -33,21 +33,25 @@ use crate::state::restore::plan::parts::{Cursor, RestorePass};
 
 mod rows;
 
-/// The number of the lake's changes that one evaluation lists.
+/// The maximum number of the lake's changes that one evaluation lists.
 const LAKE_ROWS: usize = 512;
 
 /// The state that an evaluation leaves to the next one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct ExplainProgress {
-    /// The beginning of the next page. The pass `Survey` lists the lake's changes, and comes last.
+    /// The position at which the next page begins. A restore begins with the pass `Survey`, but
+    /// here that pass comes last, and lists the changes of the lake.
     cursor: Cursor,
-    /// The number of objects in the next page, if the last attempt had too many.
+    /// The number of objects for the next page, if the last attempt took too many to fit.
     size: Option<u64>,
-    /// True if a warning has said why the merge would fail. That warning must stay the first one.
+    /// True if an earlier page has warned that the merge would fail. Later pages then add no
+    /// warnings, so that this one stays the first.
     has_failed: bool,
-    /// True if a row has the note on credentials that outlast the merge. Only one row gets it.
+    /// True if a row already has the note that vended credentials of the branch can still write
+    /// after the merge. Only one row gets that note.
     has_noted_keys: bool,
-    /// True if the user's statement has no `IF VERSION`, which each follow-up has.
+    /// True if the user's statement has no `IF VERSION`. The text of a follow-up cannot tell that,
+    /// because each follow-up has the clause.
     pub lacks_review: bool,
 }
 codec!(struct ExplainProgress { cursor, size, has_failed, has_noted_keys, lacks_review });
@@ -61,7 +65,8 @@ impl ExplainProgress {
         lacks_review: false,
     };
 
-    /// Reads the end of the statement.
+    /// Reads the clause `RESUME '..'`, with which the statement for a later page ends. Without the
+    /// clause, returns the progress for the first page.
     pub fn parse(tokens: &mut Tokens<'_>) -> Result<Self, Failure> {
         Ok(parts::resumed(tokens)?.unwrap_or(Self::FIRST))
     }
@@ -78,7 +83,7 @@ struct TriedPage {
 /// Answers with a row for each changed table, view and database of a page that the caller sees.
 ///
 /// # Errors
-/// Fails while a publication is settled.
+/// Fails while a publication is visible to readers, but not yet completely written to the state.
 pub fn evaluate(
     merger: &Merger<'_>,
     from: ExplainProgress,
@@ -155,11 +160,12 @@ fn try_page(
         MergePlanPage::of(scope.store, branch, review, progress.cursor, size as usize);
     let checked = plan.check(access, branch);
 
-    // The drafts of earlier pages are gone. So repeat the steps that create the databases of this
-    // page's objects, and free their names.
+    // Each page has a new draft, which lacks the edits of earlier pages. So the steps that this
+    // page depends on (`ground`) run again: those that create the databases of its objects, and
+    // those that free the names which its objects take.
     let mut draft = Draft::new(scope.store);
     for step in &ground {
-        // Another page has the verdict on this step.
+        // The result is ignored, because another page reports on this step.
         _ = rehearse(scope.context, &mut draft, warehouse.id, &edits::of(step, None));
     }
 
@@ -168,8 +174,9 @@ fn try_page(
         MergeBatch::Made(made) => made,
     };
 
-    // The files of other tables may have taken the room that a table needs. So the page ends after
-    // the last object that fits. If none fits, the next attempt takes half as many.
+    // One request can read and write only so many files, and earlier tables of the page may have
+    // used up that limit. So the page ends after the last object that fits. If none fits, the next
+    // attempt takes half as many objects.
     let lacks_room = |why: &Refusal| matches!(why.reason, Reason::TooLarge | Reason::Busy);
     let fitting = made.iter().take_while(|it| !it.as_ref().is_err_and(lacks_room)).count();
     // Each object has one last step, so this is the number of objects.
@@ -214,7 +221,8 @@ fn try_page(
     };
     let whole = check_right(access, branch).and(checked).and(frame).err();
 
-    // Such a refusal gets a row for the branch. A conflict has the row of its object already.
+    // A refusal of the whole merge gets a row that names the branch. A conflict needs no such row,
+    // because the row of its object shows it.
     if let Some(why) = &whole
         && why.reason != Reason::Conflict
         && !progress.has_failed
@@ -238,9 +246,10 @@ fn judge<'s>(
     let mut made = made.into_iter();
     let (mut open, mut judged, mut refusal) = (BTreeMap::new(), Vec::new(), None);
     for step in steps {
-        // An object may have several steps. `open` keeps its findings until the last one.
-        // A dropped object counts as the new one that takes its name (`successor`). `at.after` is
-        // the id of the step's own object.
+        // An object may have several steps, and `open` keeps its findings until the last one. They
+        // are kept under the object's id, which is `at.after`. But if a new object (`successor`)
+        // takes the name of a dropped one, the two share the findings, under the id of the new
+        // object.
         let id = step.item().and_then(|item| item.successor).or(step.at.after);
         let mut found: StepFindings = open.remove(&id).unwrap_or_default();
         found.conflict = found.conflict.or(step.conflict.clone());

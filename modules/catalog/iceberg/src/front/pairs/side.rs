@@ -108,7 +108,7 @@ impl<'a> ComparedCatalog<'a> {
         if entry.kind == other.object.kind { Some(found) } else { None }
     }
 
-    /// Returns whether the caller has any privilege on something, as this side has the grants.
+    /// Returns whether the caller has any privilege on `on`, according to this side.
     pub fn sees(&self, on: Securable) -> bool {
         access_of(self.scope.context, self.of_caller()).sees(on)
     }

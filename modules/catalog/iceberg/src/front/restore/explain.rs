@@ -44,16 +44,19 @@ use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{Database, Item, Plan};
 use crate::state::rules::refusals::Refused;
 
-/// The number of columns that a row names for each kind of change.
+/// The maximum number of columns that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
-/// The number of rows in a page of a long list.
+/// The number of rows in a page of a listing.
 const PAGE_ROWS: usize = 256;
-/// The beginning of the name of such a list. Warehouse, LSN, levels and limit follow as JSON.
+/// The beginning of a listing's name. The rest of the name is JSON with all that [`scan`] needs to
+/// make the plan again: the catalog's id, the LSN, the levels of the database, and the limit.
 pub const LIST: &str = "restore ";
 
 /// Answers with a row for each table, view and database that would change and that the caller sees.
-/// Reads the documents of one batch. If these are all, a warning tells why the restore would fail.
-/// Reads none if the objects are too many for one call: the host then gets them from [`scan`].
+///
+/// Only as many documents are read as fit into one request. If these are all that the restore
+/// needs, the restore is also tried, and a warning tells why it would fail. If the plan has too
+/// many objects for one call, no document is read, and the host gets the rows from [`scan`].
 ///
 /// # Errors
 /// Fails if there is no plan.
@@ -98,10 +101,10 @@ pub(super) fn limited(
         plan => plan?,
     };
 
-    // A refusal becomes a warning, because the rows are still of use. Size alone is no refusal:
-    // such a restore would run as an atomic publish.
-    // The last step of a restore carries the digest of its plan. The epoch (`generation`) serves
-    // only the answer, which a dry run discards.
+    // A refusal becomes a warning, because the rows are still of use. `TooLarge` is no refusal
+    // here: such a restore would run as an atomic publish. `end` is what the last command of the
+    // restore would carry. Its epoch (`generation`) can be 0, because the epoch appears only in the
+    // command's answer, which a dry run discards.
     let end = End { plan: plan.digest(), generation: 0, lsn: scope.context.lsn };
     let mut refusal = plan.check(&scope.access()).err();
     let is_large = refusal.take_if(|why| why.reason == Reason::TooLarge).is_some();
@@ -115,7 +118,8 @@ pub(super) fn limited(
     let mut rows = rows(scope, &plan, restore.at.lsn, &made);
 
     let is_whole = made.len() == pending.len();
-    // Here a *draft* is the prepared metadata of one object.
+    // `drafts` has the prepared metadata of each object. These are not the draft of the state on
+    // which the command is tried.
     let mut drafts = BTreeMap::new();
     for (item, ready) in pending.iter().zip(pending.iter().map_while(|one| made.get(&one.id()))) {
         match ready {
@@ -131,9 +135,9 @@ pub(super) fn limited(
             "Only {read} of {all} metadata files were read. Privileges and rules were not checked"
         ));
     } else if refusal.is_none() {
-        // Try the command that the restore would log. This is only a dry run, so a refusal by a
-        // rule must not be recorded.
-        // Only the restore of a database or catalog can become an atomic publish.
+        // Try the command that the restore would log. This is only a dry run, so `withdraw` keeps a
+        // refusal by a rule from being recorded. `can_grow` says that the restore could become an
+        // atomic publish if the command is too large, which a restore of one table cannot.
         let can_grow = matches!(restore.reach, Reach::Below(_));
         let rewound = drafts.into_values().collect();
         let step = Step { number: end.lsn, first: Some(restore), rewound, last: Some(end) };
@@ -152,10 +156,11 @@ pub(super) fn limited(
     Ok(Evaluation::Reply(with_warnings(Reply::rows(columns, rows), warnings)))
 }
 
-/// Returns one page of a long list. `wanted` is its name after [`LIST`].
+/// Returns one page of a listing. `wanted` is the part of its name after [`LIST`].
 ///
 /// # Errors
-/// Fails if the name or the cursor is not one of this file.
+/// Fails if the name or the cursor is invalid, if the caller does not see the catalog, or if the
+/// point in time is no longer kept.
 pub fn scan(
     access: &Access<'_>,
     wanted: &str,
@@ -179,8 +184,8 @@ pub fn scan(
     let (mut plan, mut next) =
         Plan::part(store, &restore, Covers::of(&restore, limit), cursor, PAGE_ROWS);
     plan.hide(access);
-    // The survey has listed the objects of these passes.
-    // A plan is made in *passes*. The first one, the *survey*, visits all tables and views.
+    // A plan is made in *passes*. The first pass, the *survey*, visits all tables and views.
+    // `InPlace` and `Arrivals` would visit the same objects again, so they are skipped.
     while matches!(next.pass, RestorePass::InPlace | RestorePass::Arrivals) {
         next = next.next_pass();
     }

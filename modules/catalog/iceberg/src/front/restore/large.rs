@@ -7,12 +7,13 @@
 //! step to step, and does the same for a large merge. Each step names the statement that the host
 //! runs next, its *follow-up*.
 //!
-//! `until` is the LSN in the clause [`ONLY_UNTIL`]. Objects that have changed only after that LSN
-//! are left as they are.
+//! An *undo* is a restore with a `limit`. The clause [`ONLY_UNTIL`] gives an LSN (`until`), and
+//! objects that have changed only after that LSN are left as they are. A further clause
+//! [`OF_COMMAND`] limits the undo to the objects of one merge or restore.
 //!
-//! An *undo* is a restore with such a `limit`. The *reach* of a restore is a table, or all that is
-//! `Below` a database or catalog (*warehouse*). `at` is its point in time (*moment*). `tried` runs
-//! a command on a draft first, so that a refusal reaches the client.
+//! The *reach* of a restore is a table, or all that is `Below` a database or catalog (*warehouse*).
+//! `at` is its point in time (*moment*). `tried` runs a command on a draft first, so that a refusal
+//! reaches the client.
 
 use quorate_guest::requests::{continue_with, lsn_of};
 use quorate_guest::{Evaluation, Failure, Reply, Tokens, errors};
@@ -40,7 +41,8 @@ use crate::state::restore::model::{Reach, Restore};
 use crate::state::restore::plan::Plan;
 use crate::state::restore::{answer, unknown};
 
-/// The form of the statement that only this file knows, for the description of the module.
+/// The syntax of the one statement that this file parses without the main grammar, for the module's
+/// description of itself to the host.
 pub const CANCEL: &str = "CANCEL RESTORE number";
 
 /// The evaluation of a step.
@@ -59,7 +61,8 @@ pub fn evaluate(scope: &sql::Scope<'_>, text: &str) -> Result<Option<RestoreEval
     let prepare = &Scope::of(scope);
     let mut tokens = Tokens::new(text);
     if tokens.accept("CANCEL RESTORE") {
-        // Without a number, it is the statement of StarRocks about its backups.
+        // `CANCEL RESTORE` without a number is a StarRocks statement about backups, which another
+        // parser gets.
         let Ok(number) = tokens.number() else { return Ok(None) };
         tokens.end()?;
         // A publication that had to begin again goes on under a new number.
@@ -130,8 +133,9 @@ fn read_limit(
     }
 }
 
-/// Checks that a restore leads to the moment just before a known merge or restore. From any other
-/// moment, it would also take back other commands.
+/// Checks that the restore of an undo goes back to the LSN just before `command`, and that
+/// `command` is a known merge or restore. A restore to an earlier LSN would also take back the
+/// changes of other commands.
 fn check_command(scope: &Scope<'_>, restore: &Restore, command: CommandId) -> Result<(), Failure> {
     // A merge or restore leaves *footprints*: one row for each object that it has changed.
     if restore.at.lsn + 1 != command.lsn || !command.has_footprints(scope.store) {
@@ -161,8 +165,9 @@ fn choose(
     limit: Option<UndoLimit>,
 ) -> Result<RestoreEvaluation, Refusal> {
     if let Some(lock) = Lock::within(scope.store, warehouse.id) {
-        // A client that has lost its connection knows no number, and sends its statement again.
-        // That statement resumes the running restore.
+        // A client that has lost its connection does not know the number of its restore, and sends
+        // `RESTORE` again. If the running publication is the same restore of the same user, that
+        // statement resumes it.
         let Restore { user, reach, at, .. } = Large::of(&lock.publication(scope.store)).restore;
         let running_limit = PublicationLease::of(scope.store, lock.number).covers.limit();
         if is_first
@@ -177,9 +182,11 @@ fn choose(
         }
     }
 
-    // Try a small restore first. Only that of a database or catalog can grow into a publication.
+    // Try a small restore first. If it is too large, the restore of a database or catalog becomes a
+    // publication, while the restore of one table fails.
     let can_grow = matches!(restore.reach, Reach::Below(_));
-    // The catalog's property `restore.step-size` can ask for smaller commands.
+    // A restore also becomes a publication if its plan is larger than the catalog's property
+    // `restore.step-size` allows for one command.
     let exceeds =
         |size| Plan::limited(scope.store, &restore, limit).is_ok_and(|plan| plan.len() > size);
     if !can_grow || !step_size(warehouse).is_some_and(exceeds) {
@@ -199,7 +206,8 @@ fn choose(
     Ok(RestoreEvaluation::Large(Evaluation::Write(writing).into()))
 }
 
-/// Resumes any row of `quorate.restores`, also a merge.
+/// Resumes the publication with this number. It may be a merge, because `quorate.restores` lists
+/// large merges too.
 fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refusal> {
     if let Some(merge) = MERGES.get(scope.store, &number) {
         return crate::front::merge::resume(scope, number, &merge, false);
@@ -209,21 +217,23 @@ fn resume(scope: &Scope<'_>, number: u64) -> Result<Evaluation<LargeStep>, Refus
 }
 
 /// Takes the next step of a large restore or merge, or answers with the result. `next` prepares a
-/// step. If a step is refused, a command first gives the publication up, so that writers go on. The
-/// follow-up then answers with the refusal.
+/// step. If that step is refused, the client does not get the refusal at once: a command first
+/// cancels the publication, so that its lock no longer blocks writers. The follow-up then answers
+/// with the refusal.
 pub(crate) fn proceed(
     scope: &Scope<'_>,
     number: u64,
     follow_up: &str,
     next: impl FnOnce(&Warehouse, &Large) -> Result<Evaluation<LargeStep>, FailedStep>,
 ) -> Result<Evaluation<LargeStep>, Refusal> {
-    // Fails unless the caller is the user who began it, with the same roles.
+    // `own` fails unless the caller is the user who began the publication, with the same roles.
     let publication = own(scope.context, scope.store, number)?;
     let large = Large::of(&publication);
     let warehouse = warehouse(scope, number, &large.restore)?;
 
     let evaluation = match Lock::of(scope.store, number).map(|lock| lock.visible) {
-        // The lease has lapsed, and a writer has ended the lock. Begin again under a new number.
+        // The lock is held for a limited time (its *lease*). That time has run out, and a writer
+        // has ended the lock. So the publication begins again under a new number.
         None if PublicationLease::of(scope.store, number)
             .next_length_us(scope.context.time_us)
             .is_some() =>
@@ -237,7 +247,8 @@ pub(crate) fn proceed(
                 return Err(refusal);
             }
             let warn = |reply: Reply, text| reply.with_warning(errors::RULE_VIOLATED.number, text);
-            // `tally` counts the changes, and `before` is the position from before them.
+            // `tally` counts the changes, and `before` names the catalog's version from before
+            // them.
             let Large { restore, tally, before, .. } = large;
             let after = After { store: scope.store, catalog: &warehouse, command: number };
             let place = (after, &restore.reach);

@@ -49,8 +49,9 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
 
 /// Returns the row of a publication, unless the caller has no privilege in its catalog.
 fn row(access: &Access<'_>, number: u64, publication: Publication) -> Option<Vec<Value>> {
-    // `on` is the restored database or catalog, for privileges. `tally` counts the objects that may
-    // differ, and those that are prepared. `before` has the position from before the changes.
+    // `on` names the restored database or catalog in the form that privileges use. `tally` counts
+    // the objects that may differ, and those that are prepared. `before` has the catalog's version
+    // from before the changes, such as `1:4711`.
     let Large { restore, on, cursor, tally, before } = Large::of(&publication);
     let warehouse = WAREHOUSES.get(access.store, &restore.warehouse);
     let warehouse = warehouse.filter(|found| access.sees(Securable::catalog(found.id)))?;

@@ -37,7 +37,8 @@ use crate::state::restore::plan::{Item, Plan};
 use crate::state::restore::{self, CHANGED_MAX, answer, too_large, unknown};
 use crate::state::sql_names::meanings;
 
-/// The number of steps that prepare objects again which have changed meanwhile.
+/// The maximum number of steps that may prepare objects again because writers have changed them
+/// meanwhile. After that, the restore fails.
 const REPEATS_MAX: u64 = 10;
 
 /// Evaluates `RESTORE`, `EXPLAIN RESTORE` or `RESUME RESTORE`.
@@ -52,7 +53,9 @@ pub fn evaluate(
     match statement {
         RestoreStatement::Begin { target, moment, explain } => {
             let (warehouse, restore) = begin(scope, &target, &moment)?;
-            // Of two restores with the same number, the second gets a conflict and the next one.
+            // A restore is numbered by the LSN at which it is evaluated. If two restores get the
+            // same number, the second one meets a conflict, and gets a later number when it is
+            // evaluated again.
             let number = scope.context.lsn;
             Ok(match explain {
                 true => explain::evaluate(&prepare, &warehouse, restore)?,
@@ -98,9 +101,11 @@ pub(super) fn begin(
         // Look in the past first, because the database may have been dropped since.
         let past = Past::new(scope.store, warehouse.id, at.lsn);
         let found = names::namespace(&past, warehouse.id, &database);
-        // The `Undo` that named a new database must not drop a later one.
-        // A name with dots can mean several namespaces. `Undo` is the statement that a merge or
-        // restore returns for taking it back.
+        // A name with dots can mean several namespaces: `a.b` is one level or two. If none of them
+        // existed at the point in time, the restore would drop the one that it picks, so it refuses
+        // to guess. This matters for `Undo`, the statement that a merge or restore returns for
+        // taking it back: an `Undo` that names a new database must not drop a later one with the
+        // same dotted name.
         if found.is_none() && meanings(scope.store, warehouse.id, &database).nth(1).is_some() {
             return Err(refusal::invalid(format!(
                 "The name {database} means several databases, none of which existed at this point \
@@ -168,7 +173,8 @@ pub(super) fn step(
         return Err(too_large(CHANGED_MAX, "have changed"));
     }
 
-    // Busy tables come last, so that they have the least time to change again.
+    // A pending object that has an outdated draft was changed during the restore. Such busy objects
+    // come last, so that they have the least time to change again.
     pending.sort_by_cached_key(|item| DRAFTS.contains(scope.store, &(number, item.id())));
     let made = match batch::prepare(scope, warehouse, (&plan, restore.at.lsn), &pending) {
         RestoreBatch::Read(locations) => return Ok(Evaluation::Read(locations)),
@@ -189,7 +195,8 @@ pub(super) fn step(
     }
 
     if !is_last {
-        // Only a publication remembers the limit of an undo from step to step.
+        // A small restore does not store the limit of an undo between steps. So an undo that needs
+        // several steps fails with `TooLarge`, which lets `large.rs` begin a publication.
         if limit.is_some() {
             return Err(too_large(drafts.len(), "have changed"));
         }
@@ -206,15 +213,17 @@ pub(super) fn step(
     }
 
     let (lsn, generation) = (scope.context.lsn, generation(scope.store));
-    // The command makes the plan again, and compares this digest. `generation` is the cluster's
-    // epoch, for the position in the answer.
+    // When the last command is applied, it makes the plan again and compares the digests, to notice
+    // changes since this evaluation. `generation` is the cluster's epoch, which the answer needs
+    // for a catalog version such as `1:4711`.
     let last = is_last.then(|| End { plan: plan.digest(), generation, lsn });
     let first = is_first.then(|| restore.clone());
     let rewound = drafts.into_values().collect();
     let action = Action::restoring(Step { number, first, rewound, last }, limit);
     let mut evaluation = scope.log_action(Client::Sql, action, documents)?;
 
-    // Even a step without new files may change tables only while this cluster owns the warehouse.
+    // `owned` makes the host check that no other cluster owns the warehouse. A step needs that
+    // check even if it writes no file, because it may still change tables.
     if let Evaluation::Write(writing) = &mut evaluation {
         writing.owned = vec![warehouse.location.clone()];
     }

@@ -1,8 +1,9 @@
 //! Rejects a `CREATE` or `ALTER COMMIT RULE` whose rule does not work, before the rule can block
 //! writers.
 //!
-//! Only the evaluation tries a rule. So the log's old commands end as they did, and no commit waits
-//! for a trial.
+//! The rule is tried only while the statement is evaluated, and never when its command is applied.
+//! So a replay of old log entries gives the same results as before, and no commit waits for a
+//! trial.
 //!
 //! The router calls [`check`] after the statement has become a command. The *binding* is the rule
 //! with its settings and its catalog, database or table. It gets a dry run (*trial*) on a sample of
@@ -24,10 +25,11 @@ use crate::state::rules::bindings::{BINDINGS, Binding};
 use crate::state::rules::expression;
 use crate::state::rules::judge::plain;
 
-/// The forms of the dry run, for the description of the module.
+/// The syntax of the two `EXPLAIN` statements, for the module's description of itself to the host.
 pub const FORMS: [&str; 2] = ["EXPLAIN CREATE COMMIT RULE ..", "EXPLAIN ALTER COMMIT RULE .."];
-/// The input that asks a rule about its settings, and the beginning of a reason that rejects them.
-/// Any other answer accepts the settings, because older rules take the input for a change.
+/// `SETTINGS_CALL` is the input that asks a rule whether its settings are valid. The rule rejects
+/// them by refusing with a reason that begins with `SETTINGS_TAG`. Any other answer accepts the
+/// settings, because an older rule mistakes this input for a change of a table, and may refuse it.
 const SETTINGS_CALL: &str = r#"{"version":1,"operation":"settings"}"#;
 const SETTINGS_TAG: &str = "invalid-settings:";
 
@@ -49,10 +51,12 @@ pub fn explained(text: &str) -> Option<&str> {
     (tokens.accept("CREATE COMMIT RULE") || tokens.accept("ALTER COMMIT RULE")).then_some(statement)
 }
 
-/// Tries the binding as it would be after a command. The report on any other command is empty.
+/// Tries the binding as `command` would leave it. For a command that creates or alters no binding,
+/// the report is empty.
 ///
 /// # Errors
-/// Fails if the rule rejects its settings, or would refuse changes for lack of a verdict.
+/// Fails if the rule rejects its settings. Also fails if the rule gives no verdict on a case and
+/// does not only warn, because it would then block such changes.
 pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Failure> {
     let Action::Bind { name, .. } = &command.action else { return Ok(AdmissionReport::default()) };
     let mut draft = Draft::new(scope.store);
@@ -80,8 +84,8 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
         return Err(refusal::invalid(format!("{heading} with these PROPERTIES: {why}")));
     }
 
-    // There is one *part* for each kind of case. Its tallies count the verdicts, and keep the
-    // object and the reason of the first.
+    // There is one *part* for each kind of case, such as present tables or recent changes. A part
+    // counts each kind of verdict, and keeps the object and the reason of the first case with it.
     let parts = sample::run(&scope.access(), &binding);
     let failed = parts.iter().find_map(|part| Some((part, part.failed.first.as_ref()?)));
     if let Some((part, (object, why))) = failed
@@ -89,7 +93,8 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
     {
         let (_, case) = words(part.subject);
         let advice = match on_settings {
-            // The rule is an installed one, and no expression. It failed even on its settings.
+            // An installed rule has failed even on the question about its settings, so the module
+            // itself is broken.
             Verdict::Failed(_) if binding.rule != expression::RULE => "Install a rule that works",
             _ => "Mend the rule, or add WARN",
         };
@@ -105,8 +110,8 @@ pub fn check(scope: &Scope<'_>, command: &Command) -> Result<AdmissionReport, Fa
     })
 }
 
-/// Returns two phrases for messages: the name of a kind of cases, and the words before the name of
-/// the table in one case.
+/// Returns two phrases for messages: the plural name of this kind of case, and the words that
+/// precede the table's name when a message cites one case.
 fn words(subject: SampleSubject) -> (&'static str, &'static str) {
     match subject {
         SampleSubject::Tables => ("tables and views", ""),
@@ -129,8 +134,8 @@ fn warnings(name: &str, part: &SamplePart) -> Vec<String> {
         SampleSubject::Appends | SampleSubject::Example => String::new(),
     };
 
-    // Many good rules refuse the imagined table, which has nothing but a column. So that is not
-    // reported.
+    // The imagined table has nothing but one column, so many good rules refuse it. Such a refusal
+    // gets no warning.
     let refused = (part.subject != SampleSubject::Example).then_some((&part.refused, "objects to"));
     // `unknown` counts the failures in cases with fewer facts than a real commit gives.
     let others =

@@ -1,4 +1,5 @@
-//! Warns the author of a statement after which a commit rule does less than it seems to.
+//! Warns the author of a statement if, after that statement, a commit rule does less than it seems
+//! to do.
 //!
 //! The router calls [`of_action`] and [`of_grant`] while it evaluates the statement. They look at a
 //! limited number of the tables below the rule, and refuse nothing. There are four cases:
@@ -31,11 +32,11 @@ use crate::state::rules::rows::{ROWS, STATISTICS};
 use crate::state::rules::structures::STRUCTURES;
 use crate::state::rules::{self, Switches, expression};
 
-/// The number of databases, tables and views that a statement looks at, and the size of their
-/// columns and properties in bytes.
+/// The limits of one search: the number of databases, tables and views that it looks at, and the
+/// total size of their columns and properties in bytes.
 const VISITED_MAX: usize = 1000;
 const VISITED_BYTES_MAX: usize = 2 << 20;
-/// The number of terms of one condition that get a warning.
+/// The maximum number of terms of one condition that get a warning.
 const TERMS_MAX: usize = 8;
 
 /// A database, table or view that the caller sees.
@@ -100,8 +101,9 @@ impl Content {
         // With the prefix `warn:`, a check only warns.
         let terms = parse(condition.strip_prefix("warn:").unwrap_or(condition)).unwrap_or_default();
 
-        // The terms that no table has fitted so far, each with the reason if a table had the column
-        // in a form that the term cannot test.
+        // `unfitted` has the terms that fit none of the tables seen so far. If a table had the
+        // term's column, but in a form that the term cannot test, the reason is kept for the
+        // warning.
         let mut unfitted: Vec<(Term, Option<String>)> =
             terms.into_iter().map(|term| (term, None)).collect();
         let tables = self.all.iter().filter(|seen| seen.on.object_type == Kind::Table.into());
@@ -179,11 +181,12 @@ impl Seen {
     fn own_rule(&self, store: &dyn ReadStore, warehouse: &Warehouse) -> Option<String> {
         let own = &self.definition.properties;
         let mut set = rules::properties().filter_map(|rule| Some((rule, own.get(rule)?)));
-        // `lacks` is true if this value forbids something that the places around allow.
+        // `lacks` is true if this value forbids something that the databases and the catalog around
+        // the object allow.
         let found = set.find(|(rule, value)| self.switches(store, warehouse).lacks(rule, value));
         found
             .map(|(rule, _)| rule.to_owned())
-            // Or else the name of a binding on this very object.
+            // If no property adds a rule, a binding on this very object may do so.
             .or_else(|| BY_PLACE.first(store, &(warehouse.id, self.id)))
     }
 }
@@ -208,7 +211,8 @@ pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
         _ => return Vec::new(),
     };
 
-    // A catalog's property for new tables, such as `table-default.x`, counts as `x`.
+    // A catalog's property for new tables counts as the property that the tables get:
+    // `table-default.rule.naming` counts as `rule.naming`.
     let name = |key: &'_ String| for_tables(key).unwrap_or(key).to_owned();
     let set = Vec::from_iter(set.iter().filter(|(key, _)| name(key).starts_with(rules::PREFIX)));
     let content = match place {
@@ -227,7 +231,8 @@ pub fn of_action(access: &Access<'_>, action: &Action) -> Vec<String> {
     warnings
 }
 
-/// Returns the warning for an expression that waits for statistics which no table gives.
+/// Returns a warning if the binding is an expression that uses `new_rows`, but no table at its
+/// place has the statistics turned on from which `new_rows` is filled.
 fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String> {
     let store = access.store;
     let old = BINDINGS.get(store, name);
@@ -241,7 +246,8 @@ fn of_binding(access: &Access<'_>, name: &String, edit: &Edit) -> Option<String>
         _ => return None,
     };
 
-    // `expression::RULE` stands for a rule that is an expression. This setting has its text.
+    // `expression::RULE` stands for a rule that is an expression. The setting `CHECK` has the text
+    // of the expression.
     let check = settings.get(RuleUse::CHECK)?;
     if rule != expression::RULE || !check.contains("new_rows") {
         return None;
@@ -290,7 +296,8 @@ pub fn of_grant(access: &Access<'_>, on: Securable) -> Option<String> {
         }
     };
 
-    // `sets` has an object and each "all objects" that includes it.
+    // Only the objects that the grant covers count. `sets` lists each target of a grant that covers
+    // an object: the object itself, and wildcards such as all tables of its database.
     all.iter().filter(|seen| seen.on.sets().contains(&on)).find_map(|seen| {
         let rule = seen.own_rule(store, &warehouse)?;
         let name = &seen.name;

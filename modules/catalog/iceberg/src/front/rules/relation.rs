@@ -68,8 +68,8 @@ pub fn filtered(
 /// Returns the row of a binding, if it is in the wanted `catalog` and the caller sees its place.
 fn row(access: &Access<'_>, catalog: Option<&str>, name: String, binding: Binding) -> Option<Row> {
     let Binding { rule, warehouse, place, settings, warns, user, changed } = binding;
-    // The present names of the place, and in `on` the form in which privileges name it. `warehouse`
-    // is the id of its catalog.
+    // `found` has the present names of the place. `found.on` names the place in the form that
+    // privileges use. `warehouse` is the id of its catalog.
     let found = bindings::locate(access.store, warehouse, place)?;
     if catalog.is_some_and(|wanted| wanted != found.catalog) || !access.sees(found.on) {
         return None;

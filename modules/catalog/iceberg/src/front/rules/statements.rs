@@ -1,9 +1,10 @@
 //! Evaluates `CREATE`, `ALTER`, `DROP` and `CHECK COMMIT RULE`, and `SHOW COMMIT RULES`.
 //!
-//! The router parses the statement, and calls [`evaluate`]. The first three change a *binding*,
-//! which attaches a rule to a *place*: a catalog, database or table. They become a command. The
-//! other two become a *listing*: the evaluation only names a list by the text of the statement, and
-//! the host then reads its pages with [`scan`].
+//! The router parses the statement, and calls [`evaluate`]. `CREATE`, `ALTER` and `DROP` become a
+//! command that changes a *binding*, which attaches a rule to a *place*: a catalog, database or
+//! table. `CHECK` and `SHOW` become a *listing*: the evaluation returns no rows, but only a name
+//! for the list, which is the text of the statement. The host then passes that statement to
+//! [`scan`] for each page.
 //!
 //! A rule is an installed module, or an *expression* (`expression::RULE`) whose text is a setting.
 //! With `warns`, a binding only warns. A *trial* is the dry run of `CHECK COMMIT RULE`. `warehouse`
@@ -28,7 +29,7 @@ use crate::state::model::Properties;
 use crate::state::rules::bindings::{BINDINGS, Edit};
 use crate::state::rules::{PREFIX, expression};
 
-/// The length of the name of a binding, and of a rule with its version, in bytes.
+/// The maximum lengths of the name of a binding, and of a rule with its version, in bytes.
 const NAME_BYTES_MAX: usize = 64;
 const RULE_BYTES_MAX: usize = 200;
 
@@ -51,8 +52,8 @@ pub fn evaluate(
                 let rest = if is_here { "" } else { " for another object. Choose another name" };
                 let message = format!("Commit rule '{name}' already exists{rest}");
                 let failure = Failure::of(errors::ALREADY_EXISTS, message);
-                // If the first argument is true, the statement succeeds with `failure` as a
-                // warning.
+                // With `IF NOT EXISTS`, and if the existing binding is on the same place, the
+                // statement succeeds with `failure` as a warning.
                 return noted_if(if_not_exists && is_here, failure).map(Evaluation::Reply);
             }
             check_rule(&rule)?;
@@ -64,7 +65,8 @@ pub fn evaluate(
             }
             let name = key(&name)?;
             let mut settings = settings(properties);
-            // An expression and an installed rule have no settings in common.
+            // An expression and an installed rule have no settings in common. So a change from one
+            // kind to the other removes all old settings that the statement does not set again.
             if let (Some(new), Some(old)) = (&rule, BINDINGS.get(scope.store, &name))
                 && (new == expression::RULE) != (old.rule == expression::RULE)
             {
@@ -83,17 +85,18 @@ pub fn evaluate(
             (name, Edit::Drop)
         }
         RuleStatement::Show { ref catalog } => {
-            // An unknown or hidden catalog is an error, and no empty list.
+            // An unknown or hidden catalog must give an error instead of an empty list.
             if let Some(name) = catalog {
                 find(&access, &RuleTarget::Catalog(name.clone()))?;
             }
-            // `SHOW` is the schema of the lists that are named by their statements.
+            // A listing is read like a system table. `SHOW` is the database of all lists that are
+            // named by their statements.
             let relation = RelationName::new(SHOW, &statement.to_string());
             return Ok(Evaluation::Listing(Listing::new(relation, relation::columns().0)));
         }
         RuleStatement::Check { name, on } => {
-            // The text of the statement names the list, so its names must not depend on the
-            // session.
+            // The host later reads the pages by the text of this statement alone. So the names in
+            // it are completed now, with the session's catalog and database.
             let on = on.map(|on| qualified(scope, on)).transpose()?;
             return list_trial(&access, &RuleStatement::Check { name, on });
         }

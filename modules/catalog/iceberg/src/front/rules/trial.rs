@@ -40,11 +40,11 @@ pub(in crate::front) mod example;
 mod past;
 pub(super) mod sample;
 
-/// The number of rows that are read for a page.
+/// The number of stored tables, views or changes that are read for one page.
 const PAGE_VISITS: u32 = 256;
 /// The size of the definitions and of the JSON after which a page ends, in bytes.
 const PAGE_BYTES_MAX: usize = 512 << 10;
-/// The number of changes that are judged.
+/// The maximum number of recorded changes that one check judges.
 const CHANGES_MAX: u64 = 10_000;
 /// The number of failures of the rule after which the check ends.
 const FAILURES_MAX: u64 = 100;
@@ -56,9 +56,10 @@ pub(super) fn columns() -> Columns {
 
 /// The rule that is tried.
 enum TriedRule {
-    /// A built-in one with this value, or else with the value that counts for each table.
+    /// A built-in rule, with the value to try. With `None`, each table is judged by the value that
+    /// is in force for it.
     BuiltIn(FullRule, Option<String>),
-    /// An installed one with its settings.
+    /// An installed rule or an expression, with its settings.
     Installed(String, Properties),
 }
 
@@ -66,14 +67,16 @@ enum TriedRule {
 pub(super) struct Trial<'a> {
     access: &'a Access<'a>,
     tried: TriedRule,
-    /// The ids of the warehouses and places in all of which a table must be.
+    /// The places that limit the trial, each as the id of its catalog and its own id. A table must
+    /// be in all of them. There are two if `CHECK .. ON` narrows the place of a binding.
     places: Vec<(u64, u64)>,
 }
 
 /// The cursor between two pages.
 #[derive(Default)]
 struct TrialProgress {
-    /// The key of the next table, or the key after the next change. Empty at the beginning.
+    /// The stored key at which the next page begins, or nothing for the first page. Changes are
+    /// read backwards, so for them this is the exclusive upper bound of the scan.
     next: Vec<u8>,
     changes: u64,
     failures: u64,
@@ -86,7 +89,8 @@ struct TrialPage {
     progress: TrialProgress,
     judge: Judge,
     rows: Vec<Row>,
-    /// True if a rule has failed. It may have used much fuel.
+    /// True if the rule has failed on a case. The page then ends, because a failing rule may have
+    /// used much fuel.
     has_failed: bool,
 }
 
@@ -106,7 +110,7 @@ struct Heard {
     /// The full name of the table or view.
     name: String,
     verdict: Verdict,
-    /// True if the rule got less than a real commit gives.
+    /// True if the rule's input lacked facts that a real commit would give it.
     lacks_members: bool,
 }
 
@@ -172,8 +176,9 @@ impl<'a> Trial<'a> {
         let progress = progress.map_err(|why| Failure::of(errors::OTHER, format!("cursor: {why}")));
         let mut sheet = TrialPage { progress: progress?, ..TrialPage::default() };
 
-        // The first byte of the key tells the stage. After the last table, the changes follow from
-        // their end, the newest first.
+        // The list has two stages, and the first byte of the stored key tells which one is running.
+        // Tables and views come first. The changes follow, and are read from the end of their keys,
+        // so that the newest comes first.
         let next = match sheet.progress.next.first() {
             None | Some(&tag::LAKE_OBJECTS) => {
                 Some(self.tables(&mut sheet)?.unwrap_or_else(|| prefix_end(&[tag::CHANGES])))
@@ -185,7 +190,8 @@ impl<'a> Trial<'a> {
         Ok(RelationPage { rows: sheet.rows, next })
     }
 
-    /// Judges tables and views as they are. Returns the key of the next one.
+    /// Judges one page of tables and views as they are now. Returns the key of the next one, or
+    /// `None` after the last.
     fn tables(&self, sheet: &mut TrialPage) -> Result<Option<Vec<u8>>, Failure> {
         let prefix = vec![tag::LAKE_OBJECTS];
         let low = sheet.progress.next.clone().max(prefix.clone());
@@ -199,7 +205,8 @@ impl<'a> Trial<'a> {
         Ok(page.next)
     }
 
-    /// Judges recorded changes, the newest first. Returns the key after the next one.
+    /// Judges one page of recorded changes, the newest first. Returns the upper bound of the keys
+    /// for the next page, or `None` at the end.
     fn changes(&self, sheet: &mut TrialPage) -> Result<Option<Vec<u8>>, Failure> {
         let store = self.access.store;
         let low = vec![tag::CHANGES];
@@ -279,7 +286,8 @@ impl<'a> Trial<'a> {
     }
 
     /// Asks the rule about a table or view, or about a change of it. Returns `None` if the trial
-    /// does not cover that.
+    /// does not cover the case, for example if the object is outside of the places or hidden from
+    /// the caller.
     fn hear(&self, judge: &mut Judge, object: &Object, matter: Matter<'_>) -> Option<Heard> {
         let store = self.access.store;
         let namespace = live_namespace(store, object.namespace)?;
@@ -299,7 +307,8 @@ impl<'a> Trial<'a> {
         judge.bytes +=
             (columns::bytes(&definition.columns) + properties.sum::<usize>()).min(PAGE_BYTES_MAX);
 
-        // A *side* is the object before or after a change. The present one serves for both.
+        // A *side* is the object before or after a change. Earlier definitions are not at hand, so
+        // the present definition serves for both sides.
         let side = Side::of(&levels, object, &definition);
         let case = |operation| FullCase::of(store, operation, (&warehouse, object), side);
         Some(match matter {
@@ -325,14 +334,14 @@ impl<'a> Trial<'a> {
         switches: &Switches<'_>,
         change: Option<&Change>,
     ) -> Heard {
-        // The side whose name the change has.
+        // The case is named after the object as the change leaves it, or as it was before a drop.
         let side = case.named();
         let name = format!("{}.{}", case.warehouse.name, dotted(side.levels, Some(side.name)));
         let (rule, settings) = match &self.tried {
             TriedRule::Installed(rule, settings) => (rule, settings),
             TriedRule::BuiltIn(rule, value) => {
-                // The properties from before the change count, so that it cannot turn its own rule
-                // off.
+                // The properties from before the change count, so that a change cannot turn off the
+                // rule that judges it.
                 let own = &case.ruling().definition.properties;
                 let value = value.as_deref().or_else(|| switches.value(own, rule.property));
                 let objection = rule.objection(case, switches, value);
@@ -352,7 +361,8 @@ impl<'a> Trial<'a> {
             Verdict::Failed(why) => Verdict::Failed(format!("{rule} failed: {}", plain(&why))),
         };
 
-        // The record of a change has only a few of the numbers of its snapshots and branches.
+        // The record of a past change has only a few of the facts about its snapshots and branches.
+        // So the input is an estimate if the change has added a snapshot or moved the current one.
         let is_estimate = change.is_some()
             && case.summary.is_some_and(|summary| {
                 !summary.added.is_empty() || summary.current != case.object.current
@@ -363,7 +373,7 @@ impl<'a> Trial<'a> {
 
 /// Returns the built-in rule with this property.
 fn built_in(property: &str) -> Result<FullRule, Failure> {
-    // These rules check rows, by the statistics in manifests.
+    // The rules that check rows need the statistics in manifests, and a trial reads no files.
     if crate::state::rules::rows::RULES.iter().any(|rule| rule.property == property) {
         return Err(refusal::invalid(format!(
             "CHECK COMMIT RULE reads no files, so it cannot try {property}. Set a check on a \

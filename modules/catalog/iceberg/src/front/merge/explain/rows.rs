@@ -36,7 +36,7 @@ use crate::state::restore::model::{Reach, Restore};
 use crate::state::restore::plan::parts::{Cursor, RestorePass};
 use crate::state::restore::plan::{self, Placed};
 
-/// The number of columns or properties that a row names for each kind of change.
+/// The maximum number of columns or properties that a row names for each kind of change.
 const NAMES_MAX: usize = 20;
 
 /// The results of trying the steps of one object.
@@ -44,7 +44,7 @@ const NAMES_MAX: usize = 20;
 pub struct StepFindings {
     /// The reason why the two sides cannot be merged.
     pub conflict: Option<String>,
-    /// True if privileges and rules have judged all steps.
+    /// True if all steps were tried, so that privileges and rules have given their verdict.
     pub is_judged: bool,
     /// The reason for which a privilege, a rule or a limit refuses the change.
     pub refusal: Option<String>,
@@ -87,7 +87,7 @@ pub fn columns() -> Vec<Column> {
     Columns::new(names).integers(&["RowsInLake", "RowsOnBranch"]).0
 }
 
-/// Names the properties that are set, and those that are removed.
+/// Describes how `new` differs from `old`, as in `sets a, b` and `removes c`.
 fn changes(old: &Properties, new: &Properties) -> Vec<String> {
     let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
     let removed = old.keys().filter(|name| !new.contains_key(*name));
@@ -96,7 +96,8 @@ fn changes(old: &Properties, new: &Properties) -> Vec<String> {
     set.into_iter().chain(removed).collect()
 }
 
-/// Joins the first names, and counts the others.
+/// Joins up to `NAMES_MAX` names and counts the rest, as in `a, b, 3 more`. Returns `None` if there
+/// are no names.
 fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
     let mut shown = Vec::from_iter(names.by_ref().take(NAMES_MAX).map(short));
     let more = names.count();
@@ -107,7 +108,7 @@ fn listed<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<String> {
 }
 
 impl StepFindings {
-    /// Returns the gravest kind of finding on a change of the branch.
+    /// Returns the cell of the column `Finding`: the gravest kind of finding for this object.
     fn kind(&self) -> Option<&'static str> {
         // `are_own` says that only the caller and administrators can hold these credentials.
         let others_have_keys = self.keys.as_ref().is_some_and(|keys| !keys.are_own);
@@ -195,8 +196,9 @@ impl<'a> ExplainedRows<'a> {
 
     /// Returns the row for a table or view that the branch has changed.
     fn of_item(&self, item: &ChangedObject, found: &StepFindings) -> Row {
-        // `replaces`: the branch has dropped the object that has this name in the main catalog (the
-        // `predecessor`). `arrives`: the object takes a name there, as a new or a renamed one.
+        // `replaces` says that the branch has dropped another object that has this name in the main
+        // catalog (the `predecessor`). `arrives` says that the object gets a name which it does not
+        // have in the main catalog, because it is new or renamed.
         let change = match (&item.base, &item.fork) {
             (None, _) if item.replaces => "replace",
             (None, _) => "create",
@@ -230,8 +232,8 @@ impl<'a> ExplainedRows<'a> {
         self.row((item.placed(), change), [lake, item.fork.as_ref()], found, details)
     }
 
-    /// Names the columns and properties that the branch has changed. The guarding properties stay
-    /// as they are.
+    /// Names the columns and properties that the branch has changed. Guards, such as `gc.enabled`
+    /// or `rule.*`, are left out, because a merge does not change them.
     fn definition(
         &self,
         item: &ChangedObject,
@@ -246,7 +248,7 @@ impl<'a> ExplainedRows<'a> {
 
         let definition_in = |store: &dyn ReadStore, at: &Placed| {
             let mut definition = DEFINITIONS.get(store, &at.object.id).unwrap_or_default();
-            // A guarding property says what may be changed or deleted, or where files go.
+            // A *guard* is a property that says what may be changed or deleted, or where files go.
             definition.properties.retain(|name, _| !is_guard(name));
             definition
         };
@@ -256,7 +258,9 @@ impl<'a> ExplainedRows<'a> {
         // Give the old columns their new names, so that a rename is not shown as a drop and an
         // addition.
         let new_names = BTreeMap::from_iter(found.renamed.iter().map(|it| (&it.from, &it.to)));
-        // A comparison by names misses a dropped column whose name a renamed one has taken.
+        // Suppose that the branch drops the column `a` and renames `b` to `a`. A comparison by
+        // names would miss the drop, so such `displaced` columns are taken out first and listed as
+        // dropped.
         let taken = BTreeSet::from_iter(new_names.values().copied());
         let displaced = old
             .columns
@@ -290,7 +294,8 @@ impl<'a> ExplainedRows<'a> {
         columns.chain(properties).collect()
     }
 
-    /// Returns whether the branch has dropped a table with a purge that the lake would carry out.
+    /// Returns whether the merge would delete the files of a table: the branch has dropped the
+    /// table with a purge, and the table's `gc.enabled` in the lake allows the deletion.
     fn is_purged(&self, id: u64) -> bool {
         removal::dropped(&self.fork, id).is_some_and(|(_, dropped)| dropped.purge)
             && DEFINITIONS
@@ -308,15 +313,15 @@ impl<'a> ExplainedRows<'a> {
 
     /// Adds rows for tables and views that only the lake has changed. Returns the next cursor.
     pub fn of_lake(&self, from: Cursor, size: usize, rows: &mut Vec<Row>) -> Option<Cursor> {
-        // The plan of a restore to the beginning of the branch lists all that the lake has changed
-        // since.
-        // An empty `Reach::Below` is the whole catalog.
+        // To find what the lake has changed since the branch began, this plans a restore of the
+        // lake to that time, and never runs it. An empty `Reach::Below` stands for the whole
+        // catalog.
         let (&Branch { warehouse, at, .. }, reach) = (self.branch, Reach::Below(Vec::new()));
         let back =
             Restore { warehouse, reach, at, user: self.access.context.caller.id, repeats: 0 };
         let (mut plan, next) = plan::Plan::part(self.access.store, &back, Covers::All, from, size);
-        // Removes what the caller may not see. In an item, `then` is the object when the branch
-        // began.
+        // `hide` removes the objects that the caller may not see. In each item, `then` is the
+        // object when the branch began, and `now` is the object in the lake today.
         plan.hide(self.access);
 
         for plan::Item { now, is_dropped, then, .. } in &plan.items {

@@ -22,7 +22,8 @@ use crate::state::model::{Definition, Kind, Object, Pointer};
 use crate::state::rules::structures::STRUCTURES;
 use crate::state::rules::{FullCase, Judge, Operation, Side, Switches, bindings};
 
-/// The name, the request and the UUID of the imagined table. No real object has its id.
+/// The name, the creation request, the UUID and the id of the imagined table. No real table or view
+/// has that id.
 const NAME: &str = "example";
 const REQUEST: &str = r#"{"name": "example", "schema": {"type": "struct",
     "fields": [{"id": 1, "name": "id", "type": "long", "required": false}]}}"#;
@@ -110,14 +111,15 @@ pub(super) fn hear(trial: &Trial<'_>, judge: &mut Judge, operation: Operation) -
         changed: now,
     };
 
-    // Rules read the schema from the state, so the imagined table gets its own on a draft.
+    // Rules read a table's schema from the state. So the schema of the imagined table is put on a
+    // draft of the state, which stores nothing.
     let mut draft = Draft::new(store);
     STRUCTURES.put(&mut draft, &ID, &BorrowedStructure::of_table(&table).structure());
 
     // A *side* is the table before or after a change.
     let side = Side::of(&levels, &object, &definition);
     let summary = (operation == Operation::Commit).then(|| append(store, &object));
-    // Only a commit has a table before it, and a summary.
+    // Only the append has a side `before` and a summary. The creation has neither.
     let case = FullCase::of(&draft, operation, (&warehouse, &object), side);
     let case =
         FullCase { before: summary.as_ref().map(|_| side), summary: summary.as_ref(), ..case };

@@ -20,9 +20,9 @@ use crate::state::rules::{FullCase, Operation, Side};
 /// The members of a row's details that show a change of the schema.
 const COLUMNS: [&str; 4] =
     ["added-columns", "changed-columns", "dropped-columns", "renamed-columns"];
-/// The number of snapshots of one commit that are followed.
+/// The maximum number of snapshots of one commit that `first_parent` walks through.
 const STEPS_MAX: usize = 8;
-/// The stand-ins for unknown snapshots before and after a change.
+/// The stand-in ids for an unknown snapshot before a change, and for one after it.
 const OLD: Option<i64> = Some(-1);
 const NEW: Option<i64> = Some(-2);
 
@@ -32,11 +32,12 @@ pub(super) struct PastChange {
     summary: Option<Summary>,
     /// True if the table got a metadata file with another history, by a registration.
     is_replaced: bool,
-    /// The record with the snapshot that was current before the change.
+    /// The table's present record, but with the snapshot that was current before the change.
     object: Object,
 }
 
-/// Reads a row about a table or view. Returns `None` if it tells of no change that rules judge.
+/// Rebuilds the change of a table or view from its row. Returns `None` if rules do not judge such a
+/// change, or if the details cannot be parsed.
 pub(super) fn of(store: &dyn ReadStore, change: &Change, object: &Object) -> Option<PastChange> {
     let details = json::Object::parse(&change.details).ok()?;
     let count = |name| details.get::<i64>(name).ok().flatten().map(i64::cast_unsigned);
@@ -111,9 +112,10 @@ fn names(details: &json::Object<'_>, member: &str) -> impl Iterator<Item = Strin
     details.get::<Vec<String>>(member).ok().flatten().into_iter().flatten()
 }
 
-/// Returns the snapshot on which the commit with snapshot `id` was based. A row tells of one
-/// append, or of an overwrite that may have several snapshots. So this follows the parents that the
-/// same log entry has added.
+/// Returns the snapshot on which the commit with the snapshot `id` was based. That is not always
+/// the parent of `id`, because one overwrite can add several snapshots. So this walks up through
+/// the parents that the same log entry has added. It stops at an append, because each append has a
+/// row of its own.
 fn first_parent(store: &dyn ReadStore, table: &Object, id: i64) -> Option<i64> {
     // `history.0` is the id under which the state lists the table's snapshots. `at` has the LSN of
     // a snapshot's commit.
@@ -125,7 +127,8 @@ fn first_parent(store: &dyn ReadStore, table: &Object, id: i64) -> Option<i64> {
     same_commit.take(STEPS_MAX).last().map_or(OLD, |first| first.snapshot.parent_id)
 }
 
-/// Returns the other branches and tags that have changed. A row has only their names.
+/// Returns the moves of the branches and tags other than `main`. A row has only their names, so the
+/// moves get stand-in ids.
 fn other_moves(details: &json::Object<'_>) -> impl Iterator<Item = Move> {
     // The member of the details, whether it lists tags, and the snapshots before and after.
     let lists = [

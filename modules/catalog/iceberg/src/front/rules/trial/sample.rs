@@ -22,9 +22,10 @@ use crate::state::model::{Kind, Object};
 use crate::state::rules::bindings::Binding;
 use crate::state::rules::{Judge, Operation};
 
-/// The number of tables and views in a sample, and of the databases in which they are sought.
+/// The maximum number of tables and views in a sample, and of databases that are searched for them.
 const TABLES_MAX: usize = 500;
-/// The number of recent changes in a sample, and of the pages in which they are sought.
+/// The maximum number of recent changes in a sample, and of pages of `quorate.changes` that are
+/// searched for them.
 const CHANGES_MAX: u64 = 200;
 const CHANGE_PAGES_MAX: usize = 8;
 /// The size of the definitions and of the JSON after which a part ends, in bytes.
@@ -55,9 +56,11 @@ pub struct SamplePart {
     pub subject: SampleSubject,
     pub tried: u64,
     pub refused: VerdictTally,
-    /// The case without a verdict that has ended the part.
+    /// The case on which the rule has failed. There is at most one, because a failure ends the
+    /// part.
     pub failed: VerdictTally,
-    /// The cases without a verdict in which the rule got less than a real commit gives.
+    /// The cases on which the rule has failed while its input lacked facts that a real commit
+    /// gives. Such a failure does not prove that the rule is broken.
     pub unknown: VerdictTally,
     /// True if there may be further cases.
     pub is_cut: bool,
@@ -81,7 +84,8 @@ pub fn run(access: &Access<'_>, binding: &Binding) -> Vec<SamplePart> {
         }),
     ];
 
-    // Without a verdict on a real table, a rule that always fails would go unnoticed.
+    // If the place has no table, or if all cases of a part have ended as `unknown`, a rule that
+    // always fails would go unnoticed. The rule is then also tried on an imagined table.
     let lacks_verdicts = |part: &SamplePart| part.tried > 0 && part.tried == part.unknown.count;
     let of_tables = &parts[0];
     let needs_example = of_tables.tried == 0 || parts.iter().any(lacks_verdicts);
