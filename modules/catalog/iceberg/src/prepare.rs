@@ -1,7 +1,14 @@
 //! Turns requests that change tables and views into documents to write and a command.
 //!
-//! HTTP requests and SQL statements share these functions. They return [`Prepared::Read`] until the
-//! host has read the documents that they need.
+//! HTTP requests and SQL statements share these functions, which are methods of [`Scope`]. The
+//! module does no I/O itself. So a function that lacks a file returns [`Prepared::Read`], and the
+//! host reads the file and evaluates the request again.
+//!
+//! Once a function has returned [`Prepared::Write`], `log_action` tries the command on a draft and
+//! checks its size. The host then writes the documents, and appends the command to the log.
+//!
+//! A *warehouse* is the record of a catalog. *Levels* are the parts of a namespace's name, such as
+//! `a` and `b` for `a.b`. An *object* is a table or view.
 
 use std::borrow::Cow;
 
@@ -65,8 +72,9 @@ pub const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 /// The maximum size of a command, of its answer, of its events and of each value that it stores, in
 /// bytes. The host accepts 1 MiB of each.
 const COMMAND_BYTES_MAX: usize = 900_000;
-/// The maximum size of a command that carries the verdict of its expressions, in bytes. A summary
-/// near its limit would leave out a snapshot for that further fact.
+/// The maximum size of a command that also records that the expressions of commit rules have
+/// accepted it, in bytes. A larger command goes without that record, because a summary near its own
+/// size limit would leave out a snapshot to make room for the record.
 const JUDGED_ONCE_BYTES_MAX: usize = COMMAND_BYTES_MAX / 2;
 
 /// A request with the state and the documents that it can read.
@@ -161,14 +169,16 @@ impl<'a> Scope<'a> {
         Ok(object)
     }
 
-    /// Returns whether the caller has no privilege in a warehouse. It then gets the same refusal
-    /// for names that exist and for those that do not.
+    /// Returns whether the caller has no privilege anywhere in a warehouse. Such a caller must not
+    /// learn which names exist, and so gets the same refusal for an existing name as for a missing
+    /// one.
     pub fn is_stranger(&self, warehouse: u64) -> bool {
         !self.access().sees(Securable::catalog(warehouse))
     }
 
-    /// Returns a namespace with its warehouse, if the caller has a privilege on it. `None` stands
-    /// for any privilege on it or in it.
+    /// Returns a namespace with its warehouse, if the caller has the privilege `needed` on the
+    /// namespace. If `needed` is `None`, any privilege on the namespace or on an object in it
+    /// suffices.
     ///
     /// # Errors
     /// Fails if one of them does not exist, or if the caller lacks the privilege.
@@ -238,7 +248,8 @@ impl<'a> Scope<'a> {
     ) -> Result<Evaluation<Command>, Refusal> {
         match prepared {
             Prepared::Read(locations) => Ok(Evaluation::Read(locations)),
-            // Over HTTP, the answer has the metadata, as that to a load has.
+            // The HTTP answer contains the object's metadata. So the caller needs the privilege to
+            // load the object, or else a commit that changes nothing could replace a load.
             Prepared::Unchanged(object) if client != Client::Sql => {
                 self.check_load(&object)?;
                 Ok(Evaluation::Reply(unchanged(&object)))
@@ -261,21 +272,26 @@ impl<'a> Scope<'a> {
         action: Action,
         mut documents: Vec<(String, Vec<u8>)>,
     ) -> Result<Evaluation<Command>, Refusal> {
+        // The host marks each folder in `claims` with the id of this cluster, and fails if another
+        // cluster has marked the folder.
         let claims = match &action {
             Action::CreateWarehouse { location, .. } => vec![location.clone()],
             _ => Vec::new(),
         };
-        // A folder with new documents is checked when they are written.
+        // The host checks that no other cluster has the folders in `owned`. A change with documents
+        // needs no such entry, because the host checks the folder when it writes them.
         let owned = match documents.is_empty() {
             true => self.folder_of(&action).into_iter().collect(),
             false => Vec::new(),
         };
         let mut command = Command { action, client };
         let mut command_bytes = command.pack().len();
+        // `fit` shrinks a command that is too large, by leaving out facts that only rules need.
         if command_bytes >= COMMAND_BYTES_MAX {
             evidence::fit(&mut command.action);
             command_bytes = command.pack().len();
         }
+        // If a commit rule refuses the command on the draft, `announce` reports that refusal.
         let mut draft = Draft::new(self.store);
         let apply::Rehearsal { reply, refused, accepted } =
             apply::rehearse(self.context, &mut draft, command.clone());
@@ -289,18 +305,21 @@ impl<'a> Scope<'a> {
             );
             return Err(Refusal::new(Reason::TooLarge, message));
         }
+        // The command records that the rules' expressions have accepted it. `apply` then need not
+        // evaluate them again, unless the rules have changed in between.
         if let (Some(swap), Some(accepted)) = (command.action.only_swap_mut(), accepted)
             && command_bytes <= JUDGED_ONCE_BYTES_MAX
         {
             swap.summary.carry(&accepted);
         }
+        // Pass large documents to the host now, which saves copying them into the result.
         self.hand_over(&mut documents);
         Ok(Evaluation::Write(Writing { claims, owned, documents, then: Then::Command(command) }))
     }
 
-    /// Returns the folder of the warehouse whose content a change concerns. A cluster changes its
-    /// tables only while the folder is its own: after a restore, the original cluster may still
-    /// work there.
+    /// Returns the folder of the warehouse that a change concerns. A cluster may change a catalog
+    /// only while it owns that folder. A cluster that was restored from a backup has the same
+    /// catalogs as the original cluster, which may still be working in their folders.
     fn folder_of(&self, action: &Action) -> Option<String> {
         let in_namespace = |id: &u64| Some(NAMESPACES.get(self.store, id)?.warehouse);
         let warehouse = match action {
@@ -329,7 +348,8 @@ fn no_file(location: &str) -> Refusal {
     Refusal::new(Reason::NoFile, message)
 }
 
-/// Returns a location in normal form, which must be in the warehouse.
+/// Returns a location in normal form, in which `file:/x` and `file:///x` are the same text. Fails
+/// if the location is outside of the warehouse.
 fn in_warehouse(warehouse: &Warehouse, location: &str) -> Result<String, Refusal> {
     let normal = folders::resolve(location)?;
     match folders::is_in(&normal, &warehouse.location) {

@@ -121,8 +121,8 @@ impl Search<'_> {
         Some(found)
     }
 
-    /// Returns whether jobs still empty a dropped database of a catalog. No name leads to the
-    /// tables in it.
+    /// Returns whether a catalog has a dropped database whose tables a job is still dropping. A
+    /// search by name cannot find those tables, because the database no longer has a name.
     pub fn has_left_overs(&self, catalog: u64) -> Option<bool> {
         let catalogs = DROPPED_PLACES.iter(self.store).map(|(_, place)| place.warehouse);
         Some(self.budget.all(catalogs)?.contains(&catalog))
@@ -144,8 +144,9 @@ impl Search<'_> {
         self.budget.all(std::iter::successors(first(None), next).map(|levels| levels.0))
     }
 
-    /// Returns the stored levels that a name with dots can mean. `below` returns the prefix of the
-    /// keys that go on with a level after the given ones.
+    /// Returns the stored namespaces, each as its levels, that a name with dots can mean. For
+    /// example, `a.b` can mean `["a", "b"]`, `["A", "b"]` or `["a.b"]`. `below` takes the outer
+    /// levels, and returns the key prefix under which the names of their children are stored.
     fn levels(
         &self,
         name: &str,
@@ -184,8 +185,8 @@ impl Search<'_> {
             self.budget.spend()?;
             let page = self.store.scan(&low, &high, false, 1);
             from = page.next;
-            // A page of a moment may be empty although more follow.
-            // A *moment* is a point in time, whose store leaves out rows that did not exist then.
+            // The store of a point in time leaves out the rows that did not exist then. So its page
+            // may be empty although more keys follow.
             let Some((key, _)) = page.pairs.first() else { continue };
 
             let stored = String::decode_key(&mut &key[prefix.len()..]).expect("stored keys decode");

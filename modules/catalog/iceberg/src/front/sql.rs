@@ -110,7 +110,8 @@ impl Catalog for Lake<'_> {
                     "SHOW DATA is not supported for Iceberg tables: use SHOW TABLE STATUS";
                 Err(Failure::of(quorate_guest::errors::UNSUPPORTED, message))
             }
-            // Lists of the jobs of `ALTER`. The database is only checked.
+            // `SHOW ALTER` lists running jobs. The list is always empty, because each change of a
+            // table is done at once. So this only checks that the caller can use the database.
             Show::Alter { job, database, tail } => {
                 let name = database.as_ref().map(|name| name.name.as_str());
                 self.use_database(&self.scope.database_name(name)?)?;

@@ -35,7 +35,7 @@ const PAGE_BYTES_MAX: usize = 512 << 10;
 #[derive(Default)]
 struct TrialAppend {
     rows: Vec<Vec<Value>>,
-    /// The part of [`PAGE_BYTES_MAX`] that the table has taken.
+    /// The bytes that the table counts towards [`PAGE_BYTES_MAX`].
     bytes: usize,
 }
 

@@ -13,7 +13,8 @@
 //! - [`replace`] refuses a compaction that provably changes the number of rows.
 //! - Any other commit that has lost already is refused here, from the state.
 //!
-//! The state has the counts. `docs/use/concurrent-writes.md` describes the behaviour.
+//! `state::appends` stores the counts of each table's conflicts and rebased appends.
+//! `docs/use/concurrent-writes.md` describes the behaviour.
 
 use quorate_guest::turns;
 
@@ -45,8 +46,9 @@ pub use queue::{Company, Waiting};
 pub use rebase::Merged;
 pub(super) use rebase::list_header;
 
-/// The number of snapshots that a table must have had before its conflicts are counted. Writers
-/// that meet once at a new table need no advice.
+/// The number of snapshots that a table must have had before its conflicts are counted. The count
+/// serves to advise users to switch rebasing on, and writers that collide once at a new table need
+/// no such advice.
 const COUNTED_FROM: u64 = 5;
 
 /// The reason for which a commit cannot go on.
@@ -96,15 +98,17 @@ pub fn take_turn(scope: &Scope<'_>, object: &Object) -> Result<(), Refusal> {
 }
 
 fn gets_turn(scope: &Scope<'_>, object: &Object) -> bool {
-    // A table has the same id on a branch, whose writers must not delay those of the lake. So a
-    // table in a folder of a branch names its turn by its location.
+    // The name of a turn is normally the table's id. But a table has the same id on a branch of the
+    // catalog, whose writers must not delay those of the main catalog. So a table whose folder
+    // belongs to a branch (`is_within`) names its turn by a digest of its location.
     match is_within(&object.location) {
         true => turns::take(scope.store, &digest(object.location.as_bytes())),
         false => turns::take(scope.store, &object.id.to_be_bytes()),
     }
 }
 
-/// Returns the result of an evaluation that waits for its turn. The host drops it.
+/// Returns the refusal that ends an evaluation which must wait for its turn. The client never sees
+/// this refusal: the host drops it, and evaluates the request again later.
 pub(super) fn waits() -> Refusal {
     Refusal::new(Reason::Busy, "The commit waits for its turn")
 }
@@ -128,8 +132,11 @@ impl<'a> Appends<'a> {
         Self { scope, warehouse, object, company, counts, is_checking, is_merging, is_maintained }
     }
 
-    /// Returns the refusal of a commit that has lost the race for `main`, and that is neither
-    /// rebased nor a repetition. The caller has found its fingerprint not to be a recent one.
+    /// Returns the conflict of a commit that expects another snapshot in the Iceberg branch `main`
+    /// than the current one. The state tells that without the metadata file. Returns `None` if the
+    /// commit may still be rebased, or if it may be a repetition because the table has had one of
+    /// its snapshots. The caller must have checked that the commit's fingerprint is not a recent
+    /// one.
     pub fn lost(&self, commit: &Commit<'_>) -> Option<Refusal> {
         let conflict = commit.lost_to(&self.object.uuid, self.object.current)?;
         let may_rebase = self.may_rebase() && commit.as_append().is_some();
@@ -147,7 +154,8 @@ impl<'a> Appends<'a> {
             && commit.as_append().is_some()
     }
 
-    /// Takes the turn of the table if it has rebasing, unless the request has that of another one.
+    /// Takes the turn of the table if its appends are rebased. A request can have only one turn, so
+    /// this does nothing if a transaction has already asked for the turn of another table.
     ///
     /// # Errors
     /// As [`take_turn`].
@@ -171,12 +179,14 @@ impl<'a> Appends<'a> {
         self.lists_to_rebase(commit).unwrap_or_else(|| self.lists_to_check(commit))
     }
 
-    /// A transaction of several tables is not rebased: it has probably read some of them.
+    /// Returns whether the appends of this request may be rebased. A transaction of several tables
+    /// is not rebased, because its writer has probably read some of those tables, and relies on
+    /// their being unchanged.
     fn may_rebase(&self) -> bool {
         self.is_merging && self.company.tables == 1
     }
 
-    /// Returns whether the history of the table has a snapshot.
+    /// Returns whether the table's history in the state has the snapshot with this id.
     fn has_had(&self, snapshot: i64) -> bool {
         SNAPSHOTS.contains(self.scope.store, &(self.object.history.0, snapshot))
     }

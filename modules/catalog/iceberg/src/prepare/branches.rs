@@ -34,8 +34,9 @@ impl<'a> Scope<'a> {
         self.metadata(&object.metadata)?.map(shown).transpose()
     }
 
-    /// Takes the folders of the lake out of the request for a new table or view on a branch. That
-    /// then gets a folder of the branch, which the answer names.
+    /// Removes each location in the lake's folders from the request for a new table or view on a
+    /// branch. The new object then gets a folder of the branch, which the client learns from the
+    /// answer.
     pub(super) fn keep_to_branch(
         &self,
         warehouse: &Warehouse,
@@ -48,8 +49,10 @@ impl<'a> Scope<'a> {
         properties.retain(|name, url| !(PATHS.contains(&&**name) && branch.is_of_lake(url)));
     }
 
-    /// Returns whether a merge has brought all snapshots of a commit into the lake. The document on
-    /// the branch cannot tell, because the document has only the heads.
+    /// Returns whether a commit repeats one that a merge has already brought into the lake. That
+    /// happens if a client retries its commit after the branch was merged. The table's document on
+    /// the branch cannot tell, because of the lake's snapshots it has only the heads of Iceberg
+    /// branches and tags.
     pub(super) fn was_merged(&self, branch: &Branch, table: &Object, commit: &Commit<'_>) -> bool {
         let added = commit.valid_snapshots();
         let is_known = |id| SNAPSHOTS.contains(self.store, &(table.history.0, id));
@@ -61,8 +64,9 @@ impl<'a> Scope<'a> {
         let incarnation =
             list.and_then(|it| incarnation_of(&branch.name, it)).filter(|it| *it != branch.number);
 
-        // A rebase in the merge has given the rows another snapshot id. Only the requests that the
-        // earlier incarnation has recorded can show that.
+        // If the merge has rebased the commit, its rows now have another snapshot id. The commit
+        // can then be recognised only by its fingerprint, which the earlier incarnation has
+        // recorded.
         let requests = incarnation.and_then(|number| layer::requests(self.store, number, table.id));
         if requests.is_some_and(|all| all.contains(&commit.fingerprint(self.context.caller.id))) {
             return true;
@@ -79,7 +83,8 @@ impl<'a> Scope<'a> {
 }
 
 /// Checks that engines can delete no file of the lake after a commit on a branch. Also empties the
-/// metadata log of a fork's first document, from which an engine could delete the lake's file.
+/// metadata log of a fork's first document. That log would name the lake's metadata file, and
+/// engines delete the files of old log entries.
 pub(super) fn fence<'m>(
     (branch, object): (&Branch, &Object),
     old: &Metadata<'m>,

@@ -4,7 +4,8 @@
 //! The REST routes and SQL's `ALTER TABLE` call [`Scope::prepare_commit`]. The call changes
 //! nothing. If it lacks a file, it returns [`Prepared::Read`], and the host calls it again.
 //!
-//! Each stage is a method of [`Committing`]. It goes on, or says with a [`CommitStop`] why not.
+//! Each stage is a method of [`Committing`]. A stage either passes the commit on, or returns a
+//! [`CommitStop`] with the reason for stopping.
 //!
 //! - `admit` decides what needs no metadata: privileges, repeated requests, lost races, and the
 //!   table's *turn* (its advisory lock).
@@ -18,9 +19,11 @@
 //! - `write` makes the document and the swap. Only a `write` that succeeds asks the host to splice
 //!   or delete a file, so the stages from `rebase` on can run again.
 //!
-//! The *company* of a commit is the other commits of its transaction, or those that wait for its
-//! turn. A *fingerprint* is a digest of a commit and its user. `RECENT` has those of a table's last
-//! commits. A `Need` is a privilege that an update needs. `Merged` is the result of a rebase.
+//! A commit has *lost a race* if another commit has changed the table since the writer loaded it.
+//! The *company* of a commit is the other commits of its transaction, or the requests that wait for
+//! the same turn. A *fingerprint* is a digest of a commit and its user. `RECENT` stores the
+//! fingerprints of a table's last commits, by which a repeated request is recognised. A `Need` is a
+//! privilege that an update needs. `Merged` is the result of a rebase.
 
 use std::collections::BTreeSet;
 
@@ -70,11 +73,12 @@ pub(super) enum CommitStop {
     Wait,
     /// The commit changes nothing.
     Unchanged,
-    /// The commit was applied before. A client without an `Idempotency-Key`, or a proxy, sends it
-    /// again if the answer was lost. After a 409 the client would delete files that the table
-    /// needs.
+    /// The commit was applied before. A proxy, or a client without an `Idempotency-Key`, sends a
+    /// commit again if the answer was lost. The repetition must succeed: after a 409, the client
+    /// would delete the files of the commit, which the table now needs.
     Repeated,
-    /// The commit has lost a race, and a command counts this refusal.
+    /// The commit has lost a race. It is refused through a command that counts the conflict, so
+    /// that users can find the tables that would gain by rebasing.
     Lost(Refusal),
     Refused(Refusal),
 }
@@ -110,7 +114,8 @@ struct Committing<'r> {
     /// The fingerprint of the client's commit.
     request: u64,
     company: &'r Company<'r>,
-    /// `None` for a view, and once a rebase has read the lists.
+    /// The checks and the rebase of appends. `None` for a view, and after a rebase, which has
+    /// already read the manifest lists.
     appends: Option<&'r Appends<'r>>,
 }
 
@@ -148,7 +153,8 @@ impl Scope<'_> {
         let object = &self.object(kind, warehouse, levels, name)?;
         let mut warehouse = self.warehouse(warehouse)?;
         let branch = branches::of(self.store, &warehouse);
-        // A fork lies outside of the folder that a branch shows as its warehouse.
+        // A branch shows a folder of its own as its warehouse, but the files of a fork lie outside
+        // of that folder. So the commit works with the location of the main catalog's warehouse.
         if let Some(branch) = &branch {
             warehouse.location.clone_from(&branch.warehouse_location);
         }
@@ -198,10 +204,11 @@ impl Scope<'_> {
         own.push(object.location.clone());
         let mut obsolete = obsolete_documents((old, &object.metadata.location), new, &own);
 
-        // Spare the files that a hold keeps. `pinned` gives those that must stay in the metadata
-        // log.
+        // Spare the files that a hold keeps.
         let mut holds = holds::list::of_object(self.store, self.context.time_us, warehouse, object);
-        // A registered log may have them in another spelling.
+        // `pinned` returns the documents that backups and points in time still read. The metadata
+        // log of a registered table may spell their URLs differently, such as `file:/x` for
+        // `file:///x`. So they are compared as holds, and not as texts.
         holds.extend(pinned(self.store, warehouse, object).into_iter().map(Hold::Document));
         obsolete.retain(|url| !holds.iter().any(|hold| hold.keeps(url)));
 
@@ -251,17 +258,19 @@ impl<'r> Committing<'r> {
             access.check(if commit.is_empty() { Select } else { Alter }, on, &object.name)?;
         }
 
-        // Ids of snapshots are random. So a known request with snapshots is a retry, even if it
-        // could be applied again.
+        // Writers choose snapshot ids at random, so two different commits with snapshots never have
+        // the same text. A known request with snapshots is therefore a retry, even if it could be
+        // applied again. On a branch, a merge may have taken the first attempt into the main
+        // catalog.
         let is_recent = self.is_recent();
         let was_merged = self.branch.is_some_and(|branch| scope.was_merged(branch, object, commit));
         if (commit.adds_snapshots() && is_recent) || was_merged {
             return Err(CommitStop::Repeated);
         }
 
-        // A branch removes no snapshots: after a success, an engine would delete files that the
-        // main catalog needs. An expiry by a client that deletes no files succeeds, and does
-        // nothing.
+        // A commit on a branch must not remove snapshots. If the commit succeeded, the engine would
+        // go on to delete the snapshots' files, which the main catalog needs. A client that deletes
+        // no files after its expiry gets a success, but nothing is removed.
         if self.branch.is_some() && commit.removes_snapshots() {
             // `cleanup` says which files this kind of client deletes after its expiry.
             let is_harmless = commit.cleanup == Cleanup::Nothing && commit.only_expires();
@@ -273,14 +282,16 @@ impl<'r> Committing<'r> {
         }
 
         let Some(appends) = self.appends else { return Ok(()) };
-        // The turn comes before any read, so that each round of a transaction takes the same turn.
+        // The host evaluates a request again after each round of reads, and a request can have only
+        // one turn. Taking the turn before any read makes a transaction ask for the same table's
+        // turn in each round. A commit that has already lost its race needs no turn.
         let lost = if is_recent { None } else { appends.lost(commit) };
         if lost.is_none() && !appends.gets_turn() {
             return Err(CommitStop::Wait);
         }
 
-        // A missing list must be reported before a conflict. After a conflict, the writer would try
-        // again with data files that are gone too.
+        // A manifest list that a cleanup has deleted must be reported before a conflict. After a
+        // conflict, the writer would retry with a new list, but with data files that are gone too.
         appends.check_old_lists(commit)?;
         let Some(why) = lost else { return Ok(()) };
         Err(if appends.counts_conflict(commit) { CommitStop::Lost(why) } else { why.into() })
@@ -356,8 +367,9 @@ impl<'r> Committing<'r> {
             CommitStop::Read(_) => Err(stop),
             _ if source.thin.is_some() => Err(CommitStop::Cold),
             CommitStop::Refused(why) if why.reason != Reason::Argument => Err(why.into()),
-            // The history in the state may lack old snapshots, such as one with the same id. So
-            // the rebased commit can be invalid, and the client's own commit decides.
+            // The rebased commit can be invalid, because the rebase has relied on the history in
+            // the state. That history may lack an old snapshot, for example one with the same id as
+            // the new snapshot. The client's own commit is then tried without a rebase.
             _ => own.finish(source, None, random),
         })
     }
@@ -369,14 +381,15 @@ impl<'r> Committing<'r> {
         merged: Option<Merged>,
         random: &mut Random,
     ) -> Passed<Prepared> {
-        // A retry fails here, because its first attempt has changed the table. It must get a
-        // success all the same.
+        // `change` fails for a repeated request, because the first attempt has already changed the
+        // table. The client must get a success all the same.
         let (mut new, needs) = self.change(source.metadata).map_err(|stop| {
             if self.is_repetition(source.metadata, &stop) { CommitStop::Repeated } else { stop }
         })?;
 
-        // A property must not steer other clients, and on a branch nothing may let an engine delete
-        // the main catalog's files.
+        // Engines take some table properties for settings of their own, so a writer could use a
+        // property to reconfigure the clients of other users. On a branch, `fence` also refuses any
+        // change after which an engine could delete the main catalog's files.
         client_settings::check(
             self.warehouse,
             Some(source.metadata.properties()),
@@ -406,8 +419,9 @@ impl<'r> Committing<'r> {
             }
         };
 
-        // Refuse changes that alter stored rows unnoticed: another initial default, or a lost
-        // deletion vector (these exist from format 3 on). The rules judge the findings later.
+        // Refuse changes that would silently alter stored rows: another initial default of a
+        // column, or a lost deletion vector (these exist from format 3 on). `check_rows` only
+        // collects findings, which the commit rules judge when the command is applied.
         meaning::check_defaults(old, table)?;
         let change = self.row_change(old, table, &lists);
         let warnings = match table.format_version {
@@ -417,8 +431,8 @@ impl<'r> Committing<'r> {
         stray_deletes::check(self.scope, &change, self.commit)?;
         let findings = self.scope.check_rows(&change)?;
 
-        // Protect files: new delete files from the main catalog's orphan removal, and those of
-        // points in time from this commit's expiry.
+        // `copy_deletes` protects new delete files from the main catalog's removal of orphans.
+        // `keep` protects the snapshots that points in time need from an expiry in this commit.
         lists.extend(self.copy_deletes(old, table, random)?);
         let earlier = self.keep(old, table)?;
         let retained_snapshots = retained_snapshots(self.object, self.commit, table)?;
@@ -444,8 +458,9 @@ impl<'r> Committing<'r> {
             }
         };
 
-        // Requirements come before privileges. The commit of a writer that has lost a race looks
-        // like a rollback, but that writer must get a conflict, and not a denial.
+        // Check the requirements before the privileges. The commit of a writer that has lost a race
+        // looks like a rollback, for which the writer may lack the privilege. That writer must get
+        // a conflict, and not a denial.
         commit.check_requirements(table)?;
         let mut needs = commit.needs(table)?;
 
@@ -456,7 +471,8 @@ impl<'r> Committing<'r> {
         let location = &object.metadata.location;
         let changed = commit.change_since(table, location, scope.now_ms(), since_ms);
 
-        // The same holds if the lost race shows only in the parent of the new snapshot.
+        // A lost race may also show only in the parent of the new snapshot. That writer, too, must
+        // get the conflict, so its privileges are not checked.
         let has_lost_race = commit.adds_snapshots() && matches!(changed, Err(Error::Conflict(_)));
         if !has_lost_race {
             let on = object.securable(self.warehouse.id);
@@ -465,7 +481,7 @@ impl<'r> Committing<'r> {
 
         let new = changed?.ok_or(CommitStop::Unchanged)?;
         assert!(new.last_sequence_number >= table.last_sequence_number, "no number is used twice");
-        // Even a document that differs only in its time is a change.
+        // A new document is a change even if only its time differs, so it needs some privilege.
         if needs.is_empty() {
             needs.insert(Need::Alter);
         }
@@ -546,9 +562,10 @@ impl<'r> Committing<'r> {
         Ok(scope.finish(warehouse, [source.metadata, new], Cause::Commit(commit), next, results))
     }
 
-    /// Lists the property that switches maintenance on as changed, if the table stores it without
-    /// effect and the commit sets it again. Commits with snapshots do not count, because a writer
-    /// may repeat all properties with each snapshot.
+    /// Adds the property `maintenance` to `changes` if the commit sets it to `on` again, and the
+    /// stored value has no effect yet. Earlier releases let anybody store `on`, so that value takes
+    /// effect only once a command has recorded it as a change. Commits with snapshots do not count,
+    /// because a writer may repeat all properties with each snapshot.
     fn switch_again(self, all: &Properties, changes: &mut Vec<PropertyChange>) {
         let Self { scope, warehouse, object, commit, .. } = self;
         // `SWITCH` is the property `maintenance`.
@@ -563,9 +580,11 @@ impl<'r> Committing<'r> {
         }
     }
 
-    /// Returns whether `change` has stopped only because the commit was applied before. A commit
-    /// without snapshots may also be a new request with the same text, whose refusal the client
-    /// must get.
+    /// Returns whether `change` has stopped only because the commit was applied before.
+    ///
+    /// A known fingerprint alone does not prove that. A user may send the same text twice on
+    /// purpose, such as the same rollback, and must then get the refusal of the second request. So
+    /// this also asks whether the table shows the effect of the commit.
     fn is_repetition(self, old: &Metadata<'r>, stop: &CommitStop) -> bool {
         let CommitStop::Refused(why) = stop else { return self.is_recent() };
         let commit = self.commit;

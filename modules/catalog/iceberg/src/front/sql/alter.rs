@@ -40,9 +40,10 @@ struct Changes<'t> {
     schema: Schema,
     /// Gives ids to new fields.
     fields: Fields,
-    /// All properties. They name columns as the schema `settled` does.
+    /// All properties. Those that name a column use the name that it has in `settled`.
     properties: Properties,
-    /// The schema at the last call of `settle`.
+    /// The schema at the last call of `settle`, which adapts the properties to renamed and dropped
+    /// columns.
     settled: Schema,
     /// The new location, if an action sets one.
     location: Option<String>,
@@ -81,8 +82,8 @@ pub fn request(
 
     let mut warnings = warnings::of(document, &schema, &changes.schema, format_version);
     warnings.extend(warnings::of_names(document, &schema, &changes.schema)?);
-    // A spec or order that cannot be read here stops no change of the table.
-    // Warnings about clients that can no longer write to the table.
+    // Warn about clients that can no longer write to the table. If the partition spec or sort order
+    // cannot be parsed, the change goes on without these warnings.
     let obstacles = unwritable::of_change(document, format_version, &changes.properties);
     warnings.extend(obstacles.unwrap_or_default());
 
@@ -106,8 +107,8 @@ pub fn request(
         update("remove-properties", "removals", json_text(&removed));
     }
 
-    // Unchanged properties are left out, except for the one that turns maintenance on: its stored
-    // value may only count once it is set again.
+    // Unchanged properties are left out, except for `maintenance` (`SWITCH`). Earlier releases let
+    // anybody store `on` there, so a stored `on` may take effect only once it is set again.
     let sets_switch = actions.iter().any(|action| {
         matches!(action, AlterAction::SetProperties(set) if set.iter().any(|new| new.key == SWITCH))
     });
@@ -212,7 +213,8 @@ impl Changes<'_> {
         Ok(())
     }
 
-    /// Sets properties. They name columns as the actions before have left them.
+    /// Sets properties. A property that names a column must use the name that the column has after
+    /// the earlier actions of the statement.
     fn set(&mut self, stated: &[Property]) -> Result<(), Failure> {
         self.settle()?;
         let mut set = properties::stated(stated);

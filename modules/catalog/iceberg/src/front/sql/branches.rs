@@ -20,14 +20,16 @@ use crate::state::branches::{Branched, only_in_lake};
 use crate::state::command::Command;
 
 /// Evaluates a statement that changes a database, table or view on a branch. Returns `None` for any
-/// other. `blanked` is the text without comments, which the query of a view keeps.
+/// other statement. `blanked` is `text` without its comments. Both are needed, because the query of
+/// a view keeps its comments.
 pub fn evaluate(
     scope: &Scope<'_>,
     text: &str,
     blanked: &str,
 ) -> Result<Option<Evaluation<BranchCommand>>, Failure> {
     let current = scope.current().catalog_name();
-    // This runs for every statement, and spares most of them a second parse.
+    // This function is called for every statement. The name of a branch has an `@`, so this test
+    // spares most statements a second parse.
     if !text.contains('@') && !current.contains('@') {
         return Ok(None);
     }

@@ -40,7 +40,8 @@ const ELSEWHERE: [&str; 3] =
 /// The first parts of the properties with which programs reach stores and other services.
 const SERVICES: &str =
     "adls aliyun aws azure client fs gcp gcs hadoop header hf hive iceberg jdbc oss s3 tencent";
-/// The words by which a name with `key` differs from one such as `sort_key`.
+/// The words that mark a property with `key` in its name as a secret: `access_key` is a secret, and
+/// `sort_key` is not.
 const SECRET_KEYS: &str = "access account api auth crypt license master private shared sign ssh";
 
 /// Returns the names and comments of the external catalogs that the caller sees.
@@ -92,7 +93,8 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
         why
     })?;
 
-    // The state has the normal form of the URL. A property keeps the user's spelling if it differs.
+    // One folder can have several spellings, such as `file:/x` and `file:///x`. The state has the
+    // normal form of the URL, and a property keeps the user's spelling if that differs.
     let spelled = folders::Spelling::of(&location).write(&normal);
     let location = normal;
     if spelled != location {
@@ -104,16 +106,17 @@ pub fn create(scope: &Scope<'_>, create: CreateCatalog) -> Result<Evaluation<Com
     // By default, a new catalog gives creators the privileges on what they create.
     properties.entry(creators::PROPERTY.to_owned()).or_insert_with(|| "true".to_owned());
 
-    // The rehearsal checks the privilege, without which the caller must learn no catalog's name.
-    // The *rehearsal* is the run of the command on a draft, within `log`.
+    // `log` runs the command on a draft, which checks the caller's privilege. That must come first,
+    // because the error of `check_other_spellings` reveals the name of another catalog.
     let logged =
         log(scope, Action::CreateWarehouse { name, location: location.clone(), properties })?;
     check_other_spellings(scope, &location)?;
     Ok(logged)
 }
 
-/// Fails if a new warehouse may overlap with one that spells its bucket in another way. `apply`
-/// compares only texts, so that entries of earlier releases keep their results.
+/// Fails if a new warehouse may overlap with one whose URL names the same bucket in another way.
+/// This check cannot be in `apply`, which compares only texts: a stricter `apply` would refuse log
+/// entries that earlier releases have accepted.
 fn check_other_spellings(scope: &Scope<'_>, location: &str) -> Result<(), Failure> {
     for (_, other) in keys::WAREHOUSES.iter(scope.store) {
         let both = StoreUrl::parse(location).zip(StoreUrl::parse(&other.location));
@@ -190,13 +193,14 @@ fn is_catalog_client_setting(key: &str, value: &str) -> bool {
     }
 }
 
-/// Returns whether a property could be a secret. It is never shown.
+/// Returns whether a property could be a secret. `SHOW CREATE CATALOG` leaves such a property out.
 fn is_hidden(key: &str) -> bool {
     // The properties that a catalog is known to have are public.
     !is_catalog_property(key) && (is_secret_property(key) || is_of_service(key))
 }
 
-/// Returns whether the name of a property says that it is a secret. It is refused.
+/// Returns whether the name of a property clearly says that it is a secret. Statements refuse to
+/// set such a property. This test is narrower than `is_hidden`.
 fn is_secret(key: &str) -> bool {
     // The word `key` alone proves nothing, as in `sort_key`.
     let rest = key.to_ascii_lowercase().replace("key", " ");
@@ -261,8 +265,9 @@ impl Lake<'_> {
         log(self.scope, action)
     }
 
-    /// Checks that only those who may create catalogs change where clients send their keys. `apply`
-    /// does not check it, so that entries of earlier releases keep their results.
+    /// Checks that the caller may create catalogs, if it changes a property that tells clients
+    /// where to send their storage keys, such as `aws.s3.endpoint`. This check cannot be in
+    /// `apply`, which must still accept the log entries that earlier releases have accepted.
     fn check_client_settings(&self, set: &Properties) -> Result<(), Failure> {
         let access = self.scope.access();
         let changed = set.iter().find(|&(key, new)| {

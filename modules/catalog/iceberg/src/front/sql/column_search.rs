@@ -26,10 +26,11 @@ use crate::shared::sql::filter::{Budget, Wanted};
 use crate::shared::sql::page::{Page, Position};
 use crate::state::keys::{DEFINITIONS, OBJECTS, live_namespace};
 
-/// The number of databases and tables up to which a catalog is walked. The range has the
-/// definitions of all catalogs, and a small one must not pay for a large one.
+/// The number of databases and tables up to which a catalog is walked. This search reads the
+/// definitions of all catalogs, which would make a small catalog slow if another one is large.
 const WALKED_MAX: usize = 1000;
-/// The database in the positions of this search. No position of a walk has it.
+/// The value of `Position::database` that marks a cursor as one of this search. No position of a
+/// walk has this value.
 const MARK: &str = "*";
 
 /// Returns whether this search takes the place of a walk.
@@ -60,7 +61,8 @@ pub(super) fn fill(walk: &Walk<'_>, page: &mut Page<'_>) -> ControlFlow<()> {
     let mut databases = BTreeMap::new();
     for (id, definition) in DEFINITIONS.scan_from(access.store, &from, &[tag::DEFINITIONS]) {
         let here = || Position { part: id.pack(), ..Position::new(MARK, "") };
-        // These two count the work of the page, which ends `here` once it has had its maximum.
+        // Both calls count the work that this page has done. Once the page has reached its limit,
+        // `visit` ends it, and the next page begins `here`.
         page.visit(here)?;
         page.pass_columns(definition.columns.len());
         if !definition.columns.iter().any(|stored_column| column.admits(&stored_column.name)) {

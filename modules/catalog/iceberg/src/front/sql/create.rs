@@ -40,7 +40,8 @@ pub fn new_table(statement: &IcebergTable, given: [Properties; 2]) -> Result<New
     // `Fields` converts columns, and gives each field the id after `last`.
     let mut fields = Fields { last: 0, format_version: version.unwrap_or(FORMAT_VERSION_DEFAULT) };
     let columns = table.columns.iter().map(|column| fields.column(column));
-    // A name mapping refers to the numbers that the new table gets.
+    // Renumber the fields as the new table will. The checks below need the final ids, because a
+    // name mapping among the properties refers to them.
     let mut schema = Schema::numbered(columns.collect::<Result<_, _>>()?);
     types::check_unique(&schema.fields)?;
     types::check_depth(&schema)?;

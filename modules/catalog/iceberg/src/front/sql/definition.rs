@@ -152,8 +152,8 @@ fn column(name: &str, data_type: DataType, required: bool, comment: &Option<Stri
     }
 }
 
-/// Returns the properties for `PROPERTIES`. A new table numbers its fields anew, so the name
-/// mapping gets those numbers.
+/// Returns the properties for the clause `PROPERTIES`. Executing the statement would give the
+/// fields new ids, so the ids in the table's name mapping are replaced by those new ones.
 fn settable(stored: &Properties, schema: &Schema, gaps: &mut Gaps) -> Properties {
     let mut own = stored.clone();
     own.remove(COMMENT);

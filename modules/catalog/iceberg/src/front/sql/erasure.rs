@@ -1,4 +1,5 @@
-//! Tells the user of `ERASE TABLE` what can still have a value that has left a live table.
+//! Makes the warnings of `ERASE TABLE`, which tell the user where a deleted value may still be
+//! stored.
 //!
 //! `ERASE` frees the table's old snapshots. But after `DELETE FROM t WHERE id = 2`, the current
 //! snapshot itself may need a data file with that row, or a manifest that has the row's values as
@@ -74,7 +75,8 @@ pub fn warnings(scope: &Scope<'_>, action: &Action) -> Vec<String> {
     warnings
 }
 
-/// Returns the one of the erased tables that still exists. Only a caller who may erase learns of it.
+/// Returns the live table among the erased ones. Returns `None` for a caller who may not erase, and
+/// so must learn nothing about the table.
 fn live_table<'t>(scope: &Scope<'_>, ids: impl IntoIterator<Item = &'t u64>) -> Option<Object> {
     // `is_full` is true for a caller who may do everything with all objects.
     if !scope.access().is_full() {
@@ -100,6 +102,7 @@ fn lasting_reason(pin: &Hold) -> Option<&'static str> {
     }
 }
 
+/// Returns the warnings that follow from the table's metadata file.
 fn of_metadata(table: &Table<'_>) -> Result<Vec<String>> {
     let snapshots = table.snapshots.iter().map(|snapshot| Ok((snapshot.id, snapshot.facts()?)));
     let snapshots: BTreeMap<_, _> = snapshots.collect::<Result<_>>()?;
@@ -108,7 +111,8 @@ fn of_metadata(table: &Table<'_>) -> Result<Vec<String>> {
         warnings.push(REWRITE.to_owned());
     }
 
-    // The catalog's own tags end with the erasure. Those of users keep their snapshots.
+    // The catalog's own Iceberg tags have reserved names, and end with the erasure. The Iceberg
+    // branches and tags of users stay, and keep their snapshots.
     let refs = table.refs.keys().filter(|name| *name != "main" && !is_reserved(name));
     let names = Vec::from_iter(refs.take(NAMED_REFS_MAX).map(String::as_str));
     if !names.is_empty() {
@@ -136,7 +140,8 @@ fn may_have_deleted_values(
 ) -> Result<bool> {
     let mut written_schemas = BTreeSet::new();
     let mut next = table.current_snapshot_id;
-    // Snapshots of other catalogs can name each other in a circle.
+    // Go from the current snapshot back through its parents. The number of steps is limited,
+    // because the parents in a file from another catalog can form a cycle.
     for _ in 0..snapshots.len() {
         let Some(snapshot) = next.and_then(|id| snapshots.get(&id)) else { break };
         let Some(schema_id) = snapshot.schema_id else { return Ok(true) };
@@ -153,6 +158,8 @@ fn may_have_deleted_values(
         }
         next = snapshot.parent_id;
     }
+    // The walk has not reached a clean beginning, so only a table without a snapshot is surely
+    // clean.
     Ok(table.current_snapshot_id.is_some())
 }
 

@@ -24,12 +24,14 @@ use crate::state::keys::{HISTORY, RECENT, SNAPSHOTS};
 use crate::state::model::{Commit, Object};
 use crate::state::moments::{Past, refs_at};
 
-/// The number of snapshots in a page, and of the shorter rows of `$history`.
+/// The number of rows in a page of `$snapshots`, and in a page of `$history`, whose rows are
+/// shorter.
 const PAGE_SNAPSHOTS: u32 = 500;
 const PAGE_MOVES: usize = 5000;
 /// The number of newest snapshots among which the ancestors of the current one are sought.
 const TRACED_MAX: usize = 20_000;
-/// The number of other snapshots between these that a cursor lists.
+/// The maximum number of snapshots that the cursor of `$snapshots` lists as not being ancestors of
+/// the current one. For older snapshots, `is_current_ancestor` is then null.
 const ASIDE_MAX: usize = 5000;
 
 /// A relation that each table has.
@@ -101,7 +103,8 @@ pub struct HistoryScan<'a> {
     pub past: Option<&'a Past<'a>>,
     pub table: &'a Object,
     pub cursor: Option<&'a [u8]>,
-    /// On a branch: the number of its first own snapshot, and the earlier ones that the table has.
+    /// On a branch of the catalog: the number of the first snapshot that was committed on the
+    /// branch, and the ids of those earlier snapshots that the table has there.
     pub inherited: Option<(u64, BTreeSet<i64>)>,
 }
 
@@ -136,7 +139,8 @@ impl<'a> HistoryScan<'a> {
         Self { past, inherited: Some((origin.history.1, heads)), ..self }
     }
 
-    /// Returns whether the table has a snapshot of its history. Only on a branch does it lack some.
+    /// Returns whether a snapshot of the history belongs to the table. That is false only on a
+    /// branch of the catalog, for a snapshot of the main catalog that the branch has not inherited.
     fn has(&self, number: u64, commit: &Commit) -> bool {
         match &self.inherited {
             Some((first_own, heads)) if number < *first_own => heads.contains(&commit.snapshot.id),
@@ -148,7 +152,7 @@ impl<'a> HistoryScan<'a> {
         self.cursor.map(C::unpack).transpose().map_err(|why| invalid(format!("cursor: {why}")))
     }
 
-    /// Returns the branches and tags, unless only the document has them.
+    /// Returns the table's Iceberg branches and tags, or `None` if only the document has them.
     fn refs(&self) -> Option<RefList> {
         let (history, snapshots) = self.table.history;
         let earlier = self.past.and_then(|past| refs_at(past, self.table)).map(RefList::of_moment);
@@ -196,7 +200,8 @@ struct Survey {
     next: u64,
     /// The number of snapshots that only the document has. The catalog 1.0.0 did not count them.
     unlisted: Option<u64>,
-    /// The first number from which each snapshot is either an ancestor or `aside`.
+    /// The number of the oldest snapshot that was traced. From this number on, a snapshot is an
+    /// ancestor of the current one unless it is in `aside`.
     traced_from: u64,
     /// The numbers of snapshots that are no ancestors of the current one, in ascending order.
     aside: Vec<u64>,
@@ -226,7 +231,8 @@ impl Survey {
     }
 }
 
-/// Returns the snapshots of all branches, in the order in which they were committed.
+/// Returns a page of `$snapshots`: the snapshots of all Iceberg branches, in the order of their
+/// commits.
 fn snapshots(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     let HistoryScan { store, table, .. } = *scan;
     let survey = scan.cursor()?.unwrap_or_else(|| Survey::of(scan));
@@ -248,8 +254,9 @@ fn snapshots(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
         }
 
         let note = NOTES.get(store, &(history, snapshot.id));
-        // From `noted_from` on, a snapshot without a note is known to be plain. For an earlier one,
-        // the deletes are unknown.
+        // Earlier releases wrote no notes, and `noted_from` is the number from which notes are
+        // complete. From there on, a snapshot without a note is a plain append. For an earlier
+        // snapshot without a note, the deletes are unknown.
         let is_known = note.is_some() || ordinal >= noted_from;
         // The note has the snapshot's deletes, which the counts of rows must allow for.
         let deleted = note.unwrap_or_default().deleted;
@@ -315,7 +322,7 @@ fn moves(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     Ok(RelationPage { rows: rows.collect(), next: pages.next().map(|_| (page + 1).pack()) })
 }
 
-/// Returns the branches and tags, by name.
+/// Returns the only page of `$refs`: the Iceberg branches and tags, by name.
 fn refs(scan: &HistoryScan<'_>) -> Result<RelationPage, Failure> {
     let Object { name, current, .. } = scan.table;
     let unlisted = |why: &str| {

@@ -1,7 +1,13 @@
 //! `SHOW DATABASES`, `SHOW TABLES` and `SHOW TABLE STATUS` of an external catalog.
 //!
-//! As for the internal catalog, `evaluate` names a relation after the statement, and the host reads
-//! its pages with [`scan`].
+//! A list can be too long for one answer, so it is made in two steps. First, `evaluate` checks the
+//! statement and returns a `Listing`, which tells the host to read a system table (*relation*). The
+//! name of that relation is the text of the statement, such as `SHOW DATABASES`. The host then
+//! calls [`scan`] for each page, which parses that text again. The internal catalog, which has
+//! StarRocks' own tables, works in the same way.
+//!
+//! A `Walk` visits the databases and tables whose names fit `schema` and `table`, and makes the
+//! rows.
 
 use quorate_guest::{Failure, Listing, RelationName, RelationPage, SortKey};
 use quorate_sql::{
@@ -33,6 +39,8 @@ struct List {
 
 /// Checks a statement that shows databases or tables, and names the relation with its rows.
 pub(super) fn evaluate(lake: &Lake<'_>, mut show: Show) -> Result<Listing, Failure> {
+    // `scan` gets only the text of the statement, and the catalog from the relation's name. So the
+    // text must name the database, even if the user has relied on the session's current one.
     match &mut show {
         Show::Databases { catalog, .. } => *catalog = None,
         Show::Tables(ShowTables { database, .. }) | Show::TableStatus { database, .. } => {
@@ -50,7 +58,8 @@ pub(super) fn evaluate(lake: &Lake<'_>, mut show: Show) -> Result<Listing, Failu
     };
     let mut listing = Listing::new(relation, columns.0);
     if let Show::Databases { .. } = show {
-        // Namespaces are stored by their parents.
+        // The walk returns namespaces in the order of their parents' ids, so the host must sort
+        // them by name.
         listing.order_by = vec![SortKey { column: 0, descending: false }];
     }
     Ok(listing)
@@ -109,13 +118,15 @@ impl List {
             table: Name::Any,
             filter: filter.clone(),
         };
+        // `beginning` narrows the walk to the names that begin as a `LIKE` pattern does.
         match database {
             None => list.schema = beginning(filter.as_ref()),
             Some(database) if is_information_schema(&database.name) => {
                 list.schema = Name::Exact(INFORMATION_SCHEMA.to_owned());
                 list.table = beginning(filter.as_ref());
             }
-            // For a caller without any privilege in the catalog, all databases exist and are empty.
+            // A caller without any privilege in the catalog must not learn which databases exist.
+            // So that caller gets an empty list for any name.
             Some(DatabaseName { name, .. }) if !access.sees(Securable::catalog(warehouse.id)) => {
                 list.schema = Name::Exact(name.clone());
             }

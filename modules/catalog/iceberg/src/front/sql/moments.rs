@@ -42,7 +42,8 @@ impl Lake<'_> {
         statement: MomentStatement,
     ) -> Result<Evaluation<Command>, Failure> {
         let (store, warehouse) = (self.store(), self.warehouse.id);
-        // Each branch has a tag with its name, which these statements do not count as a tag.
+        // A branch of the catalog is stored with a tag of the same name. These statements do not
+        // count such a tag as existing.
         let exists = |name: &str| {
             // A name that nothing can have cannot be looked up.
             is_possible(&[], name)
@@ -76,7 +77,8 @@ impl Lake<'_> {
     /// Lists the tags, the oldest moment first.
     fn show_tags(&self) -> Result<Evaluation<Command>, Failure> {
         let store = self.store();
-        // The cluster's epoch, which is the first part of a position.
+        // The column `Position` names a log entry as `generation:lsn`. The generation changes when
+        // the cluster is restored.
         let generation = requests::generation(store);
         let columns = Columns::new(["Tag", "Position", "Time", "User", "CreateTime", "TimeMicros"]);
         let mut answer =
@@ -99,8 +101,9 @@ impl Lake<'_> {
         answer.reply(None).map(Evaluation::Reply)
     }
 
-    /// Erases the table with a name and those that were dropped under it. If there is none, erases
-    /// those that had the name at a kept moment.
+    /// Erases the live table with the wanted name, and all tables that were dropped under that
+    /// name. If there is no such table, erases the tables that had the name at a kept moment, such
+    /// as one that has been renamed since.
     fn erase(&self, wanted: &ObjectName) -> Result<Evaluation<Command>, Failure> {
         let store = self.store();
         let warehouse = self.warehouse.id;
@@ -135,8 +138,8 @@ impl Lake<'_> {
             }
         }
 
-        // Only a caller with all privileges may learn which names exist. The command refuses the
-        // others.
+        // Only a caller with all privileges may learn that no table has this name. Any other caller
+        // goes on to the command, which refuses that caller whether or not the table exists.
         if tables.is_empty() && self.scope.access().is_full() {
             return Err(refusal::no_table(&self.full_name(wanted)));
         }
@@ -161,8 +164,8 @@ impl Lake<'_> {
     }
 }
 
-/// Returns the ids of the tables that were dropped under a name and that only moments still have,
-/// because they were registered again.
+/// Returns the ids of the dropped tables with this name that only moments still have. Registering a
+/// dropped table again gives it a new id, while earlier moments keep it under the old one.
 fn forgotten_tables(
     store: &dyn ReadStore,
     warehouse: u64,

@@ -44,8 +44,8 @@ pub fn scan(access: &Access<'_>, cursor: Option<&[u8]>) -> RelationPage {
             Kind::Table => "Table",
             Kind::View => "View",
         };
-        // A point in time that has the object keeps it beyond the usual time. While a tag does,
-        // there is no end.
+        // A point in time that has the object keeps it recoverable beyond the usual time. `until`
+        // is null while a tag keeps such a point in time, because a tag does not expire.
         let until = held_until(store, warehouse, &dropped)
             .map(|time_us| timestamp_text(time_us.max(dropped.at.time_us + RECOVERABLE_US)));
         Some(vec![

@@ -106,8 +106,10 @@ impl Lake<'_> {
             }
         };
 
-        // A registered metadata file can name a snapshot whose files an expiry has deleted since.
-        // `Company::of(1)` is a commit of one table, which no waiting append joins.
+        // The snapshot's files may be gone although the metadata file lists it. For example, a
+        // table can be registered from an old metadata file, after an expiry has deleted those
+        // files. So check that the manifest list exists. `Company::of(1)` stands for a commit of
+        // one table, which no waiting append joins.
         let company = &Company::of(1);
         if let Some(list) = list {
             // The checker of appends can read manifest lists. It fails if this one is missing from

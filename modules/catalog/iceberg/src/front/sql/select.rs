@@ -35,7 +35,8 @@ use crate::state::moments::shown::Shown;
 
 /// The end of the name of a table's history.
 const SNAPSHOTS: &str = "$snapshots";
-/// The metadata tables of StarRocks that are not in the state of the catalog.
+/// The metadata tables that StarRocks offers, but whose rows are in the table's files and not in
+/// the state. A `SELECT` from one is refused.
 const IN_FILES: [&str; 4] = ["$metadata_log_entries", "$manifests", "$partitions", "$files"];
 /// The relation of information_schema by which a client compares two moments, and its columns.
 const VERSIONS: &str = "iceberg_tables";
@@ -181,7 +182,8 @@ fn system(
         VERSIONS => Rows::Objects(versions),
         "columns" => Rows::Columns,
         "views" => Rows::Objects(views),
-        // StarRocks' own tables have keys, indexes and partitions that the catalog knows.
+        // The other relations describe keys, indexes, partitions and the like. The state has those
+        // only for StarRocks' own tables, so the relations are empty here.
         _ => return Ok(RelationPage::default()),
     };
 

@@ -181,7 +181,7 @@ pub fn check_unique(fields: &[Field]) -> Result<(), Failure> {
     }
 }
 
-/// Checks a schema as one that comes in a request.
+/// Checks the depth of a schema, with the limit that applies to the JSON of a REST request.
 ///
 /// # Errors
 /// Fails if it is nested deeper than engines can read.

@@ -32,7 +32,8 @@ pub(super) struct WriteLayout<'t> {
 }
 
 impl<'t> WriteLayout<'t> {
-    /// Describes what a `CREATE TABLE` states. The defaults of its catalog are no news to the user.
+    /// Describes what a `CREATE TABLE` itself states. The default properties of the catalog are
+    /// left out, so that they do not cause the same warning for every new table.
     pub fn of_new(table: &'t NewTable) -> Self {
         let stated_version = format_version(&table.properties).ok().flatten();
         Self {
@@ -106,8 +107,9 @@ pub(super) fn of_change(
     Ok(warnings)
 }
 
-/// Returns the warning for a spec in which two fields have the same column. Engines set such specs
-/// too, and get no warnings, so `quorate.table_health` also has this one.
+/// Returns the warning for a spec in which two fields have the same column. An engine can also set
+/// such a spec, and gets no warning with its commit. So `quorate.table_health` shows this warning
+/// too.
 pub(crate) fn of_redundant_partitions(spec: &PartitionSpec) -> Option<String> {
     let mut columns = BTreeSet::new();
     let second = spec.fields.iter().find(|field| !columns.insert(field.source_id))?;

@@ -1,5 +1,10 @@
-//! Visits the databases, tables and views of an external catalog page by page, and makes rows for
-//! them.
+//! Visits the databases, tables and views of an Iceberg catalog page by page, and makes rows for
+//! them. `SHOW TABLES`, `information_schema.tables` and similar lists all use such a *walk*. They
+//! differ in their [`Rows`], which says how the rows of a visited item are made.
+//!
+//! A *relation* is a system table, and `schema` is the name of a database. A page ends after a
+//! limited number of rows or visits. The method of `Page` then returns `Break`, and stores the
+//! `Position` at which the next page begins.
 
 use std::ops::ControlFlow;
 
@@ -17,7 +22,8 @@ use crate::state::history::rows::TableTotals;
 use crate::state::keys::{self, DEFINITIONS, NAMESPACE_NAMES};
 use crate::state::model::{Definition, Entry, Namespace, Object, Warehouse};
 
-/// The number of reads for finding a database by its name. After them, all names are passed.
+/// The maximum number of reads in a search for the databases with one name. If the search needs
+/// more, the walk goes through all databases of the catalog instead.
 const DATABASE_READS_MAX: usize = 1000;
 
 /// The source of the rows of a relation or list.
@@ -27,7 +33,7 @@ pub enum Rows {
     Databases(fn(&Visited<'_>) -> Row),
     /// Any number of rows for each table, view and relation of information_schema.
     Objects(fn(&Visited<'_>, &mut Vec<Row>)),
-    /// One row for each column of these.
+    /// One row for each column of each table, view and relation of information_schema.
     Columns,
 }
 
@@ -86,7 +92,7 @@ impl Visited<'_> {
     }
 }
 
-/// Everything that one scan visits.
+/// One scan of a catalog: who asks, which names are wanted, and how the rows are made.
 pub struct Walk<'a> {
     /// The privileges of the caller, who sees only some objects, and the state.
     pub access: &'a Access<'a>,
@@ -94,20 +100,20 @@ pub struct Walk<'a> {
     pub warehouse: &'a Warehouse,
     /// The source of the rows.
     pub rows: Rows,
-    /// The only database to visit, if it is one of the catalog's own.
+    /// The only database to visit, if the statement names one other than information_schema.
     pub namespace: Option<Namespace>,
     /// The wanted databases.
     pub schema: Name,
     /// The wanted tables, views and relations in them.
     pub table: Name,
-    /// The wanted columns of these, for [`Rows::Columns`].
+    /// The wanted columns, for [`Rows::Columns`].
     pub column: Name,
 }
 
 impl Walk<'_> {
-    /// Visits information_schema and then the namespaces, and adds their rows to a page, from its
-    /// start on. The position of a namespace has its parent and its name in `part`, as the index of
-    /// names is ordered.
+    /// Adds rows to a page, beginning at `page.start`. information_schema comes first, and then the
+    /// namespaces in the order of their index: by the id of the parent, and then by name. So the
+    /// `part` of a position has that parent and that name. It is empty for information_schema.
     pub fn fill(&self, page: &mut Page<'_>) -> ControlFlow<()> {
         if let Some(Namespace { id, levels, .. }) = &self.namespace {
             return self.namespace(&dotted(levels, None), *id, &[], page);
@@ -118,8 +124,9 @@ impl Walk<'_> {
         let (store, warehouse) = (self.access.store, self.warehouse.id);
         let (parent, name) = <(u64, String)>::unpack(&page.start.part).unwrap_or_default();
         let sees_all = self.access.sees_databases(warehouse);
-        // The parent of the last namespace, with its levels or, if it was dropped, `None`. The
-        // children of one parent are neighbours.
+        // The children of one parent are neighbours in the index, so each parent is looked up only
+        // once. `last` has the id of the latest parent and the parts of its name (*levels*), or
+        // `None` if that parent was dropped.
         let mut last = (warehouse, Some(Vec::new()));
         for ((_, parent, name), id) in self.namespaces((warehouse, parent, name)) {
             let part = (parent, name.clone()).pack();
@@ -136,7 +143,8 @@ impl Walk<'_> {
         ControlFlow::Continue(())
     }
 
-    /// Returns rows of the index of namespaces from a key on. They include all wanted ones.
+    /// Returns rows of the index of namespaces, beginning at the key `from`. They include all
+    /// wanted namespaces, but may include others, which the caller must skip.
     fn namespaces(
         &self,
         from: (u64, u64, String),
@@ -155,7 +163,8 @@ impl Walk<'_> {
         Visited { store: self.access.store, catalog: &self.warehouse.name, schema, item }
     }
 
-    /// Visits one namespace. `part` belongs to its position and is empty if no other is visited.
+    /// Visits one namespace. `part` identifies the namespace in a position, and is empty if the
+    /// walk visits no other namespace.
     fn namespace(
         &self,
         schema: &str,
@@ -219,6 +228,7 @@ impl Walk<'_> {
     }
 }
 
+/// Returns the position of a table or view in the namespace that `part` identifies.
 fn here(part: &[u8], object: &str) -> Position {
     Position { part: part.to_vec(), ..Position::new("", object) }
 }

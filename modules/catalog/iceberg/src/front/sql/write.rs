@@ -1,4 +1,12 @@
-//! Statements that change databases, tables and views.
+//! Evaluates the statements that change the databases, tables and views of an Iceberg catalog.
+//!
+//! Most statements need no file. They become an `Action`, which `log` tries on a draft and returns
+//! as the command for the host to log. `CREATE TABLE` and `ALTER TABLE` need a new metadata file
+//! (*document*). They become the request that an engine would send, which `prepare` then handles
+//! like a REST request.
+//!
+//! A `Lake` is an Iceberg catalog as SQL sees it, and a database is a namespace. `noted_if` turns
+//! an error into a warning if its first argument is true, as `IF EXISTS` and `IF NOT EXISTS` need.
 
 use quorate_guest::{Evaluation, Failure, Reply};
 use quorate_sql::{
@@ -151,6 +159,8 @@ impl Lake<'_> {
         )
     }
 
+    /// Evaluates `ALTER TABLE`. With `unset`, it removes those properties, and `alter` has no
+    /// actions.
     fn alter_table(
         &self,
         alter: &AlterTable,
@@ -161,16 +171,19 @@ impl Lake<'_> {
         if object.kind != Kind::Table {
             return Err(refusal::wrong_object(&self.full_name(&alter.name), "BASE TABLE"));
         }
+        // The parser gives no action for `DISABLE KEYS` and `ENABLE KEYS`.
         if alter.actions.is_empty() && unset.is_none() {
             return Err(refusal::unsupported("DISABLE KEYS or ENABLE KEYS on an Iceberg table"));
         }
         let name = object.name.clone();
+        // The name of a table is only in the state, so a rename needs no new document.
         if let [AlterAction::Rename(to)] = &alter.actions[..] {
             let object = Named { id: object.id, namespace: namespace.id, name };
             let action = Action::Rename { object, namespace: namespace.id, name: to.clone() };
             return log(self.scope, action);
         }
-        // The document and its errors are only for callers who may change the table.
+        // Check the privilege before the document is read. The errors of the actions would
+        // otherwise tell any caller about the table's columns and properties.
         let on = object.securable(self.warehouse.id);
         self.scope.access().check(ObjectPrivilege::Alter, on, &name)?;
         let prepare = prepare::Scope::of(self.scope);
@@ -181,12 +194,15 @@ impl Lake<'_> {
             Some(unset) => Ok((alter::removal((table, object.version), unset)?, Vec::new())),
             None => alter::request(&name, (table, object.version), &alter.actions),
         };
+        // A thin table is faster to parse. It suffices if it has the head of each Iceberg branch,
+        // because dropping a column looks for equality deletes in those snapshots.
         let thin = prepare.thin_for_columns(&object, &alter::new_names(&alter.actions));
         let table = thin.as_ref().and_then(Thin::table).filter(|table| table.has_heads(false));
         let (body, warnings) = match table {
             Some(table) => request(&table)?,
             None => {
-                // The commit reports a missing or damaged document.
+                // If the document is missing or damaged, go on with an empty commit.
+                // `prepare_commit` then meets the same fault, and reports it.
                 let content = prepare.bytes_of(read).unwrap_or_default();
                 let content = plain(&content, DOCUMENT_BYTES_MAX).unwrap_or_default();
                 let content = branches::shown(self.store(), (&self.warehouse, &object), content)
@@ -206,7 +222,8 @@ impl Lake<'_> {
         Ok(prepare.take_step(Client::Sql, prepared, |_| Reply::done())?)
     }
 
-    /// Drops a table or view. It can be recovered for a day. `purge` also deletes its files then.
+    /// Drops a table or view. A dropped table can be recovered for a day. With `purge`, its files
+    /// are deleted once it can no longer be recovered.
     fn drop_object(
         &self,
         kind: Kind,
@@ -229,13 +246,16 @@ impl Lake<'_> {
         }
     }
 
+    /// Evaluates `RECOVER TABLE`, which brings back the last table that was dropped under this
+    /// name.
     fn recover(&self, name: &ObjectName) -> Result<Evaluation<Command>, Failure> {
         let Place { namespace, .. } = self.place(name)?;
         let (warehouse, table) = (self.warehouse.id, &name.name);
         if keys::entry(self.store(), namespace.id, table).is_some() {
             return Err(refusal::table_exists(table));
         }
-        // Otherwise an earlier table with this name would come back.
+        // After `DROP DATABASE .. FORCE`, a job drops the tables one by one. Until the job has
+        // reached this table, `last_dropped` would find an earlier table with the same name.
         if keys::is_in_dropped(self.store(), warehouse, &namespace.levels, table) {
             let message = format!(
                 "Table '{}' cannot be recovered yet: the tables of the dropped database are still \

@@ -72,10 +72,12 @@ fn gap(at: Stamp, webhook: &Webhook, backlog: &Backlog) -> Change {
 /// Returns the row of one event. `cursor` is the value that the worker stores once the receiver has
 /// accepted the event.
 fn row((name, generation): (&str, u64), cursor: u64, is_gap: bool, change: &Change) -> Row {
-    // A gap sorts between two changes.
+    // `place` orders the events. A change gets an even number, and a gap gets the odd number
+    // between the changes before and after it.
     let place = 2 * cursor + u64::from(is_gap);
     let Stamp { lsn, time_us } = change.at;
-    // A restored cluster gives the same numbers to other changes, but not the same times.
+    // The id includes the time, because a restored cluster reuses the numbers of changes for other
+    // changes, and a receiver must not take those for duplicates.
     let id = format!("{name}-{place}-{time_us}");
     let second = timestamp_text(time_us).replace(' ', "T");
 

@@ -82,8 +82,9 @@ fn create(scope: &Scope<'_>, tokens: &mut Tokens<'_>) -> WebhookEvaluation {
     if tokens.accept("FOR USER") {
         let user = tokens.text()?;
         let host = if tokens.accept("@") { tokens.text()? } else { "%".to_owned() };
-        // The command refuses a number that no user has, after it has checked the privilege.
-        // `u64::MAX` is such a number.
+        // An unknown user becomes `u64::MAX`, an id that no user has. The command refuses that id
+        // only after it has checked the caller's privilege, so the error tells an unprivileged
+        // caller nothing about which users exist.
         owner = scope.context.find_user(&user, &host).unwrap_or(u64::MAX);
     }
 

@@ -2,14 +2,18 @@
 //! list has too few rows. If the parent has 100 rows and the summary claims to add 10, the new list
 //! must have at least 110.
 //!
-//! Only the rows in added and existing data files count. So a writer may combine manifests, and
-//! leave out those of deleted files or of outdated deletes. The totals in summaries prove no loss.
-//! But some writers count too many rows in their lists, and a writer that combines their manifests
-//! corrects that. So a list that agrees with the total of its parent is accepted, as *unchecked*.
-//! The same goes for a list that cannot be read.
+//! Only the rows in added and existing data files count. So a writer may combine manifests, and may
+//! leave out manifests that have only deleted files or outdated deletes.
 //!
-//! The same round of reads brings the lists of snapshots whose summaries may count earlier deletes
-//! again. Their deletes are counted from the list.
+//! The `total-records` of a summary are never taken as proof of a loss, but they can excuse a list.
+//! Some writers count too many rows in their lists: say 120 for a parent whose total is 100. A
+//! later writer that combines the manifests corrects the count, and so seems to lose rows. Its list
+//! is accepted if it has exactly the parent's total plus the added rows. Such an append is counted
+//! as *unchecked*, and so is an append whose list cannot be read.
+//!
+//! This file has a second job, which shares the round of reads. In format 3, a new deletion vector
+//! repeats the deletes of the vector that it replaces, so a summary may count those deletes twice.
+//! For such a snapshot, the deletes are counted from its manifest list.
 //!
 //! A `Tally` has the rows and manifests of one list. `counts.last` is the stored tally of the
 //! table's last append. A *suspect* is a list that a cleanup may have deleted, and whose existence
@@ -40,7 +44,7 @@ const COUNTED_TABLES_MAX: usize = DOCUMENTS_MAX / (4 * LISTS_MAX);
 pub(crate) struct CheckedLists {
     /// `None` if the commit has no append, or if the check is off.
     pub appended: Option<Appended>,
-    /// [`Deletes::listed`], by snapshot.
+    /// The deletes that were counted from manifest lists ([`Deletes::listed`]), by snapshot id.
     pub deletes: BTreeMap<i64, u64>,
 }
 
@@ -98,7 +102,8 @@ impl Lists<'_> {
 }
 
 impl Appends<'_> {
-    /// Returns the number of documents that the table can read beside its metadata.
+    /// Returns the table's *share*: the number of files that it may read besides its metadata file.
+    /// The tables of a request divide the host's limit equally.
     pub(super) fn share(&self) -> usize {
         (DOCUMENTS_MAX / self.company.tables).saturating_sub(1)
     }
@@ -113,8 +118,9 @@ impl Appends<'_> {
         Lists { files: self.files(count, bytes), bytes_max: bytes / count.max(4) as u64, known }
     }
 
-    /// Returns the lists of the new appends, and of their parents in the same commit. The state
-    /// knows the rows of the last append, which is the usual parent.
+    /// Returns the lists to read together with the metadata file: the list of each new append, and
+    /// the list of its parent if the same commit adds that parent. An older parent is usually the
+    /// table's last append, whose rows the state already knows.
     pub(super) fn lists_to_check(&self, commit: &Commit<'_>) -> Vec<String> {
         if !self.is_checking {
             return Vec::new();
@@ -165,6 +171,7 @@ impl Appends<'_> {
             let own = list.as_ref().and_then(|list| lists.tally(list));
             appended.last = own.or(appended.last);
 
+            // The `total-records` in the parent's summary.
             let mut total = None;
 
             // Ask for the parent's list while the append's own list is still unread, so that both
@@ -186,8 +193,8 @@ impl Appends<'_> {
                 }
             };
 
-            // Too few rows are no proof if they agree with the parent's summary: see the head of
-            // this file.
+            // Too few rows prove no loss if they equal the parent's total plus the added rows. The
+            // parent's list may then have counted too many.
             let rows = own.map(|own| own.rows);
             let claimed = total.and_then(|total| total.checked_add(snapshot.added_records()?));
             match rows.zip(before).map(|(rows, before)| judge(snapshot, rows, before)) {

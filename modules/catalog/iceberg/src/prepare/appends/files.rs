@@ -28,7 +28,7 @@ pub struct Files<'a> {
     scope: &'a Scope<'a>,
     object: &'a Object,
     path_owners: OnceCell<PathOwners<'a>>,
-    /// The number of further files that may be used, and their bytes.
+    /// The remaining limits: how many more files may be used, and how many bytes they may have.
     count: usize,
     bytes: u64,
     used: BTreeSet<String>,
@@ -36,7 +36,7 @@ pub struct Files<'a> {
     wanted: Vec<String>,
     /// The files that the host has not given. They are missing or too large, or came too late.
     absent: Vec<String>,
-    /// The work that is left for their contents.
+    /// The remaining limit for decoding the Avro contents of the files.
     pub budget: Budget,
 }
 
@@ -56,14 +56,15 @@ impl<'a> Files<'a> {
         }
     }
 
-    /// Returns a location in normal form, if it is in a folder of the table. A client must learn
-    /// nothing about the files of other tables.
+    /// Returns a location in normal form, in which `file:/x` and `file:///x` are the same text.
+    /// Returns `None` for the table's metadata file, and for a file outside of the table's folders:
+    /// a client can name any location, and must learn nothing about the files of other tables.
     pub fn own(&self, location: &str) -> Option<String> {
         let path_owners =
             self.path_owners.get_or_init(|| PathOwners::of_table(self.scope.store, self.object));
         let LocatedFile { url, owner } = path_owners.locate(location)?;
-        // Only these two are reserved for the table: its own folders, and on a branch those in
-        // main.
+        // Only two kinds of folders are reserved for the table: its own (`Exclusive`), and on a
+        // branch the folders that it has in the main catalog (`Inherited`).
         match owner {
             PathOwner::Exclusive | PathOwner::Inherited => {
                 (url != self.object.metadata.normal()).then_some(url)
@@ -127,9 +128,12 @@ impl<'a> Files<'a> {
         self.wanted
     }
 
-    /// Fails if a file may be absent only because its store was slow. That file is read again as a
-    /// needed document, for which a slow store fails the request. An evaluation does so only once,
-    /// because nothing but the limit of the host bounds the size of such a document.
+    /// Finds out whether the first absent file is really missing, or whether its store was only
+    /// slow. A rebase calls this before it gives up on an append.
+    ///
+    /// The file is requested again, this time not as optional, so that a slow store fails the
+    /// request. A request does that for only one file, because only the host's limit bounds the
+    /// size of such a read. If another file is in doubt after that, the commit is refused as busy.
     pub fn settle(&self) -> Result<(), Halt> {
         let Some(url) = self.absent.first().filter(|url| self.reads(url) == 1) else {
             return Ok(());

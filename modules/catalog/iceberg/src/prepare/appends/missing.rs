@@ -2,8 +2,10 @@
 //! took so long that the list looked like an orphan. No engine could read the table after such a
 //! commit. A list whose existence is checked is a *suspect*.
 //!
-//! Benchmarks and scripts commit lists that they never write. So the store is asked only about the
-//! list of a snapshot that is old enough for a clean, or of a maintained table with real lists.
+//! Benchmarks and scripts commit lists that they never write, and those commits must succeed. So
+//! the store is asked about a list in only two cases. Either the snapshot is old enough for a
+//! clean, or the table's maintenance is on and the catalog has already seen a real list of the
+//! table.
 
 use quorate_guest::parts::{self, Reading};
 
@@ -12,32 +14,37 @@ use crate::format::metadata::Commit;
 use crate::format::refusal::{Reason, Refusal};
 use crate::state::maintenance::settings::Settings;
 
-/// The maximum number of lists that are looked for in one table. The first ones are the oldest.
+/// The maximum number of suspects in a commit to one table. The commit's first lists are taken,
+/// because they are the oldest.
 const SUSPECTS_MAX: usize = 16;
 /// The age below which `quorate lake clean` deletes no file, whatever the settings.
 const TOOL_AGE_US: u64 = 24 * 3_600_000_000;
-/// The time by which a snapshot may seem older than its table. Beyond it, its time is made up.
+/// The time by which a snapshot may seem older than its table, because clocks differ. A snapshot
+/// with an even earlier time is taken to have a made-up time, and does not count as old.
 const CLOCK_SKEW_MS: i64 = 3_600_000;
 
 /// A list that must exist.
 pub(super) struct Suspect {
-    /// The location in normal form.
+    /// The location in normal form, in which `file:/x` and `file:///x` are the same text.
     pub(super) url: String,
     /// True if its snapshot is old enough for a clean.
     is_old: bool,
 }
 
-/// Returns whether all engines take a location for the same file as the catalog.
+/// Returns whether all engines take a location for the same file as the catalog does. That is not
+/// certain for a path with an empty part or an escape, such as `a//b` or `a%20b`.
 pub(in crate::prepare) fn is_plain(location: &str) -> bool {
     let path = location.split_once("://").map_or(location, |(_, path)| path);
     !path.contains("//") && !path.contains('%')
 }
 
 impl Appends<'_> {
-    /// Returns the lists of a commit that must exist. They get at most half of its documents.
+    /// Returns the lists of a commit that must exist. Checking them takes at most half of the reads
+    /// that the table has in this request.
     pub(super) fn suspects(&self, commit: &Commit<'_>) -> Vec<Suspect> {
         let ms = |us: u64| (us / 1000).cast_signed();
-        // Half of the least age leaves room for the clocks of writer and store.
+        // A snapshot counts as old from half of the lowest age at which a clean deletes files. The
+        // other half allows for a difference between the clocks of the writer and the store.
         let age_us = Settings::of_catalog(self.warehouse).longest_write_us().min(TOOL_AGE_US) / 2;
         let first_ms = ms(self.object.created.time_us) - CLOCK_SKEW_MS;
         let old = first_ms..=ms(self.scope.context.time_us) - ms(age_us);
@@ -49,7 +56,8 @@ impl Appends<'_> {
         let files = self.files(0, 0);
         let suspect = |(id, time_ms, location): (i64, i64, String)| {
             let is_old = old.contains(&time_ms);
-            // The list of a request that was rebased before is garbage.
+            // If the table has had this snapshot, the request is a repetition. A rebase may then
+            // have replaced the client's list, which a clean may rightly have deleted.
             let is_suspect = (is_old || is_exposed) && is_plain(&location) && !self.has_had(id);
             if !is_suspect {
                 return None;
@@ -84,8 +92,9 @@ impl Appends<'_> {
 
         let mut wanted = Vec::new();
         for Suspect { url, .. } in lists.filter(|one| !exists(&one.url)) {
-            // A list may be unread only because the store is slow. The document with this prefix
-            // exists only if the store has answered that it lacks the list.
+            // An optional read also gives nothing if the store is merely slow. So ask the host for
+            // the URL with the prefix `MISSING`. That pseudo-document exists only if the store has
+            // answered that it lacks the list.
             let proof = format!("{}{url}", parts::MISSING);
             if exists(&proof) {
                 return Err(Halt::Refused(gone(url)));
@@ -101,7 +110,8 @@ impl Appends<'_> {
         if wanted.is_empty() {
             return Ok(());
         }
-        // A frontend that has just started needs this document to find the warehouse.
+        // Also ask for the table's metadata file, which a frontend that has just started needs to
+        // find the warehouse.
         if read(&self.object.metadata.location).is_none() {
             wanted.push(self.scope.to_read(self.object));
         }

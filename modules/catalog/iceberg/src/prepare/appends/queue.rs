@@ -18,7 +18,8 @@ pub struct Waiting<'a> {
     pub index: usize,
     /// Its commit.
     pub commit: Commit<'a>,
-    /// Its fingerprint and key. These let the catalog know a repetition of the request.
+    /// The digest of its commit and user, and its `Idempotency-Key`. The command records both, so
+    /// that the catalog recognises a repetition of the request.
     pub further: Further,
 }
 
@@ -50,8 +51,10 @@ impl<'a> Company<'a> {
         }
     }
 
-    /// Returns the company of a commit to one table that may serve others. One call can try this
-    /// twice, so each attempt has half of the deletions.
+    /// Returns the company of a commit to one table whose command may also serve the `waiting`
+    /// requests. If that attempt is refused, the caller tries again without those requests, in the
+    /// same call of the module. So each attempt gets half of the deletions that one call may ask
+    /// for.
     pub fn with(waiting: &'a [Waiting<'a>]) -> Self {
         Self { waiting, deletions_max: DELETIONS_MAX / 2, ..Self::of(1) }
     }

@@ -6,8 +6,8 @@
 //! same table are chained behind `B`, in the same commit. Each append of that commit is a *member*.
 //! One whose parent is no longer the head is *stale*.
 //!
-//! An append about which anything is in doubt is left out, and then takes the way of any other
-//! commit.
+//! If anything about an append is in doubt, the rebase leaves that append out. It is then handled
+//! as an ordinary commit, and gets a conflict if it is stale.
 //!
 //! A *branch* here is an Iceberg branch of the table, such as `main`. `Files` notes the files that
 //! the host must still read. `Own` has the manifests that an append adds, and `Inherited` a
@@ -31,15 +31,17 @@ use crate::state::history;
 
 mod manifests;
 
-/// The maximum number of appends in one commit: half of the recent requests of a table.
+/// The maximum number of appends in one commit. A table remembers its last 64 requests to recognise
+/// repetitions, and one commit takes at most half of those places.
 const BATCH_MAX: u64 = 32;
-/// The maximum number of entries in all lists of their clients.
+/// The maximum number of entries in the manifest lists of all members together.
 const ENTRIES_MAX: u64 = 100_000;
 /// The room for a list of a waiting append, in bytes: for the file, and for each entry.
 const LIST_BYTES: u64 = 1 << 20;
 const ENTRY_BYTES: u64 = 256;
-/// The maximum number of files that a rebase uses, and their bytes. With the lists of appends that
-/// are left out, and those of the check, they stay below the 256 documents of a request.
+/// The maximum number of files that a rebase uses, and their bytes. The host reads at most 256
+/// files for a request, and some must remain for the lists of appends that are left out, and for
+/// the check for lost rows.
 const FILES_MAX: usize = 192;
 const READ_BYTES_MAX: u64 = 128 << 20;
 /// The size of the new lists from which no further append is added, and the maximum size of the
@@ -54,14 +56,16 @@ pub struct Merged {
     pub request: String,
     /// The locations and contents of its manifest lists.
     pub lists: Vec<(String, Vec<u8>)>,
-    /// The facts for `apply`.
+    /// The counts that `apply` stores for the table, and the waiting requests that the commit
+    /// serves.
     pub appended: Appended,
 }
 
 /// An append that may become a part of the commit.
 struct Member<'a> {
     append: Append<'a>,
-    /// `None` for the request that is being evaluated.
+    /// The fingerprint and the idempotency key of a waiting request. `None` for the request that is
+    /// being evaluated.
     further: Option<Further>,
     list_bytes_max: u64,
 }
@@ -110,7 +114,8 @@ impl Appends<'_> {
         Some(members)
     }
 
-    /// Returns the lists of all appends that may be rebased, or `None` if the commit is none.
+    /// Returns the unread manifest lists of all members, or `None` if the commit is no append that
+    /// may be rebased.
     pub(super) fn lists_to_rebase(&self, commit: &Commit<'_>) -> Option<Vec<String>> {
         let mut files = self.files(FILES_MAX, READ_BYTES_MAX);
         for member in self.members(commit)? {
@@ -119,8 +124,9 @@ impl Appends<'_> {
         Some(files.wanted())
     }
 
-    /// Rebases the append of a request, and those that wait. Returns `None` if the request must be
-    /// taken as it is, or can be.
+    /// Rebases the append of a request, and the appends that wait. Returns `None` if the request's
+    /// own append cannot be rebased, or needs no rebase. The request then goes on as an ordinary
+    /// commit.
     ///
     /// # Errors
     /// Refuses only with status 503, if the store is slow.
@@ -158,9 +164,10 @@ impl Appends<'_> {
 
         let mut files = self.files(FILES_MAX, READ_BYTES_MAX);
 
-        // A stale append that is left out gets 409, and its client deletes files. Another copy of
-        // the request may still be on its way, and must not succeed then. So a slow store must not
-        // be the reason to leave the append out.
+        // A stale append that is left out gets 409, after which its client deletes the append's
+        // files. If the request was sent twice, the second copy must not succeed after that. So the
+        // reason for leaving a stale append out must be one that lasts, and a slow store is not.
+        // `settle` stops the evaluation if a file may be absent only because the store was slow.
         let is_stale = members[0].append.is_stale(table);
         // `settle` fails if a file may be absent only for that reason.
         let give_up = |files: &Files<'_>| match is_stale {
@@ -187,9 +194,10 @@ impl Appends<'_> {
             files.need_all()?;
         }
 
-        // Keep the members that only add files: each has exactly the manifests of its parent, and
-        // new ones without numbers of their own. `put_off` is false if those files are still
-        // unread. The host then calls again with them.
+        // Keep the members that only add files. Such a member has exactly the manifests of its
+        // parent, plus new manifests without sequence numbers or row ids of their own. `put_off`
+        // returns false if the files for this check are still unread. The host then reads them
+        // during the write, and calls again.
         if self.put_off(files.need_all())? {
             let mut parents = BTreeMap::new();
             candidates.retain(|Listed { member, own, parent }| {
@@ -263,13 +271,14 @@ impl Appends<'_> {
             let id = append.facts.id;
             let header = list_header(format, (id, parent), sequence, first_row_id);
             let content = writer.list(&header).ok()?;
-            // Beside the client's list, and with its spelling of the folder.
+            // The new list lies beside the client's list. Its URL begins as the client wrote it,
+            // for example with `file:/` and not `file:///`.
             let (folder, _) = append.list.rsplit_once('/')?;
             let list = format!("{folder}/snap-{id}-merged-{}.avro", random.uuid());
             written += content.len();
             let url = files.own(&list)?;
-            // Other frontends need no copy: they read a list together with that of a client.
-            // Marking the new list as held and optional tells the host that.
+            // Marking the new list as held and optional tells the host that the other frontends
+            // need no copy of it. They read such a list only together with the list of a client.
             let how = Reading { is_held: true, optional_bytes_max: Some(FILE_BYTES_MAX) };
             parts::read_as(self.scope.store, &url, how);
             lists.push((url, content));
@@ -312,7 +321,8 @@ pub fn list_header(
     header
 }
 
-/// Returns whether the request itself is among the members, and gains by a rebase.
+/// Returns whether a rebase is worth making. The request that is being evaluated must be the first
+/// member, and must either be stale or have other members to take along.
 fn is_needed<'m>(mut members: impl Iterator<Item = &'m Member<'m>>, table: &Table<'_>) -> bool {
     let own = members.next().filter(|first| first.further.is_none());
     own.is_some_and(|own| members.next().is_some() || own.append.is_stale(table))
@@ -350,7 +360,8 @@ fn copy(
         manifests += 1;
         if entry.is_data() {
             rows = rows.and_then(|rows| rows.checked_add(entry.live_rows()?));
-            // After an upgrade, the first append of an engine gives ids to the older rows.
+            // After an upgrade to format 3, older manifests have no row ids until an engine's first
+            // append assigns them. The rebase does not assign them, and gives up.
             is_whole &= format < 3 || entry.first_row_id.is_some();
         }
         is_whole &= writer.plain_bytes() <= WRITTEN_BYTES_MAX;

@@ -1,14 +1,18 @@
 //! Refuses a `replace` snapshot (a compaction) that provably changes the number of rows. This runs
 //! in the stage `check` of a commit.
 //!
-//! A compaction that applies deletes writes fewer rows than it removes. Some writers also have
-//! wrong totals, or wrong counts in their lists. So a proof needs two witnesses that agree: the
-//! added and deleted rows in the summary, and the manifest lists of the snapshot and its parent,
-//! neither of which may have deletes. The summary alone suffices if it states more added rows than
-//! deleted ones: Iceberg's Java library never commits such a `replace`.
+//! Unequal counts alone prove nothing. A compaction that applies deletes rightly writes fewer rows
+//! than it removes, and some writers have wrong totals, or wrong counts in their lists. So a proof
+//! needs two witnesses that show the same change. The first is the added and deleted rows in the
+//! summary. The second is the manifest lists of the snapshot and its parent, neither of which may
+//! have deletes. The summary alone suffices if it states more added rows than deleted ones, and
+//! some deleted ones: Iceberg's Java library never commits such a `replace`.
 //!
-//! Where a rule trusts compactions, a writer could get around the rule with a false summary. There
-//! the lists alone suffice. A maintainer can still compact a table whose lists have wrong counts.
+//! Some commit rules, such as the one for append-only tables, forbid changes of rows but let a
+//! compaction pass. A writer could get around such a rule by calling its change a `replace`, with a
+//! false summary. So in a table with such a rule, the lists alone suffice for a refusal. That does
+//! not apply to a caller who may maintain tables, who can thus still compact a table whose lists
+//! have wrong counts.
 
 use quorate_avro::lists;
 

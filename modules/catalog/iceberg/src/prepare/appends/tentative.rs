@@ -2,9 +2,10 @@
 //! checks need. That saves one *trip*, a round of calls to a bucket. The REST routes wrap their
 //! commits in [`Scope::tentatively`].
 //!
-//! A check that lacks a file notes it, and the commit goes on as if the check had passed. Nothing
-//! but the documents of such an evaluation leaves the module: no command, and no refusal. The next
-//! call has the files, and runs all stages again.
+//! A check that lacks a file notes the file, and the commit goes on as if the check had passed.
+//! Such an evaluation is *tentative*. The host writes its documents, but its command or refusal is
+//! discarded, because the checks have not run. The host then calls again with the files that it has
+//! read, and all stages run again.
 //!
 //! `company.unread` collects the files that the checks lack. It is `None` outside of such an
 //! evaluation. A large metadata file (*document*) with an *outline* is *spliced*: the host copies
@@ -19,8 +20,9 @@ use crate::state::answer;
 use crate::state::command::Command;
 use crate::state::keys::RECENT;
 
-/// The size of a document from which making it twice takes longer than a trip, in bytes: if it is
-/// parsed whole, and if it is spliced.
+/// The largest documents that are written tentatively, in bytes: one that is parsed whole, and one
+/// that is spliced. A tentative commit makes its document twice, once in each call. For a larger
+/// document, that takes longer than the trip that it saves.
 const WHOLE_BYTES_MAX: u64 = 1 << 20;
 const SPLICED_BYTES_MAX: u64 = 16 << 20;
 
@@ -38,12 +40,12 @@ impl Scope<'_> {
         };
 
         match evaluated {
-            // A new folder must be surveyed before it gets a file.
+            // The host must *survey* a new folder, that is, list it to see that it is empty, before
+            // the folder gets a file. So a commit with a new folder is not written tentatively.
             Ok(Evaluation::Write(Writing { then: Then::Command(command), documents, .. }))
                 if holds::new_folders(self.store, &command.action).is_empty() =>
             {
-                // No folder needs a *survey*, the listing that shows it to be empty. So write and
-                // read at once.
+                // Ask the host to read the checks' files while it writes the documents.
                 for location in &unread {
                     parts::read_meanwhile(self.store, location);
                 }
@@ -63,7 +65,8 @@ impl Scope<'_> {
 }
 
 impl Appends<'_> {
-    /// Returns whether the checks put off their reads. On a disk, a read costs less than a call.
+    /// Returns whether the checks put off their reads. They never do in a warehouse on a disk,
+    /// where a read costs less than a second call of the module.
     pub(super) fn is_tentative(&self) -> bool {
         if self.warehouse.location.starts_with("file:") || self.company.unread.borrow().is_none() {
             return false;

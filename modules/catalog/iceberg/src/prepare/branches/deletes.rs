@@ -1,11 +1,14 @@
 //! Copies the delete files that a commit on a branch has written outside of the branch's folders.
 //!
-//! DuckDB puts a delete file beside its data file, which may be the lake's. No table of the lake
-//! names that delete file, so a clean or an engine would remove the file as an orphan. The catalog
-//! therefore gives the snapshot copies of its list, of its manifests and of these files.
+//! DuckDB puts a delete file beside its data file, and on a branch that data file may lie in a
+//! folder of the lake. No table of the lake names the new delete file, so a clean or an engine
+//! would remove it as an orphan. The catalog therefore copies the delete file into the branch's
+//! folder. It also writes new manifests and a new manifest list, which name the copy.
 //!
-//! If a catalog vends keys of S3, it also copies each new delete file with a name of DuckDB's, in
-//! the lake too. The keys of a branch can overwrite such a file: see [`uploads`].
+//! There is a second reason for a copy. If a catalog gives engines keys for S3, the keys of a
+//! branch can overwrite any delete file that is named as DuckDB names them: see [`uploads`]. So
+//! each new delete file with such a name gets a copy with another name, also in a commit to the
+//! lake.
 //!
 //! The stage `copy_deletes` of a commit calls [`copy`]. The *lake* is the main catalog, and a
 //! *clean* is the catalog's cleanup of unused files.
@@ -60,7 +63,8 @@ pub(in crate::prepare) fn copy(
         return Ok(Copies::default());
     }
 
-    // The later snapshots of a transaction list the manifests of the earlier snapshots.
+    // Take the first snapshot that adds deletes, and all after it. The later snapshots list the
+    // manifests of the earlier ones, so their lists must name the copies too.
     let added = commit.valid_snapshots().into_iter().skip_while(|(one, _)| !one.adds_deletes());
     let added: Vec<_> = added.filter_map(|(one, list)| Some((one, list?))).collect();
     if added.is_empty() {
@@ -90,9 +94,11 @@ pub(in crate::prepare) fn copy(
     // Java's library names its files in another way, so its commits need no reads for this.
     let is_of_java = added.iter().all(|(one, _)| one.is_of_java());
     if uploads::are_offered(change.warehouse) && !is_of_java {
-        // `true` also copies the files that only have a name of DuckDB's.
+        // With `true`, the attempt also copies files that lie in a safe place but have DuckDB's
+        // kind of name.
         match attempt(true) {
-            // New names are no reason to refuse a commit. Without them, branches get no uploads.
+            // A failure to rename files is no reason to refuse the commit. The files keep their
+            // names, and branches then get no keys for uploads to this table.
             Err(Halt::Refused(_)) => {}
             renamed => return renamed,
         }
@@ -124,8 +130,8 @@ struct Copier<'a> {
 }
 
 impl Copier<'_> {
-    /// Stops until the host has read these files. The caller can read a copy, and so needs the
-    /// right to read each original.
+    /// Stops until the host has read these files. Refuses a file outside of the table's folders:
+    /// the caller can read the copy, and could otherwise get at any file by naming it in a commit.
     fn fetch(&mut self, files: &Sizes) -> Result<(), Halt> {
         let (access, warehouse, table) = (self.scope.access(), self.warehouse, self.table);
         for path in files.keys() {
@@ -167,8 +173,9 @@ impl Copier<'_> {
         }
         self.fetch(&manifests.values().map(|one| (one.path.clone(), one.bytes)).collect())?;
 
-        // A file is safe from a cleanup in any incarnation of the open branch, where young files
-        // are spared, and outside of the warehouse, where no cleanup looks.
+        // A file is safe from a cleanup in two places. One is a folder of this branch, of any
+        // incarnation, because a cleanup spares young files there while the branch is open. The
+        // other is outside of the warehouse, where no cleanup looks.
         let is_safe = |path: &str| {
             self.branch.is_none_or(|branch| {
                 incarnation_of(&branch.name, path).is_some()
@@ -261,12 +268,14 @@ impl Copier<'_> {
         }
     }
 
-    /// Adds the copy of a file, and returns its location. A clean compares only names, so the copy
-    /// needs a new name to let the original go.
+    /// Adds the copy of a file, and returns its location. The copy gets a random prefix, because a
+    /// clean recognises the files that a table uses by their names alone. If the copy had the same
+    /// name, the clean would never delete the original.
     fn add(&mut self, folder: &str, original: &str, content: Vec<u8>) -> String {
         let name = uploads::uncovered(original.rsplit('/').next().unwrap_or_default());
         let url = format!("{}/{folder}/{}-{name}", self.table.location, self.random.id());
-        // Engines compare locations as texts, so write the URL's beginning as the table does.
+        // Engines compare locations as texts. So the URL must begin as the table's own URLs do, for
+        // example with `file:/` and not `file:///`.
         let location = self.table.metadata.spelling().write(&url);
         self.made.files.push((url, content));
         location

@@ -1,17 +1,20 @@
 //! Lets the keys of a branch put DuckDB's delete files into the folders of the main catalog.
 //!
-//! DuckDB writes a delete file beside its data file, under a random name. A policy of S3 can allow
-//! that by the form of the name, but cannot tell a new file from an existing one. So no file that
-//! main needs may have such a name. Two steps see to that:
+//! DuckDB writes a delete file beside its data file, under a random name. On a branch, that data
+//! file may lie in a folder of the main catalog. A policy of S3 can allow such writes by the form
+//! of the name, but cannot tell a new file from an existing one. The branch could thus overwrite
+//! any file with such a name, so no file that the main catalog needs may have one. Two steps ensure
+//! that:
 //!
 //! - A commit gives such files [copies](super::deletes) with other names.
 //! - A table can still have such files: from before the catalog vended keys, from an import, or
 //!   from a commit that was too large to copy. So the keys get the right only after a look at the
 //!   delete files of all snapshots in main. In doubt, they do not get it.
 //!
-//! *Keys* are the storage credentials that the catalog vends to engines. An *upload* is such a
-//! delete file, put by a branch. The load of a table on a branch asks for the patterns that its
-//! keys allow.
+//! *Keys* are the storage credentials that the catalog vends to engines. An *upload* is a delete
+//! file that a branch puts into a folder of the main catalog. A file is *covered* if its name has
+//! DuckDB's form. When an engine loads a table on a branch, `upload_patterns` tells which names its
+//! keys may write.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -143,8 +146,9 @@ fn lists_with_all_deletes(table: &Table<'_>) -> Option<Vec<String>> {
     let ids = BTreeSet::from_iter(table.snapshots.iter().map(|one| one.id));
     let mut lists = Vec::new();
     for snapshot in &table.snapshots {
-        // An append has the delete files of its parent. But a summary is only its writer's word, so
-        // the current snapshot is read in any case.
+        // An append has the same delete files as its parent, so its list can be skipped. But only
+        // the writer's summary says that a snapshot is an append, and the summary may be wrong. So
+        // the list of the current snapshot is read in any case.
         let facts = snapshot.facts().ok()?;
         let repeats_parent =
             facts.operation() == "append" && facts.parent().is_some_and(|id| ids.contains(&id));

@@ -89,7 +89,8 @@ fn check_dropped(
     }
     refuse(&sources(order)?, "the sort order uses it. Let an engine change the order first")?;
 
-    // Any column may be compared, so the message names the first dropped one.
+    // The catalog does not read which columns the equality deletes compare. So it refuses to drop
+    // any column, and the message names the first dropped one.
     match has_equality_deletes(table)? {
         true => refuse(
             &[*first],
@@ -138,7 +139,9 @@ fn follow(properties: &mut Properties, before: &[FieldPath<'_>], columns: &BTree
         before.iter().flat_map(|path| [(&*path.short, path.column), (&*path.full, path.column)]);
     let names: BTreeMap<&str, &Field> = names.collect();
 
-    // Returns `None` for a dropped column. Some writers have their own names for nested fields.
+    // Returns the new form of a name, or `None` if its column is dropped. Some writers have their
+    // own names for nested fields, so an unknown name is looked up by its part before the first
+    // dot.
     let new_name = |name: &str| {
         let outer = || names.get(name.split('.').next()?);
         let Some(old) = names.get(name).or_else(outer) else { return Some(name.to_owned()) };

@@ -55,7 +55,8 @@ impl Inherited {
         })
     }
 
-    /// Adds a manifest, unless all its files are deleted. Writers may leave such a one out.
+    /// Adds a manifest to the fingerprint, unless all its files are deleted. A writer may leave
+    /// such a manifest out of its list, which must not count as a difference from the parent.
     fn add(&mut self, entry: &Entry) {
         let [added, existing, _] = entry.files;
         if added != Some(0) || existing != Some(0) {
@@ -137,7 +138,8 @@ impl Own {
     }
 }
 
-/// Returns the room for a manifest in bytes. Some writers note a length that is too low.
+/// Returns the most bytes to read of a manifest. That is twice the length in the list, and at least
+/// 64 KiB, because some writers note a length that is too low.
 fn room(entry: &Entry) -> Option<u64> {
     Some(u64::try_from(entry.bytes?).ok()?.saturating_mul(2).max(64 << 10))
 }
